@@ -34,7 +34,7 @@ var (
 	ErrUnknown = base.ErrUnknown
 	// ErrNoLeader means that no leader answered. Nothing was changed.
 	ErrNoLeader = base.ErrNoLeader
-	// ErrBusy means that too many commands wait for the leader. Nothing was changed.
+	// ErrBusy means that too many commands are waiting for the leader. Nothing was changed.
 	ErrBusy = base.ErrBusy
 	// ErrDiskFull means that a Seat refused a message because fewer than a majority of the voters have disk space for
 	// it.

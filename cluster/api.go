@@ -14,12 +14,13 @@ import (
 // it has backfilled its archive with everything that the members can provide.
 func (n *Node) Ready() <-chan struct{} { return n.readiness.Ready().Done() }
 
-// Admits returns a channel that is closed when users may connect, which is no later than Ready. Without Shared.Peers,
-// the channel is closed from the start. With Shared.Peers, a new node first waits to become a voter and to backfill
-// its archive, and a new cluster waits for all its peers.
+// Admits returns a channel that is closed when users may connect, which happens no later than when the node becomes
+// ready. If Shared.Peers is empty, the channel is closed from the start. Otherwise a new node first waits to become a
+// voter and to backfill its archive, and a new cluster waits for all its peers.
 func (n *Node) Admits() <-chan struct{} { return n.readiness.AdmitsUsers().Done() }
 
-// Awaits describes what Admits and Ready are still waiting for. It returns "" if they are not waiting.
+// Awaits returns the reason that the node is not yet ready or does not yet admit users. It returns "" if the node is
+// ready or only has to start serving.
 func (n *Node) Awaits() string { return n.readiness.WaitReason() }
 
 // Copies reports whether the node has joined and is still copying the cluster's data from the other nodes.
@@ -47,9 +48,9 @@ func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	return n.renewer.Propose(ctx, c)
 }
 
-// Read returns once this node has applied everything that was acknowledged on any node
-// before the call. View then shows it, which makes reads linearizable (Raft thesis,
-// section 6.4). If there is no leader until ctx ends, Read returns ErrNoLeader.
+// Read blocks until this node has applied every write that any node acknowledged before the call. A following call of
+// View sees those writes, which makes reads linearizable (Raft thesis, section 6.4). Read returns ErrNoLeader if ctx
+// ends before a leader is available.
 func (n *Node) Read(ctx context.Context) error { return n.reader.Read(ctx) }
 
 // View calls f with this node's state under a read lock. f must be short and copy what it
@@ -137,8 +138,8 @@ func (n *Node) RaiseLevel(ctx context.Context, level uint64, by id.Identity) err
 func (n *Node) HostKeys() HostKeys { return n.secrets.HostKeys() }
 
 // FetchHostKeys updates this node's SSH host keys to the newest version held by any node that responds. It waits
-// until a majority of the voters has responded, and returns ErrNoLeader if ctx ends first. Read cannot be used for
-// this, because the keys are not in the log.
+// until a majority of the voters has responded, and returns ErrNoLeader if ctx ends first. A linearizable read would
+// not update the keys, because they are not in the log.
 func (n *Node) FetchHostKeys(ctx context.Context) error { return n.secrets.FetchHostKeys(ctx) }
 
 // SetHostKeys changes the SSH host keys on all nodes. It returns the names of the nodes that have not received the

@@ -18,25 +18,25 @@ type Config struct {
 	Release   string   // the version of the program, for operators; may be empty
 	Level     uint64   // highest feature level that the node supports; zero means fsm.Newest; tests lower it
 	Cluster   string   // the cluster's id
-	Peer, SSH string   // addresses for other nodes and for users
+	Peer, SSH string   // the addresses that other nodes and SSH clients connect to
 	Found     bool     // whether this node bootstraps the cluster, becoming the first voter if its store is empty
 	Hints     []string // addresses to try when the other members are no longer at their known addresses
 	Shared    Shared   // the configuration that all nodes share; may be zero
 
 	Port      func(removed, stranger func(nodeID string) bool) (*transport.Port, error) // opens the peer port; the two predicates go into transport.Config
 	Self      id.Node
-	Authority *transport.Authority // nil on a node that cannot admit others
+	Authority *transport.Authority // the cluster's CA with its key; nil on a node that cannot admit other nodes
 	HostKeys  HostKeys             // the SSH host keys, which a new node gets when it joins
-	Members   []id.Node            // from Joined.Members; the peers that a new node accepts until the leader has sent it the member list
+	Members   []id.Node            // the members listed in the join response, which a new node accepts as peers until the leader has sent it the member list
 	// KeepHostKeys persists new host keys, so that they survive a restart. It may be nil.
 	KeepHostKeys func(HostKeys) error
 	// KeepCA atomically persists new certificates and the key of their CA. authority is nil if this node must not
 	// hold the CA key. KeepCA may be nil.
 	KeepCA func(c transport.Credentials, authority *transport.Authority) error
 
-	Archive ArchiveStore // nil for a node without an archive; Run closes both Archive and Store
+	Archive ArchiveStore // nil for a node without an archive; Node.Run closes both the archive and the store
 
-	// Space measures the free space on the disk that holds Store and Archive. It may be nil.
+	// Space measures the free space on the disk that holds the store and the archive. It may be nil.
 	Space func() store.Space
 
 	Store  store.Store

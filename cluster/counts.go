@@ -2,7 +2,7 @@ package cluster
 
 // Counts holds a node's metrics: counters that increase monotonically since startup, and gauges.
 type Counts struct {
-	Applied            int64 // log entries applied here
+	Applied            int64 // log entries applied by this node
 	Proposed           int64 // commands added to this node's stream
 	Resent             int64 // how often a command was sent to a leader again
 	LeaderChanges      int64 // how often this node saw a new leader or a new term
@@ -15,19 +15,19 @@ type Counts struct {
 	SnapshotsTaken     int64 // snapshots that this node took of its own state
 	SnapshotsInstalled int64 // snapshots that this node installed from a leader
 	FeedLost           int64 // events that readers of the feed missed, because they fell behind or a snapshot was restored
-	Messages           int64 // chat messages applied here, whichever node they were posted on
+	Messages           int64 // chat messages applied by this node, including those posted on other nodes
 	OtherClusterCalls  int64 // how often a node of another cluster dialled this one
 
 	LogBytes       int64 // current size of the raft log file; -1 if unknown
 	OutboxPending  int64 // commands in the stream that are not applied yet
-	Sessions       int64 // users with a session here
+	Sessions       int64 // user sessions on this node
 	Leads          int64 // 1 while this node leads, else 0
 	Standing       int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
 	Term           int64 // raft's term, as this node knows it
-	Ready          int64 // 1 once the node has served (see Node.Ready), else 0
+	Ready          int64 // 1 once the node has become ready (see Node.Ready), else 0
 	Level          int64 // the cluster's feature level, as this node knows it
 	HasLeader      int64 // 1 while this node knows the leader, else 0
-	Voters         int64 // voters in raft's newest configuration here
+	Voters         int64 // voters in this node's latest raft configuration
 	VotersUp       int64 // voters that responded to this node's latest poll a few seconds ago, including this node
 	Lag            int64 // milliseconds by which this node lags behind another node in applying entries; -1 if unknown
 	ClockAhead     int64 // milliseconds by which this node's wall clock is ahead of the other nodes' clocks; zero if unknown

@@ -37,9 +37,9 @@ type Remains struct {
 
 // LaterChanges holds the changes in an archive that are newer than the state of its node.
 type LaterChanges struct {
-	Messages int64          // number of messages that are newer than the state; the Sequel erases them
-	Undo     archival.Batch // rows that undo later edits of older messages; to be added to the Sequel
-	Erased   archival.Batch // deletions and erasures, for fsm.State.RepeatErasures
+	Messages int64          // number of messages that are newer than the state; Sequel.Extend erases them
+	Undo     archival.Batch // rows that undo later edits of older messages; the caller passes them to Sequel.Extend
+	Erased   archival.Batch // later deletions and erasures; the caller passes them to fsm.State.RepeatErasures
 }
 
 // Later returns the changes in the archive that are newer than r.State.
@@ -83,9 +83,9 @@ func SequelOf(s *fsm.State) Sequel {
 // Extend appends the changes in b and extends the entry range to the last entry applied to s. This keeps the index
 // jump at the start of a new epoch from counting as a gap.
 //
-// For the Sequel in Remains, Extend also erases all messages in the skipped index range. Such messages exist if the
-// archive is newer than the log, and it is unknown who may read them. The erasure does not depend on the archive's
-// coverage, which may be unreadable.
+// If q was returned by ReadStore, Extend also erases all messages in the skipped index range. Such messages exist if
+// the archive is newer than the log, and it is unknown who may read them. The erasure does not depend on the
+// archive's coverage, which may be unreadable.
 func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
 	if q.recovered && s.Applied() > q.Entries.Through {
 		at := id.Event{Index: s.Applied()}
@@ -111,7 +111,7 @@ func (q *Sequel) Code(x *wire.Coder) {
 }
 
 func (q *Sequel) appendChanges(c archival.Changes, s *fsm.State) {
-	if c.Begins { // no earlier entry has rows
+	if c.Begins { // the archive starts at this entry, so no earlier entry has rows
 		q.Entries.After = 0
 	}
 	for _, l := range c.Seed {

@@ -71,17 +71,17 @@ type Node struct {
 	divergence    *integrity.DivergenceChecker
 
 	// The command path, from a seat to the leader's log.
-	seats        *incarnation.Seats
-	renewer      *incarnation.Renewer
-	health       *incarnation.HealthMonitor
-	stream       *outbox.Stream
-	forwarder    *leader.Forwarder
-	leadership   *leader.Leadership
-	reader       *leader.Reader
-	handover     *leader.Handover
-	reachability *leader.ReachabilityMonitor
-	expirer      *retention.Expirer
-	tally        *retention.ErasedCounter
+	seats         *incarnation.Seats
+	renewer       *incarnation.Renewer
+	health        *incarnation.HealthMonitor
+	stream        *outbox.Stream
+	forwarder     *leader.Forwarder
+	leadership    *leader.Leadership
+	reader        *leader.Reader
+	handover      *leader.Handover
+	reachability  *leader.ReachabilityMonitor
+	expirer       *retention.Expirer
+	erasedCounter *retention.ErasedCounter
 
 	// Membership.
 	secrets    *secrets.Syncer
@@ -131,7 +131,7 @@ func New(c Config) (*Node, error) {
 	}
 	n.snapshots = replica.NewSnapshotPacer(func() raft.SnapshotFuture { return n.view.Raft().Snapshot() })
 	if n.scrubber, err = scrub.New(n.env, n.machine, c.Store, scrub.Hooks{
-		Snapshot: n.snapshots.Take, Renew: n.renewer.RenewSoon, Archive: n.archiver.Scrub, Write: n.store.Write,
+		TakeSnapshot: n.snapshots.Take, Renew: n.renewer.RenewSoon, ScrubArchive: n.archiver.Scrub, Write: n.store.Write,
 	}); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
@@ -176,7 +176,7 @@ func (n *Node) wireNetwork(c Config) (err error) {
 // wireCommands creates the components that carry commands from a seat to the leader's log.
 func (n *Node) wireCommands(c Config) {
 	n.leadership = leader.NewLeadership(n.env, n.view, n.machine, leader.Hooks{
-		Started: func() { n.renewer.OnLeaderChanged() }, Established: func() { n.reconciler.Wake() }, Confirmed: n.divergence.ConfirmedHash,
+		Started: func() { n.renewer.OnLeaderChanged() }, Established: func() { n.reconciler.Wake() }, ConfirmedHash: n.divergence.ConfirmedHash,
 	})
 	n.forwarder = leader.NewForwarder(n.leadership, n.peers)
 	n.reader = leader.NewReader(n.leadership, n.timing, n.peers)
@@ -188,9 +188,9 @@ func (n *Node) wireCommands(c Config) {
 		IncarnationLive: func() { n.secrets.Wake() }, Committed: c.Committed,
 	})
 	n.health = incarnation.NewHealthMonitor(n.renewer, n.view)
-	n.tally = retention.NewErasedCounter(c.Store.Stable)
+	n.erasedCounter = retention.NewErasedCounter(c.Store.Stable)
 	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver.Stored(), retention.Hooks{
-		Report: n.archiver.Report, Propose: n.renewer.Propose, ErasedBySize: n.tally.Add,
+		Report: n.archiver.Report, Propose: n.renewer.Propose, ErasedBySize: n.erasedCounter.Add,
 	})
 }
 
@@ -240,7 +240,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.renewer.Run(ctx) },
 		func() { n.health.Run(ctx) },
 		func() { n.expirer.Run(ctx) },
-		func() { n.tally.Run(ctx, n.store.Write) },
+		func() { n.erasedCounter.Run(ctx, n.store.Write) },
 		func() { n.divergence.Run(ctx, n.exitAndHandOver) },
 		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.onMeasured) },
@@ -378,7 +378,7 @@ func (n *Node) onMeasured() {
 // onPeerReport is called with each report received from another node.
 func (n *Node) onPeerReport(node id.Node, r peer.Report) {
 	n.witness.Record(node, r.Applied)
-	n.tally.Merge(r.ErasedBySize)
+	n.erasedCounter.Merge(r.ErasedBySize)
 	n.configuration.CompareWithPeer(r.Configuration, r.LostConfiguration)
 }
 
@@ -393,7 +393,7 @@ func (n *Node) localReport() peer.Report {
 	}
 	r.Disk = n.disk.Space()
 	r.Leader, _, _ = n.view.Leader()
-	r.ErasedBySize = n.tally.Get()
+	r.ErasedBySize = n.erasedCounter.Get()
 	_, r.CA = n.port.Credentials()
 	r.Configuration, r.LostConfiguration = n.configuration.Report()
 	r.Health = n.health.LastHealthState().String()

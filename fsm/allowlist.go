@@ -79,7 +79,7 @@ func (s *State) isSubjectToAllowlist(who id.Identity) bool {
 }
 
 // Allow adds a key to the allowlist, or updates the note of a key that is already listed. Below KeyListLevel it adds
-// the user who owns the key. The allowlist is enforced while the setting allowlist is 1.
+// the user who owns the key. The allowlist is enforced while the "allowlist" setting is 1.
 type Allow struct {
 	Identity id.Identity // the fingerprint of the key
 	Note     string

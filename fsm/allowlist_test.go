@@ -71,7 +71,7 @@ func (st *harness) wantAllowedKeys(want ...id.Fingerprint) {
 	}
 }
 
-func TestAllowAdmitsOnlyNamedKeyFromLevel4(t *testing.T) {
+func TestAllowCommandAdmitsOnlyNamedKeySinceLevel4(t *testing.T) {
 	for level, want := range map[uint64][]id.Fingerprint{3: {alice.First(), phone}, 4: {phone}} {
 		st, _ := newAllowlistHarness(t, level)
 		st.wantAllowedKeys(alice.First(), phone)
@@ -159,7 +159,7 @@ func TestUpgradePreservesAllowlistNotes(t *testing.T) {
 	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: alice.First()})
 	st.mustApply(upgradedIncA, Allow{Identity: tablet.Own()})
 	st.mustApply(upgradedIncA, ReserveName{Nick: nick("bob"), Owner: bob})
-	st.mustApply(upgradedIncA, AssignKey{Who: bob, Key: tablet}) // the tablet's own allowlist entry stops having any effect
+	st.mustApply(upgradedIncA, AssignKey{Who: bob, Key: tablet}) // the tablet key now belongs to bob, so its own allowlist entry has no effect
 	st.wantAllowedKeys(phone)
 	st.advanceTime(id.Second)
 	erased := st.s.Erased()

@@ -9,14 +9,14 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Code is the result of a command. Numbers are append-only.
+// Code is the result of a command. Existing values must not be renumbered.
 type Code uint16
 
 // Result codes. Every code except OK is a refusal. A refusal is deterministic and leaves the state unchanged.
 const (
 	OK           Code = iota + 1
 	Stale             // the incarnation has ended; its commands never run
-	Superseded        // Register: the node's current incarnation differs from Replaces
+	Superseded        // the node's current incarnation is not the one that Register.Replaces names
 	Denied            // the node is not a member, or was removed
 	NoSession         // the session does not exist
 	Fenced            // the fencing token is not the nickname's current token
@@ -32,7 +32,7 @@ const (
 	Exists            // a conflicting record already exists
 	BadValue          // the setting cannot have this value (Refusal.Why)
 	LastVoter         // the cluster would be left without a voter
-	InUse             // the nickname has a live session; PartSafely: the room has messages and no other member
+	InUse             // the nickname has a live session, or PartSafely would delete the room's messages
 	NotTheirs         // the nickname's owner is not the expected identity
 	KeyDenied         // the key was removed from its identity
 	NotByKey          // the key belongs to another identity
@@ -52,8 +52,8 @@ const (
 	IsOperator        // the target is a cluster operator and is exempt from the command
 	NotAllowed        // the key is not on the allowlist
 	Alike             // another room has a look-alike name (Refusal.Room)
-	Outdated          // Register: the node does not support the state's feature level
-	HeldBack          // RaiseLevel: a member does not support the requested level
+	Outdated          // the registering node does not support the state's feature level
+	HeldBack          // a member does not support the feature level that RaiseLevel requests
 	NeedsLevel        // the command needs a higher feature level (Refusal.Limit); nodes check this before proposing
 	Full              // the memory limit for user data is reached (limit.all.people.bytes)
 	Unwanted          // operators have blocked the nickname
@@ -61,7 +61,7 @@ const (
 	ReadOnly          // only room operators may post in the room
 	Unwelcome         // the recipient does not accept direct messages from the sender (Refusal.Why)
 	OfTeam            // the nickname belongs to the team, and only LeaveTeam can release it
-	NoForget          // users may not erase themselves, because the setting forget is 0
+	NoForget          // users may not erase themselves, because the "forget" setting is 0
 
 	codeEnd // one more than the last code
 )
@@ -102,13 +102,13 @@ func (c Code) String() string {
 
 // Refusal holds the details of a refused command, which are shown to the user along with the Code.
 type Refusal struct {
-	Rival lease.Status // for Taken: the conflicting nickname
-	Limit int64        // for TooMany, TooLong and TooOld: the limit; for NeedsLevel: the required level
-	Why   string       // the reason for BadValue and for ForgetSelf's TooSoon; for Unwelcome: the recipient's "private" preference
-	Ban   ban.Ban      // for Barred and Silenced: the ban or mute that applies
-	Wait  id.Duration  // for TooSoon: the minimum time to wait
-	Room  string       // for Alike: the look-alike room; empty if it is hidden from the user
-	// Setting is setting.LimitSessions in the answer of TooManySessions, and empty in all others.
+	Rival lease.Status // the conflicting nickname, if the code is Taken
+	Limit int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
+	Why   string       // the reason for a BadValue or a rate-limited ForgetSelf; if the code is Unwelcome, the recipient's "private" preference
+	Ban   ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
+	Wait  id.Duration  // the minimum time to wait, if the code is TooSoon
+	Room  string       // the room with a look-alike name, if the code is Alike and the user can see that room
+	// Setting names the limit that was reached. Only TooManySessions sets it, to setting.LimitSessions.
 	Setting setting.Name
 }
 

@@ -46,10 +46,9 @@ type tx struct {
 	changes   archival.Changes // collected for Outcome.Archive
 }
 
-// Apply applies the entry at index, which raft appended in term. It returns an error, and
-// changes nothing, if the replica must stop: because the entry is damaged or unknown, or
-// because the replica's state differs from the leader's. It panics if entries are applied
-// twice or out of order.
+// Apply applies the log entry with the given Raft index and term. If the entry is damaged or unknown, or if the
+// replica's state differs from the leader's, Apply changes nothing and returns an error. The replica must then stop.
+// Apply panics if entries are applied twice or out of order.
 func (s *State) Apply(index id.Index, term uint64, data []byte) (Outcome, error) {
 	return s.apply(index, term, data, true)
 }

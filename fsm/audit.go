@@ -15,7 +15,7 @@ import (
 type BeginAct struct {
 	Who     id.Identity // the operator; empty if the command came through the node's admin socket
 	Address string      // the network address of the operator's client
-	UID     uint32      // the ID of the local OS user, if Who is empty
+	UID     uint32      // the ID of the local OS user, if the command came through the admin socket
 	User    string      // the name of the local OS user
 	Command string      // the command line, with secrets removed
 }

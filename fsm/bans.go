@@ -222,7 +222,7 @@ func (c RoomUnban) run(t *tx) Answer {
 // banned, so that they can always lift a ban.
 type Ban struct {
 	What    ban.Kind
-	Subject string      // an identity, or a network in the form of ban.Network
+	Subject string      // an identity, or a network in CIDR notation (see ban.Network)
 	For     id.Duration // the duration; zero means until it is lifted
 	Reason  string
 	By      id.Identity // the operator; empty if the command came through the node's admin socket

@@ -83,7 +83,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Operators:       limit(setting.LimitOperators) * 1000,
 		table.OwnerLog:        limit(setting.LimitTrail) * (boundedlog.KeyCost + boundedlog.EntryCost + 3*text),
 		table.Drafts:          draft.MaxAll,
-		table.EarlierDrafts:   0, // part of draft.MaxAll
+		table.EarlierDrafts:   0, // counted within the limit for all drafts, draft.MaxAll
 		table.Forgotten:       forgotten.MaxErasures * (boundedlog.KeyCost + boundedlog.EntryCost),
 		table.Origins:         origin.MaxAll,
 		table.Acts:            audit.MaxBytes + audit.MaxActs*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),

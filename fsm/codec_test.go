@@ -243,7 +243,7 @@ func TestEveryKindHasCommandSpec(t *testing.T) {
 
 // The By method sets the session and fencing token of a command just before the command gets its sequence number. It
 // must change no other field. SetIdle is the only such command without a token.
-func TestByFillsInSessionAndToken(t *testing.T) {
+func TestByMethodSetsOnlySessionAndToken(t *testing.T) {
 	for _, c := range sampleCommands() {
 		by, ok := c.(interface {
 			By(id.Session, id.Token) Command
@@ -477,7 +477,7 @@ func TestMaxReadPositionsFitInOneCommand(t *testing.T) {
 	}
 }
 
-func TestReadableRejectsOversizedField(t *testing.T) {
+func TestCommandWithOversizedFieldIsNotReadable(t *testing.T) {
 	note := func(n int) Command { return AddOperator{Identity: alice, Note: strings.Repeat("x", n)} }
 	if !Readable(note(MaxNote)) || Readable(note(MaxNote+1)) {
 		t.Error("a note is readable beyond its bound, or not up to it")

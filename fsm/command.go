@@ -5,7 +5,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Kind is a command's number in the log. Numbers are append-only and never reused.
+// Kind identifies the type of a command in the log. Existing values must not be renumbered or reused.
 type Kind byte
 
 // Kinds of commands.
@@ -240,9 +240,8 @@ func (p Proposal) Encode(dst []byte) []byte {
 	return e.Bytes()
 }
 
-// Readable reports whether replicas can decode c. Callers check it before they propose c,
-// because a command in the log that cannot be decoded stops every replica, and again at
-// each start.
+// Readable reports whether replicas can decode c. Callers must check it before they propose c, because an undecodable
+// command in the log stops every replica, even after a restart.
 func Readable(c Command) bool {
 	var e wire.Encoder
 	c.codeFields(e.Coder())

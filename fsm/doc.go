@@ -13,7 +13,7 @@
 //     for a grace period.
 //   - Expiry. [Tick] ends the leases and grace periods that are over in cluster time.
 //
-// docs/nickname.md follows them from the terminal to this package.
+// docs/nickname.md traces each of these steps from the terminal to this package.
 //
 // # Invariants
 //
@@ -37,10 +37,10 @@
 //
 // # Reading the code
 //
-// State.Apply (apply.go) reads the time stamp of an entry and runs its commands. Each subject has a file with its
-// commands, such as ownership.go, messages.go and rooms.go, and command.go lists them all. rights.go decides who may do
-// what in a room. State.NextEpoch (epoch.go) is not a command. It derives the state of a new cluster from the state
-// of a lost cluster.
+// State.Apply (apply.go) reads the timestamp of an entry and runs its commands. Each subject has a file with its
+// commands, such as ownership.go, messages.go and rooms.go, and command.go lists them all. rights.go decides who may
+// do what in a room. State.NextEpoch (epoch.go) is not a command. It derives the state of a new cluster from the
+// state of a lost cluster.
 //
 // Commands change tables. Each table is a small package: lease (nicknames, sessions and node leases), stream, room,
 // history, people (user records), keyring (users with several keys), profile, presence, ban, member, setting,

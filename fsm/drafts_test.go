@@ -13,7 +13,7 @@ import (
 
 func draftText(place string, all ...string) draft.Text { return draft.Text{Place: place, Lines: all} }
 
-func TestDraftIsRetainedUntilTakeDraft(t *testing.T) {
+func TestDraftIsRetainedUntilRestored(t *testing.T) {
 	st, a, b := newHarnessAtLevel(t, 2), incA+200, incB+200
 	s := sessionID(a, 1)
 	token := st.attach(s, alice, nick("alice")).Token

@@ -50,9 +50,9 @@ type Entry struct {
 	Proposals []Proposal
 }
 
-// EncodeEntry appends the canonical form of an entry to dst. body holds count proposals,
-// each as Proposal.Encode writes it, so a leader can forward what it has checked with
-// DecodeProposal.
+// EncodeEntry appends the canonical encoding of an entry to dst. body holds the proposals as encoded by
+// Proposal.Encode, and count is their number. A leader can therefore forward proposals that it has checked with
+// DecodeProposal without encoding them again.
 func EncodeEntry(dst []byte, s Stamp, count int, body []byte) []byte {
 	start := len(dst)
 	e := wire.NewEncoder(dst)

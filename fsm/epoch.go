@@ -14,10 +14,10 @@ import (
 	"moniker/fsm/turn"
 )
 
-// NextEpoch turns the state of a lost cluster into the state of a new cluster whose only node is self. The old
-// cluster may have advanced beyond this state, so the new epoch's fencing tokens and event IDs start above any that
-// the old cluster could have issued. Users retain their data. The expiry timers of nicknames without a session
-// restart, because their owners may have been online since this state was saved.
+// NextEpoch turns the state of a lost cluster into the state of a new cluster with the given member as its only node.
+// The old cluster may have advanced beyond this state, so the new epoch's fencing tokens and event IDs start above
+// any that the old cluster could have issued. Users retain their data. The expiry timers of nicknames without a
+// session restart, because their owners may have been online since this state was saved.
 //
 // NextEpoch is not a command. The new cluster's log begins after it. If it returns an error, the state must not be
 // used.

@@ -200,7 +200,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 	}
 }
 
-func TestNewEpochIsAuditedFromLevel2(t *testing.T) {
+func TestNewEpochIsAuditedSinceLevel2(t *testing.T) {
 	for _, s := range []*State{newHarness(t).s, sampleState(t), newLevel2SampleHarness(t).s} {
 		if err := s.BeginEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)

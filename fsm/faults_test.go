@@ -130,7 +130,7 @@ func (r *faultyReplica) rewriteNodeLeases(f func(lease.Incarnation) lease.Incarn
 }
 
 // rewriteIncarnationSection applies f to every incarnation in an encoded snapshot section, and returns the new
-// section. If last is not zero, it replaces the newest fencing token.
+// section. A non-zero token argument replaces the section's newest fencing token.
 func rewriteIncarnationSection(section []byte, f func(lease.Incarnation) lease.Incarnation, last id.Token) []byte {
 	t := lease.New(0)
 	t.Parts()[0].Code(wire.NewDecoder(section).Coder())

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// LearnHostKey records that an SSH client has learned a host key. The client is identified by Key, which the
+// LearnHostKey records that an SSH client has learned a host key. The Key field is the client's login key, which the
 // proposing node must have authenticated. The command needs no session, because a client learns host keys before its
 // session exists.
 type LearnHostKey struct {

@@ -32,7 +32,7 @@ func TestPerUserNickLimitIsEnforced(t *testing.T) {
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
 	st.wantNick("a2", lease.Free, "")
 	st.attach(sessionID(incB, 1), alice, nick("a3"))
-	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2) // her other session would still hold a3
+	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2) // alice's other session would still hold the nickname a3
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a1")})
 	st.attach(sessionID(incB, 2), bob, nick("b"))
 }
@@ -97,7 +97,7 @@ func TestGlobalNickAndSessionLimitsAreEnforced(t *testing.T) {
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("bob")}) // a rename does not increase the number of nicknames
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("n0")})
 	st.attach(sessionID(incB, 1), "SHA256:1", nick("n1"))
-	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10) // another session would still hold n1
+	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10) // another session would still hold the nickname n1
 	st.attach(sessionID(incB, 2), "SHA256:2", nick("n2"))
 	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 3), Identity: "SHA256:3", Nick: nick("n3")}, 12)
 	st.mustApply(incB, Detach{Session: sessionID(incB, 2)})
@@ -241,16 +241,16 @@ func TestMemberJoinTokenAndOperatorLimitsAreEnforced(t *testing.T) {
 	st.setSetting(setting.LimitTokens, 2)
 	st.setSetting(setting.LimitOperators, 2)
 	token := func(s string) Command { return MakeToken{ID: s, Role: member.NonVoter, TTL: id.Hour} }
-	st.mustApply(incA, token("t1")) // the used token of nodeB does not count
+	st.mustApply(incA, token("t1")) // the join token that nodeB has used does not count towards the limit
 	st.mustApply(incA, token("t2"))
 	st.wantLimitExceeded(incA, token("t3"), 2)
 	st.mustApply(incA, AddMember{"t1", "n3", "n3", "c:1", ""})
 	st.mustApply(incA, token("t3"))
 	st.wantLimitExceeded(incA, AddMember{"t2", "n4", "n4", "c:1", ""}, 3)
 	st.mustApply(incA, RemoveMember{"n3"})
-	st.wantLimitExceeded(incA, AddMember{"t2", "n4", "n4", "c:1", ""}, 3) // removed nodes count
+	st.wantLimitExceeded(incA, AddMember{"t2", "n4", "n4", "c:1", ""}, 3) // removed nodes count towards the member limit
 	st.wantLimitExceeded(incA, token("t4"), 2)
-	st.advanceTime(id.Hour) // expired tokens do not count
+	st.advanceTime(id.Hour) // expired join tokens do not count towards the limit
 	st.mustApply(incA, token("t4"))
 	if got := st.s.Members().Tokens(); len(got) != 1 {
 		t.Fatalf("tokens are %+v", got)

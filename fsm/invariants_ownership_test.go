@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestNickClaimEndToEnd(t *testing.T) {
+func TestClaimedNickIsExclusiveAndSurvivesReconnect(t *testing.T) {
 	st := newHarness(t)
 	a := st.attach(sessionID(incA, 1), alice, nick("alice"))
 	if got := st.wantNick("alice", lease.Held, alice); got.Token != a.Token {
@@ -180,7 +180,7 @@ func TestStaleFencingTokenIsRefused(t *testing.T) {
 			st.wantRefused(incB, command(a1, token), NoSession) // another incarnation's session
 			st.wantRefused(incA, command(sessionID(incA, 2), token), NoSession)
 			moved := st.mustApply(incA, Claim{a1, nick("al")}).Token
-			st.wantRefused(incA, command(a1, token), Fenced) // the token of her previous nickname
+			st.wantRefused(incA, command(a1, token), Fenced) // the fencing token belongs to alice's previous nickname
 			st.mustApply(incA, command(a1, moved))
 			st.mustApply(incA, Detach{Session: a1})
 			st.wantRefused(incA, command(a1, moved), NoSession)

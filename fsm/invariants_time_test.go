@@ -201,7 +201,7 @@ func TestLeaderStartExtendsLeaseOncePerRenewal(t *testing.T) {
 		t.Fatalf("a new leader moved the deadline to %d, want %d", got, want)
 	}
 	st.advanceTime(8 * id.Second)
-	st.startNewLeader() // another leader, before any renewal
+	st.startNewLeader() // a second leader is elected before any lease is renewed
 	if got := st.leaseDeadline(incA); got != want {
 		t.Fatalf("a second leader moved it again, to %d from %d", got, want)
 	}
@@ -224,7 +224,7 @@ func TestLeaderStartExtendsLeaseOncePerRenewal(t *testing.T) {
 	st2.renew(incA, incB)
 	st2.setSetting(setting.LeaseTTL, int64(ttl))
 	st2.renew(incB)
-	long := st2.leaseDeadline(incA) // SetSetting renewed the lease of A under the old ttl
+	long := st2.leaseDeadline(incA) // the SetSetting command renewed incA's lease with the old TTL
 	st2.advanceTime(id.Second)
 	st2.startNewLeader()
 	if got := st2.leaseDeadline(incA); got < long {
@@ -399,9 +399,9 @@ func TestClusterTimeAdvancesOnlyWithValidStamps(t *testing.T) {
 		want  id.Time
 		wall  id.Wall
 	}{
-		{Stamp{Term: 4, Now: 2000, Wall: 7}, 5, 1000, 1001}, // from a former leader
+		{Stamp{Term: 4, Now: 2000, Wall: 7}, 5, 1000, 1001}, // the stamp comes from a former leader
 		{Stamp{Term: 6, Now: 2000, Wall: 7}, 5, 1000, 1001},
-		{Stamp{Term: 5, Now: 999, Wall: 7}, 5, 1000, 1001}, // earlier than the current cluster time
+		{Stamp{Term: 5, Now: 999, Wall: 7}, 5, 1000, 1001}, // the stamp is earlier than the current cluster time
 		{Stamp{Term: 5, Now: -5, Wall: 7}, 5, 1000, 1001},
 		{Stamp{Term: 5, Now: 1001, Wall: 8}, 5, 1001, 8},
 		{Stamp{Term: 6, Now: 500, Wall: 9}, 6, 1001, 8}, // even a new leader cannot move time backwards

@@ -146,7 +146,7 @@ func TestRemovedFirstKeyStaysDenied(t *testing.T) {
 		st.wantRefused(incB, OpenCode{phoneSession, token, keyring.Proof{99}}, TooMany)
 		st.mustApply(incB, RemoveKey{phoneSession, token, key})
 	}
-	if n := st.s.Keys().Len(); n != 4 { // two removed keys, the first key and the phone
+	if n := st.s.Keys().Len(); n != 4 { // the rows are for two removed keys, alice's first key and her phone key
 		t.Fatalf("%d keys have a row", n)
 	}
 	st.wantRefused(incA, attachWithKey(sessionID(incA, 5), alice, "", "alice"), KeyDenied)
@@ -245,7 +245,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 	}
 	st.wantRefused(incA, attachWithKey(sessionID(incA, 2), alice, "", "alice"), KeyDenied)
 	st.wantRefused(incA, RevokeKey{alice, phone, bob}, LastKey)
-	st.mustApply(incA, AssignKey{alice, alice.First(), bob}) // the key was found again
+	st.mustApply(incA, AssignKey{alice, alice.First(), bob}) // alice has found her lost key
 	st.mustApply(incA, attachWithKey(sessionID(incA, 2), alice, "", "alice"))
 }
 
@@ -271,7 +271,7 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 }
 
 // Removing a key must cancel the user's pending code, because the code may have been created with the stolen key.
-func TestKeyRemovalCancelsPendingCodeFromLevel3(t *testing.T) {
+func TestKeyRemovalCancelsPendingCodeSinceLevel3(t *testing.T) {
 	for level, want := range map[uint64]Code{2: OK, 3: NoSuchCode} {
 		for _, byOperator := range []bool{false, true} {
 			st, a, b := newHarnessAtLevel(t, level), incA+200, incB+200
@@ -293,7 +293,7 @@ func TestKeyRemovalCancelsPendingCodeFromLevel3(t *testing.T) {
 	}
 }
 
-func TestAssignKeyDoesNotCountAsLoginFromLevel3(t *testing.T) {
+func TestAssignKeyDoesNotCountAsLoginSinceLevel3(t *testing.T) {
 	for level, want := range map[uint64]bool{2: true, 3: false} {
 		st, a := newHarnessAtLevel(t, level), incA+200
 		st.attach(sessionID(a, 1), alice, nick("alice"))

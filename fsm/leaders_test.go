@@ -19,9 +19,9 @@ type leaderSim struct {
 	faults         clockFaults
 	real           id.Time // simulated real time since the start
 	timeWithLeader id.Time // total time during which there was a working leader
-	anchor         id.Time
+	clockStart     id.Time
 	lastAdvance    id.Time // when the leader last advanced its clock
-	credit         id.Duration
+	clockElapsed   id.Duration
 	skew           id.Duration // the error of the leader's wall clock
 	booted         id.Time     // when the leader's process started
 	lastRenewal    id.Time     // when a renewal of nodeA was last accepted
@@ -74,7 +74,7 @@ func (r *leaderSim) run(duration id.Duration) *violation {
 // electLeader starts a new leader.
 func (r *leaderSim) electLeader() {
 	r.term++
-	r.anchor, r.lastAdvance, r.credit = r.s.Time(), r.real, 0
+	r.clockStart, r.lastAdvance, r.clockElapsed = r.s.Time(), r.real, 0
 	r.skew = id.Duration(r.rand.IntN(120)-60) * id.Second
 	r.booted = r.real - id.Time(r.rand.IntN(100))*id.Time(id.Second)
 	if r.faults.stepsBack {
@@ -90,14 +90,14 @@ func (r *leaderSim) advanceClock() id.Time {
 	if !r.faults.noCap {
 		elapsed = min(elapsed, id.Second)
 	}
-	r.credit += elapsed
+	r.clockElapsed += elapsed
 	switch {
 	case r.faults.wallClock:
 		return r.real.Add(r.skew)
 	case r.faults.noAnchor:
 		return r.real - r.booted
 	}
-	return r.anchor.Add(r.credit)
+	return r.clockStart.Add(r.clockElapsed)
 }
 
 func (r *leaderSim) applyCommands(cs ...Command) Outcome {
@@ -139,8 +139,8 @@ func simulateLeaders(t testing.TB, seed uint64, rules clockFaults) *violation {
 	return r.run(5 * id.Minute)
 }
 
-// Through all changes of leaders, a node that renews keeps its lease, and a dead node
-// loses it.
+// Across any sequence of leader changes, a node that renews its lease must retain it, and a dead node's lease must
+// expire.
 func TestLeasesExpireOnTimeThroughLeaderChanges(t *testing.T) {
 	t.Parallel()
 	for seed := range long.Size[uint64](20, 50, 200) {

@@ -229,7 +229,7 @@ func TestUserWithOnlyExecSessionGetsOfflineNotice(t *testing.T) {
 	}
 }
 
-func TestMutedBotCannotBeCalledFromLevel3(t *testing.T) {
+func TestMutedBotCannotBeCalledSinceLevel3(t *testing.T) {
 	st := newHarnessAtLevel(t, 2)
 	user, tea := st.logIn("alice", ForUser), st.logIn("tea", ForUser)
 	tea.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})

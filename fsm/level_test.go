@@ -124,7 +124,7 @@ func TestLevel1EncodingStaysBackwardCompatible(t *testing.T) {
 		t.Fatalf("%s with a level is %s", hex.EncodeToString(old), hex.EncodeToString(leveled))
 	}
 	zero := append(bytes.Clone(old), 0)
-	zero[10]++ // the length of the command
+	zero[10]++ // this byte holds the length of the command
 	if _, err := DecodeEntry(wrapInEntry(zero)); err == nil {
 		t.Fatal("a level of zero has two encodings")
 	}

@@ -51,7 +51,7 @@ func TestRegisterIsCompareAndSwap(t *testing.T) {
 	st.attach(sessionID(inc2, 1), alice, nick("alice"))
 }
 
-func TestRemoveMember(t *testing.T) {
+func TestRemovedMemberLosesLeaseAndCannotRejoin(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	st.attach(s, alice, nick("alice"))
@@ -108,7 +108,7 @@ func TestNodeRemovedAtLevel1IsRetained30DaysFromUpgrade(t *testing.T) {
 	st.mustApply(71, ForgetMember{nodeB})
 }
 
-func TestJoinTokens(t *testing.T) {
+func TestJoinTokenAdmitsOneNodeAndExpires(t *testing.T) {
 	st := newHarness(t)
 	const c, d = id.Node("SHA256:nodeC"), id.Node("SHA256:nodeD")
 	add := func(token string, n id.Node, name string) Command { return AddMember{token, n, name, "x:1", ""} }
@@ -179,7 +179,7 @@ func TestSettingsAreValidatedAgainstEachOther(t *testing.T) {
 	}
 }
 
-func TestReadPositions(t *testing.T) {
+func TestOnlyValidAndNewerReadPositionsAreStored(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	ta := st.attach(a, alice, nick("alice")).Token
@@ -203,7 +203,7 @@ func TestReadPositions(t *testing.T) {
 		t.Fatalf("it went back to %v", got)
 	}
 	for _, ahead := range []id.Event{{Index: st.index + 1, Sub: 1 << 31}, {Index: st.index + 5}, {Index: 1 << 60, Sub: 1}} {
-		renew(incB, Position{1, "#lobby", ahead}) // beyond the newest entry
+		renew(incB, Position{1, "#lobby", ahead}) // a position beyond the newest entry is ignored
 		if got := place(bob, "#lobby"); got != later {
 			t.Fatalf("it went ahead to %v", got)
 		}

@@ -24,7 +24,7 @@ type Post struct {
 	Token   id.Token
 	Room    string      // the room, such as "#lobby"; empty for a direct message
 	To      string      // the normalised nickname of the recipient of a direct message
-	Owner   id.Identity // the expected owner of To; if set, the post is refused when the owner differs
+	Owner   id.Identity // the expected owner of the recipient's nickname; if set, the post is refused when the owner differs
 	Emote   bool
 	Text    string
 	Line    string // an optional idempotency key chosen by the sender, so that a retry is not posted twice
@@ -278,8 +278,8 @@ func (c Amend) run(t *tx) Answer {
 	return t.amendMessage(c, s, m, countMessagesFrom(since, s.Identity))
 }
 
-// amendMessage edits or deletes m if the session's user is allowed to. ownCount is the number of messages by that
-// user from m onwards.
+// amendMessage edits or deletes message m if the session's user has permission. ownCount is the number of that user's
+// messages in the place, counting from m to the newest.
 func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount int) (a Answer) {
 	e := turn.Event{
 		Kind: turn.Amended, Emote: m.Emote, Verbatim: m.Verbatim, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
@@ -307,8 +307,9 @@ func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount 
 	return okWithEvent(t.replaceMessage(m, e))
 }
 
-// DeleteMessage deletes a message of any age. It requires the same permissions as Amend. The proposer copies Wall,
-// From, Nick, To and ToNick from its archive. These fields are used only if the message is no longer in memory.
+// DeleteMessage deletes a message of any age. It requires the same permissions as Amend. The proposer fills in the
+// message's time, author and recipient from its archive. These fields are used only if the message is no longer in
+// memory.
 type DeleteMessage struct {
 	Session id.Session
 	Token   id.Token

@@ -111,7 +111,7 @@ func TestOnlyAuthorsCanEdit(t *testing.T) {
 	st.wantRefused(incB, React{c, tok, place, direct, "+1", true}, NotInRoom)
 }
 
-func TestAmendIsFenced(t *testing.T) {
+func TestAmendRequiresCurrentFencingToken(t *testing.T) {
 	st := newChatHarness(t)
 	posted := st.postAsAlice("mine")
 	late := st.amendAsAlice(posted, "late")

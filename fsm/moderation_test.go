@@ -83,7 +83,7 @@ func TestBlockedNickCannotBeClaimedUntilPermitted(t *testing.T) {
 	bad := nickWithSkeletons("sh1thead", "shithead")
 	st.mustApply(upgradedIncB, Claim{b, bad})
 	st.mustApply(upgradedIncA, RenameName{"sh1thead", nick("guest7"), ""})
-	st.wantRefused(upgradedIncB, Claim{b, bad}, Unwanted) // it would undo the operator's renaming
+	st.wantRefused(upgradedIncB, Claim{b, bad}, Unwanted) // this claim would undo the operator's rename
 	st.wantRefused(upgradedIncB, Claim{b, nickWithSkeletons("shithead", "shithead")}, Unwanted)
 	st.mustApply(upgradedIncA, Claim{a, bad}) // the nickname is blocked only for bob
 	st.mustApply(upgradedIncA, RefuseName{bad, alice})

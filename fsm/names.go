@@ -321,9 +321,9 @@ func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
 	return Answer{Code: OK}
 }
 
-// checkNickLimits reports whether an identity may own one more nickname, and returns the refusal if not. vacated is a
-// nickname that the identity is about to leave, or "". From feature level 2 on, nicknames in their grace period do not
-// count, because their owner did not choose to keep them.
+// checkNickLimits reports whether an identity may own one more nickname, and returns the refusal if not. The vacated
+// argument is the old nickname in a rename, and empty otherwise. From feature level 2 on, nicknames in their grace
+// period do not count, because their owner did not choose to keep them.
 func (t *tx) checkNickLimits(who id.Identity, vacated string) (Answer, bool) {
 	owned := int64(len(t.lease.Owned(who)))
 	if t.meta.level >= 2 {

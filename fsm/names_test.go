@@ -35,7 +35,7 @@ func TestClaimIsAtomic(t *testing.T) {
 	}
 }
 
-func TestClaimMovesThisSessionOnly(t *testing.T) {
+func TestClaimRenamesOnlyIssuingSession(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
@@ -119,7 +119,7 @@ func TestClaimOfCurrentNickUpdatesDisplayForm(t *testing.T) {
 	}
 }
 
-func TestOperatorFreesName(t *testing.T) {
+func TestOperatorCanForceNickRelease(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
@@ -141,7 +141,7 @@ func TestOperatorFreesName(t *testing.T) {
 
 // FreeName immediately releases a nickname that is in its grace period or has sessions only on an ended incarnation.
 // The later cleanup does not affect the new owner.
-func TestOperatorFreesNameWithoutLiveSession(t *testing.T) {
+func TestOperatorCanReleaseNickWithoutLiveSession(t *testing.T) {
 	for _, swept := range []bool{false, true} {
 		st := newHarness(t)
 		st.attach(sessionID(incA, 1), alice, nick("alice"))
@@ -164,7 +164,7 @@ const registrationTTL = 90 * id.Day
 
 // A registered nickname is first held, then in its grace period, and then reserved for its owner. Claiming the
 // reserved nickname grants a new fencing token. The reservation expires after registration.ttl without use.
-func TestRegisteredNameIsReserved(t *testing.T) {
+func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	token := st.attach(s, alice, nick("alice")).Token
@@ -264,7 +264,7 @@ func TestReservedNicksCountTowardsLimits(t *testing.T) {
 	st.wantLimitExceeded(incA, Claim{s, nick("a3")}, 10)
 }
 
-func TestGiveUpReleasesNickWithoutSession(t *testing.T) {
+func TestOwnerCanReleaseNickThatHasNoSession(t *testing.T) {
 	st := newHarness(t)
 	s, other := sessionID(incA, 1), sessionID(incB, 1)
 	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
@@ -285,7 +285,7 @@ func TestGiveUpReleasesNickWithoutSession(t *testing.T) {
 	st.wantNick("work", lease.Free, "")
 }
 
-func TestOperatorReservesName(t *testing.T) {
+func TestOperatorCanReserveNick(t *testing.T) {
 	st := newHarness(t)
 	const carol = id.Identity("SHA256:carol")
 	st.mustApply(incA, ReserveName{nick("carol"), carol, alice}) // the owner was never online
@@ -328,7 +328,7 @@ func TestNickGetsGracePeriodAfterRenameOrQuit(t *testing.T) {
 		}
 	}
 	st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("a2")}, Taken)
-	st.attach(sessionID(incA, 2), alice, nick("a4")) // a3 and a4 are in use, which is the limit
+	st.attach(sessionID(incA, 2), alice, nick("a4")) // alice now holds a3 and a4, which reaches her nickname limit
 	st.wantRefused(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a5")}, TooMany)
 	st.mustApply(incA, Detach{Session: sessionID(incA, 2), How: SaidBye})
 	st.wantEvents(turn.Detached, turn.Graced)

@@ -26,9 +26,9 @@ func (c LeaderStart) run(t *tx) Answer {
 	return okWithEvent(t.Emit(turn.Event{Kind: turn.LeaderStarted, Node: c.Node}))
 }
 
-// Register starts a new incarnation of a node if Replaces is its current one
-// (compare-and-swap). The replaced incarnation ends at once, because its process is gone.
-// Register also updates the node's addresses and version.
+// Register starts a new incarnation of a node. It is a compare-and-swap that succeeds only if the Replaces field
+// names the node's current incarnation. The replaced incarnation ends at once, because its process is gone. Register
+// also updates the node's addresses and version.
 type Register struct {
 	Node        id.Node
 	Incarnation id.Incarnation

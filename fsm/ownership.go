@@ -11,17 +11,17 @@ import (
 	"moniker/fsm/wire"
 )
 
-// This file has the life of a nickname, in order:
+// This file holds the commands for each stage in the life of a nickname:
 //
 //	claim    Attach at a login, Claim at a rename. checkOwnership refuses a second owner.
 //	renew    Renew
 //	release  Release at once, Detach after a grace period
 //	expiry   Tick
 //
-// docs/nickname.md follows each of them through the other layers.
+// docs/nickname.md traces each stage through the other layers.
 
 // Attach claims a nickname for a new session. A free nickname is granted with a new fencing token. If the identity
-// already owns the nickname, the session joins it and the token stays.
+// already owns the nickname, the session is added to it and the token does not change.
 //
 // The claim is refused if another identity owns the nickname or a look-alike, if the user may not log in, or if a
 // limit is reached. At limit.sessions, older sessions of the identity may be evicted instead.
@@ -51,8 +51,8 @@ func (c Attach) run(t *tx) Answer {
 	return answer
 }
 
-// checkClaim reports whether an identity may claim a nickname, and returns the refusal if not. At a rename, vacated
-// is the nickname that the identity is about to leave. It does not count against the limits.
+// checkClaim reports whether an identity may claim a nickname, and returns the refusal if not. In a rename, the
+// vacated argument is the old nickname, which does not count against the limits.
 func (t *tx) checkClaim(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
 	if t.lease.Name(nick.Key).Owner != who && !t.isClusterOperator(who) && t.refused.Refuses(nick.Skeletons, who) {
 		return refuse(Unwanted), false // an operator has blocked the nickname
@@ -252,7 +252,7 @@ func (c Release) codeFields(x *wire.Coder) Command {
 type Detach struct {
 	Session id.Session
 	Reads   []Position
-	How     Parting // LinkLost or, from level 2 on, SaidBye or Finished
+	How     Parting // why the session ends; values other than LinkLost (SaidBye and Finished) require level 2
 }
 
 func (c Detach) run(t *tx) Answer {
@@ -281,9 +281,9 @@ func (c Detach) codeFields(x *wire.Coder) Command {
 	return c
 }
 
-// Tick is the only command that lets anything expire. It compares deadlines with the time that the leader has stamped
-// on its entry, and ends node leases, their sessions, grace periods and bans. From feature level 2 on, it also removes
-// expired key codes and drafts, and rows that exceed a lowered limit.
+// Tick expires node leases, their sessions, grace periods and bans. No other command expires anything. Tick compares
+// deadlines with the leader's timestamp on its entry. From feature level 2 on, it also removes expired key codes and
+// drafts, and rows that exceed a lowered limit.
 //
 // The leader puts Tick last in a batch, so that renewals in the same batch count.
 type Tick struct{}

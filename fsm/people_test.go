@@ -167,7 +167,7 @@ func TestAwayStatusLastsUntilCleared(t *testing.T) {
 	st.wantEvents(turn.Said) // posting does not clear an explicit away status
 	st.wantAway(alice, since, "lunch")
 	st.reloadFromSnapshot()
-	st.mustApply(incB, SetAway{b, tok, false, ""}) // from another terminal, on another node
+	st.mustApply(incB, SetAway{b, tok, false, ""}) // alice clears the status from a terminal on another node
 	st.wantEvents(turn.PresenceChanged)
 	st.wantAway(alice, 0, "")
 	st.mustApply(incB, SetAway{b, tok, false, ""})

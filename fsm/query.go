@@ -2,8 +2,8 @@ package fsm
 
 import "moniker/fsm/setting"
 
-// Query calls read with the state and returns its result. view is the View method of a replica, which holds the
-// state's read lock during the call. So read must not block or call view again.
+// Query runs the read function on a replica's state and returns the result. The view argument is the replica's View
+// method, which holds the state's read lock. The read function must therefore not block or call View again.
 func Query[T any](view func(func(*State)), read func(*State) T) T {
 	var result T
 	view(func(s *State) { result = read(s) })

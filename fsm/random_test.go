@@ -187,7 +187,7 @@ func (g *logGenerator) randomSettingCommand() SetSetting {
 	case setting.RegistrationTTL:
 		value = int64(id.Hour)
 	case setting.Allowlist:
-		value = count(0, 1) * count(0, 1) * count(0, 1) // mostly off
+		value = count(0, 1) * count(0, 1) * count(0, 1) // the setting is usually off
 	}
 	return SetSetting{name, value, g.randomIdentity()}
 }

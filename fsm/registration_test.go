@@ -85,5 +85,5 @@ func TestAutomaticRegistrationDoesNotBypassRegisteredOnlyMode(t *testing.T) {
 	st.mustApply(incA+200, SetSetting{setting.Registered, 1, ""})
 	st.wantRefused(incA+200, Attach{Session: sessionID(incA+200, 999), Identity: bob, Nick: nick("bob")}, Unregistered)
 	st.mustApply(v.s.Incarnation, Release{Session: v.s})
-	st.logIn("alice", ForUser) // /release has not locked her out
+	st.logIn("alice", ForUser) // alice can still log in after /release
 }

@@ -27,14 +27,15 @@ func (s *State) Retention() Retention {
 // MaxFloors is the maximum number of low watermarks in one Expire command.
 const MaxFloors = 100
 
-// Floor is a low watermark for retention. The messages of Place up to and including Through have expired.
+// Floor is a low watermark for retention. A place's messages have expired up to and including the event in the
+// Through field.
 type Floor struct {
 	Place   string // empty for all places
 	Through id.Event
 
-	// If the watermark results from a room's own retention period, Keeps is that period and Made is the event that
-	// created the room. Such a watermark does not affect earlier rooms with the same name. Otherwise both fields are
-	// zero.
+	// The Keeps and Made fields are set only if the watermark results from a room's own retention period. They hold
+	// that period and the event that created the room. Such a watermark does not affect earlier rooms with the same
+	// name.
 	Keeps id.Duration
 	Made  id.Event
 }
@@ -105,12 +106,12 @@ func (t *tx) emitExpiry(f Floor) {
 
 // These are the minimum and maximum retention periods of a room.
 const (
-	MinKeeps = id.Minute // expired messages are checked for about once a minute
+	MinKeeps = id.Minute // the check for expired messages runs about once a minute
 	MaxKeeps = setting.MaxAge
 )
 
-// RoomRetain sets the retention period of a room on behalf of a room operator. Keeps is the period (see
-// room.Room.Keeps), and must not exceed retention.age. The value room.KeepsNothing erases the room's messages
+// RoomRetain sets the retention period of a room on behalf of a room operator. The Keeps field holds the period (see
+// room.Room.Keeps), which must not exceed retention.age. The value room.KeepsNothing erases the room's messages
 // immediately.
 type RoomRetain struct {
 	Session id.Session

@@ -91,7 +91,7 @@ func TestRoomsCannotLookAlike(t *testing.T) {
 	for _, who := range []id.Identity{alice, bob} {
 		c.mustApply(incA, c.partCommand(who, "#ops"))
 	}
-	c.mustApply(incA, enter(clara, "#0ps", "0ps", "ops")) // the other room is gone
+	c.mustApply(incA, enter(clara, "#0ps", "0ps", "ops")) // the look-alike room has been deleted
 	c.wantRefused(incA, enter(alice, "#x", "", "x"), BadName)
 	c.wantRefused(incA, enter(alice, "#x", "x", ""), BadName)
 }
@@ -404,7 +404,7 @@ func TestBanTakesEffectWhenOperatorIsRemoved(t *testing.T) {
 	c.wantEvents(turn.OperatorRemoved, turn.Detached, turn.Graced, turn.RoomParted)
 }
 
-func TestAllowlist(t *testing.T) {
+func TestAllowlistAdmitsOnlyListedUsersAndOperators(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, Allow{bob, "a friend", alice})
 	c.mustApply(incA, AddOperator{clara, "", ""})

@@ -81,7 +81,7 @@ func (r *faultyReplica) restart() error {
 }
 
 // runChecksOnRandomLog applies a random log to a replica with the given fault. It returns the first failure reported
-// by each check. If wanted names any checks, it stops as soon as all of them have failed.
+// by each check. If check names are given, it stops as soon as all of those checks have failed.
 func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, f fault, m commandMix, entries int, wanted ...string) map[string]string {
 	begin := newHarnessAllowingGuests(t)
 	correct, err := Restore(begin.s.Image().Encode())

@@ -12,9 +12,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// SetSecret registers the shared secret with which nodes join, or revokes it if Fingerprint is empty. If First is
-// set, the command is refused when a secret has already been set or revoked in this epoch. This prevents a node from
-// overriding an operator's change.
+// SetSecret registers the shared secret with which nodes join, or revokes it if the fingerprint is empty. If the
+// First flag is set, the command is refused when a secret has already been set or revoked in this epoch. This
+// prevents a node from overriding an operator's change.
 type SetSecret struct {
 	Fingerprint string
 	First       bool
@@ -77,7 +77,7 @@ type AdmitMember struct {
 	Name        string
 	Peer        string
 	SSH         string
-	Forget      id.Node // a removed node, no longer in the Raft configuration, whose record is deleted if limit.members is reached
+	Forget      id.Node // a removed node whose record is deleted if limit.members is reached; it must have left the Raft configuration
 }
 
 // Kind implements Command.

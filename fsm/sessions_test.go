@@ -120,7 +120,7 @@ func TestKickStartsGracePeriod(t *testing.T) {
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
 	st.attach(b, alice, nick("alice"))
-	st.mustApply(incB, Kick{a, bob}) // through another node
+	st.mustApply(incB, Kick{a, bob}) // the kick is proposed by a different node than the session's
 	st.wantEvents(turn.Detached)
 	if e := st.last.Events[0]; e.Why != turn.ByOperator || e.Session != a {
 		t.Fatalf("told %+v", e)
@@ -138,7 +138,7 @@ func TestKickStartsGracePeriod(t *testing.T) {
 	st.wantRefused(incA, Kick{id.Session{Incarnation: 9, Number: 9}, ""}, NotThere)
 }
 
-// A session under an ended incarnation cannot be kicked.
+// A session of an ended incarnation cannot be kicked.
 func TestKickIgnoresEndedSessions(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))

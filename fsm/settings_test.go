@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestMessageOfTheDay(t *testing.T) {
+func TestMotdIsStoredAndLengthLimited(t *testing.T) {
 	st := newHarnessAllowingGuests(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.mustApply(incA, SetMotd{"disks are changed at noon", alice})

@@ -103,7 +103,7 @@ type actionFixture struct {
 
 func newActionFixture(s *fronttest.Fixture) *actionFixture {
 	for _, name := range []string{"dave", "erin", "frank", "grace"} {
-		s.Others[name], _ = s.Attach(name)
+		s.OtherSessions[name], _ = s.Attach(name)
 		if name != "dave" {
 			s.JoinRoom(name, "ops")
 		}
@@ -258,7 +258,7 @@ func checkActionsAreRateLimited(s *fronttest.Fixture) {
 	}
 }
 
-func TestBotModerationRequests(t *testing.T) {
+func TestBotModerationRequestsAreValidatedAndApplied(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		newActionFixture(s)
 		p := s.OpenJSONClient()
@@ -351,7 +351,7 @@ func TestBotRequestsWithMalformedFieldsGetReplies(t *testing.T) {
 		for _, do := range slices.DeleteFunc(p.Hello.Requests, func(do string) bool { return do == "quit" || do == "leave" || do == "delete" }) {
 			for i, v := range odd {
 				for j, change := range changes {
-					if len(v) > 1000 && j != 3 && (i+j+len(do))%4 != 0 { // long lines take most of the time
+					if len(v) > 1000 && j != 3 && (i+j+len(do))%4 != 0 { // skip most cases with long values, because they are slow
 						continue
 					}
 					r := fronttest.Req{Do: do, ID: "odd", Room: "#ops", Of: fronttest.EventID(g.mine), Text: "x", Nick: "carol"}

@@ -33,12 +33,12 @@ type alertSim struct {
 	*simulation
 	bot       *actor
 	transport *http.Transport
-	posts     map[string][]*alertPost // by room, in the order of their arrival
+	posts     map[string][]*alertPost // the posts sent to each room, in order of arrival
 	texts     int
 	cases     map[alertCase]int
 }
 
-// newAlertSim starts the webhook, under the default rate limit.
+// newAlertSim returns an alert simulation and starts its webhook with the default rate limit.
 func newAlertSim(w *simulation, cases map[alertCase]int) *alertSim {
 	d := &alertSim{simulation: w, bot: w.addActor("alerts", "webhook", alertRooms...), posts: map[string][]*alertPost{}, cases: cases}
 	d.users = []*actor{d.bot}

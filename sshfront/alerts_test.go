@@ -49,7 +49,7 @@ func TestNoAlertIsLost(t *testing.T) {
 	}
 }
 
-// alertCase is an outcome that at least one post must have for the test run to be valid.
+// alertCase is an outcome that the test must cover. A run is valid only if each case occurs for at least one post.
 type alertCase string
 
 const (

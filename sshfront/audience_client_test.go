@@ -55,7 +55,7 @@ func (p *simTerminal) runSSH(ctx context.Context, name, node string) error {
 		return err
 	}
 	s.Stdout, s.Stderr = p.screen, p.screen
-	in, _ := s.StdinPipe() // if one of these fails, Shell fails
+	in, _ := s.StdinPipe() // errors are ignored here, because starting the shell would fail too
 	_ = s.Setenv("NO_COLOR", "1")
 	if p.clientKind != withoutPty {
 		width, height := p.screen.size()

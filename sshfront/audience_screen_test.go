@@ -32,7 +32,7 @@ var (
 // scrollScreen emulates a terminal with scrollback and records when each row was drawn. It supports only single-width
 // characters. It exists because rig.Screen would dominate the run time.
 type scrollScreen struct {
-	answers chan<- []byte // the terminal's input
+	answers chan<- []byte // receives the terminal's replies to queries, which become its input
 	cooked  bool          // a line feed implies a carriage return
 
 	mu      sync.Mutex
@@ -227,8 +227,8 @@ func (s *scrollScreen) hasNoticeSince(t time.Time) bool {
 	})
 }
 
-// hasAnswerSince reports whether a notice or the heading of a place was drawn at or after t.
-func (s *scrollScreen) hasAnswerSince(t time.Time) bool {
+// hasResponseSince reports whether a notice or the heading of a place was drawn at or after t.
+func (s *scrollScreen) hasResponseSince(t time.Time) bool {
 	return s.hasNoticeSince(t) || slices.ContainsFunc(s.visibleRows(), func(row scrollRow) bool {
 		return !row.at.Before(t) && headingPattern.MatchString(row.String())
 	})

@@ -173,7 +173,7 @@ func (p *typist) switchPlace() {
 	}
 	switch {
 	case !hasty || shown.place == "" || markPattern.MatchString(shown.draft):
-	case shown.place != before || how == "Alt-A" || p.screen.hasAnswerSince(pressed):
+	case shown.place != before || how == "Alt-A" || p.screen.hasResponseSince(pressed):
 		intended = p.promptAudience()
 		intended.certain = false
 		if shown.draft == "" {
@@ -197,7 +197,7 @@ func (p *typist) writeToAudience(intended audience, how, command string) {
 	begun := time.Now()
 	p.typeText(command)
 	if draft := p.screen.prompt().draft; command != "" && strings.HasPrefix(draft, "/msg ") && len(strings.Fields(draft)) == 2 {
-		intended.places = append(intended.places, p.lineAudience(draft).places...) // the prompt names the partner
+		intended.places = append(intended.places, p.lineAudience(draft).places...) // the prompt shows the recipient's nickname
 	}
 	style := oneOf(d, "typed", "typed", "typed", "typed", "with a pause", "pasted", "pasted without brackets")
 	if command == "/edit " && style == "pasted without brackets" { // each later line would be sent as a separate message
@@ -390,7 +390,7 @@ func (p *typist) replyAudience() (intended audience) {
 			continue
 		}
 		e := p.messageInRow(row)
-		if e == nil { // the rest of an interrupted line
+		if e == nil { // the message has no mark, because it is the rest of an interrupted line
 			intended.places = append(intended.places, p.d.conversationsWithNickOwners(p.actor, m[2], p.d.start, row.at)...)
 			continue
 		}
@@ -429,7 +429,7 @@ func (p *typist) editAudience() audience {
 		}
 		e := p.messageInRow(row)
 		if s := row.String(); e == nil && timedPattern.MatchString(s) && (strings.Contains(s, "[to ") || strings.Contains(s, p.name+"  ")) {
-			break // the rest of an interrupted line, without a mark
+			break // the message has no mark, because it is the rest of an interrupted line
 		}
 		if e == nil || e.Identity != p.who {
 			continue

@@ -85,17 +85,17 @@ type textMark struct {
 
 // actor is a user in a simulation.
 type actor struct {
-	login      string // determines the SSH key, and is the initial nickname
-	clientKind string
-	who        id.Identity
-	name       string
-	rooms      map[string]bool
-	left       map[string]time.Time
-	disturbed  time.Time // the end of the last disturbance
-	refused    time.Time // when the user last entered a text that was legitimately refused
-	died       time.Time // when the user's node last died
-	trace      []string
-	screenText func() string // returns the screen; may be nil
+	login          string // determines the SSH key, and is the initial nickname
+	clientKind     string
+	who            id.Identity
+	name           string
+	rooms          map[string]bool
+	left           map[string]time.Time
+	disturbedUntil time.Time // the end of the last disturbance
+	refusedAt      time.Time // when the user last entered a text that was legitimately refused
+	nodeDiedAt     time.Time // when the user's node last died
+	trace          []string
+	screenText     func() string // returns the screen; may be nil
 }
 
 // conversationPlace returns the place of the conversation with another user.
@@ -135,7 +135,7 @@ func (c *audienceChecker) reportViolation(x *markedText, invariant, format strin
 	}
 	x.reported = true
 	a := x.writer
-	if a.died.After(x.begun) {
+	if a.nodeDiedAt.After(x.begun) {
 		x.how += ", across a failover"
 	}
 	details := strings.Join(a.trace[max(0, len(a.trace)-20):], "\n")
@@ -252,14 +252,14 @@ func (c *audienceChecker) checkOutput(reader *actor, by, output string) {
 func (c *audienceChecker) checkOutcome(x *markedText, informed bool) {
 	c.entered++
 	name := x.marks[0].intended.name
-	undisturbed := x.mustPost && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || c.isNickStable(name))
-	due := undisturbed && x.begun.Sub(x.writer.refused) > readingTime
+	undisturbed := x.mustPost && x.begun.Sub(x.writer.disturbedUntil) > recoveryTime && (name == "" || c.isNickStable(name))
+	due := undisturbed && x.begun.Sub(x.writer.refusedAt) > readingTime
 	if due {
 		c.undisturbed++
 	}
 	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.posted == nil })
 	if missing >= 0 && !undisturbed {
-		x.writer.refused = x.marks[missing].entered
+		x.writer.refusedAt = x.marks[missing].entered
 	}
 	switch {
 	case missing < 0:

@@ -20,7 +20,7 @@ func TestUnexpectedOrMissingProxyHeaderIsRefusedAndLogged(t *testing.T) {
 		{"192.0.2.1", fronttest.ProxyHeader(2, "192.0.2.9"), stray, "192.0.2.1"},
 		{fronttest.Balancer, fronttest.ProxyHeader(2, "192.0.2.1") + fronttest.ProxyHeader(1, "192.0.2.9"), stray, "192.0.2.1"},
 		{fronttest.Balancer, "SSH-2.0-x\r\n", missing, fronttest.Balancer},
-		{fronttest.Balancer, "", missing, fronttest.Balancer}, // a client that lets the server speak first
+		{fronttest.Balancer, "", missing, fronttest.Balancer}, // a client that waits for the server to send its version first
 		{fronttest.Balancer, "PROXY TCP4 192.0.2.1 nowhere 1 2\r\n", "malformed", fronttest.Balancer},
 		{fronttest.Balancer, "PROXY TCP4 192.0", "malformed", fronttest.Balancer},
 		{fronttest.Balancer, fronttest.LocalV2[:14] + "\xff\xff", "malformed", fronttest.Balancer},

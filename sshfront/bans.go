@@ -60,7 +60,7 @@ func (s *Server) enforceBans(ctx context.Context) {
 		if now := s.bannedNetworks(); now != seen || operatorRemoved {
 			seen = now
 			for _, c := range s.open.list() {
-				for _, sess := range c.sessions() { // a command checks for bans itself
+				for _, sess := range c.sessions() { // exec commands are skipped, because they check for bans themselves
 					sess.CheckBan()
 				}
 			}

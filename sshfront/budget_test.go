@@ -155,7 +155,7 @@ func TestClientThatIgnoresItsEvictionIsDropped(t *testing.T) {
 	})
 }
 
-// discardingConn discards all incoming data while its on field is true.
+// discardingConn is a connection that can be switched to discard all incoming data.
 type discardingConn struct {
 	net.Conn
 	on atomic.Bool

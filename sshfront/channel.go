@@ -36,7 +36,7 @@ type channel struct {
 	ctx         context.Context // ends with the channel
 	hangUp      context.CancelFunc
 	term        session.Terminal
-	interactive bool   // the terminal has a size and modes; `ssh -tt` with piped input sends neither, and libraries usually no modes
+	interactive bool   // the client sent a terminal size and modes; `ssh -tt` with piped input sends neither, and most libraries send no modes
 	state       []byte // encoded state of a terminal that is resumed from another node
 	stateErr    error  // why the resume state was refused
 	started     bool
@@ -45,7 +45,7 @@ type channel struct {
 	done        chan struct{} // closed when the server has closed the channel
 	startTimer  *time.Timer   // drops the connection if nothing is started in time
 
-	abandoned atomic.Bool // a stuck write was abandoned; see output
+	abandoned atomic.Bool // a write to the channel got stuck and was abandoned; see the output type
 
 	chargedBytes atomic.Int64                // bytes that are charged to the connection
 	isSession    atomic.Bool                 // the channel runs a session, not a command or a bot
@@ -67,7 +67,7 @@ func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 		done: make(chan struct{}), evicted: make(chan struct{}),
 	}
 	h.ssh = channelWithReader{ch, h.in}
-	h.client.Bare = c.bare
+	h.client.Bare = c.bareKey
 	h.term.Resize(0, 0)
 	h.startTimer = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(dropNoSession) })
 	return h
@@ -75,7 +75,7 @@ func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 
 // serve handles requests until the client closes the channel. It returns once the server has closed the channel too.
 func (h *channel) serve(reqs <-chan *ssh.Request) {
-	h.wg.Go(h.conn.account.NewInput(h.ssh.Stderr()).Discard) // a client can send extended data, too
+	h.wg.Go(h.conn.account.NewInput(h.ssh.Stderr()).Discard) // discard the stderr stream, which a client can write to as well
 	for evicted := h.evicted; reqs != nil; {
 		select {
 		case r, ok := <-reqs:

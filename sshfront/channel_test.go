@@ -21,7 +21,7 @@ import (
 	"moniker/sshfront/record"
 )
 
-func TestSessionWithoutPTY(t *testing.T) {
+func TestSessionWithoutPTYPostsLinesAndPrintsPlainText(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	p := h.LogInWithKey("alice", "alice", false)
@@ -120,7 +120,7 @@ func TestPipedSessionFailsIfNicknameIsRefused(t *testing.T) {
 	}
 }
 
-func TestPtySizeZero(t *testing.T) {
+func TestZeroOrHugePTYSizeIsTolerated(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	p := h.OpenShell(h.Dial("alice", "alice"), true, 0, 0)
 	p.WaitForText("it\r\nstays yours longer")
@@ -320,7 +320,7 @@ func TestCtrlCEndsCommandOnTerminal(t *testing.T) {
 	}
 }
 
-func TestWhoAlignsWideNames(t *testing.T) {
+func TestWhoCommandAlignsWideNicknames(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("小红")
@@ -331,7 +331,7 @@ func TestWhoAlignsWideNames(t *testing.T) {
 	}
 }
 
-func TestWho(t *testing.T) {
+func TestWhoCommandListsUsersAsTableOrJSON(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob := h.LogIn("bob")

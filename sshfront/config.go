@@ -44,10 +44,10 @@ type AdminRequest struct {
 	Who            id.Identity    // the operator; empty if the request came through the node's local socket
 	Key            id.Fingerprint // the key that the operator logged in with
 	Address        string         // the IP address of the operator's client
-	UID            uint32         // the ID of the local user, if Who is empty
-	User           string         // the name of the local user, if it has one
+	UID            uint32         // the Unix user ID of the caller, if the request came through the local socket
+	User           string         // the Unix user name of that caller, if there is one
 	Width          int            // the terminal width; 0 without a terminal
-	Color          bool           // the terminal wants colour
+	Color          bool           // the output may use colour
 
 	// Ask shows a question and returns the line that the operator types. It is nil unless there is an interactive
 	// terminal. A command must ask before it changes anything.

@@ -56,11 +56,11 @@ type conn struct {
 	net              net.Conn
 	ssh              *ssh.ServerConn
 	key              id.Fingerprint // the key that authenticated
-	bare             id.Fingerprint // if key identifies a certificate, the public key inside it; otherwise ""
+	bareKey          id.Fingerprint // the public key inside the client's certificate, if a certificate identifies the client; otherwise ""
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
-	began            time.Time
-	lastActivity     atomic.Int64 // time of the last client activity, relative to began
+	startTime        time.Time
+	lastActivity     atomic.Int64 // time of the last client activity, relative to startTime
 	requestLimit     *requestLimit
 	resumeStateBytes atomic.Int64  // total size of the resume states whose sessions have not started
 	closed           chan struct{} // receives one value for each channel that both sides have closed
@@ -75,12 +75,12 @@ type conn struct {
 	evicted       atomic.Bool
 
 	suspended atomic.Bool  // the client has stopped responding
-	resumed   atomic.Int64 // time at which the last suspension ended, relative to began
+	resumedAt atomic.Int64 // time at which the last suspension ended, relative to startTime
 
-	mu       sync.Mutex
-	channels []*channel // the open channels, oldest first
-	running  []*session.Session
-	changed  chan struct{} // closed when suspended changes; nil unless a bot or a command waits for it
+	mu                sync.Mutex
+	channels          []*channel // the open channels, oldest first
+	running           []*session.Session
+	suspensionChanged chan struct{} // closed when a suspension begins or ends; nil unless a bot or a command is waiting for that
 }
 
 // serve runs the connection, and returns after all its goroutines have exited.
@@ -95,7 +95,7 @@ func (c *conn) serve(ctx context.Context) {
 	c.requestLimit, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
 	var wg sync.WaitGroup
 	defer c.startKeepalive(alive)()
-	c.hostKeys.offerKeys(alive, &wg) // before any channel opens, so that the client gets the announcement before its command ends
+	c.hostKeys.offerKeys(alive, &wg) // announce the keys before any channel opens, so that they arrive before the client's command ends
 	c.loop(ctx, alive, &wg)
 	if c.tooManyRekeys.Load() {
 		c.drop(dropTooManyRekeys)
@@ -190,7 +190,7 @@ func (c *conn) allowRequest() bool {
 // requestLimit limits the requests of a client. Its methods are safe for concurrent use.
 type requestLimit struct {
 	limiter *rate.Limiter
-	refused atomic.Int64 // requests beyond the limit
+	refused atomic.Int64 // number of requests refused for exceeding the limit
 }
 
 func newRequestLimit() *requestLimit {
@@ -228,7 +228,7 @@ func (c *conn) acceptChannel(ctx, alive context.Context, wg *sync.WaitGroup, nc 
 	}
 	ch, reqs, err := nc.Accept()
 	if err != nil {
-		return false // the connection is over, which loop will notice
+		return false // the connection has closed, which conn.loop will detect
 	}
 	h := newChannel(c, ch, wg)
 	h.serverCtx = ctx
@@ -339,6 +339,6 @@ func (c *conn) nameForLog() string {
 
 func reply(r *ssh.Request, ok bool) {
 	if r.WantReply {
-		_ = r.Reply(ok, nil) // an error means that the connection is over
+		_ = r.Reply(ok, nil) // an error means that the connection has closed
 	}
 }

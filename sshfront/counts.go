@@ -10,7 +10,7 @@ type Counts struct {
 
 	Accepted           int64 // connections admitted
 	RefusedConnections int64 // connections over a limit, or with a PROXY header that is missing or not allowed
-	HandshakesFailed   int64 // connections that ended before authenticating; includes the next two fields, excludes health checks
+	HandshakesFailed   int64 // connections that ended before authenticating, except health checks; includes timed-out and evicted handshakes
 	HandshakesLate     int64 // handshakes that took longer than Limits.Handshake
 	HandshakesGaveWay  int64 // handshakes that were evicted in favour of another connection
 	Proven             int64 // connections that authenticated
@@ -26,11 +26,11 @@ type Counts struct {
 	Skipped       int64 // events that sessions skipped because they were too slow
 
 	Evicted       int64 // connections that the server dropped; the next fields count them by reason
-	EvictedSilent int64 // the client stopped responding
-	EvictedStuck  int64 // a write was stuck
-	EvictedIdle   int64 // the client did not request a session
-	EvictedRekeys int64 // too many key exchanges
-	EvictedFloods int64 // too many requests
+	EvictedSilent int64 // connections dropped because the client stopped responding
+	EvictedStuck  int64 // connections dropped because a write was stuck
+	EvictedIdle   int64 // connections dropped because the client did not request a session
+	EvictedRekeys int64 // connections dropped for too many key exchanges
+	EvictedFloods int64 // connections dropped for too many requests
 
 	ClientBytes int64 // bytes that currently count against Config.ClientMemory
 	OverBudget  int64 // times that a connection held too much memory, and lost channels or was dropped

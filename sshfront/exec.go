@@ -30,7 +30,7 @@ func (h *channel) exec(line string, in *pipe) int {
 	}
 	if h.conn.srv.admin != nil {
 		ch.Admin = func(ctx context.Context, args []string, changed func()) int {
-			defer context.AfterFunc(ctx, in.abort)() // so that shutdown does not wait for input
+			defer context.AfterFunc(ctx, in.abort)() // abort the input, so that shutdown does not wait for it
 			return h.runAdmin(ctx, ch, AdminRequest{Args: args, Line: strings.TrimSpace(line), Ask: ask, Changed: changed})
 		}
 	}

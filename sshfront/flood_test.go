@@ -59,8 +59,8 @@ func maxLoginTime() time.Duration {
 	return 5 * time.Second
 }
 
-// startFlood keeps n hostile connections from an address open until the test ends. Each sends
-// something, waits until the server closes it, and connects again.
+// startFlood keeps n hostile connections from an address open until the test ends. Each connection sends the given
+// data, waits until the server closes it, and reconnects.
 func startFlood(h *fronttest.Server, n int, ip, sent string) {
 	var wg sync.WaitGroup
 	stop := make(chan struct{})

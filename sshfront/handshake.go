@@ -40,7 +40,7 @@ var (
 	errHandshakeTimeout = errors.New("it took too long")
 	errHealthCheck      = errors.New("it was closed before its first byte, as a health check is")
 	errHungUp           = errors.New("it hung up")
-	errRetryLater       = errors.New("it is asked to try again") // added to errEvicted if the key exchange has not begun
+	errRetryLater       = errors.New("it is asked to try again") // reported together with errEvicted if the key exchange has not begun
 )
 
 // serverConfig returns the base SSH configuration. It lists every algorithm explicitly, because the library's
@@ -137,7 +137,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	key := fingerprintFromPermissions(sc.Permissions) // a guest gets a random value instead of a key fingerprint
 	c := &conn{
-		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans, reqs: reqs, tooManyRekeys: signer.exceeded, began: time.Now(),
+		srv: s, net: nc, ssh: sc, key: key, bareKey: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans, reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
 		account: account, probe: make(chan struct{}, 1),
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
@@ -174,10 +174,10 @@ func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err er
 		s.counts.timedOut.Add(1)
 	case errors.Is(err, errHungUp): // logged separately, because legitimate users cause it and fail2ban must not ban them
 		msg = "hung up in the handshake"
-	default: // scanners, and keys that are refused
+	default: // port scanners, and clients whose keys were refused
 		msg = "handshake failed"
 	}
-	if ctx.Err() == nil { // otherwise shutdown aborted the handshake
-		s.LogSeldom(hclog.Info, msg, fmt.Sprintf("%.140s", err), "from", nc.RemoteAddr()) // err may quote the client
+	if ctx.Err() == nil { // do not log a handshake that was aborted by shutdown
+		s.LogSeldom(hclog.Info, msg, fmt.Sprintf("%.140s", err), "from", nc.RemoteAddr()) // truncate the error, because it may contain text from the client
 	}
 }

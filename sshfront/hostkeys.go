@@ -119,7 +119,7 @@ func (a *hostKeyAnnouncer) announce(keys []ssh.Signer) bool {
 		payload = appendString(payload, k.PublicKey().Marshal())
 	}
 	a.mayProve = true
-	_, _, _ = a.conn.ssh.SendRequest(announceHostKeys, false, payload) // an error means that the connection is over
+	_, _, _ = a.conn.ssh.SendRequest(announceHostKeys, false, payload) // an error means that the connection has closed
 	return true
 }
 

@@ -22,7 +22,7 @@ import (
 	"moniker/sshfront/session"
 )
 
-func TestEvictionPicksCommandsFirstAndOldestTerminalLast(t *testing.T) {
+func TestCommandsAreEvictedFirstAndOldestTerminalLast(t *testing.T) {
 	account := newServer(t).memory.Open(nil)
 	open := func(terminal, behind bool) *channel {
 		h := &channel{in: account.NewInput(strings.NewReader("typed"))}
@@ -44,7 +44,7 @@ func TestEvictionPicksCommandsFirstAndOldestTerminalLast(t *testing.T) {
 	}
 }
 
-func TestEnvironmentIsBounded(t *testing.T) {
+func TestClientEnvironmentVariablesAreLimited(t *testing.T) {
 	h := &channel{}
 	set := func(name, value string) bool {
 		return h.setenv(ssh.Marshal(&struct{ Name, Value string }{name, value}))

@@ -110,8 +110,8 @@ func isTeamKey(st *fsm.State, key id.Fingerprint) bool {
 	return ofTeam && valid && !st.UnlistedKey(key)
 }
 
-// continuesAfterPartialSuccess reports whether a client offers its keys again after a partial
-// success, or tries keyboard-interactive then.
+// continuesAfterPartialSuccess reports whether a client with the given version string is known to continue
+// authenticating after a partial success, either with its keys or with keyboard-interactive.
 func continuesAfterPartialSuccess(version []byte) bool {
 	for _, client := range []string{"OpenSSH_", "PuTTY_", "dropbear", "moniker_"} {
 		if bytes.HasPrefix(version, []byte("SSH-2.0-"+client)) {

@@ -40,7 +40,7 @@ func (s *Server) tcpTimeout() time.Duration {
 
 // Heard records client activity, such as a reply, a request or typed text.
 func (c *conn) Heard() {
-	c.lastActivity.Store(int64(time.Since(c.began)))
+	c.lastActivity.Store(int64(time.Since(c.startTime)))
 	if c.suspended.Load() {
 		c.resume()
 	}
@@ -48,7 +48,7 @@ func (c *conn) Heard() {
 
 // silenceDuration returns the time since the last client activity.
 func (c *conn) silenceDuration() time.Duration {
-	return time.Since(c.began) - time.Duration(c.lastActivity.Load())
+	return time.Since(c.startTime) - time.Duration(c.lastActivity.Load())
 }
 
 // keepaliveTimes derives the keepalive timing from the cluster settings. A silent client gets a keepalive after
@@ -146,8 +146,9 @@ type channelConn struct {
 	channel ssh.Channel
 }
 
-// Answers reports whether the client answers within limit, and has not closed the channel. It sends no
-// request while an earlier one is unanswered, so that repeated calls for a silent client leave no goroutines.
+// Answers pings the client and reports whether it replies within the time limit and still has the channel open. It
+// sends no ping while an earlier one is unanswered, so that repeated calls for a silent client do not leak
+// goroutines.
 func (c channelConn) Answers(limit time.Duration) bool {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -192,8 +193,8 @@ type watchdog struct {
 	done  bool
 }
 
-// startWatchdog starts a watchdog that calls expired whenever the duration returned by silence has reached limit. It
-// runs until it is stopped.
+// startWatchdog starts a watchdog that runs the expired callback whenever the silence function returns a duration of
+// at least limit. The watchdog runs until it is stopped.
 func startWatchdog(limit time.Duration, silence func() time.Duration, expired func()) *watchdog {
 	w := &watchdog{}
 	w.mu.Lock()

@@ -190,7 +190,7 @@ func TestShutdownDoesNotWaitForQuorum(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Goodbye = 200 * time.Millisecond })
 		h.LogInToLobby("alice")
-		w.PauseCommits() // no majority
+		w.PauseCommits() // simulate the loss of quorum
 		began := time.Now()
 		if err := h.Stop(); err != nil {
 			t.Fatal(err)

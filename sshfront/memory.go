@@ -119,6 +119,6 @@ func (h *channel) reportEviction(status int) int {
 	if h.term.PTY {
 		line = "\r\n" + text.In(h.client.Lang()) + "\r\n"
 	}
-	_, _ = io.WriteString(h.ssh.Stderr(), line) // an error means that the channel is over
+	_, _ = io.WriteString(h.ssh.Stderr(), line) // an error means that the channel has closed
 	return exitOverBudget
 }

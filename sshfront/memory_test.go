@@ -72,7 +72,7 @@ func TestIdleSessionMemoryIsBounded(t *testing.T) {
 	if os.Getenv(aloneEnv) == "" {
 		for range 3 { // retry, because work in flight can inflate a measurement
 			cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // each processor has caches of its own
+			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // fix the number of processors, because the runtime has caches for each one
 			out, err := cmd.CombinedOutput()
 			t.Logf("%s", out)
 			if err == nil {

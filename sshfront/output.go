@@ -42,7 +42,7 @@ func (c *conn) isWriteStalled(began time.Time) bool {
 	return time.Since(began) >= c.srv.Limits.Stall && c.isExpectedToRead()
 }
 
-// write writes b, which the caller must not change after an error.
+// write writes b to w. The caller must not modify b after an error, because an abandoned write may still be using it.
 func (o *output) write(w io.Writer, b []byte) error {
 	h := o.h
 	if o.ended || h.abandoned.Load() {

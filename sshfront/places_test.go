@@ -56,7 +56,7 @@ func TestMessagesDoNotLeakAcrossPlaces(t *testing.T) {
 			Pick:  rapid.IntRange(0, 3).Draw(t, "pick"),
 		}
 	})
-	shortest := "" // rapid cannot repeat a failure that depends on the order of goroutines
+	shortest := "" // record the shortest failure, because package rapid cannot reproduce one that depends on goroutine order
 	defer func() {
 		if shortest != "" {
 			t.Log(shortest)
@@ -69,7 +69,7 @@ func TestMessagesDoNotLeakAcrossPlaces(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { broken = newPlaceSim(t).runSteps(steps) })
 		if broken != "" {
 			shortest = broken
-			rt.Fatal("a law is broken") // rapid shrinks only while this text stays the same
+			rt.Fatal("a law is broken") // package rapid shrinks a failure only if its message stays the same
 		}
 	})
 }
@@ -77,13 +77,13 @@ func TestMessagesDoNotLeakAcrossPlaces(t *testing.T) {
 // placeStep is an action with its arguments. An action ignores the arguments that it does not need.
 type placeStep struct {
 	What  string
-	Way   string // one of placeTerminals
+	Way   string // the kind of terminal; one of placeTerminals
 	Place string
 	Pick  int // selects a message, an ID or a variant
 }
 
 const (
-	placeRoom         = "#ops" // bob is its initial operator
+	placeRoom         = "#ops" // the room under test; bob is its initial operator
 	placeQuery        = "@bob"
 	placeMessageLimit = 20 // max messages per place held in memory
 )
@@ -119,7 +119,7 @@ type placeSim struct {
 	w          *fakecluster.Cluster
 	listener   *fake.Listener
 	running    sync.WaitGroup
-	origin     id.Event // older than all messages
+	origin     id.Event // an event ID that precedes all messages
 	bobSession id.Session
 	words      int
 	typed      map[string]string // maps each word that alice typed to its intended place
@@ -142,31 +142,31 @@ type placeMessage struct {
 // placeClient is one of alice's clients.
 type placeClient struct {
 	out, err fake.Tape
-	checked  [2]int // number of bytes of out and err already checked
+	checked  [2]int // number of stdout and stderr bytes already checked
 	conn     atomic.Pointer[fake.Conn]
 	keys     chan []byte
 	cancel   context.CancelFunc
 	ended    atomic.Bool
 	done     atomic.Bool // the client exited with status 0
-	views    []placeView // one for each node state since the last check
+	views    []placeView // what alice could read in each node state since the last check
 
-	away   bool          // ssh is suspended, or moniker chat has no node
-	online chan struct{} // moniker chat only; holds a value while it may connect
-	held   string        // input that has not been flushed yet
+	away          bool          // ssh is suspended, or moniker chat has no node
+	online        chan struct{} // moniker chat only; holds a value while it may connect
+	bufferedInput string        // input that has not been flushed yet
 
-	plain bool   // the client is a session without a line editor
-	place string // the place that the user assumes to be current; empty if unknown
-	moved bool   // the node may have put the terminal into another place
-	asked bool   // the user has requested a switch of place and has not seen the response
-	late  bool   // the response to the switch was delayed, and may be a refusal
-	begun bool   // the prompt holds an unfinished line
+	plain         bool   // the client is a session without a line editor
+	place         string // the place that the user assumes to be current; empty if unknown
+	moved         bool   // the node may have put the terminal into another place
+	switchPending bool   // the user has requested a switch of place and has not seen the response
+	late          bool   // the response to the switch was delayed, and may be a refusal
+	hasDraft      bool   // the prompt holds an unfinished line
 
-	resumes bool // the client prints JSON and has requested all events after an ID
-	after   id.Event
-	only    string // the only place that the client reads; empty for all places
-	got     map[id.Event]bool
-	last    id.Event
-	skipped bool
+	resumes   bool // the client prints JSON and has requested all events after an ID
+	after     id.Event
+	onlyPlace string // the only place that the client reads; empty for all places
+	got       map[id.Event]bool
+	last      id.Event
+	skipped   bool
 }
 
 // newPlaceSim returns a simulation with three terminals in a room that already has history.
@@ -184,7 +184,7 @@ func newPlaceSim(t *testing.T) *placeSim {
 		c.Archive = &r.archive
 	})
 	t.Cleanup(func() {
-		r.w.CatchUp(fakecluster.ByEntries)
+		r.w.CatchUp(fakecluster.CatchUpWithAllEvents)
 		for _, pc := range r.clients {
 			pc.cancel()
 		}
@@ -241,7 +241,7 @@ func (r *placeSim) doStep(s placeStep) {
 	case "fall behind":
 		r.w.FallBehind()
 	case "catch up":
-		r.w.CatchUp([]fakecluster.CatchUpMode{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot, fakecluster.ByEntries}[s.Pick])
+		r.w.CatchUp([]fakecluster.CatchUpMode{fakecluster.CatchUpWithAllEvents, fakecluster.CatchUpWithHalfOfEvents, fakecluster.CatchUpFromSnapshot, fakecluster.CatchUpWithAllEvents}[s.Pick])
 	case "wait":
 		time.Sleep(time.Duration(s.Pick+1) * 5 * time.Second)
 	case "disconnect":
@@ -374,8 +374,8 @@ func (r *placeSim) doBobStep(s placeStep) {
 // doTerminalStep types a step's input at a terminal. A user who is unsure of the current place switches to one first.
 func (r *placeSim) doTerminalStep(pc *placeClient, s placeStep) {
 	defer pc.flush()
-	if pc.begun {
-		pc.begun = false
+	if pc.hasDraft {
+		pc.hasDraft = false
 		pc.typeText("\r")
 		if s.What == "end the line" {
 			return
@@ -396,8 +396,8 @@ func (r *placeSim) doTerminalStep(pc *placeClient, s placeStep) {
 			pc.switchPlace(s.Place)
 		}
 		pc.clearAndType(r.newWord("typed", pc.place))
-		pc.begun = s.What == "begin a line" && s.Way != "ssh -T"
-		if !pc.begun {
+		pc.hasDraft = s.What == "begin a line" && s.Way != "ssh -T"
+		if !pc.hasDraft {
 			pc.typeText("\r")
 		}
 	}
@@ -430,7 +430,7 @@ func (r *placeSim) doProgramStep(s placeStep) {
 		}
 	case "tail -f", "tail --after":
 		pc := r.startCommand(s.What, fmt.Sprintf("%s --json --after %s %s", strings.TrimSuffix(s.What, " --after"), record.ID(after), place))
-		pc.resumes, pc.after, pc.only = true, after, resolvePlace(s.Place)
+		pc.resumes, pc.after, pc.onlyPlace = true, after, resolvePlace(s.Place)
 	case "send":
 		r.startCommand(s.What, "send "+place+" "+r.newWord("typed", s.Place))
 	case "search":
@@ -596,14 +596,14 @@ func (pc *placeClient) typeText(s string) {
 	if pc.plain {
 		s = strings.ReplaceAll(s, "\r", "\n")
 	}
-	pc.held += s
+	pc.bufferedInput += s
 }
 
 // flush passes the buffered input to the client in one chunk, unless the client is suspended.
 func (pc *placeClient) flush() {
-	if pc.held != "" && (!pc.away || pc.online != nil) {
-		pc.keys <- []byte(pc.held)
-		pc.held = ""
+	if pc.bufferedInput != "" && (!pc.away || pc.online != nil) {
+		pc.keys <- []byte(pc.bufferedInput)
+		pc.bufferedInput = ""
 	}
 }
 
@@ -616,7 +616,7 @@ func (pc *placeClient) clearAndType(s string) {
 }
 
 func (pc *placeClient) switchPlace(place string) {
-	pc.place, pc.asked = place, true
+	pc.place, pc.switchPending = place, true
 	if place == placeQuery {
 		pc.clearAndType("/query bob\r")
 	} else {
@@ -630,12 +630,12 @@ func (pc *placeClient) refreshAssumedPlace(behind bool) {
 	lost := pc.moved && !pc.away && pc.place == placeRoom
 	pc.moved = pc.moved && pc.away
 	if pc.away || behind {
-		pc.late = pc.asked
+		pc.late = pc.switchPending
 	} else {
-		lost, pc.asked, pc.late = lost || pc.late, false, false
+		lost, pc.switchPending, pc.late = lost || pc.late, false, false
 	}
 	if lost {
-		pc.place, pc.begun = "", false
+		pc.place, pc.hasDraft = "", false
 	}
 }
 
@@ -724,7 +724,7 @@ func (r *placeSim) checkOutput(pc *placeClient) string {
 		return "" // the client may still be waiting for its session
 	}
 	for _, m := range r.messages {
-		due := m.wasReadable && m.id.After(pc.after) && m.id.After(r.left[m.place]) && (pc.only == "" || pc.only == m.place)
+		due := m.wasReadable && m.id.After(pc.after) && m.id.After(r.left[m.place]) && (pc.onlyPlace == "" || pc.onlyPlace == m.place)
 		if due && !pc.got[m.id] && !pc.skipped && r.texts.isMessageReadable(m, newPlaceView(r.w.Log.State)) {
 			return fmt.Sprintf("resumes after %s and gets neither %s nor a skipped event", record.ID(pc.after), record.ID(m.id))
 		}

@@ -20,7 +20,7 @@ type placeTexts map[string]*placeText
 // placeText is one version of a message's text, which is valid for a range of log indexes.
 type placeText struct {
 	placeMessage
-	from, until id.Index // until is zero while the message has this text
+	from, until id.Index // log indexes at which the text was set and removed; the second is zero while the text is current
 }
 
 // recordText records the text that a command gave to a message, unless the command was refused.

@@ -73,7 +73,7 @@ func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Con
 // sendAndClose writes the final bytes of a connection and closes it in the background. It does not block, because the
 // bytes fit into the nearly empty socket buffer.
 func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, last []byte) {
-	_ = nc.SetDeadline(time.Now().Add(refusalTimeout)) // if it fails, so does the write
+	_ = nc.SetDeadline(time.Now().Add(refusalTimeout)) // if setting the deadline fails, the write fails too
 	if _, err := nc.Write(last); err != nil {
 		nc.Close()
 		return
@@ -94,7 +94,7 @@ func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 type lingeringConns struct {
 	limit int
 	mu    sync.Mutex
-	conns []net.Conn // the oldest first; most are closed already
+	conns []net.Conn // oldest first; most of these connections are already closed
 }
 
 // add adds a connection. Beyond the limit it closes the oldest, whose client has had the most time to read.
@@ -108,8 +108,8 @@ func (l *lingeringConns) add(nc net.Conn) {
 	}
 }
 
-// disconnectPacket returns the bytes by which a server ends a connection before the key
-// exchange: one packet that is not encrypted (RFC 4253, 6 and 11.1).
+// disconnectPacket returns the unencrypted SSH disconnect packet that ends a connection before the key exchange (RFC
+// 4253, 6 and 11.1).
 func disconnectPacket(code uint32, message string) []byte {
 	payload := ssh.Marshal(struct {
 		Type     byte

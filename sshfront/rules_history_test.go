@@ -26,7 +26,7 @@ func checkMissedMessagesAreShownOnce(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
 	s.Cluster.FallBehind()
 	s.PostNumberedLines(60)
-	s.Cluster.CatchUp(fakecluster.BySnapshot)
+	s.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 	s.Post("bob", "ops", "line 60.")
 	s.WaitIdle()
 	v.AssertNumberedLines(0, 61)
@@ -68,7 +68,7 @@ func checkRecreatedRoomHidesOldArchive(s *fronttest.Fixture) {
 
 func checkUnretainedMessagesAreNeverReplayed(s *fronttest.Fixture) {
 	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
-	s.Old = s.Post("bob", "spare", "so that no later event is an erasure")
+	s.EarlyEvent = s.Post("bob", "spare", "so that no later event is an erasure")
 	s.Post("bob", "ops", "alice: classified")
 	s.Cluster.AdvanceAndRenew(70 * id.Second)
 	openAndReadHistory(s, "ops").AssertNotShown("classified")
@@ -96,7 +96,7 @@ func checkStartingNodeShowsNoStaleData(s *fronttest.Fixture) {
 	v.AssertExited(3, "n1 is starting.*Through another node: ssh -p 2202 alice@")
 
 	v = s.TryOpen("ops")
-	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.Cluster.ResumeCommits()
 	s.Starting.Store(false)
 	s.WaitIdle()
@@ -111,7 +111,7 @@ func checkDepartedGuestCausesNoGapNotice(s *fronttest.Fixture) {
 	s.Cluster.N2.LastSession++
 	gus := id.Session{Incarnation: s.Cluster.N2.Inc, Number: s.Cluster.N2.LastSession}
 	s.ApplyAdmin(fsm.Attach{Session: gus, Identity: id.Guest("gus"), Nick: fake.Name("gus")})
-	s.Others["gus"] = gus
+	s.OtherSessions["gus"] = gus
 	s.ApplyAsUser("gus", fsm.Post{To: fake.Name("alice").Key, Text: "hello"})
 	s.ApplyAdmin(fsm.Detach{Session: gus})
 	s.Cluster.Events.Lose()
@@ -134,7 +134,7 @@ func checkQuotesOmitHiddenText(s *fronttest.Fixture) {
 	}
 	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: deleted})
 	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "corrected"})
-	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.WaitIdle()
 	if v == nil {
 		v = openAndReadHistory(s, "ops")
@@ -154,7 +154,7 @@ func checkReplyCannotQuoteOtherPlace(s *fronttest.Fixture) {
 	s.JoinRoom("alice", "vault")
 	v := s.Open(s.Interface, s.MustDial(), "vault")
 	for _, of := range []id.Event{old, s.Post("bob", "spare", "classified"), s.ApplyAsUser("bob", fsm.Post{To: fake.Name("carol").Key, Text: "classified"})} {
-		reply := fsm.Post{Room: "#vault", Text: "answer", ReplyTo: of}.By(s.Others["bob"], s.Cluster.NickStatus(fake.Name("bob").Key).Token)
+		reply := fsm.Post{Room: "#vault", Text: "answer", ReplyTo: of}.By(s.OtherSessions["bob"], s.Cluster.NickStatus(fake.Name("bob").Key).Token)
 		if a := s.Cluster.Apply(s.Cluster.N2.Inc, reply); a.Code != fsm.NotThere {
 			s.Errorf("a reply to %v is answered with %d", of, a.Code)
 		}

@@ -50,7 +50,8 @@ func checkSessionSurvivesUnlistingOfOtherKey(s *fronttest.Fixture) {
 	v.AssertRunning()
 }
 
-// sleepingConn delivers nothing to a client that is asleep, until awake is closed.
+// sleepingConn simulates a sleeping client. While the asleep flag is set, reads block until the awake channel is
+// closed.
 type sleepingConn struct {
 	net.Conn
 	asleep *atomic.Bool
@@ -149,7 +150,7 @@ func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
 func createTeamAndRemoveBob(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice", "bob", "carol")...)
 	s.ApplyAsUser("bob", fsm.SetAway{Away: true, Text: "home"})
-	s.ApplyAdmin(fsm.LeaveTeam{Who: testkey.ID("bob")}, fsm.Detach{Session: s.Others["bob"]})
+	s.ApplyAdmin(fsm.LeaveTeam{Who: testkey.ID("bob")}, fsm.Detach{Session: s.OtherSessions["bob"]})
 }
 
 func checkSenderIsWarnedIfRecipientHasNoAccess(s *fronttest.Fixture) {
@@ -268,7 +269,7 @@ func TestTextForNewPrivateRoomIsNotPostedIfAnotherUserJoins(t *testing.T) {
 				}
 				v.Do(fronttest.CanPost, "/private #team\nclassified")
 				s.JoinRoom("bob", "team")
-				s.Cluster.CatchUp(fakecluster.ByEntries)
+				s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 				s.WaitIdle()
 				v.AssertShown(reason)
 				s.AssertEqual("messages", len(s.InMemoryMessages("ops"))+len(s.InMemoryMessages("team")), 0)

@@ -405,7 +405,7 @@ func (r restriction) viaSnapshot() restriction {
 	r.apply = func(s *fronttest.Fixture) {
 		s.Cluster.FallBehind()
 		apply(s)
-		s.Cluster.CatchUp(fakecluster.BySnapshot)
+		s.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 	}
 	return r
 }
@@ -626,7 +626,7 @@ func checkRemovedTextIsNotDelivered(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
 	s.Cluster.FallBehind()
 	postAndRemoveSecrets(s)
-	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.WaitIdle()
 	v.AssertShown("corrected")
 	v.AssertNotShown("classified")
@@ -669,7 +669,7 @@ func checkRecreatedRoomDeliversNoOldMessages(s *fronttest.Fixture) {
 	s.CreateVaultRoom()
 	s.ApplyAsUser("bob", fsm.Part{Room: "#vault"})
 	s.JoinRoom("alice", "vault")
-	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.WaitIdle()
 	assertClientWorks(v, "ops")
 	v.AssertNotShown("classified")
@@ -681,15 +681,16 @@ func checkFormerMemberCannotReadRecreatedRoom(s *fronttest.Fixture) {
 	s.Cluster.FallBehind()
 	s.ApplyAsUser("alice", fsm.Part{Room: "#vault"})
 	s.CreateVaultRoom()
-	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.Post("bob", "vault", "classified news")
 	s.WaitIdle()
 	v.AssertDenialShown(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
 	v.AssertNotShown("classified")
 }
 
-// assertSeesOnlyPublicText checks what a reader of a place sees, both in history and live. The post function must
-// post its argument, which must be shown, and the text "classified", which must stay hidden.
+// assertSeesOnlyPublicText checks that a reader of a place sees only public text, both in history and live. The post
+// callback must post two texts: its argument, which the reader should see, and "classified", which the reader should
+// not.
 func assertSeesOnlyPublicText(s *fronttest.Fixture, place string, post func(text string)) {
 	post("earlier")
 	v := openAndReadHistory(s, place)
@@ -778,8 +779,8 @@ func checkMessageLengthLimit(s *fronttest.Fixture) {
 	}
 }
 
-// assertRateLimited makes burst+2 requests. It checks that the first burst complete immediately, and that one more
-// completes after each pause.
+// assertRateLimited makes two more requests than the burst size allows. It checks that the requests within the burst
+// complete immediately, and that one more completes after each pause.
 func assertRateLimited(s *fronttest.Fixture, burst int, pause time.Duration, request func(n int), done func() int) {
 	s.Helper()
 	s.LimitRate()
@@ -924,7 +925,7 @@ func checkTruncatedHistoryIsReported(s *fronttest.Fixture) {
 
 func checkLostEventsAreReported(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
-	s.Cluster.Log.Archive.Fail(archival.ErrIncomplete) // as after a snapshot
+	s.Cluster.Log.Archive.Fail(archival.ErrIncomplete) // the archive is incomplete, as it is after a snapshot is installed
 	s.OverflowHistory()
 	if s.Interface.Has(fronttest.IsBridge) {
 		s.Wait(25 * time.Second) // a bridge first looks for another node that has the messages
@@ -935,11 +936,11 @@ func checkLostEventsAreReported(s *fronttest.Fixture) {
 
 func checkQuorumLossIsReported(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
-	s.SetMajority(false)
+	s.SetQuorum(false)
 	s.Wait(10 * time.Second)
 	v.AssertShown("majority")
 	v.Out.Clear()
-	s.SetMajority(true)
+	s.SetQuorum(true)
 	v.AssertNotShown("no majority")
 	if !s.Interface.Has(fronttest.FailsOver) {
 		v.AssertShown("serving|majority again|NOTICE . :Connected to n1 again")
@@ -949,13 +950,13 @@ func checkQuorumLossIsReported(s *fronttest.Fixture) {
 
 func checkMentionsStreamExitsAfterLongQuorumLoss(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
-	s.SetMajority(false)
+	s.SetQuorum(false)
 	s.Wait(25 * time.Second)
 	v.AssertExited(3, "another node")
 }
 
 func checkMissingQuorumIsReportedAtStart(s *fronttest.Fixture) {
-	s.SetMajority(false)
+	s.SetQuorum(false)
 	v := s.TryOpen("ops")
 	s.Wait(15 * time.Second)
 	v.AssertShown("majority|no answer from the other nodes")

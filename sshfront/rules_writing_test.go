@@ -69,8 +69,8 @@ func checkMuteCannotBeEvadedViaNicknameOrProfile(s *fronttest.Fixture) {
 	s.WaitIdle()
 	v.AssertShown("away")
 
-	s.ApplyAdmin(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("rude-words")})
-	s.Others["rude-words"] = s.Others["carol"]
+	s.ApplyAdmin(fsm.Claim{Session: s.OtherSessions["carol"], Nick: fake.Name("rude-words")})
+	s.OtherSessions["rude-words"] = s.OtherSessions["carol"]
 	s.ApplyAsUser("rude-words", fsm.Part{Room: "#ops"})
 	s.WaitIdle()
 	s.JoinRoom("rude-words", "ops")
@@ -81,7 +81,7 @@ func checkMuteCannotBeEvadedViaNicknameOrProfile(s *fronttest.Fixture) {
 	v.AssertNotShown("rude")
 
 	s.ApplyAsUser("bob", fsm.RoomUnban{Room: "#ops", What: ban.Mute, Who: testkey.ID("carol")})
-	s.ApplyAdmin(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("carol")})
+	s.ApplyAdmin(fsm.Claim{Session: s.OtherSessions["carol"], Nick: fake.Name("carol")})
 	s.WaitIdle()
 	v.AssertShown("is now carol")
 }

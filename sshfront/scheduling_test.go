@@ -121,7 +121,7 @@ func TestMentionScansQueueBehindOtherScans(t *testing.T) {
 		noise()
 
 		othersScanForAMinute()
-		command := s.RunCommand("mentions --after " + record.ID(s.Old).String())
+		command := s.RunCommand("mentions --after " + record.ID(s.EarlyEvent).String())
 		terminal := s.TryOpen("ops")
 		s.Wait(50 * time.Second)
 		command.AssertNotShown("needle")

@@ -36,7 +36,7 @@ type device struct {
 	*deviceView
 	client    deviceClient
 	end       func()
-	suspended *fake.Conn // may be nil
+	suspended *fake.Conn // the device's connection while it is suspended; otherwise nil
 }
 
 type deviceClient interface {
@@ -241,7 +241,7 @@ func (r *readSim) failOver() {
 	r.d.killNode()
 	for _, v := range slices.Clone(r.devices) {
 		switch {
-		case v.died.Before(began):
+		case v.nodeDiedAt.Before(began):
 		case v.clientKind == plainSSH || v.clientKind == withoutPty:
 			r.dropDevice(v)
 		default:

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxPrinted   = 200             // max unread lines of a place, or messages addressed to the user, printed per keystroke
+	maxPrinted   = 200             // limit on the unread lines that one keystroke prints, for a place or for the list of mentions
 	maxReplayed  = 100             // max unread lines per place replayed to an IRC client
 	reportTime   = 5 * time.Second // time allowed for a client's confirmation and the next lease renewal
 	defaultSeeds = 12
@@ -46,7 +46,8 @@ func TestReadMeansSeen(t *testing.T) {
 	}
 }
 
-// readCase is a situation that at least one message addressed to the user must reach for the test run to be valid.
+// readCase is a situation that the test must cover. A run is valid only if each case occurs for at least one message
+// addressed to the user.
 type readCase string
 
 const (
@@ -75,7 +76,7 @@ type sentLine struct {
 type deviceView struct {
 	label      string
 	screenText func() string
-	printed    map[*sentLine]bool // excludes the output of /history and /search, which need not mark anything read
+	printed    map[*sentLine]bool // the printed lines, except the output of /history and /search, which need not mark anything as read
 	seen       map[*sentLine]bool
 	due        map[*sentLine]time.Time // deadline for marking each line read; cleared if the device cannot confirm it
 }
@@ -88,8 +89,8 @@ func newDeviceView(label string, shows func() string) *deviceView {
 type readChecker struct {
 	d      *simulation
 	user   *actor
-	lines  map[string]*sentLine   // by word
-	unread map[string][]*sentLine // by place, oldest first
+	lines  map[string]*sentLine   // all messages, keyed by their unique word
+	unread map[string][]*sentLine // the unread messages of each place, oldest first
 	views  []*deviceView
 	limit  int // a line may be skipped if at least this many lines follow it
 	cases  map[readCase]int

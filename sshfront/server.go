@@ -156,7 +156,7 @@ func (s *Server) admitProxied(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 	}
 	wg.Go(func() {
 		defer end(nil)
-		_ = nc.SetDeadline(time.Now().Add(min(proxyHeaderTimeout, s.Limits.Handshake))) // if it fails, so does the read
+		_ = nc.SetDeadline(time.Now().Add(min(proxyHeaderTimeout, s.Limits.Handshake))) // if setting the deadline fails, the read fails too
 		unhook := context.AfterFunc(connCtx, func() { _ = nc.SetReadDeadline(time.Now()) })
 		client, err := proxy.Read(nc)
 		s.gate.Leave(admitted)

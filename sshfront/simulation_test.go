@@ -99,7 +99,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	}
 	d.roomOperator = d.addActor("boss", "", simRooms...)
 	d.backgroundUsers = []*actor{d.addActor("sam", "", "#dev"), d.addActor("tess", "")}
-	d.commit(d.backgroundUsers[1], fsm.Part{Room: room.Lobby}) // so that no user sees her renames
+	d.commit(d.backgroundUsers[1], fsm.Part{Room: room.Lobby}) // she leaves the lobby, so that no user sees her nickname changes
 	return d
 }
 
@@ -209,8 +209,8 @@ func (d *simulation) checkWriterScreens(irc *ircUser) {
 	}
 	irc.receive()
 	for _, a := range d.users {
-		if d.currentConn(a).conn == nil && a.disturbed.Before(time.Now()) {
-			a.disturbed = time.Now()
+		if d.currentConn(a).conn == nil && a.disturbedUntil.Before(time.Now()) {
+			a.disturbedUntil = time.Now()
 		}
 	}
 }
@@ -334,7 +334,7 @@ func (d *simulation) waitForResponses(a *actor) {
 	for {
 		since := time.Now()
 		d.pause(400, 900)
-		if d.currentConn(a).conn != nil && a.disturbed.Before(since) {
+		if d.currentConn(a).conn != nil && a.disturbedUntil.Before(since) {
 			return
 		}
 		if time.Since(d.start) > 2*simDuration {
@@ -348,8 +348,8 @@ func (d *simulation) waitForResponses(a *actor) {
 func (d *simulation) recordDisturbance(users []*actor, ms int, format string, args ...any) {
 	d.record(users, format, args...)
 	for _, a := range users {
-		if end := time.Now().Add(time.Duration(ms) * time.Millisecond); end.After(a.disturbed) {
-			a.disturbed = end
+		if end := time.Now().Add(time.Duration(ms) * time.Millisecond); end.After(a.disturbedUntil) {
+			a.disturbedUntil = end
 		}
 	}
 }
@@ -443,7 +443,7 @@ func (d *simulation) transferNickname() {
 	} else {
 		d.rename(giver, d.newName(giver))
 	}
-	d.cluster.Apply(d.nodes["n3"].Inc, fsm.FreeName{Key: name}) // as at the end of the grace period
+	d.cluster.Apply(d.nodes["n3"].Inc, fsm.FreeName{Key: name}) // free the nickname, as if its grace period had expired
 	d.rename(taker, name)
 }
 
@@ -476,7 +476,7 @@ func (d *simulation) killNode() {
 	for _, a := range d.users {
 		if link := d.currentConn(a); slices.Contains(names, link.node) {
 			d.recordDisturbance([]*actor{a}, 0, "%s dies", link.node)
-			a.died = time.Now()
+			a.nodeDiedAt = time.Now()
 			d.mu.Lock()
 			delete(d.links, a)
 			d.mu.Unlock()

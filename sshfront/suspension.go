@@ -80,7 +80,7 @@ func (c *conn) resume() {
 		return
 	}
 	c.suspended.Store(false)
-	c.resumed.Store(int64(time.Since(c.began)))
+	c.resumedAt.Store(int64(time.Since(c.startTime)))
 	for _, sess := range c.running {
 		sess.GoOn()
 	}
@@ -91,23 +91,23 @@ func (c *conn) resume() {
 func (c *conn) watchSuspension() (suspended bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.changed == nil {
-		c.changed = make(chan struct{})
+	if c.suspensionChanged == nil {
+		c.suspensionChanged = make(chan struct{})
 	}
-	return c.suspended.Load(), c.changed
+	return c.suspended.Load(), c.suspensionChanged
 }
 
 func (c *conn) notifyChangedLocked() {
-	if c.changed != nil {
-		close(c.changed)
-		c.changed = nil
+	if c.suspensionChanged != nil {
+		close(c.suspensionChanged)
+		c.suspensionChanged = nil
 	}
 }
 
 // isExpectedToRead reports whether a blocked write should be blamed on the client. It returns false while the client
 // is suspended and for Limits.Stall afterwards, so that the client has time to read its backlog.
 func (c *conn) isExpectedToRead() bool {
-	return !c.suspended.Load() && time.Since(c.began)-time.Duration(c.resumed.Load()) >= c.srv.Limits.Stall
+	return !c.suspended.Load() && time.Since(c.startTime)-time.Duration(c.resumedAt.Load()) >= c.srv.Limits.Stall
 }
 
 func (c *conn) setTCPTimeout(limit time.Duration) {

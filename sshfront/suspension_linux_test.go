@@ -35,7 +35,7 @@ func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
 		must(t, err)
 		return time.Duration(ms) * time.Millisecond
 	}
-	c := &conn{srv: srv, net: &proxy.Conn{Conn: nc}, began: time.Now().Add(-asleep)} // the socket is wrapped, as it is behind a load balancer
+	c := &conn{srv: srv, net: &proxy.Conn{Conn: nc}, startTime: time.Now().Add(-asleep)} // the socket is wrapped, as it is behind a load balancer
 	ctx, answered := context.WithCancel(t.Context())
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)

@@ -50,8 +50,8 @@ func (e *RemoteError) Error() string { return e.Text }
 type Limits struct {
 	Message int // bytes of payload in a call, an answer or a one-way message; default 1 MiB
 	Calls   int // calls in flight; default 256
-	Oneway  int // one-way messages that wait for their handler; default 64
-	Buffer  int // bytes that wait to be written, or one message if that is larger; default 2 MiB
+	Oneway  int // one-way messages queued for their handler; default 64
+	Buffer  int // bytes queued for writing, though a single larger message is allowed; default 2 MiB
 }
 
 func (l Limits) withDefaults() Limits {

@@ -21,8 +21,8 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 // remote node may just be lagging, so the caller should retry.
 var ErrStranger = errors.New("this node is not known there as a member yet")
 
-// StrangerError wraps ErrStranger and carries the result of the remote node's Roster.AbsentAt. If this node was a
-// member in an earlier roster version, it can conclude that the refusal is not caused by lag.
+// StrangerError wraps ErrStranger and carries the version of the remote node's roster (Roster.AbsentAt). If this node
+// was already a member in an earlier version, the remote node is not merely lagging.
 type StrangerError struct{ AbsentAt uint64 }
 
 func (StrangerError) Error() string { return ErrStranger.Error() }

@@ -66,7 +66,7 @@ func TestJoinSucceedsWithValidToken(t *testing.T) {
 	})
 }
 
-// The response must not reveal whether a token exists, and admit must not be called.
+// The response must not reveal whether a token exists, and the admit callback must not run.
 func TestUnknownTokenAndWrongSecretGetTheSameAnswer(t *testing.T) {
 	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		unknown, wrong := d.token, d.token

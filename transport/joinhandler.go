@@ -18,8 +18,8 @@ const maxConcurrentJoins = 16
 // JoinRequest is the request of a node that has proven that it knows a token.
 type JoinRequest struct {
 	TokenID string
-	PeerID  string            // NodeID(PeerPub)
-	PeerPub ed25519.PublicKey // the node has proven that it has the private key
+	PeerID  string            // the ID of the joining node, derived from its public key
+	PeerPub ed25519.PublicKey // the joining node's public key; the node has proven that it holds the private key
 	Payload []byte            // opaque, at most 64 KiB
 }
 
@@ -28,7 +28,7 @@ type joinHandler struct {
 	port   *Port
 	lookup func(ctx context.Context, tokenID string) (key [32]byte, ok bool)
 	admit  func(ctx context.Context, request JoinRequest) (response []byte, err error)
-	slots  chan struct{} // limits concurrent calls of admit
+	slots  chan struct{} // limits concurrent calls to the admit callback
 }
 
 // HandleJoin allows nodes to join. lookup returns the key of a token (JoinToken.Key), or false
@@ -113,7 +113,7 @@ func authenticateJoinRequest(
 	return proof, key, request, nil
 }
 
-// requestAdmission calls admit and returns the kind and the body of the answer.
+// requestAdmission runs the admit callback and returns the frame kind and body of the response.
 func (d *joinHandler) requestAdmission(ctx context.Context, request JoinRequest) (kind byte, body []byte) {
 	if d.port.config.Denied(request.PeerID) {
 		return kindRefused, fmt.Appendf(nil, "this node (%s) was removed from the cluster and cannot return. Start it with an empty folder, so that it gets a new key", request.PeerID)

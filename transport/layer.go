@@ -11,8 +11,8 @@ import (
 // closed.
 const layerBacklog = 64
 
-// Layer provides the connections of one protocol as a net.Listener with a method Dial. Raft's
-// network transport uses it.
+// Layer exposes the connections of one protocol as a net.Listener that also has a Dial method. Raft's network
+// transport uses it.
 type Layer struct {
 	// Expect returns the ID of the node that should answer at an address, or "" if that is
 	// unknown. If Expect is nil, any member is accepted. Set it before the first Dial.
@@ -89,8 +89,8 @@ func (l *Layer) Close() error {
 	return nil
 }
 
-// deliver passes a connection to Accept after Greet. It never waits for Accept. If a
-// connection arrives during Close, it is closed when the port stops.
+// deliver runs the Greet callback on a connection and then queues the connection for Accept, without waiting for
+// Accept. If a connection arrives during Close, it is closed when the port stops.
 func (l *Layer) deliver(ctx context.Context, conn *Conn) {
 	if l.Greet != nil {
 		if err := l.Greet(ctx, conn); err != nil {

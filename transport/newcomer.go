@@ -14,8 +14,8 @@ import (
 type Newcomer struct {
 	Key NodeKey
 
-	// Describe returns the response to a Join request whose sender has proven that it knows Secret. If Describe is
-	// nil, Join requests are not answered.
+	// Describe returns the response to a Join request whose sender has proven that it knows the shared secret. If
+	// Describe is nil, Join requests are not answered.
 	Describe func() []byte
 	Secret   JoinToken
 

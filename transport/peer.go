@@ -35,8 +35,8 @@ type dialAttempt struct {
 	err  error
 }
 
-// NewPeer returns a Peer with the default limits. It calls dial when it needs a connection,
-// one call at a time, with a ctx of at most 5 s.
+// NewPeer returns a Peer with the default limits. The Peer calls dial when it needs a connection. Dials never
+// overlap, and each has a timeout of 5 s.
 func NewPeer(dial func(ctx context.Context) (*Conn, error)) *Peer {
 	return NewPeerLimits(dial, Limits{})
 }

@@ -124,10 +124,9 @@ func (p *Port) ID() string { return p.identity.Load().id }
 // Addr returns the address on which the port listens.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 
-// Handle calls handler for each connection of a protocol, in a goroutine of its own.
-// Connections of earlier versions are included; see Conn.Version. When Run ends, ctx ends and
-// the connection is closed, and handler must return. The connection is closed when handler
-// returns.
+// Handle registers a handler that runs in a new goroutine for each connection of a protocol, including its earlier
+// versions (see Conn.Version). When the port stops, it cancels the handler's context and closes the connection, and
+// the handler must return. The connection is also closed when the handler returns.
 func (p *Port) Handle(proto string, handler func(ctx context.Context, conn *Conn)) {
 	p.addRoute(proto, func(ctx context.Context, conn *Conn) {
 		defer conn.Close()

@@ -167,7 +167,7 @@ func TestRemovedNodeIsDisconnectedAndCannotReconnect(t *testing.T) {
 		if _, err := b.Dial(t.Context(), testProto, "a:1", ""); err == nil || !strings.Contains(err.Error(), "was removed") {
 			t.Errorf("dialling it gave %v, want that it was removed", err)
 		}
-		synctest.Wait() // b closes a connection after it has sent the refusal
+		synctest.Wait() // node b closes the connection only after it has sent the refusal
 		if n := b.Drop(a.ID()); n != 0 {
 			t.Errorf("%d connections came back", n)
 		}
@@ -185,7 +185,7 @@ func TestUnknownPeerIsRefusedUntilKnownAsMember(t *testing.T) {
 		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrStranger) || errors.Is(err, ErrRemoved) {
 			t.Errorf("the stranger got %v, want ErrStranger", err)
 		}
-		synctest.Wait() // b closes a connection after it has sent the refusal
+		synctest.Wait() // node b closes the connection only after it has sent the refusal
 		if peers := b.Peers(); len(peers) > 0 {
 			t.Errorf("%v are connected", peers)
 		}

@@ -55,8 +55,8 @@ func (p *Port) serveConn(ctx context.Context, raw net.Conn, config *tls.Config) 
 }
 
 // admitPeer checks that the peer is a member, and sends a greeting that accepts the connection or gives the reason
-// for refusing it. The connection is added to the table before Denied is called, so that Drop finds it if the node is
-// removed concurrently.
+// for refusing it. The connection is added to the table before Config.Denied is called, so that Port.Drop finds it if
+// the node is removed concurrently.
 func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	state := secure.ConnectionState()
 	id, err := memberID(state.PeerCertificates[0], p.identity.Load().clusterID)

@@ -35,9 +35,9 @@ type connServer struct {
 	work    sync.WaitGroup
 }
 
-// Serve handles the messages of a Peer until the connection is lost, the peer is silent for 5
-// s, or ctx ends. It closes the connection and returns after all handlers have finished. The
-// result is the reason, or nil if ctx ended.
+// Serve handles the messages of a Peer until the connection is lost, the peer is silent for five seconds, or ctx
+// ends. It closes the connection and waits for all handlers. It returns the error that ended the connection, or nil
+// if ctx ended.
 func Serve(ctx context.Context, conn *Conn, handler Handler, limits Limits) error {
 	limits = limits.withDefaults()
 	s := &connServer{

@@ -53,7 +53,7 @@ func TestTCPSetsKeepaliveAndUserTimeout(t *testing.T) {
 }
 
 // The test covers a handshake, a call, joining and the end of Run on the loopback interface.
-func TestPortOnRealSockets(t *testing.T) {
+func TestPortWorksOverRealSockets(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
 	port := func(seed byte) *Port {
 		p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, a, seed)})
@@ -105,7 +105,7 @@ func TestCloseDoesNotWaitForStuckWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.SetWriteDeadline(time.Now().Add(200 * time.Millisecond))
-	for err = nil; err == nil; { // until the socket is full
+	for err = nil; err == nil; { // write until the socket buffer is full
 		_, err = conn.Write(make([]byte, 1<<20))
 	}
 	began := time.Now()

@@ -12,7 +12,7 @@ import (
 type writeBuffer struct {
 	limit   int
 	hasData chan struct{} // signals that there are frames to write
-	hasRoom chan struct{} // signals that one waiting put should try again
+	hasRoom chan struct{} // wakes one writer that is waiting for buffer space
 	done    chan struct{} // closed when no more frames are written
 
 	mu     sync.Mutex
@@ -74,7 +74,7 @@ func (o *writeBuffer) takeFrames(spare []byte) []byte {
 	return batch
 }
 
-// close makes put fail and writeTo return.
+// close closes the buffer, so that adding a frame fails and writeTo returns.
 func (o *writeBuffer) close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

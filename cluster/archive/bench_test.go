@@ -12,9 +12,9 @@ import (
 	"moniker/fsm/room"
 )
 
-// generateMessages returns n messages with consecutive log indexes, starting at first. Their words follow a Zipf
-// distribution. Half of the messages are in the lobby, one in a thousand is in the room "quiet", and the rest are in
-// 50 other rooms or in direct conversations.
+// generateMessages returns n messages with consecutive log indexes, starting at the given index. Their words follow a
+// Zipf distribution. Half of the messages are in the lobby, one in a thousand is in the room "quiet", and the rest
+// are in 50 other rooms or in direct conversations.
 func generateMessages(first, n int) (b archival.Batch) {
 	random := rand.New(rand.NewPCG(uint64(first), 1))
 	rank := rand.NewZipf(random, 1.1, 2, 50_000)

@@ -78,7 +78,7 @@ func (c *conn) checkStructure(ctx context.Context, pragma string) {
 // checkResult is the result of inspecting a structurally valid file. Its corrections are deltas, so they remain valid
 // after further writes.
 type checkResult struct {
-	sums     sumsByBlock // corrections to the sums; empty if the sums were already verified
+	sums     sumsByBlock // corrections to the stored block sums; empty if the sums were already verified
 	places   map[string]placeUsage
 	messages int64
 	damage   error // damage to individual records

@@ -30,7 +30,7 @@ import (
 // slower.
 type conn struct {
 	raw   driver.Conn
-	ctx   context.Context // interrupts queries
+	ctx   context.Context // canceling this context interrupts running queries
 	seed  uint32          // seed for record checksums
 	stmts map[string]driver.Stmt
 	args  []driver.NamedValue

@@ -215,7 +215,8 @@ func TestGarbageOrForeignFileIsRebuiltWithEmptyCoverage(t *testing.T) {
 	}
 }
 
-// Changes must fail if a row is missing, because a joining node or a backup would accept the short page as complete.
+// DB.Changes must fail if a row is missing, because a joining node or a backup would accept the short page as
+// complete.
 func TestChangesDetectsMissingRow(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 64)

@@ -46,20 +46,20 @@ type DB struct {
 	// busy.
 	searches *searchScheduler
 
-	checkMu sync.Mutex // held by Check; acquired before writeMu
+	checkMu sync.Mutex // held while DB.Check runs; acquired before writeMu
 
 	writeMu sync.Mutex // held during I/O, so that Close waits for the writer
 	file    *file      // nil while no file is open
 	raw     rawFiles
-	check   *runningCheck // nil unless Check is running
+	check   *runningCheck // the integrity check in progress, or nil
 
-	lastPageEnd atomic.Pointer[id.Event] // position at which the last page of Changes ended
+	lastPageEnd atomic.Pointer[id.Event] // end position of the last page returned by DB.Changes
 
 	mu         sync.Mutex
 	fault      error // the first damage error, or fs.ErrClosed
 	coverage   archival.Coverage
 	size       archival.Size
-	generation int64 // see file.bumpGeneration
+	generation int64 // checkpoint counter; see file.bumpGeneration
 }
 
 // Open opens the archive in dir. The file is created by the first Write. owner identifies the cluster and the node.
@@ -125,7 +125,7 @@ func (d *DB) openFile() (err error) {
 
 // closeFile waits for all reads to finish, drains d.readers, and closes the file.
 func (d *DB) closeFile() (err error) {
-	d.stopCheck(archival.ErrDamaged) // after Close, Check returns d.fault instead of this error
+	d.stopCheck(archival.ErrDamaged) // if the archive was closed, the check returns d.fault instead of this error
 	for range maxReaders {
 		err = errors.Join(err, (<-d.readers).close())
 	}
@@ -165,8 +165,8 @@ func (d *DB) setFault(err error) {
 	d.fault = err
 }
 
-// recordError classifies err and returns it prefixed with the file's path. It stores a damage error in d.fault, so
-// that Work reports damage that a reader has found.
+// recordError classifies err and returns it prefixed with the file's path. It stores a corruption error in d.fault,
+// so that DB.Work reports damage that a reader has found.
 func (d *DB) recordError(err error) error {
 	if err == nil {
 		return nil
@@ -205,8 +205,8 @@ func (d *DB) Size() archival.Size {
 	return d.size
 }
 
-// withWriter calls change while holding the write lock, after a checkpoint if one is due. If the file does not exist,
-// withWriter creates it when create is true, and otherwise does nothing.
+// withWriter calls the given function while holding the write lock, after a checkpoint if one is due. If the file
+// does not exist, withWriter creates it when create is true, and otherwise does nothing.
 func (d *DB) withWriter(create bool, change func(*file) error) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
@@ -310,7 +310,7 @@ func (d *DB) Scrub(ctx context.Context) error {
 		return err
 	}
 	return d.withWriter(false, func(f *file) error {
-		if d.check != nil { // the caller tries again
+		if d.check != nil { // a running check prevents checkpoints, so the caller must retry
 			return archival.ErrPurging
 		}
 		if err := f.dropStaleIndexes(); err != nil {

@@ -140,7 +140,7 @@ func TestNewerFormatIsRejectedAndLeftUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	d := openTestDB(t, dir, 8)
 	writeRows(t, d, newRow(1, "lobby", "ann", "one"))
-	d.file.meta.format++ // Close writes it
+	d.file.meta.format++ // closing the archive persists the new format number
 	must(t, d.Close())
 	_, before := readDirFiles(t, dir)
 	_, err := Open(dir, "cluster/node", strings.ToLower, hclog.NewNullLogger())

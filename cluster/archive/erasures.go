@@ -84,8 +84,8 @@ func (v *view) hasPendingPurge() bool {
 	return v.queryRow("SELECT 1 FROM erasures INDEXED BY erasures_pending WHERE purged IS NOT NULL") != nil
 }
 
-// addErasure stores e and deletes the erasures that e includes. It does nothing if e is invalid or a stored erasure
-// already includes e.
+// addErasure stores e and deletes the erasures that e subsumes. It does nothing if e is invalid or a stored erasure
+// already subsumes e.
 func (c *writeTx) addErasure(e archival.Erasure) {
 	if !e.Valid() || c.isRedundantErasure(e) {
 		return
@@ -97,7 +97,7 @@ func (c *writeTx) addErasure(e archival.Erasure) {
 	c.insertErasure(e)
 }
 
-// isRedundantErasure reports whether a stored erasure includes e.
+// isRedundantErasure reports whether a stored erasure subsumes e.
 func (v *view) isRedundantErasure(e archival.Erasure) bool {
 	scopes := []erasureScope{{}, {e.Place, e.Who}}
 	if e.Place != "" && e.Who != "" {
@@ -113,7 +113,7 @@ func (v *view) isRedundantErasure(e archival.Erasure) bool {
 	return false
 }
 
-// findSubsumedErasures returns the stored erasures that e includes, keyed by rowid.
+// findSubsumedErasures returns the stored erasures that e makes redundant, keyed by rowid.
 func (v *view) findSubsumedErasures(e archival.Erasure) map[int64]archival.Erasure {
 	where, args := "erasures_through WHERE", []any{}
 	switch {

@@ -61,7 +61,7 @@ const (
 		PRAGMA query_only = ON`
 )
 
-// meta is the first record of the table meta.
+// meta holds the file's format version and counters. It is the first record of the meta table.
 type meta struct {
 	format            uint32
 	coverage          archival.Coverage // read by release 0.3.0; the manifest has the exact coverage
@@ -71,7 +71,7 @@ type meta struct {
 	unindexed         int64             // total indexing backlog of all segments, in rows
 	indexes           int64             // number of search indexes ever built
 
-	generation int64 // see file.bumpGeneration
+	generation int64 // checkpoint counter; see file.bumpGeneration
 }
 
 // Code implements wire.Coded.
@@ -106,12 +106,12 @@ type file struct {
 	path                string
 	meta                meta          // last committed value
 	manifest            manifest      // last committed value
-	db, wal             fs.FileInfo   // as of the last checkpoint
+	db, wal             fs.FileInfo   // status of the database file and the WAL at the last checkpoint
 	setAsideFiles       []string      // paths of the damaged files that this file has replaced
-	walSizeAtCheckpoint int64         // in bytes, as of the last checkpoint
+	walSizeAtCheckpoint int64         // WAL size in bytes after the last checkpoint
 	shrunk              bool          // pages were vacuumed since the WAL was last truncated
 	indexingPaused      bool          // set while disk space is low or the WAL cannot be truncated
-	builder             *indexBuilder // the index that Work is building, or nil
+	builder             *indexBuilder // the search index under construction, or nil
 	roundStart          time.Time     // when the last round of indexing began
 	roundCursor         id.Event      // the segment that the current indexing round has reached
 }

@@ -16,14 +16,14 @@ const (
 	maxPostings           = 1 << 20 // a segment ends early once it has this many postings
 	maxIndexDropsPerScrub = 8       // max indexes that one call of Scrub deletes
 
-	maxStepTime = 50 * time.Millisecond // bounds an indexing step, which blocks writes; heavy markup is slow to fold
+	maxStepTime = 50 * time.Millisecond // time limit of one indexing step, which blocks writes; text with heavy markup is slow to normalize
 )
 
-// indexBuilder builds the index of a new segment over several calls of Work. A write between those calls marks the
-// new segment as stale, just like a stored segment.
+// indexBuilder builds the search index of a new segment over several calls of DB.Work. A write between those calls
+// marks the new segment as stale, just like a stored segment.
 type indexBuilder struct {
-	segment               // segment.through is the last row read so far
-	start, limit id.Event // the new segment replaces the segments in this range, or their first rows
+	segment               // the segment being built; its upper bound is the last row read so far
+	start, limit id.Event // id range of the existing segments that the new segment replaces, fully or in part
 	ids          []id.Event
 	postingList  []uint32 // postings collected so far, in row order
 }
@@ -166,7 +166,7 @@ func (b *indexBuilder) store(c *writeTx) {
 }
 
 func (b *indexBuilder) writeParts(c *conn) {
-	const bucketPostings = 1024 // so that several buckets fit into a page
+	const bucketPostings = 1024 // small enough that several buckets fit into a page
 	write := func(n int, part []byte) {
 		at := b.index*maxParts + int64(n)
 		c.exec("INSERT INTO postings VALUES (?, ?)", at, appendChecksum(c.seed+uint32(at), part))

@@ -27,7 +27,7 @@ type manifest struct {
 	missing sumsByBlock
 
 	// Release 0.3.0 does not maintain sums. After that release has written to the file, metaChecksum does not match
-	// the meta record, and verified is false until Check has recomputed the sums.
+	// the meta record, and the verified field is false until DB.Check has recomputed the sums.
 	verified     bool
 	metaChecksum uint32
 }

@@ -23,7 +23,7 @@ CREATE INDEX IF NOT EXISTS erasures_floor_other ON erasures (other, through) WHE
 // archival.Query.Floors. It searches the data column, because no other column has the name of the place.
 const excludeGuestCleanup = "(version != through OR instr(data, CAST('guest:' AS BLOB)) = 0)"
 
-// erasureScope identifies what an erasure applies to. It consists of the erasure's Place and Who.
+// erasureScope identifies the place and the user that an erasure applies to.
 type erasureScope struct {
 	place string
 	who   id.Identity
@@ -62,8 +62,8 @@ func (f *file) loadScopes() error {
 	})
 }
 
-// findErasures iterates over the matching erasures and their rowids. The SQL fragment in where must start with the
-// name of an index.
+// findErasures iterates over the matching erasures and their rowids. The where argument is a SQL fragment that must
+// start with the name of an index.
 func (v *view) findErasures(where string, args ...any) iter.Seq2[int64, archival.Erasure] {
 	return func(yield func(int64, archival.Erasure) bool) {
 		for r := range v.queryRows("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
@@ -81,8 +81,8 @@ const (
 	descendingBefore = "through < ? ORDER BY through DESC"
 )
 
-// erasuresInScope iterates over the erasures of scope s, ordered by Through, from the given event in the given
-// direction.
+// erasuresInScope iterates over the erasures of scope s in the order of their upper bounds. It starts at the given
+// event and moves in the given direction.
 func (v *view) erasuresInScope(s erasureScope, direction string, at id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
 		if !v.scopes.mayContain(s) {
@@ -96,7 +96,7 @@ func (v *view) erasuresInScope(s erasureScope, direction string, at id.Event) it
 	}
 }
 
-// lastErasureBefore returns the erasure of scope s with the highest Through before the given event, or the zero
+// lastErasureBefore returns the erasure of scope s whose range ends closest before the given event, or the zero
 // value.
 func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
 	for e := range v.erasuresInScope(s, descendingBefore, at) {
@@ -109,7 +109,7 @@ func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
 // The results include every erasure that spans the whole range. If there is none, they include the erasure that
 // starts earliest.
 //
-// The scan can stop early because no stored erasure includes another. If an erasure's range contains the range of
+// The scan can stop early because no stored erasure subsumes another. If an erasure's range contains the range of
 // another erasure e, it must be older than e, and so it ends before e.Version.
 func (v *view) erasuresNearRange(s erasureScope, after, through id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
@@ -162,7 +162,7 @@ func (v *view) isErased(s erasureScope, at id.Event) bool {
 	return last.erased
 }
 
-// userErasures returns the erasures that apply to a user in all places. Each such erasure includes the earlier ones,
+// userErasures returns the erasures that apply to a user in all places. Each such erasure subsumes the earlier ones,
 // so they do not accumulate.
 func (v *view) userErasures(who id.Identity) []archival.Erasure {
 	if !v.scopes.mayContain(erasureScope{who: who}) {

@@ -15,7 +15,7 @@ import (
 func guestIdentity(n int) id.Identity { return id.Guest(fmt.Sprint(n)) }
 
 // generateErasures returns several rounds of each kind of erasure that users can trigger repeatedly. Their versions
-// follow the log index first. None includes another.
+// start after the given log index. No erasure subsumes another.
 func generateErasures(first, rounds int) (all []archival.Erasure) {
 	for i := first; i < first+4*rounds; i += 4 {
 		otherUser := id.Identity(fmt.Sprint("stranger", i))
@@ -83,7 +83,7 @@ func TestOperationCostDoesNotGrowWithErasureCount(t *testing.T) {
 	}
 }
 
-func TestOverlappingErasuresInAnyOrder(t *testing.T) {
+func TestOverlappingErasuresGiveSameResultInAnyOrder(t *testing.T) {
 	t.Parallel()
 	places := []string{"#x", room.Conversation("ann", guestIdentity(1))}
 	for seed := range uint64(20) {

@@ -16,12 +16,12 @@ type indexState uint8
 
 const (
 	indexExact      indexState = iota
-	indexStale                 // the index has obsolete tokens; it is usable, but Scrub must delete it
+	indexStale                 // the index has obsolete tokens; it is usable, but scrubbing must delete it
 	indexIncomplete            // the index is missing tokens or does not exist
 )
 
-// segment is a record of the segments table. An id belongs to the first segment whose upper bound, through, is at or
-// after the id. The last segment is unbounded and never has an index.
+// segment is a record of the segments table. An id belongs to the first segment whose upper bound is at or after the
+// id. The last segment is unbounded and never has an index.
 type segment struct {
 	after, through id.Event // range of the rows' ids
 	oldest, newest id.Wall  // range of the rows' timestamps

@@ -38,7 +38,7 @@ type pageBuilder struct {
 	bytes  int // total size of the message texts in the page
 }
 
-// read adds more rows to the page, and reports whether yield interrupted it. yield may be nil.
+// read adds more rows to the page, and reports whether the yield callback interrupted it. The callback may be nil.
 func (b *pageBuilder) read(v *view, yield func() bool) (more bool) {
 	narrowed := b.q
 	b.page.Floors = v.applyLowWatermarks(&narrowed) // recomputed because messages may have expired since the last transaction
@@ -55,7 +55,7 @@ func (b *pageBuilder) read(v *view, yield func() bool) (more bool) {
 		b.page.Reach = 0
 		return false
 	}
-	b.page.Reach = w.reach
+	b.page.Reach = w.reachedTime
 	return !w.full && w.budget > 0
 }
 

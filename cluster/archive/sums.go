@@ -30,8 +30,8 @@ func (b block) overlaps(entries archival.Ranges) bool {
 // sums holds the summed hashes of a set of records. Whereas a checksum verifies one record's content, sums verify
 // that no record is missing and that no deleted record has reappeared.
 type sums struct {
-	posts     uint64 // rows that were never changed
-	revisions uint64 // rows that were changed after posting
+	posts     uint64 // sum of the hashes of rows that were never changed
+	revisions uint64 // sum of the hashes of rows that were changed after posting
 	erasures  uint64
 }
 
@@ -72,7 +72,7 @@ func (s *sums) code(x *wire.Coder) {
 	wire.Uint(x, &s.erasures)
 }
 
-// blockSums is a record of the table sums.
+// blockSums holds the hash sums of one block. It is a record of the sums table.
 type blockSums struct {
 	block block
 	sums

@@ -30,7 +30,7 @@ const (
 	tokenKindPartner
 	tokenKindAuthor
 	tokenKindNick
-	tokenKindUser // see involvedUsers
+	tokenKindUser // a user whose erasure would affect the row; see involvedUsers
 )
 
 func hashToken(n uint64) token {
@@ -124,7 +124,8 @@ func (x *indexer) appendTokens(tokens []token, r *archival.Row) []token {
 	return appendNGrams(tokens, x.fold(r.Sentence()), true)
 }
 
-// indexStateAfterReplace returns the state of an up-to-date index after the row old is replaced with r.
+// indexStateAfterReplace returns the state that an up-to-date index has after a row is replaced with its new version
+// r.
 func (x *indexer) indexStateAfterReplace(old, r *archival.Row) indexState {
 	oldTokens, newTokens := x.appendTokens(nil, old), x.appendTokens(nil, r)
 	slices.Sort(oldTokens)

@@ -74,7 +74,7 @@ func TestScrubRemovesTokensFromOldFoldingRules(t *testing.T) {
 	assertEqual(t, "after the edit", countIndexedRows(t, d, "maße"), 0)
 }
 
-func TestIndexIsNotTrustedAfterRelease030HasWritten(t *testing.T) {
+func TestIndexIsNotTrustedAfterWriteByOlderRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d, r := openIndexed(t, dir, "会议")

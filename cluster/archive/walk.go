@@ -12,7 +12,7 @@ import (
 // short row costs 1 unit.
 const (
 	pageWork         = 10_000 // budget for one page, about 50 ms
-	stepWork         = 2_000  // budget for one call of Work
+	stepWork         = 2_000  // budget for one step of background work (DB.Work)
 	purgeCost        = 4      // cost of purging one row
 	lookupCost       = 2      // cost of one SQL statement
 	bytesPerCostUnit = 256    // a row costs one extra unit per this many bytes of text
@@ -26,12 +26,12 @@ type rowWalker struct {
 	clauses        []clause // search index clauses that a row must satisfy
 	budget         int
 	visit          func(*archival.Row)
-	full           bool        // set by visit to end the walk
+	full           bool        // set by the visit callback to end the walk
 	yield          func() bool // optional; returning true pauses the walk until run is called again
 
-	probed     bool // the short scan that is tried before the index has been done
-	progressed bool
-	reach      id.Wall
+	probed      bool // the walk has already tried a short scan before using the index
+	progressed  bool
+	reachedTime id.Wall
 }
 
 // run visits rows until the walk is finished or must stop. It returns the position where the next page starts, or
@@ -68,7 +68,8 @@ func (w *rowWalker) run() (next id.Event) {
 	return id.Event{Index: w.through.Index, Sub: w.through.Sub + 1}
 }
 
-// shouldStop reports whether the walk must stop. The budget and yield stop it only after it has made some progress.
+// shouldStop reports whether the walk must stop. An exhausted budget or a request to yield stops the walk only after
+// it has made some progress.
 func (w *rowWalker) shouldStop() bool {
 	if w.err != nil || w.full {
 		return true
@@ -90,7 +91,7 @@ func (w *rowWalker) advancePast(after, through id.Event) {
 func (w *rowWalker) visitRow(r *archival.Row) {
 	w.budget -= 1 + len(r.Text)/bytesPerCostUnit
 	w.advancePast(r.ID.Previous(), r.ID)
-	w.progressed, w.reach = true, r.Wall
+	w.progressed, w.reachedTime = true, r.Wall
 	w.visit(r)
 }
 
@@ -173,9 +174,9 @@ func (w *rowWalker) walkSegments() {
 		}
 		w.advancePast(after, through)
 		if s.rows > 0 && (w.after != oldAfter || w.through != oldThrough) {
-			w.progressed, w.reach = true, s.oldest
+			w.progressed, w.reachedTime = true, s.oldest
 			if w.q.Forward {
-				w.reach = s.newest
+				w.reachedTime = s.newest
 			}
 		}
 	}
@@ -316,7 +317,7 @@ func (w *rowWalker) scan(after, through id.Event, filterByTime bool) bool {
 		case e.data == nil:
 			w.advancePast(e.id.Previous(), e.id)
 			w.progressed = true
-			w.reach = e.wall
+			w.reachedTime = e.wall
 			skipped = skipped + 1
 			if skipped%4 == 0 {
 				w.budget--

@@ -82,7 +82,7 @@ func (c *writeTx) rowColumns(r *archival.Row) []any {
 	return []any{version, int64(r.Wall), hashName(r.Place), one, other, c.encode(r), eventKey(r.ID)}
 }
 
-// replaceRow overwrites the stored row old with r, and updates the counters, the segment and the sums.
+// replaceRow overwrites a stored row with its new version r, and updates the counters, the segment and the sums.
 func (c *writeTx) replaceRow(old, r *archival.Row) {
 	c.exec("UPDATE messages SET version = ?, wall = ?, place = ?, one = ?, other = ?, data = ? WHERE id = ?", c.rowColumns(r)...)
 	c.updateCounters(old, -1)
@@ -101,7 +101,7 @@ func (c *writeTx) deleteRow(r *archival.Row) {
 	c.addSums(r.Version, sumsOfRow(r.ID, r.Version).negated())
 }
 
-// placeUsage is a record of the places table. Bytes is nonzero whenever the place has rows.
+// placeUsage is a record of the places table. Its byte count is nonzero whenever the place has rows.
 type placeUsage archival.Usage
 
 // Code implements wire.Coded.

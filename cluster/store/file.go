@@ -226,7 +226,7 @@ func (f *boltFile) closeAndSwapLocked(to *raftboltdb.BoltStore) error {
 	return errors.Join(err, f.fatalErr)
 }
 
-// withWriteLock calls change with f.writeMu held. It returns f.fatalErr instead if that is set.
+// withWriteLock calls the given function with f.writeMu held. It returns f.fatalErr instead if that is set.
 func (f *boltFile) withWriteLock(change func() error) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()

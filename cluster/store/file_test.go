@@ -201,7 +201,7 @@ func TestEntriesOverwrittenDuringRewriteDoNotReappear(t *testing.T) {
 	r.wantNoDataLoss("afterwards")
 }
 
-func TestRaftWritesAndReadsDuringRewrites(t *testing.T) {
+func TestLogStaysReadableAndWritableDuringRewrites(t *testing.T) {
 	r := newRewriteFixture(t)
 	done := make(chan error, 2)
 	go func() { done <- errors.Join(r.Rewrite(t.Context()), r.Rewrite(t.Context())) }()

@@ -90,7 +90,7 @@ func TestLogEntriesAreDeletedInSmallBatches(t *testing.T) {
 		what   string
 		last   uint64 // last log index; the snapshots end at 2995 and 2996
 		delete func(*raftLog) error
-		left   uint64 // first index afterwards
+		left   uint64 // expected first log index after the deletion
 	}{
 		{"after a snapshot", 3000, func(l *raftLog) error { return l.DeleteRange(1, 2996) }, 2996},
 		{"at the leader's snapshot", 2990, func(l *raftLog) error { return discardSupersededLog(l.LogStore, 2996, 1) }, 0},

@@ -67,9 +67,9 @@ type inventory struct {
 	newest         *raft.SnapshotMeta // the newest readable snapshot; nil if there is none
 	readable       []string           // ids of the readable snapshots
 	listed         int                // number of snapshots, damaged ones included
-	first, last    uint64             // indexes of the log; zero if it is empty
-	contiguousFrom uint64             // the log has every entry from here to last
-	recorded       uint64             // the value at snapshotKey
+	first, last    uint64             // first and last log index; zero if the log is empty
+	contiguousFrom uint64             // the log is contiguous from this index to its end
+	recorded       uint64             // last index of the newest snapshot ever completed, as stored under snapshotKey
 }
 
 // prepareForRaft makes sure that raft can start on the store, or returns an error that explains why it cannot. Raft

@@ -102,10 +102,10 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 	nothing := func(*testStore) {}
 	type made func(t *testing.T) *testStore
 	for _, c := range []struct {
-		what   string
-		folder made
-		harm   func(*testStore)
-		say    string // part of the error; empty if the node may start
+		what    string
+		folder  made
+		harm    func(*testStore)
+		wantErr string // expected substring of the error; empty if the node may start
 	}{
 		{"a new node", func(t *testing.T) *testStore { return newTestStore(t) }, nothing, ""},
 		{"a log alone", func(t *testing.T) *testStore { return newTestStore(t).addEntries(1, 10, 1) }, nothing, ""},
@@ -131,7 +131,7 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 			c.harm(f)
 			before := len(f.snapshotDirs())
 			err := f.open(false)
-			if c.say == "" {
+			if c.wantErr == "" {
 				f.must(err)
 				if kept, err := f.Snapshots.List(); err != nil || len(f.snapshotDirs()) != len(kept) {
 					t.Errorf("%d folders hold %d snapshots, %v", len(f.snapshotDirs()), len(kept), err)
@@ -139,8 +139,8 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 				return
 			}
 			var e *Error
-			if !errors.As(err, &e) || !strings.Contains(e.What, " is damaged: ") || !strings.Contains(e.What, c.say) || e.Do != JoinAnew {
-				t.Errorf("%v, want %q", err, c.say)
+			if !errors.As(err, &e) || !strings.Contains(e.What, " is damaged: ") || !strings.Contains(e.What, c.wantErr) || e.Do != JoinAnew {
+				t.Errorf("%v, want %q", err, c.wantErr)
 			}
 			if after := len(f.snapshotDirs()); after != before {
 				t.Errorf("a folder that was refused has %d snapshots now, had %d", after, before)

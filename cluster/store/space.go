@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	maxMargin  = 256 << 20 // see Space.margin
-	maxWarning = 2e9       // max bytes above the reserve at which a disk counts as low; about four million short messages
+	maxMargin         = 256 << 20 // see Space.margin
+	maxLowSpaceMargin = 2e9       // upper limit on how many bytes before the reserve the low-space warning starts; about four million short messages
 )
 
 // Space describes a node's disk, in bytes. The zero value represents an unknown disk, which is never low or full.
@@ -29,7 +29,7 @@ func (s Space) margin() int64 { return min(s.Size/4, maxMargin) }
 func (s Space) Reserve() int64 { return s.Copies + s.margin() }
 
 // IsLow reports whether an operator should free some disk space. A full disk is also low.
-func (s Space) IsLow() bool { return s.Free < s.Reserve()+min(s.Size/5, maxWarning) }
+func (s Space) IsLow() bool { return s.Free < s.Reserve()+min(s.Size/5, maxLowSpaceMargin) }
 
 // LeftByBackups returns the number of bytes that backups must leave free. It exceeds the reserve, so that a backup
 // never causes messages to be rejected.

@@ -21,7 +21,7 @@ type watchdog struct {
 	running  map[*byte]operation
 	halt     func(error)
 	onWrite  func(time.Duration)
-	watching atomic.Bool // set once Watch is running, from which point halt terminates the node
+	watching atomic.Bool // set once Store.Watch is running; only then does the halt callback terminate the node
 }
 
 type operation struct {
@@ -57,8 +57,8 @@ func (s *Store) Watch(ctx context.Context) {
 	}
 }
 
-// Write calls write under the watchdog, and halts the node if it fails or hangs. what is a verb phrase for the error
-// message, such as "write its vote".
+// Write runs a store write under the watchdog, and halts the node if it fails or hangs. The what argument is a verb
+// phrase for the error message, such as "write its vote".
 func (s *Store) Write(what string, write func() error) error {
 	return s.watchdog.runOrHalt(what, write)
 }

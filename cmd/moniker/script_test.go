@@ -115,7 +115,7 @@ func setup(env *testscript.Env) error {
 	env.Setenv("PORT", strconv.Itoa(port))
 	env.Setenv("KEY", "SHA256:JKd708Me5GBGmV0yS0ZxBJe1hU0kBDbLCkq8Xh0a1Yc")
 	env.Setenv("LEVEL", fmt.Sprint(fsm.Newest))
-	env.Setenv("MONIKER_INIT_WAIT", "0") // no other cluster knows these ports
+	env.Setenv("MONIKER_INIT_WAIT", "0") // skip the check for an existing cluster, because no other cluster knows these ports
 	env.Setenv("GORACE", "halt_on_error=1 atexit_sleep_ms=0")
 	env.Values[scriptDir] = &backgroundPrograms{env: append(slices.Clone(env.Vars), backgroundEnvVar+"=1"), programs: map[string]*program{}}
 	return nil

@@ -97,9 +97,9 @@ func (rs *Ranges) Code(x *wire.Coder) {
 // Coverage records the log entries for which an archive has the rows and erasures. The zero value describes an empty
 // archive.
 type Coverage struct {
-	Through id.Index // all entries up to this index are archived, except for Gaps, Lost and Holes
+	Through id.Index // all log entries up to this index are archived, except for the ranges in the fields below
 	Gaps    Ranges   // entries whose erasures may be missing, so older rows must not be shown
-	Lost    Ranges   // entries whose possible loss of rows was accepted by an operator, or automatically by release 0.3.0
+	Lost    Ranges   // entries whose rows may be lost; an operator accepted the loss, or release 0.3.0 did so automatically
 	Holes   Ranges   // entries that lost rows to corruption; no erasure is missing, so older rows stay visible
 }
 
@@ -144,7 +144,7 @@ func (c *Coverage) CodeHoles(x *wire.Coder) {
 
 // Size holds the size statistics of an archive.
 type Size struct {
-	Messages  int64 // excludes deleted messages
-	FileBytes int64 // on disk
-	Unindexed int64 // rows that a search has to scan
+	Messages  int64 // the number of messages, excluding deleted ones
+	FileBytes int64 // the size of the archive on disk
+	Unindexed int64 // the number of rows not yet indexed, which a search has to scan
 }

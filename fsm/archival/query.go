@@ -23,7 +23,7 @@ var ErrPurging = errors.New("erased messages are still being removed from the ar
 // file replaced.
 var ErrSetAside = errors.New("this damaged file is kept because it may have messages that the archive lacks; see moniker admin status")
 
-// Span selects the messages of a place that follow an event. For a room, After is the event that created the room.
+// Span selects the messages of a place that follow an event. For a room, this is the event that created the room.
 type Span struct {
 	Place string
 	After id.Event
@@ -32,7 +32,7 @@ type Span struct {
 // Query selects rows from an archive. It does not check permissions, so the caller must obtain the permitted spans
 // from the state.
 type Query struct {
-	// These fields select the places to query: the listed spans, all direct conversations of Partner, or all places.
+	// These fields select the places to query: the listed spans, all direct conversations of one user, or all places.
 	Spans      []Span
 	Partner    id.Identity
 	Everywhere bool
@@ -46,9 +46,10 @@ type Query struct {
 	// rows. Match must not retain the row or block.
 	Match func(*Row) bool
 
-	// Terms, Authors and Names are hints that let an archive use its index. Match must reject a row whose folded
-	// Sentence lacks any of Terms. If Authors or Names is set, Match must also reject a row unless its author is in
-	// Authors or its folded Nick is in Names. A term contains no spaces.
+	// Terms, Authors and Names are hints that let an archive use its index, so the Match function must agree with
+	// them. It must reject a row whose folded text (Message.Sentence) lacks any of the terms. If authors or nicknames
+	// are listed, it must also reject a row unless its author or its folded nickname is listed. A term contains no
+	// spaces.
 	Terms   []string
 	Authors []id.Identity
 	Names   []string
@@ -56,13 +57,14 @@ type Query struct {
 	For id.Identity // the requesting user, if any; an archive divides its search time among users
 
 	Forward bool // return the oldest rows first instead of the newest
-	Limit   int  // rows in a page; at least 1
+	Limit   int  // the maximum number of rows in a page; at least 1
 	Bytes   int  // a page ends once its message texts reach this size; zero means no limit
 
-	isCount bool // the query was issued by Count
+	isCount bool // the query was issued by the Count method
 }
 
-// Searches reports whether the query may read many rows for a short answer, because it counts or looks for words or authors.
+// Searches reports whether the query counts messages or searches by word or author. Such a query may read many rows
+// to return a small result.
 func (q *Query) Searches() bool { return q.isCount || len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
 
 // Bounds reports whether a row lies within the places, event range, time range and IDs that the query selects.
@@ -201,16 +203,16 @@ func (q Query) Count(fetchPage func(Query) (Page, error), inMemory func() []Log)
 type Page struct {
 	Rows  []Row
 	Next  id.Event // the last message scanned; zero on the final page
-	Reach id.Wall  // the time of message Next, if Next is set
+	Reach id.Wall  // the time of the last message scanned, if the Next field is set
 
 	Floors []Floor // low watermarks for the whole query, in any order; see Query.Floors
 }
 
-// Floor is a low watermark. The messages of a place up to the event Through may have expired or been lost.
+// Floor is a low watermark. A place's messages may have expired or been lost up to the event in the Through field.
 type Floor struct {
 	Place   string // empty for all places
 	Through id.Event
-	After   id.Event // start of the lost range; zero if all messages up to Through have expired
+	After   id.Event // start of the lost range; zero if the watermark marks expiry instead of a loss
 }
 
 // Lost reports whether f marks an accepted data loss rather than expiry. Messages older than a loss may still exist.
@@ -219,6 +221,6 @@ func (f Floor) Lost() bool { return !f.After.IsZero() }
 // Usage counts the rows that an archive stores under one place name.
 type Usage struct {
 	Place    string
-	Messages int64 // excludes deleted messages
-	Bytes    int64 // total Cost of the rows, which is the same on every node
+	Messages int64 // the number of messages, excluding deleted ones
+	Bytes    int64 // the total size of the rows as computed by their Cost method, which is the same on every node
 }

@@ -29,7 +29,8 @@ func (r *Row) Code(x *wire.Coder) {
 	r.Message.Code(x)
 }
 
-// Erasure removes messages whose IDs are in the interval (After, Through]. Place and Who select the messages:
+// Erasure removes messages whose IDs are in the interval (After, Through]. The Place and Who fields select the
+// messages:
 //
 //	Place  Who  Removes
 //	-      -    all messages (cluster retention or, with After, messages newer than a recovered state)
@@ -37,7 +38,7 @@ func (r *Row) Code(x *wire.Coder) {
 //	set    set  the messages of one author in a place
 //	-      set  a user's messages, direct conversations, and traces in other messages
 type Erasure struct {
-	Version        id.Event // the event that caused the erasure; never before Through
+	Version        id.Event // the event that caused the erasure; never earlier than the end of the erased interval
 	Place          string
 	Who            id.Identity
 	After, Through id.Event
@@ -57,7 +58,7 @@ func (e *Erasure) Code(x *wire.Coder) {
 func (e Erasure) Valid() bool { return !e.After.After(e.Through) }
 
 // endsGuestConversation reports whether the erasure marks the end of a direct conversation with a guest. Such an
-// erasure has Through equal to Version, whereas a retention erasure has Through before Version.
+// erasure extends up to its own version, whereas a retention erasure ends earlier.
 func (e Erasure) endsGuestConversation() bool {
 	one, other, isDirect := room.Partners(e.Place)
 	return isDirect && (one.Guest() || other.Guest()) && e.Through == e.Version

@@ -26,22 +26,22 @@ const (
 const (
 	MaxActs       = 10_000
 	MaxBytes      = 4 << 20
-	MaxByUsers    = 1_000 // entries caused by users, in addition to MaxActs
+	MaxByUsers    = 1_000 // the limit on entries caused by ordinary users, which do not count towards MaxActs
 	entryOverhead = 256   // bytes per entry, excluding its strings
 )
 
-// BySecret is the Name in an audit entry whose action was authorized by the shared secret. In such an entry, Who is
-// empty and Address is the node's address.
+// BySecret is the value of Act.Name for an action that was authorized by the shared secret. Such an audit entry has
+// no operator identity, and its address is the node's.
 const BySecret = "the secret"
 
 // Act is an audit entry. It records a command that an operator ran.
 type Act struct {
 	ID      id.Event
 	Wall    id.Wall     // when the command started
-	Who     id.Identity // empty for a local user on a node's socket
+	Who     id.Identity // the operator; empty for a local OS user on a node's admin socket
 	UID     uint32      // the local user's UID
-	Name    string      // the nickname of Who, or the local user's name, at that time
-	Address string      // the client address of Who
+	Name    string      // the operator's nickname, or the local user's name, when the command ran
+	Address string      // the network address of the operator's client
 	Node    string      // the name of the node that ran the command
 	Command string
 	Ended   bool // false while the command runs; stays false if the node dies first
@@ -86,9 +86,9 @@ type Table struct{ log entryLog }
 
 type entryLog boundedlog.Methods[*Act]
 
-// The keys of the log.
+// The log stores the entries of operators and of ordinary users under separate keys.
 const (
-	operatorKey = "" // entries of operators
+	operatorKey = ""
 	userKey     = "user"
 )
 
@@ -142,6 +142,6 @@ func (t *Table) Acts() []Act {
 // Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part { return t.log.Parts() }
 
-// Check returns an error for the first violated invariant, or nil. No audit entry may have a log index greater than
-// newest.
+// Check returns an error for the first violated invariant, or nil. No audit entry may be newer than the given log
+// index.
 func (t *Table) Check(newest id.Index) error { return t.log.Check(newest) }

@@ -52,7 +52,7 @@ type Ban struct {
 	By     id.Identity
 	ByNick string
 	Reason string
-	Wall   id.Wall // for display
+	Wall   id.Wall // when the ban was issued, for display
 	Until  id.Time // when the ban expires; zero means never
 }
 
@@ -89,9 +89,9 @@ type Table struct {
 	rows    banMap
 	allowed allowanceMap
 	// Indexes derived from the rows.
-	byPlace  map[string][]Key // place -> keys, in order
-	byGuest  map[string][]Key // guest -> keys, in order
-	expiries expiryQueue      // rows that expire, and when
+	byPlace  map[string][]Key // the sorted ban keys of each place
+	byGuest  map[string][]Key // the sorted ban keys of each guest
+	expiries expiryQueue      // temporary bans and mutes, ordered by expiry time
 	networks *Networks
 }
 
@@ -114,10 +114,10 @@ func New() *Table {
 	}
 }
 
-// Get returns a row.
+// Get returns the ban or mute with the given key.
 func (t *Table) Get(k Key) (Ban, bool) { return t.rows.Get(k) }
 
-// In returns the rows of a place in order. An empty place is the cluster.
+// In returns the bans and mutes of a place, sorted by key. An empty place selects the cluster-wide ones.
 func (t *Table) In(place string) []Ban {
 	all := make([]Ban, 0, len(t.byPlace[place]))
 	for _, k := range t.byPlace[place] {
@@ -130,17 +130,17 @@ func (t *Table) In(place string) []Ban {
 // Bytes returns the approximate memory use of bans and mutes. The allowlist is not counted.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
-// Size returns the number of rows of a place.
+// Size returns the number of bans and mutes in a place.
 func (t *Table) Size(place string) int { return len(t.byPlace[place]) }
 
-// Places returns the places that have rows, in byte order.
+// Places returns the places that have bans or mutes, in byte order.
 func (t *Table) Places() []string { return slices.Sorted(maps.Keys(t.byPlace)) }
 
 // Networks returns the banned networks. Callers can compare the pointer to see whether the
 // list has changed.
 func (t *Table) Networks() *Networks { return t.networks }
 
-// Put adds a row, or replaces it.
+// Put adds or replaces a ban or mute.
 func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
 	if old, ok := t.rows.Get(b.ID); ok {
 		t.removeFromIndexes(old)
@@ -223,7 +223,7 @@ func (t *Table) deleteRows(tn *turn.Turn, all []Ban) {
 	}
 }
 
-// Due returns when the next row expires, or false if none does.
+// Due returns when the next ban or mute expires, or false if all are permanent.
 func (t *Table) Due() (id.Time, bool) {
 	_, until, ok := t.expiries.First()
 	return until, ok
@@ -305,7 +305,7 @@ func (t *Table) Parts() []table.Part {
 	}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	n := 0
 	for _, b := range t.rows.Sorted() {

@@ -25,7 +25,7 @@ const (
 
 // Command is a slash command that a bot offers.
 type Command struct {
-	Name  string // without the slash; Whole defines the valid names
+	Name  string // the command name without the slash; the Whole function validates it
 	Usage string // the arguments; may be empty
 	Help  string
 }
@@ -65,7 +65,7 @@ type Bot struct {
 	ID       id.Identity
 	Since    id.Index  // the log entry that marked the identity as a bot
 	Marked   bool      // an operator set the bot mark, so the bot cannot remove it
-	Commands []Command // in the order in which the bot lists them; replaced, never modified
+	Commands []Command // in the order given by the bot; the slice is copy-on-write
 	// Offered holds, for each command, the log index since which the bot has continuously offered a command of that
 	// name. It is empty if the commands were set below feature level 3.
 	Offered []id.Index
@@ -147,7 +147,7 @@ func (t *Table) Len() int { return t.rows.Len() }
 // Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
-// Put marks an identity as a bot or replaces its record. An existing bot retains its Since index.
+// Put marks an identity as a bot or replaces its record. The Since field of an existing bot does not change.
 func (t *Table) Put(tn *turn.Turn, b Bot) {
 	b.Since = tn.Index
 	if t.rows.Has(b.ID) {
@@ -182,7 +182,7 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).codeOffered, nil)}
 }
 
-// Check returns an error for the first violated invariant, or nil. No bot's Since may exceed the applied index.
+// Check returns an error for the first violated invariant, or nil. No bot mark may be newer than the applied index.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
 		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {

@@ -12,7 +12,7 @@ import (
 
 // Bounds of a snapshot section.
 const (
-	MaxKey  = 256 // bytes
+	MaxKey  = 256 // the maximum length of a key, in bytes
 	maxRows = 1 << 22
 )
 
@@ -25,13 +25,13 @@ const (
 // Entry is an entry of a log. It never changes.
 type Entry interface {
 	Event() id.Event // the event that created the entry; entries are sorted by it
-	Cost() int       // in bytes
+	Cost() int       // the size of the entry, in bytes
 }
 
 // Limits bounds the size of a log. PerKey and BytesPerKey never evict the newest entry of a key.
 type Limits struct {
 	PerKey      int
-	BytesPerKey int // zero: no limit
+	BytesPerKey int // zero means no limit
 	All         int
 	AllBytes    int // total size, including EntryCost and KeyCost; zero means no limit
 	// Drops is the maximum number of entries that one change evicts, so that lowering a limit does not stall the Raft
@@ -62,8 +62,8 @@ type Methods[T Entry] interface {
 	// limits, and returns the keys that became empty.
 	Replace(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string, ok bool)
 
-	// Revise calls revise on the key's entries, newest first, and stops after limit entries have changed. It returns
-	// the number of changed entries. A change must not increase an entry's cost.
+	// Revise applies a function to the key's entries, newest first, until the number of changed entries reaches the
+	// limit. It returns that number. A change must not increase an entry's cost.
 	Revise(tn *turn.Turn, key string, limit int, revise func(*T) bool) (changed int)
 
 	// Remove removes the key's entries for which shouldRemove returns true, and removes the key if it becomes empty.
@@ -73,7 +73,7 @@ type Methods[T Entry] interface {
 	// KeysWith returns the sorted keys that have an entry for which f returns true. f must not modify an entry.
 	KeysWith(f func(*T) bool) (keys []string)
 
-	// Over reports whether the log exceeds its total limits, All or AllBytes.
+	// Over reports whether the log exceeds its limit on the total entry count or the total size.
 	Over(lim Limits) bool
 
 	// Trim evicts the oldest entries, at most maxDrops of them, while the log exceeds its total limits. It returns
@@ -121,7 +121,7 @@ type Methods[T Entry] interface {
 	// Parts returns the log's snapshot section.
 	Parts() []table.Part
 
-	// Check returns an error for the first violated invariant, or nil. No entry may have a Raft index greater than
-	// newest.
+	// Check returns an error for the first violated invariant, or nil. No entry may be newer than the given Raft
+	// index.
 	Check(newest id.Index) error
 }

@@ -18,7 +18,7 @@ type store[T Entry] struct {
 	logs    table.Map[string, keyLog[T]]
 	total   int
 	bytes   int
-	oldest  table.Queue[string, id.Event] // all keys by their oldest entry
+	oldest  table.Queue[string, id.Event] // all keys, ordered by their oldest entry
 }
 
 // keyLog holds the entries of one key. Snapshot images share the slice, so it may only be appended to, resliced at
@@ -289,7 +289,7 @@ func (s *store[T]) codeKeyLog(x *wire.Coder, l *keyLog[T]) {
 		}
 		s.total += len(l.entries)
 		s.bytes += l.bytes
-		if len(l.entries) > 0 { // Check reports a key without entries
+		if len(l.entries) > 0 { // a key without entries is invalid, which the Check method reports later
 			s.oldest.Set(l.key, l.entries[0].Event())
 		}
 	}

@@ -18,7 +18,7 @@ const Life = 7 * id.Day
 
 // Bounds of a draft.
 const (
-	MaxBytes = 16 << 10 // total of all lines; equal to the capacity of a prompt
+	MaxBytes = 16 << 10 // the maximum total size of a draft's lines, which equals the capacity of a prompt
 	MaxLines = 32
 
 	maxIdentity = 96
@@ -87,7 +87,7 @@ func (d *Draft) Code(x *wire.Coder) {
 // userDrafts holds all drafts of one user. The embedded Draft is the newest.
 type userDrafts struct {
 	Draft
-	earlier []Draft // oldest first; replaced, never modified
+	earlier []Draft // the older drafts, oldest first; the slice is copy-on-write
 }
 
 // all returns a new list of the drafts, oldest first.
@@ -115,7 +115,7 @@ func (u *userDrafts) codeEarlier(x *wire.Coder) {
 // Table holds all drafts.
 type Table struct {
 	drafts draftMap
-	oldest ageQueue // derived from the rows
+	oldest ageQueue // an index of users, ordered by their oldest draft
 }
 
 type (

@@ -29,7 +29,7 @@ type Message struct {
 	To     id.Identity
 	ToNick string
 	Emote  bool
-	Text   string // empty if it was deleted
+	Text   string // empty if the message was deleted
 	Edited bool   // the text was changed
 
 	Verbatim bool // the text is rendered without markup; requires feature level 3
@@ -38,9 +38,9 @@ type Message struct {
 	// ReplyTo is the ID of the earlier message, in the same place, to which this message replies. The earlier text is
 	// not copied. Replies require feature level 3.
 	ReplyTo id.Event
-	Answers id.Identity // the author of the message ReplyTo
+	Answers id.Identity // the author of the message that this message replies to
 
-	Reactions []Reaction // replaced, never modified
+	Reactions []Reaction // the slice is copy-on-write
 }
 
 // Sentence returns the message text. For an emote, the text is prefixed with the author's nickname.
@@ -94,7 +94,7 @@ func (m *Message) Code(x *wire.Coder) {
 // Limits bound the history.
 type Limits struct {
 	PlaceMessages, PlaceBytes, AllMessages int
-	AllBytes                               int // zero: no limit
+	AllBytes                               int // zero means no limit
 	Drops                                  int // maximum evictions per change; see boundedlog.Limits
 }
 
@@ -129,7 +129,7 @@ func (t *Table) Find(place string, at id.Event) (m Message, ok bool) {
 func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.logLimits()) }
 
 // Cut reports whether the limits may have evicted any of the place's messages that are newer than the given event. It
-// returns false for a place without messages. Use Begins for that case.
+// returns false for a place without messages. Use Table.Begins for that case.
 func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
 	inMemory := t.Last(place, math.MaxInt)
 	if len(inMemory) == 0 || !inMemory[0].ID.After(after) {

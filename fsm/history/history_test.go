@@ -104,7 +104,7 @@ func modelAppend(all map[string][]Message, place string, m Message, lim Limits) 
 	}
 }
 
-func TestAfterAndLast(t *testing.T) {
+func TestRangeQueriesReturnNewestMessages(t *testing.T) {
 	tab := New()
 	lim := Limits{PlaceMessages: 100, PlaceBytes: 1 << 20, AllMessages: 1000}
 	for n := range 10 {

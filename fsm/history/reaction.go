@@ -8,9 +8,9 @@ import (
 
 // Limits on the reactions to one message.
 const (
-	MaxReactions = 8  // different reactions
-	MaxReactors  = 50 // users with the same reaction
-	MaxReaction  = 32 // bytes of a reaction
+	MaxReactions = 8  // the maximum number of distinct reactions
+	MaxReactors  = 50 // the maximum number of users with the same reaction
+	MaxReaction  = 32 // the maximum length of a reaction, in bytes
 )
 
 // Reaction is a short text and the users who reacted with it, in the order in which they reacted.
@@ -48,8 +48,8 @@ func (m Message) React(who id.Identity, text string, on bool) (all []Reaction, c
 	return all, true, true
 }
 
-// Without returns a copy of the message without the identity's reactions. It also clears Answers if the message
-// replies to that identity.
+// Without returns a copy of the message without the identity's reactions. It also clears the Answers field if the
+// message replies to that identity.
 func (m Message) Without(who id.Identity) (_ Message, changed bool) {
 	for _, r := range m.Reactions {
 		if slices.Contains(r.Who, who) {

@@ -74,7 +74,8 @@ func (i Identity) First() Fingerprint { return Fingerprint(i) }
 // Own returns the identity whose first key is f.
 func (f Fingerprint) Own() Identity { return Identity(f) }
 
-// Short abbreviates a fingerprint or an identity for display. Of a fingerprint it keeps "SHA256:" and eight characters.
+// Short abbreviates a fingerprint or an identity for display. A fingerprint is shortened to "SHA256:" and eight
+// characters.
 func Short[S ~string](key S) string {
 	const length = len("SHA256:") + 8
 	return string(key[:min(len(key), length)])

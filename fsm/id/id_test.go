@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestEventAndSessionOrdering(t *testing.T) {
+func TestEventsAndSessionsAreTotallyOrdered(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := func(l string) uint64 { return rapid.Uint64Range(0, 3).Draw(t, l) }
 		a, b := Event{Index(n("i")), uint32(n("s"))}, Event{Index(n("j")), uint32(n("r"))}
@@ -22,7 +22,7 @@ func TestEventAndSessionOrdering(t *testing.T) {
 	})
 }
 
-func TestSessionShortFormat(t *testing.T) {
+func TestShortSessionIDIsIncarnationByteAndNumberInHex(t *testing.T) {
 	for s, want := range map[Session]string{
 		{0x4f00000000000000, 0x1c}: "4f1c", {0xff, 0}: "000", {^Incarnation(0), 255}: "ffff",
 	} {

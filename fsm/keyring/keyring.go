@@ -23,8 +23,8 @@ const maxName = 128
 type Key struct {
 	Print   id.Fingerprint
 	Who     id.Identity
-	Since   id.Time // when it was added or removed; zero for a first key
-	Wall    id.Wall // Since, for display
+	Since   id.Time // when the key was added or removed; zero for an identity's original key
+	Wall    id.Wall // the wall-clock time at which the key was added or removed, for display
 	Used    id.Wall // time of the key's last login, for display
 	Removed bool    // the key is rejected until its identity adds it again
 }
@@ -74,9 +74,9 @@ type Table struct {
 	keys  keyMap
 	codes codeMap
 	// Indexes derived from the rows.
-	keysByIdentity  map[id.Identity][]id.Fingerprint // in byte order, including removed keys
+	keysByIdentity  map[id.Identity][]id.Fingerprint // each identity's keys in byte order, including removed keys
 	identityByProof map[Proof]id.Identity
-	codeExpiries    expiryQueue // identities with a code, and when it expires
+	codeExpiries    expiryQueue // identities that have a one-time code, ordered by its expiry time
 }
 
 type (
@@ -225,7 +225,7 @@ func (t *Table) deleteCode(tn *turn.Turn, c Code) {
 // Change describes who is adding or removing a key.
 type Change struct {
 	Session id.Session // the identity's own session that made the change, if any
-	Why     turn.Why   // ByOperator, or zero
+	Why     turn.Why   // turn.ByOperator if an operator made the change, and zero otherwise
 	By      id.Identity
 	NoLogin bool // the added key has not authenticated, so its last login time is not updated
 }
@@ -337,7 +337,7 @@ func (t *Table) Parts() []table.Part {
 	}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	activeKeys := map[id.Identity]int{}
 	for _, k := range t.keys.Sorted() {

@@ -9,15 +9,15 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Attachment describes a session's claim on a nickname. The session's incarnation must be live, and Rival must have
-// found no conflict.
+// Attachment describes a session's claim on a nickname. The session's incarnation must be live, and the caller must
+// have checked for conflicts with Table.Rival.
 type Attachment struct {
 	Session  id.Session
 	Identity id.Identity
-	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
+	By       id.Fingerprint // the key that authenticated; empty means the identity's first key
 	Nick     Nick
 	Command  bool    // the session only runs an exec command
-	For      Purpose // stored with the session
+	For      Purpose // the kind of client, which is stored with the session
 }
 
 // Attach adds a session and grants its claim on a nickname. A nickname that is held or in its grace period retains
@@ -82,8 +82,8 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 	return token, at
 }
 
-// Compare updates the skeletons of an owned nickname to those computed by a newer software version. Rival must have
-// found no conflict for the new skeletons.
+// Compare updates the skeletons of an owned nickname to those computed by a newer software version. The caller must
+// have checked the new skeletons for conflicts with Table.Rival.
 func (t *Table) Compare(tn *turn.Turn, to Nick) {
 	r, ok := t.names.Get(to.Key)
 	if n := r.Name; ok && n.Display == to.Display && n.Skeletons != to.Skeletons {
@@ -94,8 +94,8 @@ func (t *Table) Compare(tn *turn.Turn, to Nick) {
 	}
 }
 
-// changeSpelling changes the display form and skeletons of a nickname, but not its key or token. Rival must have
-// found no conflict for the new skeletons.
+// changeSpelling changes the display form and skeletons of a nickname, but not its key or token. The caller must have
+// checked the new skeletons for conflicts with Table.Rival.
 func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Why, by id.Identity) (id.Token, id.Event) {
 	r, _ := t.names.Get(to.Key)
 	n := r.Name
@@ -143,8 +143,8 @@ func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grant
 }
 
 // Expel ends all sessions that hold a nickname and releases the nickname, even if it is registered. It returns the
-// Freed event, or false if the nickname was already free. If an operator requested the release, by identifies the
-// operator.
+// Freed event, or false if the nickname was already free. The last argument is the operator who requested the
+// release, if any.
 func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Why, by id.Identity) (id.Event, bool) {
 	r, ok := t.names.Get(key)
 	if !ok {
@@ -184,7 +184,7 @@ func (t *Table) grantToken(tn *turn.Turn, n Name) Name {
 // Keep specifies how long a nickname without sessions is retained for its owner before it expires.
 type Keep struct {
 	Grace    id.Duration
-	Reserved id.Duration // for registered nicknames; starts after the grace period or after /quit
+	Reserved id.Duration // how long a registered nickname stays reserved after its grace period or after /quit
 }
 
 // releaseOptions describes how and why a session releases its nickname.

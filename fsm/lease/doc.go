@@ -14,7 +14,7 @@
 //
 // Check verifies these invariants:
 //
-//   - A nickname has one owner, and lookalike nicknames have the same owner.
+//   - A nickname has one owner, and look-alike nicknames have the same owner.
 //   - Every session belongs to a known incarnation and holds a nickname that its identity owns.
 //   - No fencing token is granted twice, and later grants have larger tokens.
 //   - A guest owns a nickname only while one of the guest's sessions holds it.

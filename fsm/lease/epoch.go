@@ -6,7 +6,7 @@ import (
 )
 
 // EndAll ends all incarnations as if their nodes had been removed, and ensures that future fencing tokens are larger
-// than last. Call Sweep afterwards to remove the sessions.
+// than the given token. Call Sweep afterwards to remove the sessions.
 func (t *Table) EndAll(tn *turn.Turn, grace id.Duration, last id.Token) {
 	for _, i := range t.incarnations.Sorted() {
 		t.End(tn, i.ID, grace, turn.NodeRemoved)

@@ -24,7 +24,7 @@ type (
 	nameMap        table.Map[string, nameRow]
 )
 
-// New returns an empty table that grants fencing tokens greater than last.
+// New returns an empty table that grants fencing tokens greater than the given token.
 func New(last id.Token) *Table {
 	t := &Table{
 		incarnations: table.NewMap[id.Incarnation, Incarnation](

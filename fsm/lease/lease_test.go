@@ -164,7 +164,7 @@ func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, 
 }
 
 // Readers call Due concurrently under a read lock, so Due must not write.
-func TestDueIsSafeForConcurrentReaders(t *testing.T) {
+func TestNextDeadlineQueryIsSafeForConcurrentReaders(t *testing.T) {
 	tab := New(0)
 	tn := &turn.Turn{}
 	tn.Begin(1, 0, 0)
@@ -197,7 +197,7 @@ func TestSortedInsertAndRemoveDoNotModifyInput(t *testing.T) {
 	}
 }
 
-func TestHeldMatchesNicknameStatus(t *testing.T) {
+func TestHeldMethodAgreesWithNicknameStatus(t *testing.T) {
 	tab := New(0)
 	tn := &turn.Turn{}
 	for step := range 2000 {

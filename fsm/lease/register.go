@@ -6,8 +6,8 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Register registers a nickname, or unregisters it if on is false. Unregistering a reserved nickname releases it. The
-// by argument is the acting operator, or empty if the owner acted. Register returns false if the nickname is free.
+// Register registers or unregisters a nickname. Unregistering a reserved nickname releases it. The last argument is
+// the acting operator, or empty if the owner acted. Register returns false if the nickname is free.
 func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id.Event, bool) {
 	r, ok := t.names.Get(key)
 	n := r.Name

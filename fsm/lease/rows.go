@@ -12,7 +12,7 @@ const (
 	MaxSkeleton = 512 // a skeleton may be longer than the nickname
 	MaxIdentity = 96
 	MaxNode     = 96
-	maxSessions = 1 << 16 // sessions per nickname; the settings allow far fewer
+	maxSessions = 1 << 16 // the maximum number of sessions per nickname; the settings allow far fewer
 )
 
 // Incarnation is a node lease. The node process renews it, and its sessions depend on it.
@@ -20,15 +20,15 @@ type Incarnation struct {
 	ID       id.Incarnation
 	Node     id.Node
 	Counter  uint64  // counter of the latest renewal; older renewals are ignored
-	Began    id.Time // when it was registered
+	Began    id.Time // when the incarnation was registered
 	Renewed  id.Time
-	Deadline id.Time // Renewed + ttl, or the extension by a new leader
-	Extended bool    // a new leader has extended the lease since Renewed
+	Deadline id.Time // when the lease expires: one TTL after its last renewal or extension by a new leader
+	Extended bool    // a new leader has extended the lease since its last renewal
 
 	Ended   bool // the incarnation has ended and its sessions await cleanup
 	EndedAt id.Time
 	Grace   id.Duration // the grace period in effect when the incarnation ended
-	Why     turn.Why    // why it ended
+	Why     turn.Why    // why the incarnation ended
 }
 
 // Key returns the incarnation's ID.
@@ -55,14 +55,14 @@ type Session struct {
 	Identity id.Identity
 	Nick     string // key of the nickname that the session holds
 	Since    id.Time
-	Wall     id.Wall        // Since, for display
+	Wall     id.Wall        // the wall-clock time at which the session began, for display
 	Heard    id.Time        // time of the session's last command
-	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
+	By       id.Fingerprint // the key that authenticated; empty means the identity's first key
 	For      Purpose
 	Began    id.Index // the log entry that attached the session; zero below feature level 3
 }
 
-// Purpose is the interface that a session uses. Existing values must not be renumbered.
+// Purpose is the kind of client that a session serves. Existing values must not be renumbered.
 type Purpose byte
 
 // Purposes of sessions.
@@ -110,7 +110,7 @@ func (s *Session) Code(x *wire.Coder) {
 	wire.String(x, &s.By, MaxIdentity)
 }
 
-// Nick is a nickname as normalised by the proposer. All spellings of a nickname have the same Key, and lookalike
+// Nick is a nickname as normalised by the proposer. All spellings of a nickname have the same Key, and look-alike
 // nicknames share a skeleton. This package only compares these strings byte by byte.
 type Nick struct {
 	Display   string
@@ -136,10 +136,10 @@ type Name struct {
 	Nick
 	Owner      id.Identity
 	Token      id.Token
-	Since      id.Time // when Token was granted
-	Wall       id.Wall // Since, for display
+	Since      id.Time // when the fencing token was granted
+	Wall       id.Wall // the wall-clock time at which the fencing token was granted, for display
 	Sessions   []id.Session
-	GraceUntil id.Time // when the grace period expires; applies while Sessions is empty
+	GraceUntil id.Time // when the grace period expires; applies only while the nickname has no session
 
 	Registered    bool    // after the grace period, the nickname becomes reserved instead of free
 	ReservedUntil id.Time // when the reservation expires; zero if not reserved

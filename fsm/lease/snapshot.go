@@ -33,7 +33,7 @@ func (t *Table) Parts() []table.Part {
 		table.RowsPart(table.Sessions, t.sessions, nil),
 		{
 			Section: table.Names, Clone: names.Clone, Watch: names.Watch,
-			Code: func(x *wire.Coder) { // read after Incarnations and Sessions, so the index can be rebuilt here
+			Code: func(x *wire.Coder) { // this section is decoded after the incarnations and sessions, so the index can be rebuilt here
 				names.Code(x)
 				if x.Reading() && x.Err() == nil {
 					t.rebuildIndex()
@@ -46,7 +46,7 @@ func (t *Table) Parts() []table.Part {
 	}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	if err := t.checkNames(); err != nil {
 		return err

@@ -25,7 +25,7 @@ type Role byte
 const (
 	Voter    Role = iota + 1 // votes once it has caught up
 	NonVoter                 // serves users but does not vote
-	Removed                  // permanently removed; the row blocks the node from rejoining until Forget deletes it
+	Removed                  // permanently removed; the row blocks the node from rejoining until Table.Forget deletes it
 )
 
 // Member is a node of the cluster.
@@ -37,7 +37,7 @@ type Member struct {
 	Role        Role
 	Version     uint64         // the highest feature level that the node supports
 	Incarnation id.Incarnation // the node's latest incarnation, live or not
-	Wall        id.Wall        // when it joined, for display
+	Wall        id.Wall        // when the node joined, for display
 }
 
 // Key returns the node's id.
@@ -242,7 +242,7 @@ func (t *Table) Parts() []table.Part {
 	}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	names := map[string]id.Node{}
 	for _, k := range t.tokens.Sorted() {

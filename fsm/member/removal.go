@@ -33,7 +33,7 @@ func (t *Table) NoteRemoval(tn *turn.Turn, n id.Node) {
 	r.Code(tn.Journal.Put(table.Removals))
 }
 
-// MayForget reports whether KeepRemoved has passed since NoteRemoval.
+// MayForget reports whether a node was removed at least KeepRemoved ago, so that its row may be deleted.
 func (t *Table) MayForget(n id.Node, now id.Time) bool {
 	r, ok := t.removals.Get(n)
 	return ok && now.Sub(r.at) >= KeepRemoved

@@ -12,10 +12,11 @@ import (
 // Bounds of a Secret.
 const (
 	MaxFingerprint = 64
-	MaxBarred      = 256 // beyond this limit, the oldest banned node name is evicted
+	MaxBarred      = 256 // the maximum number of blocked node names; the oldest is evicted first
 )
 
-// SecretKey is the Key of events about the shared secret. These events use the same kinds as join token events.
+// SecretKey is the value of turn.Event.Key in events about the shared secret. These events use the same kinds as join
+// token events.
 const SecretKey = "secret"
 
 // Secret is the record of the secret that all nodes share and that new nodes use to join. It requires feature level
@@ -24,7 +25,7 @@ type Secret struct {
 	Fingerprint string // empty if the secret was revoked
 	By          id.Identity
 	Wall        id.Wall
-	Inherited   bool     // carried over from the previous epoch; the first secret that a node registers replaces it
+	Inherited   bool     // the secret comes from the previous epoch, and is replaced by the first secret that a node registers
 	Barred      []string // names of nodes removed by operators, oldest first; they cannot join with the secret
 }
 
@@ -40,7 +41,8 @@ func (s *Secret) Code(x *wire.Coder) {
 	wire.List(x, &s.Barred, MaxBarred, func(x *wire.Coder, name *string) { wire.String(x, name, MaxName) })
 }
 
-// Secret returns the secret. ok is false if this cluster has never had one. The caller must not change Barred.
+// Secret returns the record of the shared secret, or false if this cluster has never had one. The caller must not
+// modify the Barred slice.
 func (t *Table) Secret() (s Secret, ok bool) { return t.secret.Get(SecretKey) }
 
 // SetSecret replaces the secret's fingerprint and emits an event. An empty fingerprint revokes the secret.
@@ -78,8 +80,8 @@ func (t *Table) putSecret(tn *turn.Turn, s Secret) {
 	s.Code(tn.Journal.Put(table.Secrets))
 }
 
-// inheritSecret carries the secret over into a new epoch. A revoked secret stays revoked and banned nodes stay
-// banned, because the new epoch may be a response to stolen credentials.
+// inheritSecret carries the secret over into a new epoch. A revoked secret stays revoked and blocked node names stay
+// blocked, because the new epoch may be a response to stolen credentials.
 func (t *Table) inheritSecret(tn *turn.Turn) {
 	if s, _ := t.Secret(); s.Fingerprint != "" {
 		s.Inherited = true

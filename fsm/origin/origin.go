@@ -22,7 +22,7 @@ const MaxAll = 5 << 20
 
 const (
 	maxIdentity = 96
-	maxLogins   = 1 << 10 // somewhat more than the most sessions per user that the settings allow
+	maxLogins   = 1 << 10 // slightly above the highest per-user session limit that the settings allow
 )
 
 // Login is a session and the address that it came from.
@@ -31,7 +31,7 @@ type Login struct {
 	Address string
 }
 
-// Person is an identity with its logins, oldest first. The list is replaced, never modified.
+// Person holds the logins of a user, oldest first. The slice is copy-on-write.
 type Person struct {
 	Who    id.Identity
 	Noted  id.Index // log index of the last login
@@ -80,7 +80,7 @@ func (p *Person) Code(x *wire.Coder) {
 // Table holds the login addresses of users.
 type Table struct {
 	users  userMap
-	oldest ageQueue // derived from the rows
+	oldest ageQueue // an index of users, least recent login first
 }
 
 type (
@@ -144,8 +144,8 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.Origins, t.users, t.updateAgeIndex)}
 }
 
-// Check returns an error for the first violated invariant, or nil. The known function must report whether an identity
-// is a known user.
+// Check returns an error for the first violated invariant, or nil. The callback must report whether an identity is a
+// known user.
 func (t *Table) Check(known func(id.Identity) bool) error {
 	for _, p := range t.users.Sorted() {
 		if len(p.Logins) == 0 || !known(p.Who) {

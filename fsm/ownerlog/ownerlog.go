@@ -17,8 +17,8 @@ type Entry struct {
 	ID       id.Event
 	Kind     turn.Kind
 	Why      turn.Why
-	At       id.Time // cluster time
-	Wall     id.Wall // At, for display
+	At       id.Time // the cluster time of the change
+	Wall     id.Wall // the wall-clock time of the change, for display
 	Token    id.Token
 	Identity id.Identity // the old or new owner
 	Session  id.Session

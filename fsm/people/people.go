@@ -58,9 +58,9 @@ type Person struct {
 	ID    id.Identity
 	Nick  string // the most recent nickname, in display form
 	Seen  id.Time
-	Wall  id.Wall  // Seen, for display
-	Lines []Line   // newest last; replaced, never modified
-	News  []PutOut // oldest first; replaced, never modified
+	Wall  id.Wall  // the wall-clock time at which the user was last seen, for display
+	Lines []Line   // recent idempotency keys, oldest first; the slice is copy-on-write
+	News  []PutOut // notices for the next login, oldest first; the slice is copy-on-write
 }
 
 // Key returns the identity.
@@ -270,7 +270,7 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.People, t.rows, t.updateEvictionQueue)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	for _, p := range t.rows.Sorted() {
 		if len(p.Lines) > Lines || len(p.News) > News {

@@ -22,7 +22,7 @@ const maxIdentity = 96
 // Since records when a user became away or a session became idle.
 type Since struct {
 	At    id.Time
-	Wall  id.Wall  // At, for display
+	Wall  id.Wall  // the wall-clock time of the change, for display
 	Index id.Index // the log entry that recorded the change
 }
 
@@ -32,7 +32,7 @@ func (s *Since) code(x *wire.Coder) {
 	wire.Uint(x, &s.Index)
 }
 
-// backdatedSince returns a Since for the current time minus the given duration.
+// backdatedSince returns a timestamp that lies the given duration before the current log entry.
 func backdatedSince(tn *turn.Turn, ago id.Duration) Since {
 	ago = min(max(ago, 0), id.Duration(tn.Now))
 	return Since{tn.Now.Add(-ago), tn.Wall - id.Wall(ago), tn.Index}

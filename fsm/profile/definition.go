@@ -32,14 +32,14 @@ const (
 const (
 	On       = "on"
 	Off      = "off"
-	Mentions = "mentions" // a value for Bell
-	Seconds  = "seconds"  // a value for Clock
+	Mentions = "mentions" // a value for the "bell" preference
+	Seconds  = "seconds"  // a value for the "clock" preference
 
-	OSC9   = "osc9" // the OSC values are for Desktop
+	OSC9   = "osc9" // the three OSC values are for the "desktop" preference
 	OSC99  = "osc99"
 	OSC777 = "osc777"
 
-	Everyone   = "everyone" // Everyone, Registered and Known are values for Private
+	Everyone   = "everyone" // this value and the next two are for the "private" preference
 	Registered = "registered"
 	Known      = "known"
 )
@@ -47,9 +47,10 @@ const (
 // MaxValue is the maximum length of a preference value, in bytes.
 const MaxValue = 1 << 10
 
-// Definition describes the values that a preference accepts. If Words is set, the value must be one of them.
-// Otherwise the value is text whose length in characters is limited by Most. If Token is set, the text may only
-// contain characters that occur in time zone and theme names, and the proposer checks that the zone or theme exists.
+// Definition describes the values that a preference accepts. If the Words field lists choices, the value must be one
+// of them. Otherwise the value is text, and the Most field is its maximum length in characters. If the Token flag is
+// set, the text may only contain characters that occur in time zone and theme names, and the proposer checks that the
+// zone or theme exists.
 type Definition struct {
 	Name    Name
 	Default string
@@ -107,7 +108,7 @@ func (d Definition) Fits(value string) bool {
 	return len(value) <= MaxValue && (d.Most == 0 || int64(utf8.RuneCountInString(value)) <= d.Most)
 }
 
-// Allows reports whether a value is allowed. An empty value always is.
+// Allows reports whether a value is valid for the preference. The empty value is always valid.
 func (d Definition) Allows(value string) bool {
 	switch {
 	case value == "":

@@ -12,7 +12,7 @@ import (
 
 const (
 	maxRoomName   = 64
-	maxQuietRooms = 1 << 16 // per identity; the settings allow far fewer
+	maxQuietRooms = 1 << 16 // the decoding limit per identity; the settings allow far fewer rooms
 )
 
 // Notify is a user's notification level for a room. It selects which messages alert the user. Existing values must

@@ -16,7 +16,7 @@ import (
 
 const (
 	maxIdentity = 96
-	maxIgnores  = 1 << 16 // per identity; the settings allow far fewer
+	maxIgnores  = 1 << 16 // the decoding limit per identity; the settings allow far fewer ignored users
 )
 
 // Value is a preference that a user has set explicitly.
@@ -25,12 +25,12 @@ type Value struct {
 	Text string
 }
 
-// Row is the profile of an identity. Its lists are replaced, never modified.
+// Row is the profile of an identity. Its slices are copy-on-write.
 type Row struct {
 	ID      id.Identity
 	Values  []Value       // sorted by name; no value is empty
-	Ignores []id.Identity // in byte order
-	Quiet   []Quiet       // sorted by room; requires feature level 3
+	Ignores []id.Identity // the ignored users, in byte order
+	Quiet   []Quiet       // non-default notification levels, sorted by room; requires feature level 3
 }
 
 // Key returns the identity.
@@ -228,7 +228,7 @@ func (t *Table) Parts() []table.Part {
 	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).codeQuietRooms, nil)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	for _, r := range t.rows.Sorted() {
 		if r.isEmpty() {

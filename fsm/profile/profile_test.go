@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestPreferenceValueValidation(t *testing.T) {
+func TestPreferencesAcceptOnlyValidValues(t *testing.T) {
 	for name, c := range map[Name]struct{ yes, no []string }{
 		Bell:     {[]string{"on", "off", "mentions"}, []string{"ON", "loud", "on "}},
 		Joins:    {[]string{"on", "off"}, []string{"mentions"}},

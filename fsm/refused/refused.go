@@ -35,7 +35,7 @@ func (i ID) Compare(o ID) int { return cmp.Or(cmp.Compare(i.Key, o.Key), cmp.Com
 
 func (i ID) shard() uint32 { return table.ShardString(i.Key) }
 
-// Name is a blocked nickname. Lookalike nicknames are blocked too.
+// Name is a blocked nickname. Look-alike nicknames are blocked too.
 type Name struct {
 	ID        ID
 	Display   string
@@ -180,7 +180,7 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.RefusedNames, t.rows, t.addToIndexes)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	perUser := 0
 	for _, n := range t.rows.Sorted() {

@@ -17,8 +17,8 @@ const MaxTopic = 1200
 type Topic struct {
 	Text string
 	By   id.Identity
-	Nick string  // the nickname of By when the topic was set
-	Wall id.Wall // for display
+	Nick string  // the author's nickname when the topic was set
+	Wall id.Wall // when the topic was set, for display
 }
 
 func (c *Topic) code(x *wire.Coder) {
@@ -171,7 +171,7 @@ func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, 
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
 }
 
-// setAwaitedOperator sets Room.Awaits.
+// setAwaitedOperator records the operator who left a room without a successor (Room.Awaits).
 func (t *Table) setAwaitedOperator(tn *turn.Turn, name string, who id.Identity) {
 	if r, _ := t.rooms.Get(name); r.Awaits != who {
 		r.Awaits = who

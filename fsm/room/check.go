@@ -2,7 +2,7 @@ package room
 
 import "fmt"
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	if !t.rooms.Has(Lobby) {
 		return fmt.Errorf("room: there is no %s", Lobby)

@@ -11,8 +11,8 @@ import (
 type Invitation struct {
 	Participant
 	By   id.Identity
-	Nick string  // the nickname of By when the invitation was sent
-	Wall id.Wall // for display
+	Nick string  // the inviter's nickname when the invitation was sent
+	Wall id.Wall // when the invitation was sent, for display
 }
 
 // Key returns the room and the invited identity.

@@ -77,12 +77,12 @@ func MayRead(who id.Identity, place string, inRoom bool) bool {
 // Room is the stored state of a chat room.
 type Room struct {
 	Name    string
-	By      id.Identity // the identity that created it
-	Wall    id.Wall     // for display
+	By      id.Identity // the identity that created the room
+	Wall    id.Wall     // when the room was created, for display
 	Topic   Topic
 	Private bool        // visible only to members and invited users
 	Slow    id.Duration // minimum interval between two messages from the same user; zero means no limit
-	// Skeletons are used to detect lookalike room names. No two rooms share a skeleton.
+	// Skeletons are used to detect look-alike room names. No two rooms share a skeleton.
 	Skeletons [2]string
 	// Made is the event that created the room. It distinguishes the room from earlier rooms with the same name. It is
 	// zero for the lobby and for rooms created below feature level 3.
@@ -161,9 +161,9 @@ type Member struct {
 	Participant
 	Wall     id.Wall  // when the member joined, for display
 	Since    id.Event // the member's join event
-	Operator bool     // never set in the lobby
+	Operator bool     // whether the member is a room operator; never set in the lobby
 	Spoke    id.Time  // for slow mode: when the member last posted or joined
-	LastHere id.Index // the room's last @here during one of the member's past connections; requires feature level 4
+	LastHere id.Index // the log index of the last @here that the member received in a past connection; requires feature level 4
 }
 
 // Key returns the room and the member's identity.
@@ -182,7 +182,7 @@ func (m *Member) Code(x *wire.Coder) {
 
 func (m *Member) codeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
 
-// Read is an identity's read position in a place. All events up to At have been read.
+// Read is an identity's read position in a place. The At field is the newest event that has been read.
 type Read struct {
 	Participant
 	At id.Event
@@ -316,7 +316,7 @@ func (t *Table) Of(who id.Identity) []string { return t.roomsByUser[who] }
 
 // Join adds an identity to a room and consumes its invitation. If the room does not exist, Join creates it with the
 // given skeletons and makes the identity its operator. The identity must not already be a member, and a new room's
-// name must not be a lookalike of another room's name.
+// name must not be a look-alike of another room's name.
 func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) id.Event {
 	r, exists := t.rooms.Get(m.Place)
 	if !exists {

@@ -16,7 +16,7 @@ import (
 	"moniker/test/long"
 )
 
-func TestRoomNameValidation(t *testing.T) {
+func TestOnlyWellFormedRoomNamesAreValid(t *testing.T) {
 	for name, want := range map[string]bool{
 		"#lobby": true, "#a-b_c.9": true, "#é": true, "#": false, "": false, "lobby": false, "##a": false, "#A": false,
 		"#a b": false, "#a\n": false, "#a|b": false, "@a|b": false,

@@ -16,8 +16,8 @@ const MaxMotd = 8000
 type Motd struct {
 	Text string // empty if there is none
 	By   id.Identity
-	Nick string  // the nickname of By when the message was set
-	Wall id.Wall // for display
+	Nick string  // the author's nickname when the message was set
+	Wall id.Wall // when the message was set, for display
 }
 
 func (m *Motd) code(x *wire.Coder) {

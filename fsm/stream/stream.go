@@ -28,7 +28,7 @@ type Answer struct {
 type Stream struct {
 	ID   id.Incarnation
 	Last uint64   // sequence number of the last executed command
-	Ring []Answer // results up to Last, oldest first; append-only, because snapshot images share it
+	Ring []Answer // the most recent results, oldest first; append-only, because snapshot images share the slice
 }
 
 // Key returns the incarnation.
@@ -52,7 +52,7 @@ type Verdict byte
 
 // Verdicts.
 const (
-	Next   Verdict = iota + 1 // the command is next in sequence: execute it, then call Note
+	Next   Verdict = iota + 1 // the command is next in sequence: execute it, then record the result with Table.Note
 	Repeat                    // the command has already been executed
 	Gap                       // an earlier command is missing: refuse this one
 	Ended                     // the stream has ended: refuse the command

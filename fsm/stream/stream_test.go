@@ -15,7 +15,7 @@ func fakeAnswer(n uint64) Answer {
 	return Answer{Code: uint16(n % 7), Event: id.Event{Index: id.Index(n), Sub: 1}, Token: id.Token(n)}
 }
 
-func TestDeduplicationAtWindowBoundaries(t *testing.T) {
+func TestRetryGetsOriginalResultOnlyWithinWindow(t *testing.T) {
 	tab := New()
 	var tn turn.Turn
 	if v, _ := tab.Judge(inc, 1); v != Ended {

@@ -12,7 +12,7 @@ type Part struct {
 	// Clone returns a function that writes the section as it is now. The function may be
 	// called while the table changes.
 	Clone func() func(*wire.Coder)
-	Watch func(*int) // see Map.Watch; nil if the section has no rows
+	Watch func(*int) // enables counting of scanned rows (see Map.Watch); nil if the section has no rows
 }
 
 // RowsPart returns the snapshot section that holds the rows of t in key order. If add is not nil, it is called for

@@ -2,7 +2,7 @@
 // divided into copy-on-write shards, so taking a snapshot image of any size costs the apply loop only a few
 // microseconds.
 //
-// # Give each map and queue a type of its own
+// # Declare a named type for each map and queue
 //
 //	type Table struct{ rows botMap }
 //	type botMap table.Map[id.Identity, Bot]
@@ -25,7 +25,7 @@ import (
 // Shards is the number of shards into which a table's rows are divided.
 const Shards = 128
 
-// Row is immutable and knows its key.
+// Row is an immutable value that provides its own map key.
 type Row[K comparable] interface{ Key() K }
 
 // Map maps keys to rows. It is not safe for concurrent use.
@@ -75,7 +75,7 @@ type shardedMap[K comparable, R Row[K]] struct {
 	// true of a freshly restored table, which can therefore be checked without sorting.
 	order   []K
 	ordered bool
-	visited *int // see Watch; usually nil
+	visited *int // counts scanned rows for tests (see Map.Watch); usually nil
 
 	cost  func(R) int // if nil, memory use is not tracked
 	bytes int

@@ -50,7 +50,7 @@ func TestClonesAreIndependent(t *testing.T) {
 		tabs, want := []*Table[int, row]{&first}, []map[int]int{{}}
 		for range 60 {
 			i := rapid.IntRange(0, len(tabs)-1).Draw(rt, "table")
-			k := rapid.IntRange(0, 20).Draw(rt, "key") * 64 // uses few shards
+			k := rapid.IntRange(0, 20).Draw(rt, "key") * 64 // multiples of 64 concentrate the keys in a few shards
 			switch rapid.IntRange(0, 3).Draw(rt, "op") {
 			case 0:
 				if len(tabs) < 6 {
@@ -114,7 +114,7 @@ func TestCloneIsReadWhileTableIsWritten(t *testing.T) {
 	checkContents(t, &tab, want)
 }
 
-func TestAnyStopsAtFirstMatch(t *testing.T) {
+func TestAnyMethodStopsAtFirstMatch(t *testing.T) {
 	tab := newTable()
 	for k := range 100 {
 		tab.Put(row{k, k})
@@ -153,7 +153,7 @@ func TestJournalEncodesDistinctChangesDifferently(t *testing.T) {
 	}
 }
 
-func TestShardString(t *testing.T) {
+func TestShardStringUsesFNV1a(t *testing.T) {
 	if ShardString("") != 2166136261 || ShardString("a") != 0xe40c292c {
 		t.Fatal("not FNV-1a")
 	}

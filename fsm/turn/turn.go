@@ -12,7 +12,7 @@ import (
 type Turn struct {
 	Index   id.Index
 	Now     id.Time // cluster time after applying this entry's timestamp
-	Wall    id.Wall // for display; no decision may depend on it
+	Wall    id.Wall // the leader's wall-clock time, for display; no decision may depend on it
 	Journal table.Journal
 	Events  []Event
 }
@@ -42,70 +42,70 @@ func (t *Turn) Emit(e Event) id.Event {
 // Kind is the kind of an event. Existing values must not be renumbered, because they are hashed.
 type Kind byte
 
-// Kinds of events. Capitalised words in the comments refer to fields of Event.
+// Kinds of events. In the comments, e is the Event.
 const (
-	LeaderStarted     Kind = iota + 1 // Node is the new leader
-	NodeUp                            // a new incarnation of Node is live
-	NodeDown                          // the incarnation of Node has ended (Why)
-	Granted                           // Identity's claim on nickname Key was granted with Token
-	Attached                          // Session claimed nickname Key, which Identity already owned
-	Detached                          // Session released nickname Key, which other sessions may still hold (Why)
-	Graced                            // nickname Key lost its last live session and entered its grace period (Why)
-	Freed                             // nickname Key was released or has expired, and is free (Why)
-	Renamed                           // Session changed its nickname from Old to Nick
-	Said                              // Identity sent Text to Place
-	RoomJoined                        // Identity joined Place
-	RoomParted                        // Identity left Place
-	SettingSet                        // setting Key was changed to Text
-	MemberAdded                       // Node became a cluster member
-	MemberChanged                     // Node's role or addresses changed
-	MemberRemoved                     // Node was permanently removed
-	OperatorAdded                     // Identity became a cluster operator
-	OperatorRemoved                   // Identity is no longer a cluster operator
-	TokenMade                         // the join token Key was created
-	TokenSpent                        // Node joined with the join token Key
-	TokenRevoked                      // the join token Key was revoked
-	Reserved                          // nickname Key was reserved for Identity (Why)
-	Registered                        // nickname Key was registered
-	NotRegistered                     // nickname Key was unregistered
-	ProfileChanged                    // Identity set preference Key to Text (empty for the default), or set the notification level of room Key to Text
-	IgnoresChanged                    // Identity started or stopped ignoring user To
-	PresenceChanged                   // Identity's away status may have changed
-	KeyAdded                          // the SSH key in Key was added to Identity
-	KeyRemoved                        // the SSH key in Key was removed from Identity
-	Amended                           // a message (Of) in Place was edited to Text, or deleted if Text is empty; By and Old name the actor if not the author
-	Reacted                           // Identity added reaction Text to a message (Of) in Place; To is the message's author
-	Unreacted                         // Identity removed reaction Text from a message (Of) in Place
-	TopicSet                          // Identity set the topic of Place to Text
-	RoomHidden                        // Identity made Place private
-	RoomOpened                        // Identity made Place public
-	RoomSlowed                        // Identity set the slow mode interval (For) of Place; zero means off
-	RoomGiven                         // Identity became an operator of Place
-	RoomTaken                         // Identity is no longer an operator of Place
-	Invited                           // Identity invited a user (To) to Place
-	Banned                            // Key is banned from Place, or from the cluster (For, Text)
-	Unbanned                          // the ban of Key has ended
-	Muted                             // Key is muted in Place, or in the cluster (For, Text)
-	Unmuted                           // the mute of Key has ended
-	Allowed                           // Identity was added to the allowlist; at feature level 4 and above, only its SSH key in Key
-	NotAllowed                        // Identity was removed from the allowlist; at feature level 4 and above, only its SSH key in Key
-	MotdSet                           // Identity set the message of the day to Text; empty: none
-	Uninvited                         // Identity withdrew the invitation of a user (To) to Place
-	LevelRaised                       // Identity raised the feature level to Text
-	ActBegun                          // an admin action started; Identity is the operator, or empty for a local user
-	BotCalled                         // Identity sent the slash command Key with the arguments Text to the bot To, in Place
-	NameRefused                       // an operator blocked nickname Key, only for Identity if that field is set
-	NamePermitted                     // an operator unblocked nickname Key
-	Cleared                           // an operator (By) deleted Identity's messages in Place; Text is the count
-	RoomForRegistered                 // Identity limited Place to registered users
-	RoomForAll                        // Identity reopened Place to unregistered users
-	RoomReadOnly                      // Identity restricted posting in Place to its operators
-	RoomWritable                      // Identity allowed all members to post in Place again
-	RoomRetained                      // Identity set the retention period (For) of Place; see room.Room.Keeps
-	Expired                           // the messages of Place, or of all places, expired up to and including the event in Of
-	Forgotten                         // Identity's messages, conversations and reactions were erased (Why is ByOperator or zero)
-	RoomDeleted                       // an operator (By) erased all messages of Place, and deleted the room unless it is the lobby
-	ClosedDeleted                     // an operator (By) erased the messages of the closed rooms named Place
+	LeaderStarted     Kind = iota + 1 // e.Node is the new leader
+	NodeUp                            // a new incarnation of e.Node is live
+	NodeDown                          // the incarnation of e.Node has ended, for reason e.Why
+	Granted                           // nickname e.Key was granted to e.Identity with fencing token e.Token
+	Attached                          // e.Session claimed nickname e.Key, which e.Identity already owned
+	Detached                          // e.Session released nickname e.Key for reason e.Why; other sessions may still hold it
+	Graced                            // nickname e.Key lost its last live session for reason e.Why, and entered its grace period
+	Freed                             // nickname e.Key was released or has expired, for reason e.Why
+	Renamed                           // e.Session changed its nickname from e.Old to e.Nick
+	Said                              // e.Identity posted e.Text in e.Place
+	RoomJoined                        // e.Identity joined room e.Place
+	RoomParted                        // e.Identity left room e.Place
+	SettingSet                        // setting e.Key was changed to e.Text
+	MemberAdded                       // e.Node became a cluster member
+	MemberChanged                     // the role or addresses of e.Node changed
+	MemberRemoved                     // e.Node was permanently removed
+	OperatorAdded                     // e.Identity became a cluster operator
+	OperatorRemoved                   // e.Identity is no longer a cluster operator
+	TokenMade                         // join token e.Key was created
+	TokenSpent                        // e.Node joined with join token e.Key
+	TokenRevoked                      // join token e.Key was revoked
+	Reserved                          // nickname e.Key was reserved for e.Identity, for reason e.Why
+	Registered                        // nickname e.Key was registered
+	NotRegistered                     // nickname e.Key was unregistered
+	ProfileChanged                    // e.Identity set a preference or a room's notification level (e.Key) to e.Text; empty means the default
+	IgnoresChanged                    // e.Identity started or stopped ignoring user e.To
+	PresenceChanged                   // the away status of e.Identity may have changed
+	KeyAdded                          // SSH key e.Key was added to e.Identity
+	KeyRemoved                        // SSH key e.Key was removed from e.Identity
+	Amended                           // message e.Of was edited, or deleted if e.Text is empty; e.By and e.Old name the operator who deleted it, if any
+	Reacted                           // e.Identity added reaction e.Text to message e.Of, whose author is e.To
+	Unreacted                         // e.Identity removed reaction e.Text from message e.Of
+	TopicSet                          // e.Identity set the topic of room e.Place to e.Text
+	RoomHidden                        // e.Identity made room e.Place private
+	RoomOpened                        // e.Identity made room e.Place public
+	RoomSlowed                        // e.Identity set the slow mode interval of room e.Place to e.For; zero means off
+	RoomGiven                         // e.Identity became an operator of room e.Place
+	RoomTaken                         // e.Identity is no longer an operator of room e.Place
+	Invited                           // e.Identity invited user e.To to room e.Place
+	Banned                            // a user or network (e.Key) was banned from e.Place or the cluster; e.For is the duration and e.Text the reason
+	Unbanned                          // the ban of a user or network (e.Key) has ended
+	Muted                             // user e.Key was muted in e.Place or the cluster; e.For is the duration and e.Text the reason
+	Unmuted                           // the mute of user e.Key has ended
+	Allowed                           // e.Identity was added to the allowlist; since feature level 4, only SSH key e.Key is added
+	NotAllowed                        // e.Identity was removed from the allowlist; since feature level 4, only SSH key e.Key is removed
+	MotdSet                           // e.Identity set the message of the day to e.Text, or removed it if the text is empty
+	Uninvited                         // e.Identity withdrew the invitation of user e.To to room e.Place
+	LevelRaised                       // e.Identity raised the feature level to e.Text
+	ActBegun                          // an admin action started; e.Identity is the operator, or empty for a local user
+	BotCalled                         // e.Identity sent slash command e.Key with arguments e.Text to bot e.To in e.Place
+	NameRefused                       // an operator blocked nickname e.Key, for all users unless e.Identity is set
+	NamePermitted                     // an operator unblocked nickname e.Key
+	Cleared                           // operator e.By deleted the messages of e.Identity in e.Place; e.Text is their count
+	RoomForRegistered                 // e.Identity restricted room e.Place to registered users
+	RoomForAll                        // e.Identity reopened room e.Place to unregistered users
+	RoomReadOnly                      // e.Identity restricted posting in room e.Place to its operators
+	RoomWritable                      // e.Identity allowed all members to post in room e.Place again
+	RoomRetained                      // e.Identity set the retention period of room e.Place to e.For; see room.Room.Keeps
+	Expired                           // the messages of e.Place, or of all places, expired up to and including event e.Of
+	Forgotten                         // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
+	RoomDeleted                       // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
+	ClosedDeleted                     // operator e.By erased the messages of the closed rooms named e.Place
 
 	endOfKinds // one more than the last kind
 )
@@ -126,15 +126,15 @@ const (
 	WasFree      Why = iota + 1 // the nickname was free
 	ItsOwner                    // the owner came back, or opened another session
 	LinkEnded                   // the connection ended or timed out
-	Quit                        // /quit
-	Nick                        // /nick
+	Quit                        // the user quit or released the nickname
+	Nick                        // the user ran /nick
 	NodeExpired                 // the node's lease expired
 	NodeReplaced                // the node restarted
 	NodeExited                  // the node was stopped
 	NodeRemoved                 // the node was removed from the cluster
 	GraceOver                   // the grace period expired before the owner returned
-	ByOperator                  // an operator did it
-	GaveWay                     // the session was evicted because the identity had too many
+	ByOperator                  // an operator made the change
+	GaveWay                     // the session was evicted because its user reached the session limit
 	WasReserved                 // the owner claimed a reserved nickname
 	Unused                      // the reservation expired
 	Unregistered                // the nickname was unregistered
@@ -156,31 +156,31 @@ type Event struct {
 	Kind     Kind
 	Why      Why
 	Emote    bool // sent with /me
-	Verbatim bool // the text is drawn without markup
+	Verbatim bool // the text is rendered without markup
 	Here     bool // the message alerted the room with @here
-	Command  bool // for Detached: the session is known to be an exec command; not hashed
+	Command  bool // in a Detached event, whether the session is known to be an exec command; not hashed
 	At       id.Time
 	Wall     id.Wall
 	Token    id.Token
 	Session  id.Session
-	Began    id.Index // for Detached: the entry that attached the session; not part of the hash
+	Began    id.Index // in a Detached event, the log index at which the session began; not hashed
 	Node     id.Node
 	Identity id.Identity
 	Key      string   // the nickname's key, or another subject of the event
 	Nick     string   // the nickname in display form
-	Old      string   // for Renamed: the previous nickname
-	Of       id.Event // for Amended, Reacted and Unreacted: the affected message; for Said: the message replied to
+	Old      string   // in a Renamed event, the previous nickname
+	Of       id.Event // the message that was edited, deleted, reacted to or replied to
 	Place    string   // a room ("#lobby") or a conversation
 	To       id.Identity
-	Answers  id.Identity // for Said: the author of the message replied to
+	Answers  id.Identity // in a reply, the author of the original message
 	By       id.Identity // the acting operator; empty if the command came through a node's socket
 	ByNick   string
 	ToNick   string
 	Text     string
-	For      id.Duration // a duration, where zero means unlimited; for Said: room.KeepsNothing if the message is not stored
+	For      id.Duration // a duration, where zero means unlimited; room.KeepsNothing marks a posted message that is not stored
 }
 
-// OfOwnership reports whether the event changes the ownership of nickname Key or the sessions that hold it.
+// OfOwnership reports whether the event changes the ownership of a nickname or the sessions that hold it.
 func (e Event) OfOwnership() bool {
 	switch e.Kind {
 	case Granted, Attached, Detached, Graced, Freed, Reserved, Registered, NotRegistered:

@@ -41,7 +41,7 @@ func TestBeginDoesNotReuseEventSlice(t *testing.T) {
 }
 
 // The hash must cover every Event field, with two exceptions. The ID and the times follow from the event order and
-// the entry's timestamp. Command and Began are copies of fields in the session's row.
+// the entry's timestamp. The Command and Began fields are copied from the session's row.
 func TestEventHashCoversEveryField(t *testing.T) {
 	encode := func(e Event) []byte {
 		var enc wire.Encoder

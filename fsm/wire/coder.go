@@ -224,7 +224,7 @@ func (x *Coder) Blob(limit int, body func()) {
 		x.stream = stream
 		return
 	}
-	x.b = append(x.b, 0) // most lengths fit one byte; the body is moved for those that do not
+	x.b = append(x.b, 0) // reserve one byte for the length; the body is shifted if the length needs more
 	start, stream := len(x.b), x.stream
 	x.stream = nil // no part of the body may be flushed before its length is known
 	body()

@@ -20,7 +20,7 @@ const (
 type streamState struct {
 	put          func([]byte) error // consumes encoded bytes
 	measuring    bool
-	skippedBytes int // bytes that were counted while measuring but not passed to put
+	skippedBytes int // bytes that were counted while measuring but never written
 
 	next      func() ([]byte, error) // returns the next chunk of input
 	ahead     []byte                 // the part of the last chunk not yet copied into the Coder's buffer
@@ -29,8 +29,8 @@ type streamState struct {
 	interned  map[string]string      // maps each interned string to itself
 }
 
-// WriteStream returns an encoding Coder that passes its output to put in chunks. put must not retain a chunk. The
-// caller must call Flush after the last value.
+// WriteStream returns an encoding Coder that passes its output to the callback in chunks. The callback must not
+// retain a chunk. The caller must call Flush after the last value.
 func WriteStream(put func([]byte) error) *Coder {
 	return &Coder{stream: &streamState{put: put}}
 }
@@ -78,7 +78,7 @@ func (x *Coder) Section(body func(*Coder)) {
 		return nil
 	}}}
 	body(&measure)
-	_ = measure.Flush() // put does not fail
+	_ = measure.Flush() // the measuring Coder's callback never fails
 	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.skippedBytes))
 	body(x)
 }
@@ -97,7 +97,7 @@ func (x *Coder) readSection(body func(*Coder)) {
 	x.b, s.remaining = x.b[:held], int(size)-held
 	body(x)
 	if d.Done() == nil && s.remaining > 0 {
-		d.Fail(ErrShort) // the stream ended first
+		d.Fail(ErrShort) // the stream ended before the section did
 	}
 	if x.err == nil {
 		x.b, s.remaining = rest, left

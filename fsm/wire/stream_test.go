@@ -71,7 +71,7 @@ func TestStreamEncodingMatchesBufferEncoding(t *testing.T) {
 	})
 }
 
-func TestStreamDecodingErrors(t *testing.T) {
+func TestStreamDecoderReportsMalformedInputAndReadErrors(t *testing.T) {
 	broken := errors.New("broken")
 	text := func(x *Coder) { String(x, new(string), 100) }
 	for name, c := range map[string]struct {

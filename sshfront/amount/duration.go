@@ -19,7 +19,7 @@ const (
 	Forever time.Duration = math.MaxInt64
 
 	day               = 24 * time.Hour
-	maxFiniteDuration = Forever - 1 // returned by Span when the value overflows a Duration
+	maxFiniteDuration = Forever - 1 // returned by the Span function when the value overflows a time.Duration
 )
 
 var durationUnits = map[time.Duration][]string{

@@ -25,7 +25,7 @@ import (
 type Channel struct {
 	Name   string // SSH login name
 	Input  io.Reader
-	Output io.Writer       // a stalled write fails
+	Output io.Writer       // a write fails if it blocks for too long
 	Silent <-chan struct{} // closed when the client stops responding
 	Server context.Context // canceled when the server shuts down
 	Go     func(func())    // starts a goroutine that the connection waits for
@@ -149,7 +149,7 @@ func (b *botConn) serve(ctx context.Context) (err error) {
 		return err
 	}
 	b.user = b.client.NewAttachment(host.Bot, b.wake.Raise, b.wake.Raise)
-	b.client.Person = first.Person
+	b.client.IsHuman = first.Person
 	defer func() { _ = b.user.Close(b.parting, disconnectReason(err), b.host.Limits.Goodbye) }()
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return toExitError(end)
@@ -232,8 +232,8 @@ func (b *botConn) awaitHello(ctx context.Context) (*request, error) {
 	}
 }
 
-// chooseLoginNick returns the nickname to log in with. A program chooses its SSH login name deliberately, so its
-// nickname in the team is used only if the login name is unavailable.
+// chooseLoginNick returns the nickname to log in with. A program chooses its SSH login name deliberately, so its team
+// nickname is used only if the login name is unavailable.
 func (b *botConn) chooseLoginNick(hello *request) string {
 	requested := cmp.Or(hello.Nick, b.ch.Name)
 	available := false
@@ -249,7 +249,7 @@ func (b *botConn) chooseLoginNick(hello *request) string {
 
 // login claims a nickname for the bot and returns the ID of the login event.
 func (b *botConn) login(ctx context.Context, name string) (at id.Event, err error) {
-	n, err := b.user.Actor().NewName(name)
+	n, err := b.user.Actor().ParseNickToClaim(name)
 	if err != nil {
 		return at, exitError{codeBadRequest, err.Error(), 1}
 	}

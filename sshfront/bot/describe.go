@@ -20,7 +20,7 @@ type event struct {
 
 	Online bool     `json:"online,omitempty"` // the user who arrived, left or was renamed is connected
 	Rooms  []string `json:"rooms,omitempty"`  // the reader's rooms that announce the arrival, departure or rename
-	Runs   []string `json:"runs,omitempty"`   // the subset of Rooms in which the user is an operator
+	Runs   []string `json:"runs,omitempty"`   // the rooms in the Rooms field of which the user is an operator
 }
 
 // annotator adds reader-specific details to the events or messages of one page.
@@ -42,7 +42,7 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 	if !ok {
 		return event{}, false
 	}
-	out := event{Event: a.quoter.Quoted(e.Place, r), Micros: int64(e.Wall)}
+	out := event{Event: a.quoter.AttachQuote(e.Place, r), Micros: int64(e.Wall)}
 	if r.Event == record.Message || r.Event == record.Edited {
 		out.Mention, out.Verbatim = a.classifier.IsEventForUser(e), e.Verbatim
 	}
@@ -73,7 +73,7 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 
 func (a *annotator) annotateMessage(m chathistory.Said) event {
 	out := event{
-		Event: a.quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
+		Event: a.quoter.AttachQuote(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
 		Mention: a.classifier.IsForUser(m.Place, &m.Message), Verbatim: m.Verbatim,
 	}
 	a.client.Past().View(func(st *fsm.State) { _, out.Bot = st.Bots().Get(m.From) })

@@ -16,7 +16,7 @@ import (
 type eventPager struct {
 	client   *host.Client
 	reader   *host.Reader
-	follower *host.Follower // created from reader
+	follower *host.Follower // follows the events of the reader field
 }
 
 // newEventPager returns a pager for the session's events that starts after the given event.

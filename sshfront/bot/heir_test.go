@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestHeirOfSoleOperatorIsLongestStandingHumanMember(t *testing.T) {
+func TestSuggestedCoOperatorIsLongestStandingHumanMember(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		p := s.OpenJSONClient()
 		heirOf := func(room string) string {
@@ -41,7 +41,7 @@ func TestHeirOfSoleOperatorIsLongestStandingHumanMember(t *testing.T) {
 	})
 }
 
-func TestGuestCannotInheritRoom(t *testing.T) {
+func TestGuestIsNotSuggestedAsCoOperator(t *testing.T) {
 	w := fakecluster.New(t)
 	w.MustApply(w.N1.Inc, fronttest.SettingCommand(setting.Guests, 1))
 	h := fronttest.StartServer(t, w.N1, nil)

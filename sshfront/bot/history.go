@@ -83,7 +83,7 @@ func (j *requestJob) searchMessages() (s requestPlan, err error) {
 	}
 	client := j.user.Client()
 	q, err := search.Parse(j.Text, client.Now(), func(typed string) (string, error) {
-		c, err := j.actor().PlaceToRead(typed)
+		c, err := j.actor().ResolveReadablePlace(typed)
 		switch {
 		case err == nil:
 		case ops.AsRefusal(err).Code == fsm.NotInRoom:

@@ -20,7 +20,7 @@ type input struct {
 	request
 	err   error
 	last  bool // no further input is read
-	blank bool // stands for maxLine bytes of empty lines, which count against the rate limit
+	blank bool // maxLine bytes of empty lines were read instead of a request; they count against the rate limit
 }
 
 // requestReader reads a bot's requests line by line.

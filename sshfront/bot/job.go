@@ -51,7 +51,7 @@ func notInRoomError(room string) refusal {
 // actor returns the requesting user as an ops.Actor with no place set.
 func (j *requestJob) actor() ops.Actor {
 	a := j.user.Actor()
-	a.Asked = j.confirmationKey
+	a.PendingConfirmation = j.confirmationKey
 	return a
 }
 
@@ -62,8 +62,8 @@ func (j *requestJob) toRefusal(err error) (converted refusal) {
 		return converted
 	}
 	r := ops.AsRefusal(err)
-	if r.Question != "" {
-		j.state.confirmation = pendingConfirmation{r.Question, time.Now()}
+	if r.ConfirmationKey != "" {
+		j.state.confirmation = pendingConfirmation{r.ConfirmationKey, time.Now()}
 		return refusal{codeConfirm, r.Error()}
 	}
 	return refusal{errorCode(r.Code), r.Error()}
@@ -91,7 +91,7 @@ func (j *requestJob) resolveRoom() (c ops.Actor, err error) {
 	if j.place, err = ops.ParseRoom(j.Room); err != nil {
 		return c, badRequestf("%v", err)
 	}
-	return j.actor().In(j.place), nil
+	return j.actor().WithPlace(j.place), nil
 }
 
 // resolvePlace returns an actor whose place is the room or direct conversation that the request specifies.
@@ -103,25 +103,25 @@ func (j *requestJob) resolvePlace() (ops.Actor, error) {
 	case j.Room != "":
 		return j.resolveRoom()
 	case j.To != "":
-		holder, err := c.Owner(j.To)
+		holder, err := c.ResolveOwner(j.To)
 		if err != nil {
 			return c, noSuchNameError(err)
 		} else if other != "" && other != holder.Owner {
 			return c, refusal{errorCode(fsm.NotTheirs), j.user.Texts().Refused(fsm.Answer{Code: fsm.NotTheirs})}
 		}
-		other, c.With = holder.Owner, holder.Display
+		other, c.PartnerNick = holder.Owner, holder.Display
 	case other == "":
 		return c, badRequestf("The field room or to is missing.")
 	case !isValidIdentity(other):
 		return c, badRequestf("The field to_owner must be the owner of an event.")
 	}
 	if other == c.Who {
-		return c, badRequestf("%s is you.", cmp.Or(c.With, c.Nick.Display))
+		return c, badRequestf("%s is you.", cmp.Or(c.PartnerNick, c.Nick.Display))
 	}
 	j.place = room.Conversation(c.Who, other)
 	c.Place = j.place
-	if c.With == "" {
-		c.View(func(st *fsm.State) { c.With = ops.PartnerNick(st, c.Place, c.Who) })
+	if c.PartnerNick == "" {
+		c.View(func(st *fsm.State) { c.PartnerNick = ops.PartnerNick(st, c.Place, c.Who) })
 	}
 	return c, nil
 }
@@ -150,8 +150,8 @@ func (j *requestJob) canRead(place string) bool {
 	return fsm.Query(j.host.View, func(st *fsm.State) bool { return j.user.Client().Reads(st, place) })
 }
 
-// isArchived reports whether the message that a request is about can still be read.
-func (j *requestJob) isArchived() bool {
+// isTargetMessageReadable reports whether the message that a request is about can still be read.
+func (j *requestJob) isTargetMessageReadable() bool {
 	of := id.Event(cmp.Or(j.Of, j.ReplyTo))
 	if of.IsZero() {
 		return false

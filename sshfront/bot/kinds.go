@@ -14,7 +14,7 @@ type requestKind struct {
 	name   string
 	fields string // space-separated fields accepted in addition to "do" and "id"
 	cost   host.Cost
-	run    func(*requestJob) (requestPlan, error) // an error refuses the request; called again if the cluster did not respond
+	run    func(*requestJob) (requestPlan, error) // handler that plans the request or returns a refusal; called again if the cluster did not respond
 }
 
 // requestKinds returns all request types. A new type also needs an object in schema.json and a row in the table of
@@ -60,7 +60,7 @@ func requestKinds() []requestKind {
 		{"away", "text", host.CostWrite, func(j *requestJob) (requestPlan, error) {
 			return planProposal(j.actor().SetAway(plain.SafeLine(j.Text)))
 		}},
-		{"back", "", host.CostWrite, func(j *requestJob) (requestPlan, error) { return planProposal(j.actor().SetBack()) }},
+		{"back", "", host.CostWrite, func(j *requestJob) (requestPlan, error) { return planProposal(j.actor().ClearAway()) }},
 		{"offer", "bot commands", host.CostWrite, (*requestJob).registerCommands},
 		{doCommand, inPlace + "text", host.CostWrite, (*requestJob).runSlashCommand},
 		{"sync", "", host.CostRead, func(*requestJob) (requestPlan, error) { return requestPlan{sync: true}, nil }},

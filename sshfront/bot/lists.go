@@ -37,7 +37,7 @@ type placeInfo struct {
 	Unread     int         `json:"unread,omitempty"`
 	Mentions   int         `json:"mentions,omitempty"`
 	More       bool        `json:"more,omitempty"`
-	Heir       id.Identity `json:"heir,omitempty"` // see ops.CoOperatorCandidate
+	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see ops.CoOperatorCandidate
 }
 
 // paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
@@ -60,12 +60,12 @@ func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
 		}
 	}
 	actor, read := j.actor(), &j.state.positions
-	counts := actor.Unread(read.get, func(name string) bool { return own[name] != nil })
+	counts := actor.CountUnread(read.get, func(name string) bool { return own[name] != nil })
 	j.host.View(func(st *fsm.State) {
 		for name, p := range own {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
-			p.More = counts[name].Cut
+			p.More = counts[name].IsLowerBound
 			p.Heir = ops.CoOperatorCandidate(st, name, actor.Who)
 			p.To = ops.PartnerNick(st, name, actor.Who)
 			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.get(name)))
@@ -121,7 +121,7 @@ func (j *requestJob) listConversations() (requestPlan, error) {
 // listNames responds with one page of the given nicknames. roomName is the room being listed, or "".
 func (j *requestJob) listNames(names []online.Name, roomName string) (s requestPlan) {
 	names, s.results.Next = paginate(names, j.Page, func(n online.Name) string { return n.Key })
-	for _, u := range j.actor().In(roomName).Users(names) {
+	for _, u := range j.actor().WithPlace(roomName).Users(names) {
 		s.results.Users = append(s.results.Users, u)
 	}
 	return s
@@ -134,7 +134,7 @@ func (j *requestJob) listMembers() (requestPlan, error) {
 	} else if !j.canRead(c.Place) {
 		return requestPlan{}, notInRoomError(c.Place)
 	}
-	return j.listNames(c.ConnectedTo(c.Place), c.Place), nil
+	return j.listNames(c.ConnectedMembers(c.Place), c.Place), nil
 }
 
 func (j *requestJob) listWho() (requestPlan, error) {
@@ -164,7 +164,7 @@ func (j *requestJob) whois() (s requestPlan, err error) {
 	}
 	s.results.Users = []any{p}
 	if p.Owner == actor.Who {
-		s.results.Users[0] = selfWhois{p, actor.SpareNames()}
+		s.results.Users[0] = selfWhois{p, actor.RemainingNickQuota()}
 	}
 	return s, nil
 }

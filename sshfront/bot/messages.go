@@ -43,7 +43,7 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 	c, err := j.resolvePlace()
 	if err != nil {
 		return requestPlan{}, err
-	} else if j.Room == "" && c.With == "" {
+	} else if j.Room == "" && c.PartnerNick == "" {
 		return requestPlan{}, refusal{errorCode(fsm.NoSuchName), "That user has no name now."}
 	}
 	m := ops.Message{Text: text, Emote: j.Emote, ReplyTo: id.Event(j.ReplyTo)}
@@ -53,7 +53,7 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 			j.recordIgnoredField("verbatim")
 		}
 	}
-	change, err := c.Say(m)
+	change, err := c.Post(m)
 	if err != nil {
 		return requestPlan{}, err
 	}

@@ -22,7 +22,7 @@ func (j *requestJob) registerCommands() (requestPlan, error) {
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
 			return requestPlan{}, refusal{codeTooLong, "The usage of a command has at most 160 bytes, and its help 480."}
 		}
-		if err := j.user.Actor().CheckNoCode(o.Name + " " + o.Usage + " " + o.Help); err != nil {
+		if err := j.user.Actor().CheckNoKeyCodeLeak(o.Name + " " + o.Usage + " " + o.Help); err != nil {
 			return requestPlan{}, err
 		}
 		c.Commands = append(c.Commands, o)

@@ -19,8 +19,8 @@ const positionPollInterval = 2 * time.Second
 // readPositions holds the user's read position in each place, as known to the bot. Positions set by the bot reach the
 // state machine only with the next lease renewal.
 type readPositions struct {
-	known    map[string]id.Event // nil until the bot's first read request, so that other bots pay nothing
-	nextPoll time.Time           // when to poll the state again; zero while known is nil
+	known    map[string]id.Event // position by place; nil until the bot's first "read" request, so that other bots cause no polling
+	nextPoll time.Time           // when to poll the state again; zero until the first "read" request
 }
 
 // get returns the position that the bot has reported for a place, or zero.

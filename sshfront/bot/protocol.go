@@ -19,7 +19,7 @@ const Version = 1
 
 // Request names that other files refer to. requestKinds has the full list.
 const (
-	doHello = "hello" // must come first
+	doHello = "hello" // must be the first request on a connection
 	doSay   = "say"
 	doLeave = "leave"
 )
@@ -34,8 +34,8 @@ type request struct {
 	Person  bool        // for hello: a human makes the requests
 
 	Room     string
-	To       string // recipient's nickname, as an alternative to Room
-	ToOwner  string // with To, the owner that the nickname must have; alone, the recipient's identity
+	To       string // recipient's nickname, as an alternative to the Room field
+	ToOwner  string // recipient's identity; if the To field is also set, this identity must own that nickname
 	Text     string
 	Emote    bool
 	Verbatim bool
@@ -43,7 +43,7 @@ type request struct {
 	Of       record.ID // message that the request targets
 
 	Nick   string // nickname to claim, or nickname of the target user
-	Owner  string // identity of the target user, as an alternative to Nick
+	Owner  string // identity of the target user, as an alternative to the Nick field
 	Reason string
 	For    int64 // duration in milliseconds; zero means permanent
 
@@ -51,14 +51,14 @@ type request struct {
 	Since, Until timeText
 	Limit        int
 	First        bool   // return the oldest messages of the range instead of the newest
-	Joined       bool   // only the user's rooms
+	Joined       bool   // list only the rooms that the user has joined
 	Page         string // the "next" value from the previous page's response
 
-	Bot      *bool // for offer: whether the user is a bot; defaults to true
+	Bot      *bool // in an "offer" request, whether the user is a bot; defaults to true
 	Commands []offeredCommand
 
 	ignored        []string         // the fields that have no effect
-	message        *outgoingMessage // set for say requests
+	message        *outgoingMessage // message to post; set only for "say" requests
 	idempotencyKey string           // prevents a retry from posting the message twice
 }
 
@@ -69,11 +69,11 @@ type offeredCommand struct{ Name, Usage, Help string }
 const (
 	eventHello   = "hello"   // the bot is logged in
 	eventDone    = "done"    // the request succeeded
-	refused      = "refused" // the request failed; Error has the reason
+	eventRefused = "refused" // the request failed; the Error field has the reason
 	eventCutOff  = "cut off" // the node has lost quorum, and requests wait
 	eventServing = "serving" // the node has regained quorum
-	eventBye     = "bye"     // the connection is closing; Error has the reason
-	eventNamed   = "named"   // the session's nickname changed to Nick
+	eventBye     = "bye"     // the connection is closing; the Error field has the reason
+	eventNamed   = "named"   // the session's nickname changed; the Nick field has the new one
 	eventRead    = "read"    // one of the user's read positions advanced
 )
 
@@ -89,9 +89,9 @@ type greeting struct {
 	Ignored []string    `json:"ignored,omitempty"`
 
 	Requests []string `json:"requests"` // request types that this node supports
-	MaxText  int      `json:"max_text"` // characters in a message
+	MaxText  int      `json:"max_text"` // maximum number of characters in a message
 	MaxLines int      `json:"max_lines"`
-	MaxTopic int      `json:"max_topic"` // characters in a topic
+	MaxTopic int      `json:"max_topic"` // maximum number of characters in a topic
 	Motd     string   `json:"motd,omitempty"`
 }
 
@@ -158,7 +158,7 @@ const (
 )
 
 // errorCode returns the protocol error code for a refusal by the state machine.
-func errorCode(c fsm.Code) string { return cmp.Or(errorNames[c], refused) }
+func errorCode(c fsm.Code) string { return cmp.Or(errorNames[c], eventRefused) }
 
 // errorNames maps each refusal of the state machine to its error in the protocol.
 var errorNames = map[fsm.Code]string{
@@ -199,16 +199,16 @@ var errorNames = map[fsm.Code]string{
 	fsm.Denied:       codeUnreachable,
 
 	// A bot can get these refusals only through a slash command.
-	fsm.Superseded:  refused,
-	fsm.NoSuchNode:  refused,
-	fsm.NoSuchToken: refused,
-	fsm.LastVoter:   refused,
-	fsm.InUse:       refused,
-	fsm.NoSuchCode:  refused,
-	fsm.LastKey:     refused,
-	fsm.KeyTaken:    refused,
-	fsm.Outdated:    refused,
-	fsm.HeldBack:    refused,
-	fsm.OfTeam:      refused,
-	fsm.NoForget:    refused,
+	fsm.Superseded:  eventRefused,
+	fsm.NoSuchNode:  eventRefused,
+	fsm.NoSuchToken: eventRefused,
+	fsm.LastVoter:   eventRefused,
+	fsm.InUse:       eventRefused,
+	fsm.NoSuchCode:  eventRefused,
+	fsm.LastKey:     eventRefused,
+	fsm.KeyTaken:    eventRefused,
+	fsm.Outdated:    eventRefused,
+	fsm.HeldBack:    eventRefused,
+	fsm.OfTeam:      eventRefused,
+	fsm.NoForget:    eventRefused,
 }

@@ -29,7 +29,7 @@ func TestEveryRefusalCodeMapsToSchemaError(t *testing.T) {
 	if code <= fsm.Unregistered {
 		t.Errorf("only the codes before %d were walked", code)
 	}
-	if e := errorCode(code); e != refused {
+	if e := errorCode(code); e != eventRefused {
 		t.Errorf("an unknown code has the error %q", e)
 	}
 }

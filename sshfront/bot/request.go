@@ -22,9 +22,9 @@ type requestPlan struct {
 	doneText  func() string // returns the text of the "done" event; may be nil
 	results   listing
 
-	alreadyDoneCode fsm.Code // on a retry after an unknown outcome, this refusal means success
+	alreadyDoneCode fsm.Code // refusal code that counts as success when a request with an unknown outcome is retried
 	noRetry         bool     // do not propose again if the outcome is unknown
-	leaves          bool     // the change is a result of Actor.Leave
+	leaves          bool     // the change makes the user leave a room
 	notThereText    string   // text for fsm.NotThere when the code refers to a user instead of a message
 	sync            bool     // respond only after sending all events that the node currently has
 	quit            bool
@@ -66,7 +66,7 @@ func (b *botConn) advanceRequest(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		j.phase = awaitingService
-		if b.client.Person && j.cost() == host.CostWrite { // a client's automatic reads must not cancel a pending confirmation
+		if b.client.IsHuman && j.cost() == host.CostWrite { // a client's automatic reads must not cancel a pending confirmation
 			j.confirmationKey = b.state.confirmation.consume(now)
 		}
 	}
@@ -133,8 +133,8 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 	j.phase = awaitingService
 	outcomeUnknown := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.DeclineReason(r.err); {
-	case reason == host.ErrDiskFull, reason != nil && b.client.Person: // a bot relies on the node to wait while the cluster is busy
-		return b.refuse(codeUnreachable, j.plan.change.Explain(b.client.Lang().Error(reason)), declinedRetryDelay.Milliseconds())
+	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman: // a bot relies on the node to wait while the cluster is busy
+		return b.refuse(codeUnreachable, j.plan.change.ExplainRefusal(b.client.Lang().Error(reason)), declinedRetryDelay.Milliseconds())
 	case outcomeUnknown && j.plan.noRetry:
 		return b.refuse(codeUnknown, "It is not known whether the command was done.", 0)
 	case host.ShouldRetry(a, r.err):
@@ -152,7 +152,7 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 		j.maybeApplied = true
 		b.propose(j)
 		return nil
-	case a.Code == fsm.OK && j.plan.change.Then != nil:
+	case a.Code == fsm.OK && j.plan.change.NextStep != nil:
 		return b.runNextStep(a)
 	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so the rerun asks for confirmation
 		return nil
@@ -170,7 +170,7 @@ func (b *botConn) runNextStep(a fsm.Answer) error {
 	s := &b.current.plan
 	next, err := b.user.NextStep(s.change)
 	if err != nil {
-		return b.refuse(refused, err.Error(), 0)
+		return b.refuse(eventRefused, err.Error(), 0)
 	}
 	s.change, s.doneText = next, appendNote(s.doneText(), next.Note)
 	if next.Command == nil {
@@ -203,14 +203,14 @@ func (b *botConn) reportClusterRefusal(a fsm.Answer) error {
 		return b.refuse(reason.code, reason.text, 0)
 	case a.Code == fsm.NotThere && j.plan.notThereText != "":
 		return b.refuse(codeNotThere, j.plan.notThereText, 0)
-	case a.Code == fsm.NotThere && j.isArchived():
+	case a.Code == fsm.NotThere && j.isTargetMessageReadable():
 		return b.refuse(errorCode(fsm.TooOld), "Only recent messages can be edited, answered or reacted to.", 0)
 	case a.Code == fsm.NoKey && j.Do == "ban":
 		return b.refuse(codeNotAllowed, "That user is a guest, and a ban would not keep them out. Kick or mute them.", 0)
 	case a.Code == fsm.TooLong && j.Do != doSay:
 		return b.refuse(codeTooLong, fmt.Sprintf("The text can have at most %d characters.", details.Limit), 0)
 	}
-	return b.refuse(errorCode(a.Code), j.plan.change.Explain(b.user.Texts().Refused(a)), details.Wait.Milliseconds())
+	return b.refuse(errorCode(a.Code), j.plan.change.ExplainRefusal(b.user.Texts().Refused(a)), details.Wait.Milliseconds())
 }
 
 // reportDone ends the current request with a "done" event.
@@ -231,7 +231,7 @@ func (b *botConn) refuse(code, text string, wait int64) error {
 	if code == codeBadRequest {
 		text = j.appendIgnoredFields(text)
 	}
-	if e := b.write(response{Event: refused, Request: j.ID, Error: code, Text: text, Wait: wait, Ignored: j.ignored}); e != nil || !j.last {
+	if e := b.write(response{Event: eventRefused, Request: j.ID, Error: code, Text: text, Wait: wait, Ignored: j.ignored}); e != nil || !j.last {
 		return e
 	}
 	return exitError{codeBadRequest, text, 2}

@@ -162,7 +162,7 @@ func TestBotListsUsers(t *testing.T) {
 	})
 }
 
-func TestWhoisFindsAUserByOwner(t *testing.T) {
+func TestWhoisFindsUserByIdentity(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.CreateVaultRoom()
 		p := s.OpenJSONClient()
@@ -182,8 +182,8 @@ func TestLongListsArePaginated(t *testing.T) {
 		for n := range more {
 			name := fmt.Sprint("user", n+1000)
 			s.Cluster.N2.LastSession++
-			s.Others[name] = id.Session{Incarnation: s.Cluster.N2.Inc, Number: s.Cluster.N2.LastSession}
-			s.ApplyAdmin(fsm.Attach{Session: s.Others[name], Identity: id.Identity("SHA256:" + name), Nick: fake.Name(name)})
+			s.OtherSessions[name] = id.Session{Incarnation: s.Cluster.N2.Inc, Number: s.Cluster.N2.LastSession}
+			s.ApplyAdmin(fsm.Attach{Session: s.OtherSessions[name], Identity: id.Identity("SHA256:" + name), Nick: fake.Name(name)})
 			s.JoinRoom(name, name)
 		}
 		p := s.OpenJSONClient()
@@ -255,7 +255,7 @@ func TestMentionsDefaultToUnreadOnEveryPage(t *testing.T) {
 		for range 2 { // before and after the read position reaches the state machine
 			s.AssertEqual("the unread ones", p.FetchAllPages(fronttest.Req{Do: "mentions"}), "@alice 1 @alice 2 3")
 			s.AssertEqual("their pages", strings.Fields(strings.NewReplacer("|", "", "@alice", "").Replace(p.FetchAllPages(fronttest.Req{Do: "mentions", First: true, Limit: 1}))), []string{"1", "2", "3"})
-			s.AssertEqual("all", p.FetchAllPages(fronttest.Req{Do: "mentions", After: fronttest.EventID(s.Old), Limit: 3}), "@alice read @alice 2 3 | @alice 1")
+			s.AssertEqual("all", p.FetchAllPages(fronttest.Req{Do: "mentions", After: fronttest.EventID(s.EarlyEvent), Limit: 3}), "@alice read @alice 2 3 | @alice 1")
 			s.CommitReadPositions("spare")
 		}
 	})
@@ -287,9 +287,9 @@ func TestReadRequestAdvancesReadPosition(t *testing.T) {
 
 // A seat sends all its read positions with the next renewal, so it must not store positions for invented
 // conversations.
-func TestReadStoresNoPositionForNonexistentConversation(t *testing.T) {
+func TestReadRequestStoresNoPositionForNonexistentConversation(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
-		e := s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "read", ToOwner: "SHA256:invented", Of: fronttest.EventID(s.Old)})
+		e := s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "read", ToOwner: "SHA256:invented", Of: fronttest.EventID(s.EarlyEvent)})
 		s.AssertEqual("the position", e.Positions[0].Read, "")
 	})
 }
@@ -342,11 +342,11 @@ func TestPresenceEventsListAffectedRooms(t *testing.T) {
 		check("left", true, "#ops")
 		s.JoinRoom("carol", "ops")
 		check("joined", true, "#ops")
-		s.ApplyAdmin(fsm.Detach{Session: s.Others["bob"]})
+		s.ApplyAdmin(fsm.Detach{Session: s.OtherSessions["bob"]})
 		check("disconnected", false, "#lobby", "#ops", "#spare")
 		s.Attach("bob")
 		check("connected", true, "#lobby", "#ops", "#spare")
-		s.ApplyAdmin(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("carrie")})
+		s.ApplyAdmin(fsm.Claim{Session: s.OtherSessions["carol"], Nick: fake.Name("carrie")})
 		check("renamed", true, "#lobby", "#ops")
 	})
 }
@@ -521,7 +521,7 @@ func TestPendingKeyCodeIsRefusedAsNickOrHelpText(t *testing.T) {
 	})
 }
 
-func TestRequestsBelowFeatureLevel3(t *testing.T) {
+func TestRequestsSucceedBelowFeatureLevel3(t *testing.T) {
 	b := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, nil).LogInBot("echo", "")
 	for _, c := range []struct{ request, want string }{
 		{`{"do":"say","room":"#lobby","text":"*a*","verbatim":true}`, `"ignored":["verbatim"]`},

@@ -39,7 +39,7 @@ func (j *requestJob) setTopic() (requestPlan, error) {
 }
 
 func (j *requestJob) invite() (requestPlan, error) {
-	c, who, err := j.resolveTargetUser(ops.Actor.Invitee)
+	c, who, err := j.resolveTargetUser(ops.Actor.ResolveInvitee)
 	if err != nil {
 		return requestPlan{}, err
 	}
@@ -52,7 +52,7 @@ func (j *requestJob) sanitizedReason() string {
 }
 
 func (j *requestJob) kick() (requestPlan, error) {
-	c, who, err := j.resolveTargetUser(ops.Actor.Member)
+	c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
 	if err != nil {
 		return requestPlan{}, err
 	}
@@ -62,7 +62,7 @@ func (j *requestJob) kick() (requestPlan, error) {
 
 func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
-		c, who, err := j.resolveTargetUser(ops.Actor.Member)
+		c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
 		if err != nil {
 			return requestPlan{}, err
 		}
@@ -70,7 +70,7 @@ func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 		if longest := fsm.MaxBan.Milliseconds(); err == nil && (j.For < 0 || j.For > longest) {
 			err = badRequestf("The field for_ms must be from 1 to %d, or absent for no end.", longest)
 		}
-		replaced := strings.TrimSpace(c.ReplacedNote(banKind, who))
+		replaced := strings.TrimSpace(c.ReplacedBanNote(banKind, who))
 		return requestPlan{change: change, doneText: func() string { return replaced }}, err
 	}
 }
@@ -78,10 +78,10 @@ func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 func unbanHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
 		c, who, err := j.resolveTargetUser(func(c ops.Actor, name string) (ops.User, error) {
-			if banned, ok := c.Banned(banKind, name); ok { // the banned user's nickname may since have been released or claimed by another user
+			if banned, ok := c.ResolveBannedUser(banKind, name); ok { // the banned user's nickname may since have been released or claimed by another user
 				return banned, nil
 			}
-			return c.Member(name)
+			return c.ResolveMember(name)
 		})
 		if err != nil {
 			return requestPlan{}, err
@@ -93,7 +93,7 @@ func unbanHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 
 func setOperatorHandler(on bool) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
-		c, who, err := j.resolveTargetUser(ops.Actor.Member)
+		c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
 		if err != nil {
 			return requestPlan{}, err
 		}

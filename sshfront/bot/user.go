@@ -17,7 +17,7 @@ import (
 const doCommand = "command"
 
 func (j *requestJob) changeName() (requestPlan, error) {
-	n, err := j.actor().NewName(j.Nick)
+	n, err := j.actor().ParseNickToClaim(j.Nick)
 	if err != nil || n.Display == j.user.Name().Display {
 		return requestPlan{}, err
 	}
@@ -37,12 +37,12 @@ func (j *requestJob) resolveCommandPlace(line chat.Line) (ops.Actor, error) {
 	if j.hasPlace() {
 		c, err := j.resolveReadablePlace()
 		if _, private := ops.Partner(c.Place, c.Who); private {
-			c.Room, c.With = room.Lobby, cmp.Or(c.With, j.To, j.ToOwner)
+			c.Room, c.PartnerNick = room.Lobby, cmp.Or(c.PartnerNick, j.To, j.ToOwner)
 		}
 		return c, err
 	}
-	c := j.actor().In(room.Lobby)
-	if c.Person && line.NeedsPlace() {
+	c := j.actor().WithPlace(room.Lobby)
+	if c.IsHuman && line.NeedsPlace() {
 		return c, refusal{codeNoPlace, "That command needs a room or a conversation, and none is named."}
 	}
 	if !j.canRead(c.Place) {
@@ -68,7 +68,7 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	c := chat.CallOf(actor)
 	c.Warned = cmp.Or(j.confirmationKey, j.state.confirmation.key) // the only confirmation that applies to a bot is the /forget code
 	c.Now = j.user.Client().Now()
-	c.Clock = actor.DayAndClock
+	c.Clock = actor.FormatDayAndTime
 	c.Leader = j.host.Health().Leader
 	c.Searched = m.searchCursor
 	c.Bookmark = m.historyCursor
@@ -84,9 +84,9 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	case out.Refused && out.Warned != "":
 		return requestPlan{}, refusal{codeConfirm, out.Answer}
 	case out.Refused:
-		return requestPlan{}, refusal{refused, out.Answer}
+		return requestPlan{}, refusal{eventRefused, out.Answer}
 	case out.Code != "":
-		return requestPlan{}, refusal{refused, "Type a code at a terminal, because it changes who you are."}
+		return requestPlan{}, refusal{eventRefused, "Type a code at a terminal, because it changes who you are."}
 	case out.Raw != nil:
 		out.Shown = []chathistory.Said{{Place: c.Place, Message: *out.Raw}}
 	}

@@ -44,7 +44,7 @@ func accountCommands() []Command {
 		{
 			Name:     "back",
 			Help:     "show that you are not away any more",
-			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetBack()) },
+			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().ClearAway()) },
 			Synonyms: []string{"unaway"},
 		},
 		{
@@ -102,7 +102,7 @@ func runNick(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}
-	n, err := c.actor().NewName(c.Args)
+	n, err := c.actor().ParseNickToClaim(c.Args)
 	if err != nil {
 		return refuse(WhyNot(c.Lang, err))
 	}
@@ -121,7 +121,7 @@ func runRelease(c Call) Outcome {
 	if c.Args == "" && !c.actor().HasTeamName() {
 		return Outcome{Quit: true, GiveUp: true}
 	}
-	return c.toOutcome(c.actor().Release(cmp.Or(c.Args, c.Nick.Display)))
+	return c.toOutcome(c.actor().ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
 }
 
 // completeUnusedName completes the user's own nicknames that no session is using.

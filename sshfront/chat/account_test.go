@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/lease"
 )
 
-func TestNickClaimsName(t *testing.T) {
+func TestNickCommandClaimsNickname(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.run("alice", "/nick Carla"); got.Take == nil || got.Take.Display != "Carla" || got.Take.Key != "carla" {

@@ -11,7 +11,7 @@ import (
 func CallOf(a ops.Actor) Call {
 	return Call{
 		View: a.View, Archive: a.Archive, Self: a.Node, Who: a.Who, Key: a.Key, Nick: a.Nick, Lang: a.Lang,
-		Place: a.Place, Room: a.Room, With: a.With, Person: a.Person, Warned: a.Asked,
+		Place: a.Place, Room: a.Room, With: a.PartnerNick, Person: a.IsHuman, Warned: a.PendingConfirmation,
 	}
 }
 
@@ -19,8 +19,8 @@ func CallOf(a ops.Actor) Call {
 func (c Call) actor() ops.Actor {
 	return ops.Actor{
 		View: c.View, Archive: c.Archive, Node: c.Self, Stale: c.Trouble != "", Who: c.Who, Key: c.Key, Nick: c.Nick, Lang: c.Lang, Clock: c.Clock,
-		Place: c.Place, Room: c.Room, With: c.With, Person: c.Person, Asked: c.Warned,
-		Screen: ops.Screen{Target: c.Target, Sent: c.Sent, Deleted: c.Deleted, Wrote: c.Wrote, Seen: c.Seen},
+		Place: c.Place, Room: c.Room, PartnerNick: c.With, IsHuman: c.Person, PendingConfirmation: c.Warned,
+		Screen: ops.Screen{Target: c.Target, LastSent: c.Sent, LastDeletion: c.Deleted, LastDirectMessage: c.Wrote, Seen: c.Seen},
 	}
 }
 
@@ -29,21 +29,21 @@ func (c Call) toOutcome(change ops.Change, err error) Outcome {
 	if err := change.Check(err); err != nil {
 		return c.errorOutcome(err)
 	}
-	if change.Needless != nil {
-		return answer(change.Needless.In(c.Lang))
+	if change.NoOpReason != nil {
+		return answer(change.NoOpReason.In(c.Lang))
 	}
-	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit, then: change.Then, undone: change.Undone}
+	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit, nextStep: change.NextStep, skippedStepsText: change.SkippedStepsText}
 }
 
 // Change returns the outcome's proposal as an ops.Change.
 func (o Outcome) Change() ops.Change {
-	return ops.Change{Command: o.Propose, Repeat: o.Repeat, Note: o.Done, Audit: o.audit, Then: o.then, Undone: o.undone}
+	return ops.Change{Command: o.Propose, Repeat: o.Repeat, Note: o.Done, Audit: o.audit, NextStep: o.nextStep, SkippedStepsText: o.skippedStepsText}
 }
 
 // errorOutcome converts the error of an ops operation to a refused Outcome.
 func (c Call) errorOutcome(err error) Outcome {
 	r := ops.AsRefusal(err)
-	out := Outcome{Refused: true, Answer: r.In(c.Lang), Warned: r.Question, Returns: r.Doubt}
+	out := Outcome{Refused: true, Answer: r.In(c.Lang), Warned: r.ConfirmationKey, Returns: r.AmbiguousAudience}
 	if r.Hint != nil {
 		out.Answer = joinSentences(out.Answer, r.Hint.In(c.Lang))
 	}

@@ -26,8 +26,8 @@ func runEdit(c Call) Outcome {
 	oldText, newText, times := parseSubstitution(text)
 	m, err := findOwnMessage(c, n, false)
 	if times != 0 && n == 0 && !c.Target.Picked() {
-		m, err = c.actor().Choose(ops.Choice{N: 1, Author: c.Who, Contains: oldText, Fewer: func(int) *lang.Phrase {
-			return lang.New("No message of yours in %s contains that: %s", c.actor().Title(), texts.Shorten(oldText))
+		m, err = c.actor().ResolveMessage(ops.MessageSelector{N: 1, Author: c.Who, Contains: oldText, TooFewText: func(int) *lang.Phrase {
+			return lang.New("No message of yours in %s contains that: %s", c.actor().PlaceTitle(), texts.Shorten(oldText))
 		}})
 	}
 	if err != nil {
@@ -65,7 +65,7 @@ func editInPrompt(c Call, n int) Outcome {
 	if !c.hasTerminal() {
 		return refuseWithUsage(c)
 	}
-	m, err := findOwnMessage(c, n, n > 0) // harmless, because the prompt shows which message the number selected
+	m, err := findOwnMessage(c, n, n > 0) // no ambiguity check is needed, because the prompt shows which message the number selected
 	if err != nil {
 		return c.errorOutcome(err)
 	}
@@ -97,7 +97,7 @@ func runDelete(c Call) Outcome {
 	var err error
 	switch {
 	case c.Args == "" && c.Target.Picked():
-		m, err = c.actor().Picked()
+		m, err = c.actor().SelectedMessage()
 		if err == nil && m.From != c.Who {
 			err = c.actor().CheckOperator()
 		}
@@ -186,11 +186,11 @@ func parseSubstitution(text string) (oldText, newText string, times int) {
 // operator.
 func findMessageAsOperator(c Call, name string, n int) (history.Message, error) {
 	a := c.actor()
-	who, err := a.Member(name)
+	who, err := a.ResolveMember(name)
 	if err := cmp.Or(a.CheckOperator(), err); err != nil {
 		return history.Message{}, err
 	}
-	return findMessageByAuthor(c, name, ops.Choice{N: n, Author: who.ID})
+	return findMessageByAuthor(c, name, ops.MessageSelector{N: n, Author: who.ID})
 }
 
 func runReact(c Call) Outcome {
@@ -202,11 +202,11 @@ func runReact(c Call) Outcome {
 	if err != nil {
 		return c.errorOutcome(err)
 	}
-	m, err := resolveMessageArg(c, words[:len(words)-1], ops.Choice{NotOwn: true, Fewer: func(found int) *lang.Phrase {
+	m, err := resolveMessageArg(c, words[:len(words)-1], ops.MessageSelector{SkipOwn: true, TooFewText: func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("Others have no message in %s that you can react to.", c.actor().Title())
+			return lang.New("Others have no message in %s that you can react to.", c.actor().PlaceTitle())
 		}
-		return lang.New("You can react to only %s of others in %s.", lang.Count(found, "message"), c.actor().Title())
+		return lang.New("You can react to only %s of others in %s.", lang.Count(found, "message"), c.actor().PlaceTitle())
 	}})
 	if err != nil {
 		return c.errorOutcome(err)
@@ -216,7 +216,7 @@ func runReact(c Call) Outcome {
 }
 
 func runRaw(c Call) Outcome {
-	m, err := resolveMessageArg(c, c.words, ops.Choice{Harmless: true})
+	m, err := resolveMessageArg(c, c.words, ops.MessageSelector{DisplayOnly: true})
 	switch own := c.actor().Profile(); {
 	case err != nil:
 		return c.errorOutcome(err)

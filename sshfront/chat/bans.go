@@ -35,7 +35,7 @@ func runUnban(c Call) Outcome {
 	if err := c.actor().CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
-	who, ok := c.actor().Banned(ban.Out, c.Args)
+	who, ok := c.actor().ResolveBannedUser(ban.Out, c.Args)
 	if !ok {
 		return c.refusef("%s is not banned from %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
@@ -49,8 +49,8 @@ func runUnmute(c Call) Outcome {
 	if err := c.actor().CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
-	who, ok := c.actor().Banned(ban.Mute, c.Args)
-	byCluster, everywhere := c.actor().MutedEverywhere(c.Args)
+	who, ok := c.actor().ResolveBannedUser(ban.Mute, c.Args)
+	byCluster, everywhere := c.actor().ResolveGloballyMutedUser(c.Args)
 	switch {
 	case !ok && everywhere:
 		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.Name, byCluster.Name)

@@ -47,7 +47,7 @@ func newBotCluster(t *testing.T) *testCluster {
 	return w
 }
 
-func TestBotCommandsAreAvailableOnlyInBotsRooms(t *testing.T) {
+func TestBotCommandsAreAvailableOnlyInRoomsBotHasJoined(t *testing.T) {
 	w := newBotCluster(t)
 	w.connectBot("tea", "remind", "help", "w")
 	w.connectBot("late", "remind", "poll")
@@ -202,7 +202,7 @@ func TestBotCommandRefusalExplainsWhyBotCannotPost(t *testing.T) {
 	refused("/set private")
 }
 
-func TestOpNamesAbsentOperatorWhenRoomHasNone(t *testing.T) {
+func TestOpCommandReportsThatOnlyOperatorHasLeft(t *testing.T) {
 	w := newBotCluster(t)
 	w.connect("troll", 1)
 	w.mustRunAndApply("alice", "/join #chess")

@@ -28,7 +28,7 @@ type nodeInfo struct {
 	down        bool
 	silentFor   id.Duration // time since the last renewal; zero if the renewal is on time or unknown
 	users       int
-	approximate bool // users is an upper bound, because it counts sessions
+	approximate bool // the user count is an upper bound, because sessions were counted instead
 }
 
 func (n nodeInfo) isUp() bool { return !n.joining && !n.down && n.silentFor == 0 }

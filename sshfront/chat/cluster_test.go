@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/member"
 )
 
-func TestClusterCountsUsersNotSessions(t *testing.T) {
+func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 	w := newTestCluster(t, 2)
 	for range 3 {
 		w.connect("alice", 1)

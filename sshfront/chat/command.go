@@ -30,9 +30,9 @@ type Call struct {
 	Key   id.Fingerprint // key that the user logged in with
 	Nick  lease.Nick
 	Place string                 // room or conversation that the user is viewing
-	Room  string                 // Place, or the room to which the user returns from a conversation
+	Room  string                 // the current room or, in a conversation, the room to return to
 	With  string                 // conversation partner's nickname as shown in the prompt; empty in a room
-	Focus bool                   // the user is shown only what happens in Place
+	Focus bool                   // focus mode is on, so the user is shown only activity in the current place
 	View  func(func(*fsm.State)) // calls its argument with the state under a read lock; copy any data that outlives the call
 	Width int                    // terminal width in cells; 0 means no terminal and disables layout
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
@@ -42,25 +42,25 @@ type Call struct {
 
 	// Seen returns the last event of a place that this terminal has displayed. It may be nil.
 	Seen func(place string) id.Event
-	// Read returns this terminal's read position in a place, which may be ahead of the replicated state. If Read is
-	// nil, Seen is used.
+	// Read returns this terminal's read position in a place, which may be ahead of the replicated state. If it is
+	// nil, the Seen callback is used instead.
 	Read func(place string) id.Event
 
 	Now      time.Time      // current time in the user's time zone
 	Searched *search.Recall // the last search at this terminal; nil if there was none
-	Bookmark *Bookmark      // most recent Outcome.Bookmark at this terminal; may be nil
+	Bookmark *Bookmark      // cursor for the next page of this terminal's last /history or /mentions; may be nil
 
 	Form fsm.Form // markup format of the message to post
 
-	Target  Target   // copied from Line.Target
+	Target  Target   // what the screen showed when the user began typing the line
 	Sent    id.Event // the last message that this terminal has sent
-	Deleted id.Event // the last deletion in Place that another session has made
+	Deleted id.Event // the last deletion that another session has made in the current place
 
 	// Session state about the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""
 	Drafts     func() []string             // returns the titles of the places that have a draft
 	Round      string                      // place where the user started cycling through unread places with /next
-	Warned     string                      // Outcome.Warned of the previous line
+	Warned     string                      // warning from the previous line that this line may confirm, see Outcome.Warned
 
 	// Node-local information that is not in the replicated state.
 	Archive chathistory.Archive // nil if there is no archive; commands read it through historyReader
@@ -71,7 +71,7 @@ type Call struct {
 	HostKeys HostKeys // host keys of the user's connection
 
 	command Command  // command being run
-	words   []string // Args split into words; unset if the command takes free text
+	words   []string // the arguments split into words; unset if the command takes free text
 }
 
 // historyReader returns a reader for the message history that the user can access.
@@ -81,36 +81,36 @@ func (c Call) historyReader() chathistory.Reader {
 
 // Outcome describes the actions that the caller must perform after a command runs. Fields that do not apply are zero.
 type Outcome struct {
-	Answer  string                                 // shown to the user only
-	Refused bool                                   // the command was refused, and Answer gives the reason
+	Answer  string                                 // reply text, shown only to the calling user
+	Refused bool                                   // the command was refused, and the Answer field gives the reason
 	Returns bool                                   // restore the refused line to the prompt, because its audience is uncertain
-	Shown   []Said                                 // messages to show before Answer
-	Bold    []string                               // words that are bold in Shown
-	Search  *search.Recall                         // the search that Shown belongs to
+	Shown   []Said                                 // messages to list before the reply text
+	Bold    []string                               // words to show in bold in the listed messages
+	Search  *search.Recall                         // cursor of the search that found the listed messages
 	Raw     *history.Message                       // a message to show as it was typed
-	Draft   string                                 // text for the prompt
-	Pick    id.Event                               // message that Draft edits, or message to select in the place given by Go
+	Draft   string                                 // text to put in the prompt
+	Pick    id.Event                               // message that the draft edits, or message to select after switching places
 	Take    *lease.Nick                            // nickname to claim for the session
 	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
 	Repeat  bool                                   // repeat the proposal until it is refused because no work remains
 	Go      string                                 // place to switch to after the proposal is accepted
-	With    string                                 // current nickname of the conversation partner, in Go if that is set; empty for a room or if unchanged
+	With    string                                 // current nickname of the conversation partner, after any switch of place; empty for a room or if unchanged
 	Focus   Focus                                  // how the user's focus changes
 	Done    func() string                          // called after the proposal is accepted; returns text to show the user, or ""
-	Code    keycode.Code                           // a code to redeem for the key by which the user logged in
+	Code    keycode.Code                           // "/key add" code to redeem for the key that the user logged in with
 	Warned  string                                 // identifies a warning that the user can confirm with the next line
 	Quit    bool                                   // end the session
-	GiveUp  bool                                   // with Quit, also release the session's nickname
+	GiveUp  bool                                   // also release the session's nickname when quitting
 
-	Bookmark *Bookmark // cursor for the page after Shown
+	Bookmark *Bookmark // cursor for the page that follows the listed messages
 
-	ListUnread bool // also list the unread mentions that Shown does not cover
+	ListUnread bool // also list the unread mentions that are not in the Shown field
 	TryDesktop bool // send a test desktop notification in every supported format
 
 	// These fields are passed through to ops.Change.
-	audit  func() string
-	then   func() (ops.Change, error)
-	undone string
+	audit            func() string
+	nextStep         func() (ops.Change, error)
+	skippedStepsText string
 }
 
 // Said is a message together with the place where it was posted.
@@ -118,8 +118,8 @@ type Said = chathistory.Said
 
 // Command is an entry in the table of commands.
 type Command struct {
-	Name  string // without the slash
-	Usage string // the arguments; empty if there are none
+	Name  string // command name without the slash
+	Usage string // argument synopsis; empty if the command takes no arguments
 	Help  string // one or two sentences, without a full stop at the end; {limit.text} stands for that setting's value
 	Run   func(Call) Outcome
 
@@ -149,8 +149,8 @@ type Command struct {
 	Reads func(args string) bool
 
 	// NeedsPlace reports whether the command depends on the user's current place when given args. If NeedsPlace is
-	// nil, this is derived from OfRoom, Here and Points. If it is set, the command must parse any room argument
-	// itself.
+	// nil, the result is derived from the OfRoom, Here and Points fields. If it is set, the command must parse any
+	// room argument itself.
 	NeedsPlace func(args string) bool
 
 	OfRoom  bool // acts on the current room, which may also be given as the first argument, as in IRC
@@ -159,8 +159,7 @@ type Command struct {
 	Moves   bool // switches the user to another place
 	Private bool // the arguments are private or secret, so bots may not offer a similar name
 
-	// Also lists aliases that run the command. They are the names that other chat programs use with the same
-	// arguments.
+	// Also holds the command's aliases. They are the names that other chat programs use with the same arguments.
 	Also []string
 
 	// Synonyms lists related names from other chat programs that take different arguments or have a different
@@ -219,7 +218,7 @@ type Line struct {
 	Draft   string // prompt text when the shortcut was pressed
 
 	name, args string
-	known      bool // name is a built-in command
+	known      bool // the line names a built-in command
 	indented   bool // spaces precede the slash
 	command    Command
 }
@@ -393,7 +392,7 @@ func (l Line) Moves() bool {
 func (l Line) Run(c Call) Outcome {
 	if !l.known {
 		if o, ok := findBotCommand(c, l.name); ok {
-			if err := c.actor().CheckNoCode(l.args); err != nil {
+			if err := c.actor().CheckNoKeyCodeLeak(l.args); err != nil {
 				return c.errorOutcome(err)
 			}
 			return o.invoke(c, l.name, l.args)
@@ -405,7 +404,7 @@ func (l Line) Run(c Call) Outcome {
 	}
 	cmd, args := l.command, l.args
 	if cmd.Name != "key" {
-		if err := c.actor().CheckNoCode(args); err != nil {
+		if err := c.actor().CheckNoKeyCodeLeak(args); err != nil {
 			return c.errorOutcome(err)
 		}
 	}

@@ -18,7 +18,7 @@ const (
 	recentSpeakerWindow = 1000 // number of recent messages whose authors are suggested first
 )
 
-// Candidate is a tab completion. Text replaces the word, and After is appended to it.
+// Candidate is a tab completion. The Text field replaces the word, and the After field is a suffix to append.
 type Candidate struct {
 	Text, After string
 }
@@ -177,7 +177,7 @@ type nickSearch struct {
 	found   []string
 	ignored []string // matching nicknames of ignored users
 
-	budget    int                  // members that may still be visited
+	budget    int                  // number of members that may still be visited
 	connected func() []online.Name // returns the matching nicknames of connected users
 }
 

@@ -171,7 +171,7 @@ func Inside(st *fsm.State, room string, who id.Identity) bool {
 // ConnectedTo returns the nicknames of a room's connected members, sorted by key.
 //
 // Deprecated: Only programs of earlier releases use it.
-func ConnectedTo(c Call, place string) (all []online.Name) { return c.actor().ConnectedTo(place) }
+func ConnectedTo(c Call, place string) (all []online.Name) { return c.actor().ConnectedMembers(place) }
 
 // Bans returns the bans and mutes that apply in the user's current room, and the cluster time.
 //
@@ -233,13 +233,13 @@ func Owner(view func(func(*fsm.State)), typed string) (lease.Status, error) {
 // nickname has no owner.
 //
 // Deprecated: Only programs of earlier releases use it.
-func OwnerFor(c Call, typed string) (lease.Status, error) { return c.actor().Owner(typed) }
+func OwnerFor(c Call, typed string) (lease.Status, error) { return c.actor().ResolveOwner(typed) }
 
 // Person resolves a nickname that a room operator typed. It returns the user, or an error text.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Person(c Call, typed string) (who id.Identity, display, why string) {
-	u, err := c.actor().Member(typed)
+	u, err := c.actor().ResolveMember(typed)
 	return u.ID, u.Name, reasonOf(c, err)
 }
 
@@ -247,7 +247,7 @@ func Person(c Call, typed string) (who id.Identity, display, why string) {
 //
 // Deprecated: Only programs of earlier releases use it.
 func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
-	who, found := c.actor().Banned(kind, typed)
+	who, found := c.actor().ResolveBannedUser(kind, typed)
 	return who.ID, found
 }
 
@@ -263,7 +263,7 @@ func Reaction(c Call, typed string) (text, why string) {
 // CodeRefusal returns an error text if text contains a "/key add" code that is still valid. Otherwise it returns "".
 //
 // Deprecated: Only programs of earlier releases use it.
-func CodeRefusal(c Call, text string) string { return reasonOf(c, c.actor().CheckNoCode(text)) }
+func CodeRefusal(c Call, text string) string { return reasonOf(c, c.actor().CheckNoKeyCodeLeak(text)) }
 
 // Delete deletes a message of any age.
 //

@@ -37,7 +37,7 @@ func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) {
 }
 
 // OpenCode searches text for a "/key add" code that is still valid.
-func OpenCode(c Call, text string) (keycode.Code, bool) { return c.actor().OpenCode(text) }
+func OpenCode(c Call, text string) (keycode.Code, bool) { return c.actor().FindPendingKeyCode(text) }
 
 // Unlike returns a parenthesized English hint with a letter that distinguishes two confusable names.
 func Unlike(typed, other string) string { return texts.LookAlikeHint(lang.English, typed, other) }

@@ -14,9 +14,9 @@ func forgetCommand() Command {
 // code, it erases the user.
 func runForget(c Call) Outcome {
 	if c.Args != "" {
-		return c.toOutcome(c.actor().Forget(c.Args))
+		return c.toOutcome(c.actor().EraseAccount(c.Args))
 	}
-	text, question, err := c.actor().ForgetQuestion()
+	text, question, err := c.actor().EraseAccountPrompt()
 	if err != nil {
 		return c.errorOutcome(err)
 	}

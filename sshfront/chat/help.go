@@ -20,8 +20,8 @@ const (
 
 	maxBotCommandsListed = 50 // maximum number of bot commands in /help
 	maxEdits             = 2  // maximum edit distance between a mistyped name and a suggestion
-	minLenForTwoEdits    = 6  // in bytes; two edits would turn a shorter name into a different word
-	maxLenForSuggestion  = 32 // in bytes; longer names get no suggestion
+	minLenForTwoEdits    = 6  // minimum name length in bytes for two edits, which would turn a shorter name into a different word
+	maxLenForSuggestion  = 32 // names longer than this many bytes get no suggestion
 )
 
 func runHelp(c Call) Outcome {

@@ -72,7 +72,7 @@ func TestHelpShowsCurrentLimits(t *testing.T) {
 	}
 }
 
-func TestHelpOnNarrowTerminal(t *testing.T) {
+func TestHelpWrapsOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")
@@ -154,7 +154,7 @@ func TestSynonymsAreUnique(t *testing.T) {
 	}
 }
 
-func TestHelpListsKeys(t *testing.T) {
+func TestHelpListsKeyBindings(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, line := range []string{"/help keys", "/help KEYS", "/help　ｋｅｙｓ"} {

@@ -20,7 +20,7 @@ const (
 	maxHistory     = 1000
 	historyBytes   = search.PageBytes // maximum bytes of message text in one page
 
-	// moreWord asks /history or /mentions for the next page.
+	// moreWord is the argument that asks /history or /mentions for the next page.
 	moreWord = "more"
 )
 
@@ -32,10 +32,10 @@ type Bookmark struct {
 	place    string
 	private  bool // the user's conversations are listed, too
 	period   search.Period
-	pageSize int64    // messages in a page
+	pageSize int64    // number of messages in a page
 	next     id.Event // last message scanned; zero after the last page
 
-	shown []id.Event // messages on the first page of /mentions, which may be older than next
+	shown []id.Event // messages on the first page of /mentions, which may be older than the cursor's position
 }
 
 // firstPageNotice returns a notice for a user who asked for "more" but gets the first page because there is nothing
@@ -168,7 +168,7 @@ func showHistory(c Call) Outcome {
 	missing = b.filterMissing(c, missing, first)
 	out := Outcome{Shown: chathistory.MessagesWithPlaces(rows), Bookmark: &b}
 	var lines []string
-	for _, line := range []*lang.Phrase{firstPageNotice(c, first), searchUser(c).ExplainMissing(missing), b.pageFooter(c, len(rows), missing, first)} {
+	for _, line := range []*lang.Phrase{firstPageNotice(c, first), newSearchUser(c).ExplainMissing(missing), b.pageFooter(c, len(rows), missing, first)} {
 		if line != nil {
 			lines = append(lines, line.In(c.Lang))
 		}
@@ -186,7 +186,7 @@ func (b *Bookmark) hasPeriod() bool { return b.period != search.Period{} }
 func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool) chathistory.Missing {
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)
-		missing = missing.In(span)
+		missing = missing.RestrictTo(span)
 		if !missing.NoArchive && !slices.Contains(st.Rooms().Reads(c.Who), b.place) {
 			missing.Gaps = nil
 		}
@@ -213,9 +213,9 @@ func (b *Bookmark) pageFooter(c Call, shown int, missing chathistory.Missing, fi
 	case !first:
 		return lang.New("There are no more messages.")
 	case dated:
-		return lang.New("There are no messages of that time in %s.", searchUser(c).Title(b.place))
+		return lang.New("There are no messages of that time in %s.", newSearchUser(c).Title(b.place))
 	case missing.Expired():
 		return nil
 	}
-	return lang.New("There are no messages in %s yet.", searchUser(c).Title(b.place))
+	return lang.New("There are no messages in %s yet.", newSearchUser(c).Title(b.place))
 }

@@ -51,7 +51,7 @@ func TestHistoryPagesThroughTheArchive(t *testing.T) {
 	w.wantPage("/history #ops more", "0-19", "")
 }
 
-func TestHistoryWithDatePagesForward(t *testing.T) {
+func TestHistoryWithDateIsPagedOldestFirst(t *testing.T) {
 	w := newRoomWithArchivedHistory(t)
 	w.wantPage("/history 2026-01-06 100", "0-99", "For later ones: /history more")
 	w.wantPage("/history more", "100-119", "")
@@ -76,7 +76,7 @@ func TestHistoryExplainsMissingOlderMessages(t *testing.T) {
 	w.wantPage("/history 5", "115-119", olderPageHint)
 }
 
-func TestLastMemberMustConfirmPartWhenAllMessagesAreArchived(t *testing.T) {
+func TestLastMemberMustConfirmLeavingWhenAllMessagesAreArchived(t *testing.T) {
 	w := newRoomWithArchivedHistory(t)
 	w.Now = 0
 	w.setSetting(setting.LimitAllMessages, 100)

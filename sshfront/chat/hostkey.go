@@ -18,8 +18,8 @@ type HostKey struct {
 // HostKeys is what a node knows about the SSH host keys of one connection.
 type HostKeys struct {
 	Shown  HostKey // key that the client accepted
-	New    HostKey // key that will replace Shown; zero if no rotation is planned
-	Missed bool    // the client has not learned New on this connection, and will not
+	New    HostKey // key that will replace the current key; zero if no rotation is planned
+	Missed bool    // the client has not learned the new key and will not learn it on this connection
 }
 
 func hostKeyCommand() Command {
@@ -56,7 +56,7 @@ func runHostKey(c Call) Outcome {
 	case r.knownOnThisNode:
 		last = c.Lang.Text("A client with your key has learned it already.")
 	case !r.recordable:
-		last = cannotRemember.In(c.Lang)
+		last = keyMayBeKnownHint.In(c.Lang)
 	}
 	return answer(c.Lang.Text("The host key of this chat changes from the first of these to the second:\n    %s\n    %s", k.Shown.Print, k.New.Print) +
 		"\n" + k.addKeyInstructions(c.Lang) + c.Lang.Text("It copies each line that has the old key, puts the new key into the copy, and prints that. "+
@@ -66,7 +66,7 @@ func runHostKey(c Call) Outcome {
 		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.") + "\n" + last)
 }
 
-var cannotRemember = lang.New("It does no harm if you have the key already, which the chat cannot remember.")
+var keyMayBeKnownHint = lang.New("It does no harm if you have the key already, which the chat cannot remember.")
 
 // HostKeyNotice returns the text for a user whose client may lack the new host key, and "" for other users.
 func HostKeyNotice(c Call) string {
@@ -81,7 +81,7 @@ func HostKeyNotice(c Call) string {
 		first = c.Lang.Text("The host key of this chat changes, and your SSH client has learned the new one at another node. " +
 			"If you reach all nodes by one name and port, just type /hostkey done. If not, it may lack the key for this node.")
 	case !r.recordable:
-		last = cannotRemember.In(c.Lang)
+		last = keyMayBeKnownHint.In(c.Lang)
 	}
 	return first + "\n" + c.HostKeys.addKeyInstructions(c.Lang) + c.Lang.Text("%s If sed fails or prints nothing, see /hostkey.", last)
 }

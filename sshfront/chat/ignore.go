@@ -49,8 +49,8 @@ func runIgnore(c Call) Outcome {
 		return answer(wrapItems(c.Width, 0, c.Lang.Text("You ignore %s: ", texts.FormatCount(len(all))), ignoredNames(c), c.listSeparator()))
 	}
 	change, err := c.actor().Ignore(c.Args)
-	if r, ok := err.(*ops.Refusal); ok && r.Similar != "" {
-		r.Hint = lang.New("To ignore that user: /ignore %s", r.Similar)
+	if r, ok := err.(*ops.Refusal); ok && r.SimilarNick != "" {
+		r.Hint = lang.New("To ignore that user: /ignore %s", r.SimilarNick)
 	}
 	return c.toOutcome(change, err)
 }
@@ -60,7 +60,7 @@ func runUnignore(c Call) Outcome {
 		return refuseWithUsage(c)
 	}
 	typed := strings.TrimPrefix(c.Args, "@")
-	owned, err := c.actor().Owner(typed)
+	owned, err := c.actor().ResolveOwner(typed)
 	all := ignoredUsers(c)
 	i := slices.IndexFunc(all, func(u ops.User) bool { return err == nil && u.ID == owned.Owner })
 	if i < 0 { // the nickname may have changed owner

@@ -71,7 +71,7 @@ func TestKeyIsAddedByCodeAndRemoved(t *testing.T) {
 	}
 }
 
-func TestKeyListOnNarrowTerminal(t *testing.T) {
+func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	code := extractKeyCode(t, w.runAndGetReply("alice", "/key add"))

@@ -71,14 +71,14 @@ func showMentions(c Call) Outcome {
 	default:
 		out.Answer = c.Lang.Text("There are no more messages.")
 	}
-	switch note := found.missing.Note(); {
+	switch note := found.missing.ExplainUnavailable(); {
 	case note != nil:
 		out.Answer += "\n" + note.In(c.Lang)
 	case !found.unsearchedBefore.IsZero():
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
 	if found.missing.Expired() {
-		out.Answer += "\n" + searchUser(c).ExplainMissing(found.missing).In(c.Lang)
+		out.Answer += "\n" + newSearchUser(c).ExplainMissing(found.missing).In(c.Lang)
 	}
 	if note := firstPageNotice(c, first); note != nil {
 		out.Answer = note.In(c.Lang) + "\n" + out.Answer
@@ -91,7 +91,7 @@ func showMentions(c Call) Outcome {
 type mentionResults struct {
 	hits             []mention.Hit       // oldest first
 	shown            []mention.Hit       // the hits that are on this page
-	unsearchedBefore id.Event            // at least one place is unsearched before this event; zero if the search was complete
+	unsearchedBefore id.Event            // messages before this event have not been searched in at least one place; zero if the search was complete
 	missing          chathistory.Missing // gaps among the unread messages
 }
 
@@ -149,7 +149,7 @@ func findOlderMentions(r chathistory.Reader, rule *mention.Rule, places []mentio
 	}
 	b.next = cursor.Position()
 	found.shown, found.unsearchedBefore = found.hits, b.next
-	found.missing = missing.In(unread...)
+	found.missing = missing.RestrictTo(unread...)
 	return found
 }
 

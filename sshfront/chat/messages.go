@@ -100,8 +100,8 @@ func messageCommands() []Command {
 // Say posts text to the user's current place. If c.Target selects a message, the text is a reply to it.
 func Say(c Call, text string, emote bool) Outcome {
 	a := c.actor()
-	out := c.toOutcome(a.Say(ops.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
-	partner, _ := a.PartnerName()
+	out := c.toOutcome(a.Post(ops.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
+	partner, _ := a.LookUpPartner()
 	out.With = partner.Display
 	return out
 }
@@ -121,11 +121,11 @@ func runMsg(c Call) Outcome {
 	case text == "":
 		return openConversation(c, to)
 	}
-	owned, err := c.actor().Recipient(to)
+	owned, err := c.actor().ResolveRecipient(to)
 	if err != nil {
 		return refuseRecipientWithHint(c, err, lang.New("To write to another user: /msg NAME TEXT"), func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
 	}
-	return c.toOutcome(c.actor().Write(owned, ops.Message{Text: text, Form: c.Form}))
+	return c.toOutcome(c.actor().SendDirectMessage(owned, ops.Message{Text: text, Form: c.Form}))
 }
 
 // refuseRecipientWithHint converts a failed recipient lookup to a refusal that suggests what to type instead. The
@@ -134,8 +134,8 @@ func runMsg(c Call) Outcome {
 func refuseRecipientWithHint(c Call, err error, self *lang.Phrase, command func(name string) string) Outcome {
 	r := ops.AsRefusal(err)
 	switch {
-	case r.Similar != "":
-		r.Hint = lang.New("To write to that user: %s", command(r.Similar))
+	case r.SimilarNick != "":
+		r.Hint = lang.New("To write to that user: %s", command(r.SimilarNick))
 	case r.Code == fsm.BadValue:
 		r.Hint = self
 	}
@@ -147,14 +147,14 @@ func runReply(c Call) Outcome {
 		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
 			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
 	}
-	to, err := c.actor().LastWriter()
+	to, err := c.actor().ReplyRecipient()
 	switch {
 	case err != nil:
 		return c.errorOutcome(err)
 	case c.Args == "":
 		return refuse(commandHelp(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
 	}
-	return c.toOutcome(c.actor().Write(to, ops.Message{Text: c.Args, Form: c.Form}))
+	return c.toOutcome(c.actor().SendDirectMessage(to, ops.Message{Text: c.Args, Form: c.Form}))
 }
 
 // CutReply returns what follows "/reply " in a text. It reports false for other texts.
@@ -170,7 +170,7 @@ func CutReply(text string) (rest string, ok bool) {
 
 // ReplyAddress returns the "/msg NAME " prefix that "/reply " expands to, or "" if /reply would be refused.
 func ReplyAddress(c Call) string {
-	to, err := c.actor().LastWriter()
+	to, err := c.actor().ReplyRecipient()
 	if err != nil || c.Target.Picked() {
 		return ""
 	}
@@ -201,14 +201,14 @@ func runQuery(c Call) Outcome {
 
 // openConversation switches to the direct conversation with the owner of a nickname.
 func openConversation(c Call, typed string) Outcome {
-	there, err := c.actor().Conversation(typed)
+	there, err := c.actor().ResolveConversation(typed)
 	switch {
 	case err != nil:
 		return refuseRecipientWithHint(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
 	case there.Place == c.Place:
-		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", there.With, c.Room)
+		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", there.PartnerNick, c.Room)
 	}
-	return Outcome{Go: there.Place, With: there.With}
+	return Outcome{Go: there.Place, With: there.PartnerNick}
 }
 
 // returnToRoom switches from a conversation back to the previous room. If the user is no longer a member of that
@@ -231,7 +231,7 @@ func returnToRoom(c Call) Outcome {
 // Alone returns the banner of a direct conversation, which names the partner and states whether they are connected.
 func Alone(c Call) string {
 	who, _ := ops.Partner(c.Place, c.Who)
-	if text := c.actor().IgnoredNote(who, c.With); text != "" {
+	if text := c.actor().IgnoredRecipientNote(who, c.With); text != "" {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, text)
 	}
 	var connected bool
@@ -239,7 +239,7 @@ func Alone(c Call) string {
 	c.View(func(st *fsm.State) {
 		connected = online.Connected(st, who)
 		if len(st.Lease().Owned(who)) == 0 {
-			gone = c.actor().UserGone(st, ops.User{ID: who, Name: c.With})
+			gone = c.actor().DescribeDepartedUser(st, ops.User{ID: who, Name: c.With})
 		}
 	})
 	if gone != nil {
@@ -248,7 +248,7 @@ func Alone(c Call) string {
 	if note := c.actor().NoAccessNote(ops.User{ID: who, Name: c.With}); note != "" {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, note)
 	}
-	if a, ok := c.actor().Absence(who); ok {
+	if a, ok := c.actor().CurrentAbsence(who); ok {
 		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.Full())
 	}
 	if connected {

@@ -56,7 +56,7 @@ func TestMsgNeedsExactName(t *testing.T) {
 	}
 }
 
-func TestMePostsEmote(t *testing.T) {
+func TestMeCommandPostsEmote(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.proposedPostForCommand("alice", "/me  pours\n coffee "); got.Room != "#lobby" || !got.Emote || got.Text != "pours\n coffee" {
@@ -228,7 +228,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	}
 }
 
-func TestQueryNeedsExactName(t *testing.T) {
+func TestQueryCommandRequiresExactNick(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

@@ -122,7 +122,7 @@ func withTargetUser(run func(c Call, who ops.User, rest string) Outcome) func(Ca
 		if err := c.actor().CheckOperator(); err != nil {
 			return c.errorOutcome(err)
 		}
-		who, err := c.actor().Member(name)
+		who, err := c.actor().ResolveMember(name)
 		if err != nil {
 			return c.errorOutcome(err)
 		}
@@ -180,7 +180,7 @@ func runOp(c Call) Outcome {
 	if err := c.actor().CheckInRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
-	return answer(c.staleNote() + c.actor().Operators())
+	return answer(c.staleNote() + c.actor().DescribeOperators())
 }
 
 // runPrivate implements /private, which makes the current room private or creates a new private room.
@@ -193,7 +193,7 @@ func runPrivate(c Call) Outcome {
 		return c.toOutcome(c.actor().SetPrivate(true))
 	case err != nil:
 		return c.errorOutcome(err)
-	case c.actor().In(name).RoomRow().Name != "" && !c.actor().In(name).IsAlone():
+	case c.actor().WithPlace(name).RoomRow().Name != "" && !c.actor().WithPlace(name).IsAlone():
 		return refuse(joinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
 	}
 	out := c.toOutcome(c.actor().CreatePrivate(name))
@@ -209,7 +209,7 @@ func setRegistered(c Call) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().SetRegistered(on))
+	return c.toOutcome(c.actor().SetRegisteredOnly(on))
 }
 
 // setReadOnly sets whether only operators may post in the room.
@@ -234,5 +234,5 @@ func runSlow(c Call) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().SetSlow(d))
+	return c.toOutcome(c.actor().SetSlowMode(d))
 }

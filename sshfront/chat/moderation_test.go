@@ -61,7 +61,7 @@ func TestKickWithdrawsInvitation(t *testing.T) {
 	}
 }
 
-func TestBansListsClusterWideMutes(t *testing.T) {
+func TestBansCommandListsClusterWideMutes(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustApply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(identityOf("bob")), Reason: "noise"})
 	w.mustApply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(identityOf("carol"))}) // carol is not in #ops
@@ -79,7 +79,7 @@ func TestBansListsClusterWideMutes(t *testing.T) {
 	}
 }
 
-func TestLobbyRefusesKickBanAndPrivate(t *testing.T) {
+func TestKickBanAndPrivateCommandsAreRefusedInLobby(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustApply(w.incs[0], fsm.AddOperator{Identity: identityOf("carol")})
 	w.wantAnswer("carol", "/kick bob", "Nobody can be kept out of #lobby. To keep a user from writing there: /mute NAME")
@@ -153,7 +153,7 @@ func TestModerationArgumentsAreBounded(t *testing.T) {
 	w.wantAnswer("alice", "/kick bob "+strings.Repeat("x", ban.MaxReason+1), "A reason can have at most 480 bytes.")
 }
 
-func TestMuteReportsReplacedMute(t *testing.T) {
+func TestMuteCommandReportsReplacingExistingMute(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustRunAndApply("alice", "/mute bob 1h too loud")
 	out, _ := w.runAndApply("alice", "/mute bob")

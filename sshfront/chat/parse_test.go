@@ -31,7 +31,7 @@ func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
 	}
 }
 
-func TestFullWidthArguments(t *testing.T) {
+func TestFullWidthArgumentsAreNormalizedExceptInFreeText(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("小红", 1)

@@ -33,15 +33,15 @@ func runPick(c Call) Outcome {
 	if err != nil {
 		return c.errorOutcome(err)
 	}
-	there := c.actor().In(m.Place)
-	if there.With == "" && !room.Valid(m.Place) {
+	there := c.actor().WithPlace(m.Place)
+	if there.PartnerNick == "" && !room.Valid(m.Place) {
 		return c.refusef("That message is in a conversation with a user who no longer has a name.")
 	}
 	there.Target.Pick = m.ID
-	if _, err := there.Picked(); err != nil {
-		return c.refusef("That message in %s is too old for a reply or a reaction.", there.Title())
+	if _, err := there.SelectedMessage(); err != nil {
+		return c.refusef("That message in %s is too old for a reply or a reaction.", there.PlaceTitle())
 	}
-	return Outcome{Go: m.Place, With: there.With, Pick: m.ID}
+	return Outcome{Go: m.Place, With: there.PartnerNick, Pick: m.ID}
 }
 
 // loadSearchHit returns the message of hit n of the last search.
@@ -52,7 +52,7 @@ func loadSearchHit(c Call, n int) (Said, error) {
 	}
 	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
-		return Said{}, missing.Note()
+		return Said{}, missing.ExplainUnavailable()
 	}
 	if len(rows) == 0 || rows[0].Deleted() {
 		return Said{}, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
@@ -68,7 +68,7 @@ func resolvePickArgument(c Call) (Said, error) {
 	}
 	var author id.Identity
 	if c.Args != "" && parseMessageIndex(c.Args) == 0 {
-		named, err := c.actor().Owner(c.Args)
+		named, err := c.actor().ResolveOwner(c.Args)
 		if err != nil {
 			return Said{}, err
 		}
@@ -85,7 +85,7 @@ func resolvePickArgument(c Call) (Said, error) {
 	})
 	i := len(hits) - max(parseMessageIndex(c.Args), 1)
 	if i < 0 {
-		return Said{}, cmp.Or(missing.Note(), lang.New("There is no such message for you. /mentions lists them."))
+		return Said{}, cmp.Or(missing.ExplainUnavailable(), lang.New("There is no such message for you. /mentions lists them."))
 	}
 	return Said{Place: hits[i].Place, Message: hits[i].Message}, nil
 }

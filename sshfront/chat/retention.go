@@ -53,7 +53,7 @@ func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 func runKeep(c Call) Outcome {
 	r := c.actor().RoomRow()
 	cluster := fsm.Query(c.View, (*fsm.State).Retention)
-	if c.Args == "" && c.actor().IsIn(c.Place) {
+	if c.Args == "" && c.actor().IsMemberOf(c.Place) {
 		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
 	if err := c.actor().CheckOperator(); err != nil {
@@ -69,8 +69,8 @@ func runKeep(c Call) Outcome {
 	return c.toOutcome(c.actor().SetRetention(period, c.Args))
 }
 
-// Cutoff returns the time before which a retention period erases messages, for use as a query's Until. The period
-// must be positive or room.KeepsNothing.
+// Cutoff returns the time before which a retention period erases messages, for use in a query's Until field. The
+// period must be positive or room.KeepsNothing.
 func Cutoff(now id.Wall, period id.Duration) id.Wall { return ops.RetentionCutoff(now, period) }
 
 // ErasedWith returns queries for the messages of other users that are also erased when a user is erased. The

@@ -63,7 +63,7 @@ func TestKeepCommandAsksHumanToConfirmErasure(t *testing.T) {
 	}
 }
 
-func TestForgetListsRoomsThatWouldBeErased(t *testing.T) {
+func TestForgetCommandListsRoomsThatWouldBeErased(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.mustRunAndApply("alice", "/join #attic")
 	w.mustRunAndApply("alice", "/keep 1y")

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	maxRoomsListed    = 50 // largest rooms listed by /rooms
+	maxRoomsListed    = 50 // /rooms lists this many of the largest rooms
 	narrowRoomsWidth  = 60 // on a narrower terminal, /rooms moves the unread column to the front
-	maxInvitees       = 20 // users per /invite
-	maxInvitesAtLogin = 5  // invitations listed at login
+	maxInvitees       = 20 // maximum number of users in one /invite
+	maxInvitesAtLogin = 5  // maximum number of invitations listed at login
 )
 
 // roomCommands returns the commands for joining, leaving and describing rooms.
@@ -111,7 +111,7 @@ func runJoin(c Call) Outcome {
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
-	if name == c.Place && c.actor().IsIn(name) {
+	if name == c.Place && c.actor().IsMemberOf(name) {
 		return c.answerf("You are already in %s. /part leaves it.", name)
 	}
 	out := c.toOutcome(c.actor().Join(name))
@@ -156,8 +156,8 @@ func runPart(c Call) Outcome {
 	word, parting := cutWord(c.Args)
 	name, err := ops.ParseRoom(word)
 	switch {
-	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !c.actor().IsIn(name))):
-		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", texts.Shorten(c.Args), c.actor().Title())
+	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !c.actor().IsMemberOf(name))):
+		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", texts.Shorten(c.Args), c.actor().PlaceTitle())
 	case err != nil:
 		return refuse(c.Lang.Error(err))
 	}
@@ -167,7 +167,7 @@ func runPart(c Call) Outcome {
 func leaveRoom(c Call, name, parting string) Outcome {
 	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Of(c.Who)) })
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
-	in := c.actor().IsIn(name)
+	in := c.actor().IsMemberOf(name)
 	if !in && name == c.Place {
 		return switchFromFormerRoom(c, name, others)
 	}
@@ -228,7 +228,7 @@ func listRooms(c Call) Outcome {
 
 func roomTable(c Call, list []ops.ListedRoom) string {
 	keys := fsm.Query(c.View, func(st *fsm.State) []string { return numberedRooms(st, c.Who) })
-	own, unread := c.actor().Profile(), c.actor().Unread(c.readPositionFunc(), nil)
+	own, unread := c.actor().Profile(), c.actor().CountUnread(c.readPositionFunc(), nil)
 	var rows [][]string
 	for _, r := range list {
 		you := "-"
@@ -293,7 +293,7 @@ func runTopic(c Call) Outcome {
 		})
 		switch {
 		case err != nil:
-		case name == c.Place || (rest == "" && c.actor().IsIn(name)):
+		case name == c.Place || (rest == "" && c.actor().IsMemberOf(name)):
 			c.Place = name
 			c.With = ""
 			c.Args = rest
@@ -381,7 +381,7 @@ func runInvite(c Call) Outcome {
 	if len(names) > 1 {
 		return c.toOutcome(c.actor().InviteAll(names))
 	}
-	who, err := c.actor().Invitee(names[0])
+	who, err := c.actor().ResolveInvitee(names[0])
 	if err != nil {
 		return c.errorOutcome(err)
 	}
@@ -440,7 +440,7 @@ func runFocus(c Call) Outcome {
 	case isSwitch && on:
 		c.Args = ""
 	case isSwitch && !c.Focus:
-		return c.answerf("Nothing is hidden. To show only %s: /focus", c.actor().Title())
+		return c.answerf("Nothing is hidden. To show only %s: /focus", c.actor().PlaceTitle())
 	case isSwitch:
 		return Outcome{Focus: FocusOff, Answer: c.Lang.Text("Messages elsewhere are shown again.")}
 	}
@@ -476,7 +476,7 @@ func runFocus(c Call) Outcome {
 
 // resolveJoinedRoom returns the canonical name of a room that the user has joined, or an error text.
 func resolveJoinedRoom(c Call, typed string) (name, errText string) {
-	switch there, err := c.actor().OwnRoom(typed); {
+	switch there, err := c.actor().ResolveJoinedRoom(typed); {
 	case err == nil:
 		return there.Place, ""
 	case ops.AsRefusal(err).Code == fsm.NotInRoom:

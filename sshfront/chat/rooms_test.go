@@ -164,7 +164,7 @@ func TestTopicIsTruncatedToTerminalWidth(t *testing.T) {
 	}
 }
 
-func TestInviteToAnotherRoom(t *testing.T) {
+func TestInviteAcceptsRoomArgument(t *testing.T) {
 	w := newOpsRoom(t)
 	w.join("alice", "#deploy")
 	w.join("alice", "#ops")
@@ -175,7 +175,7 @@ func TestInviteToAnotherRoom(t *testing.T) {
 	w.wantRefusal("alice", "/invite carol #elsewhere", "You are not in #elsewhere. /join #elsewhere")
 }
 
-func TestInvitationsAtLogin(t *testing.T) {
+func TestInvitationsAtLoginAreBoundedAndOmitIgnoredUsers(t *testing.T) {
 	w := newOpsRoom(t)
 	for i := range maxInvitesAtLogin + 2 {
 		room := "#r" + string(rune('a'+i))

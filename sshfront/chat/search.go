@@ -20,10 +20,10 @@ const hitsShown = "/search"
 
 func newFinder(c Call) search.Finder { return search.Finder{Reader: c.historyReader()} }
 
-func searchUser(c Call) search.User {
+func newSearchUser(c Call) search.User {
 	return search.User{Lang: c.Lang, Now: c.Now, Clock: c.formatTime, Title: func(place string) string {
 		if place == c.Place {
-			return c.actor().Title()
+			return c.actor().PlaceTitle()
 		}
 		return newFinder(c).Title(place)
 	}}
@@ -31,7 +31,7 @@ func searchUser(c Call) search.User {
 
 // resolveReadablePlace resolves #ROOM or @NAME to a place that the user can read. The error text is user-facing.
 func resolveReadablePlace(c Call, typed string) (string, error) {
-	a, err := c.actor().PlaceToRead(typed)
+	a, err := c.actor().ResolveReadablePlace(typed)
 	if err != nil {
 		return "", errors.New(c.errorOutcome(err).Answer)
 	}
@@ -83,7 +83,7 @@ func runSearch(c Call) Outcome {
 		return refuse(c.Lang.Error(err))
 	}
 	slices.Reverse(shown)
-	q, reader := queries[0], searchUser(c)
+	q, reader := queries[0], newSearchUser(c)
 	out := Outcome{Shown: shown, Bold: q.Terms, Search: r.With(page, shown), Warned: hitsShown}
 	var lines []string
 	add := func(sentences ...string) {
@@ -149,7 +149,7 @@ func showContext(c Call) Outcome {
 	}
 	around, missing := newFinder(c).Around(at, contextLines)
 	out := Outcome{Shown: around, Search: r, Warned: hitsShown}
-	if explanation := searchUser(c).ExplainMissing(missing); explanation != nil {
+	if explanation := newSearchUser(c).ExplainMissing(missing); explanation != nil {
 		out.Answer = explanation.In(c.Lang)
 	}
 	if len(around) == 0 {

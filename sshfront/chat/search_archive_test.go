@@ -33,7 +33,7 @@ func (w *testCluster) postFillerMessages(messages int) {
 // counts the pages that could not use the index.
 type indexedArchive struct {
 	*testCluster
-	fullScans int // pages that had to test each row
+	fullScans int // number of pages that could not use the index
 }
 
 func (a *indexedArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {

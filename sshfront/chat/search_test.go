@@ -117,7 +117,7 @@ func TestSearchIsBounded(t *testing.T) {
 	}
 }
 
-func TestCompletionOfSearch(t *testing.T) {
+func TestCompletionOffersSearchFilterValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("alfred", 1)
@@ -147,7 +147,7 @@ func TestSearchMatchesEquivalentUnicodeForms(t *testing.T) {
 	}
 }
 
-func TestSearchFiltersAndPhrases(t *testing.T) {
+func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 	w := newBusyRoom(t)
 	w.post("bob", "#crew", "the disk is full")
 	w.post("carol", "#crew", "Disk\n  full again")
@@ -229,7 +229,7 @@ func TestSearchDatesAreInTheUsersZone(t *testing.T) {
 
 func TestSearchWithoutArgumentsShowsNextPage(t *testing.T) {
 	w := newBusyRoom(t)
-	const all = search.MaxRecalled + 7
+	const all = search.MaxCursorHits + 7
 	for n := range all {
 		w.post("bob", "#crew", fmt.Sprint("line ", all-n))
 	}

@@ -40,7 +40,7 @@ func TestZoneIsFoundByCity(t *testing.T) {
 	}
 }
 
-func TestSetProposesValue(t *testing.T) {
+func TestSetCommandProposesValue(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]profile.Value{
@@ -76,7 +76,7 @@ func TestSetProposesValue(t *testing.T) {
 
 func chineseText(n int) string { return strings.Repeat("界", n) }
 
-func TestSetRefusesWrongValues(t *testing.T) {
+func TestSetCommandRefusesInvalidValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
@@ -143,7 +143,7 @@ func TestSettingsFitTerminal(t *testing.T) {
 	}
 }
 
-func TestSettingsOnNarrowTerminal(t *testing.T) {
+func TestSettingsWrapOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")
@@ -155,7 +155,7 @@ func TestSettingsOnNarrowTerminal(t *testing.T) {
 	}
 }
 
-func TestCompletionOfSettings(t *testing.T) {
+func TestCompletionOffersSettingNamesAndValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, c := range []struct{ before, word, want string }{

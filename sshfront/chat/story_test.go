@@ -29,7 +29,7 @@ func (s *transcript) printHeading(text string) {
 func (s *transcript) enterLine(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
-	prompt, before := s.newCall(name).actor().Title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
+	prompt, before := s.newCall(name).actor().PlaceTitle()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
 	out, a := s.runAndApply(name, line)
 	if !Parse(line).Says() || out.Refused {
 		s.print(prompt + line)
@@ -50,7 +50,7 @@ func (s *transcript) enterLine(name, line string) {
 	}
 	if out.Propose == nil {
 		if out.Go != "" {
-			s.printRemark("in " + s.newCall(name).actor().Title())
+			s.printRemark("in " + s.newCall(name).actor().PlaceTitle())
 		}
 		return
 	}
@@ -61,7 +61,7 @@ func (s *transcript) enterLine(name, line string) {
 		s.printMessage(p, Said{Place: p.place, Message: s.justPostedMessage(p, before)})
 	}
 	if out.Go != "" {
-		s.printRemark("in " + s.newCall(name).actor().Title())
+		s.printRemark("in " + s.newCall(name).actor().PlaceTitle())
 	}
 	if out.Done != nil {
 		if text := out.Done(); text != "" {

@@ -17,55 +17,55 @@ type Wrote = ops.Wrote
 func (l Line) Points() bool { return l.Plain() || l.command.Points }
 
 // findOwnMessage returns the user's nth last message. If n is 0, it returns the selected message, or the last message
-// if none is selected. See ops.Choice for harmless.
-func findOwnMessage(c Call, n int, harmless bool) (history.Message, error) {
+// if none is selected. If displayOnly is set, it skips the ambiguity check.
+func findOwnMessage(c Call, n int, displayOnly bool) (history.Message, error) {
 	a := c.actor()
 	if n == 0 && c.Target.Picked() {
-		m, err := a.Picked()
+		m, err := a.SelectedMessage()
 		if err == nil && m.From != c.Who {
 			err = lang.New("That message is by %s. You can change only your own.", m.Nick)
 		}
 		return m, err
 	}
-	return a.Choose(ops.Choice{N: max(n, 1), Author: c.Who, Harmless: harmless, Fewer: func(found int) *lang.Phrase {
+	return a.ResolveMessage(ops.MessageSelector{N: max(n, 1), Author: c.Who, DisplayOnly: displayOnly, TooFewText: func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("You have no message in %s that can be changed.", a.Title())
+			return lang.New("You have no message in %s that can be changed.", a.PlaceTitle())
 		}
-		return lang.New("Only %s of yours in %s can be changed.", lang.Count(found, "message"), a.Title())
+		return lang.New("Only %s of yours in %s can be changed.", lang.Count(found, "message"), a.PlaceTitle())
 	}})
 }
 
-// findMessageByAuthor returns the message that choice selects. name is the nickname of choice.Author, for use in
+// findMessageByAuthor returns the message that the selector identifies. name is the author's nickname, for use in
 // error texts.
-func findMessageByAuthor(c Call, name string, choice ops.Choice) (history.Message, error) {
+func findMessageByAuthor(c Call, name string, selector ops.MessageSelector) (history.Message, error) {
 	a := c.actor()
-	choice.Fewer = func(found int) *lang.Phrase {
+	selector.TooFewText = func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("%s has no message in %s that can be found.", texts.Shorten(name), a.Title())
+			return lang.New("%s has no message in %s that can be found.", texts.Shorten(name), a.PlaceTitle())
 		}
-		return lang.New("Only %s of %s in %s can be found.", lang.Count(found, "message"), texts.Shorten(name), a.Title())
+		return lang.New("Only %s of %s in %s can be found.", lang.Count(found, "message"), texts.Shorten(name), a.PlaceTitle())
 	}
-	return a.Choose(choice)
+	return a.ResolveMessage(selector)
 }
 
 // resolveMessageArg returns the message that the optional argument of /react or /raw refers to. The argument is a
 // nickname or a message index. The default is the selected message, or the last message if none is selected.
-func resolveMessageArg(c Call, word []string, choice ops.Choice) (history.Message, error) {
+func resolveMessageArg(c Call, word []string, selector ops.MessageSelector) (history.Message, error) {
 	a := c.actor()
-	choice.N = 1
+	selector.N = 1
 	switch {
 	case len(word) == 0 && c.Target.Picked():
-		return a.Picked()
+		return a.SelectedMessage()
 	case len(word) == 0:
 	case parseMessageIndex(word[0]) > 0:
-		choice.N = parseMessageIndex(word[0])
+		selector.N = parseMessageIndex(word[0])
 	default:
-		author, err := a.Owner(word[0])
+		author, err := a.ResolveOwner(word[0])
 		if err != nil {
 			return history.Message{}, err
 		}
-		choice.Author = author.Owner
-		return findMessageByAuthor(c, word[0], choice)
+		selector.Author = author.Owner
+		return findMessageByAuthor(c, word[0], selector)
 	}
-	return a.Choose(choice)
+	return a.ResolveMessage(selector)
 }

@@ -33,7 +33,7 @@ type testUser struct {
 	session  id.Session // most recent session
 	token    id.Token
 	place    string
-	room     string // see Call
+	room     string // the current room or, in a conversation, the room to return to
 	with     string
 	focus    bool
 	searched *search.Recall

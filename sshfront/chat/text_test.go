@@ -9,7 +9,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-func TestExactDurations(t *testing.T) {
+func TestExactDurationShowsAtMostTwoUnits(t *testing.T) {
 	for d, want := range map[id.Duration]string{
 		-id.Second: "0.0 s", 8*id.Second + 890*id.Millisecond: "8.8 s", id.Minute: "1 min",
 		8*id.Minute + 12*id.Second: "8 min 12 s", id.Hour + 12*id.Minute + 5*id.Second: "1 h 12 min",

@@ -25,10 +25,10 @@ import (
 )
 
 const (
-	maxNamesListed   = 200 // nicknames listed by /names and /who
+	maxNamesListed   = 200 // maximum number of nicknames listed by /names and /who
 	whoisIndent      = 10  // column where the values of /whois start
-	maxWhoisRooms    = 50  // rooms listed by /whois
-	maxWhoisSessions = 5   // sessions listed by /whois
+	maxWhoisRooms    = 50  // maximum number of rooms listed by /whois
+	maxWhoisSessions = 5   // maximum number of sessions listed by /whois
 	renewalSlack     = id.Second / 2
 	localTimeIndent  = 8
 )
@@ -94,10 +94,10 @@ func runNames(c Call) Outcome {
 			return refuse(c.Lang.Error(err))
 		}
 	}
-	if !c.actor().IsIn(place) {
+	if !c.actor().IsMemberOf(place) {
 		return refuse(notInRoomText(c, place))
 	}
-	connected := c.actor().ConnectedTo(place)
+	connected := c.actor().ConnectedMembers(place)
 	if len(connected) == 0 {
 		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
 	}
@@ -192,7 +192,7 @@ type whoisInfo struct {
 	isAway      bool
 	clock       id.Wall // current wall-clock time
 	ignored     bool    // the caller ignores the owner
-	muted       bool    // see fsm.State.Hushed
+	muted       bool    // the owner is muted, so their status texts are hidden from the caller
 	keyCount    int     // number of keys that the owner has
 	bot         bot.Bot
 	isBot       bool
@@ -203,7 +203,7 @@ type sessionInfo struct {
 	node      string
 	since     id.Time
 	wall      id.Wall
-	silentFor id.Duration // see overdueRenewalAge
+	silentFor id.Duration // time since the session's node last renewed its lease; zero unless the renewal is overdue
 }
 
 func runWhois(c Call) Outcome {
@@ -234,7 +234,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
-	n.away, n.isAway = c.actor().AbsenceFor(st, n.Owner)
+	n.away, n.isAway = c.actor().VisibleAbsence(st, n.Owner)
 	n.muted = st.Hushed(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), online.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
@@ -309,7 +309,7 @@ func (n *whoisInfo) presenceText(c Call) string {
 	case !n.present && n.leftAt == 0:
 		return c.Lang.Text("not connected")
 	case !n.present:
-		return c.Lang.Text("not connected, left at %s", c.actor().DayAndClock(n.leftAt))
+		return c.Lang.Text("not connected, left at %s", c.actor().FormatDayAndTime(n.leftAt))
 	case !n.isAway:
 		return c.Lang.Text("connected")
 	case n.away.Text == "":

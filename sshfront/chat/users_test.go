@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-func TestNamesRequiresRoomMembership(t *testing.T) {
+func TestNamesCommandRequiresRoomMembership(t *testing.T) {
 	w := newOpsRoom(t)
 	for line, want := range map[string]string{
 		"/names": "#ops, 2: alice, bob", "/names lobby": "#lobby, 3: alice, bob, carol", "/names #nowhere": "You are not in #nowhere. /join #nowhere",
@@ -35,7 +35,7 @@ func TestNamesListIsBounded(t *testing.T) {
 	}
 }
 
-func TestWhoListsUsersOfAllNodes(t *testing.T) {
+func TestWhoCommandListsUsersOfAllNodes(t *testing.T) {
 	w := newTestCluster(t, 3)
 	w.connect("bob", 2)
 	w.setClock("10:46:00")
@@ -73,7 +73,7 @@ func TestUserListsAreSortedCaseInsensitively(t *testing.T) {
 	}
 }
 
-func TestWhoListIsBounded(t *testing.T) {
+func TestWhoCommandOutputIsBounded(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LimitAllSessions, 1000)
 	for i := range maxNamesListed + 7 {

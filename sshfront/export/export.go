@@ -80,8 +80,8 @@ func (x Export) Room(ctx context.Context, name string) (Result, error) {
 	return result, err
 }
 
-// Authors returns the identities under which a user has posted: the user's own identity, and the identities that
-// their additional keys had before they were added. An erasure of the user covers the same identities, see
+// Authors returns the identities under which a user has posted. These are the user's own identity and the former
+// identity of each key that the user added later. An erasure of the user covers the same identities, see
 // fsm.State.MayForget.
 func Authors(s *fsm.State, who id.Identity) []id.Identity {
 	all := []id.Identity{who}

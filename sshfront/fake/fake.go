@@ -61,7 +61,7 @@ func (r *Feed) Mute(on bool) {
 	r.muted, r.head = on, r.lost+uint64(len(r.events))
 }
 
-// Lose drops all events. A reader who has not read them never will.
+// Lose drops all events, so that a reader that has not read them yet misses them.
 func (r *Feed) Lose() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,7 +145,7 @@ type Tape struct {
 	more chan struct{}
 }
 
-// Write adds to the tape.
+// Write appends b to the recorded text.
 func (p *Tape) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -156,7 +156,7 @@ func (p *Tape) Write(b []byte) (int, error) {
 	return p.b.Write(b)
 }
 
-// String returns what was written.
+// String returns the recorded text.
 func (p *Tape) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 const (
 	// unauthenticatedPerSlot is how many unauthenticated connections are admitted per handshake slot.
 	unauthenticatedPerSlot = 128
-	// keyExchangeSlot says that a connection does its key exchange in the second slot granted to it. In the first
-	// slot, the server sends its version.
+	// keyExchangeSlot is the number of the slot in which a connection does its key exchange. In the connection's
+	// first slot, the server sends its version.
 	keyExchangeSlot = 2
 	// maxHandshakeSlots is the maximum number of slots that an ordinary handshake needs. After its key exchange, a
 	// connection has priority until it has used this many.
@@ -100,8 +100,8 @@ type addressState struct {
 // Connection is the gate's record of an admitted connection.
 type Connection struct {
 	from            *addressState
-	progress        time.Time // when its handshake last made progress
-	queued          time.Time // when it started waiting for a slot; zero if it is not waiting
+	progress        time.Time // when the handshake last made progress
+	queued          time.Time // when the connection started waiting for a slot; zero if it is not waiting
 	slotsGranted    int       // number of slots granted so far
 	awaitingHeader  bool
 	unauthenticated bool
@@ -109,8 +109,8 @@ type Connection struct {
 	gone            bool
 	closing         bool
 
-	// The following fields are used only by Gate, not by admission.
-	granted chan struct{} // receives one value when it gets a slot
+	// The following fields are used only by the Gate type, not by the admission type.
+	granted chan struct{} // receives one value when the connection is granted a slot
 	onEvict func()
 }
 

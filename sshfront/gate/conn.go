@@ -38,7 +38,7 @@ type Conn struct {
 	greeted   atomic.Bool                // the server has written its version
 	slotTimer atomic.Pointer[time.Timer] // releases a slot that is held too long; nil while no slot is held
 
-	preamble  preambleParser // used by the reader only
+	preamble  preambleParser // accessed only by the goroutine that calls Read
 	heard     atomic.Bool
 	opened    atomic.Bool
 	header    atomic.Bool // the client has sent a PROXY header

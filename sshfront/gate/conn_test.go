@@ -97,7 +97,7 @@ func TestVersionWritesRespectSlotLimits(t *testing.T) {
 		few := defaultLimits
 		few.Handshakes, few.PerAddress = 4, 2
 		g := New(func() Limits { return few })
-		for i, want := range []int{1, 2, 2, 3, 4, 4, 4} { // three from each address
+		for i, want := range []int{1, 2, 2, 3, 4, 4, 4} { // each address opens three connections
 			admitted, _, _ := g.Admit(sourceFromIP(fmt.Sprint("10.0.0.", i/3)), func() {})
 			client, server := net.Pipe()
 			defer client.Close()

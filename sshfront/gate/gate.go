@@ -53,7 +53,8 @@ func (g *Gate) AdmitBalancer(from Source, onEvict func()) (*Connection, Refusal,
 	return g.admit(l, wide, from, &Connection{onEvict: onEvict, awaitingHeader: true})
 }
 
-// admit admits or refuses c according to the applied limits. It stores and returns l as the limits in force.
+// admit admits or refuses c according to the limits in the applied parameter. It stores l as the gate's current
+// limits and returns it.
 func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection, Refusal, Limits) {
 	c.granted = make(chan struct{}, 1)
 	g.mu.Lock()

@@ -9,8 +9,8 @@ import (
 // counts as one, because a client that has one of its addresses has all of them. Source is comparable.
 type Source struct{ netip.Prefix }
 
-// SourceOf returns where a connection comes from. All connections that are not TCP have the
-// same source. Users do not make such connections.
+// SourceOf returns the Source for a connection's remote address. All non-TCP connections, which real users never
+// make, share one Source.
 func SourceOf(addr net.Addr) Source {
 	ip, ok := AddressOf(addr)
 	if !ok {

@@ -101,7 +101,7 @@ func normalizeInput(input string) string {
 // isSeparator reports whether r may occur between the symbols of a code.
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) }
 
-// maxCandidates limits how many codes In returns, because callers spend milliseconds hashing each one.
+// maxCandidates limits how many codes the In function returns, because callers spend milliseconds hashing each code.
 const maxCandidates = 4
 
 // In searches text for possible codes and returns up to four, most likely first. A candidate is either a whole line
@@ -140,9 +140,9 @@ func In(text string) []Code {
 	return found[:min(len(found), maxCandidates)]
 }
 
-// Looks reports whether input entered as a nickname looks like a code, and returns the code. The input must either
-// have three groups, or alternate between letters and digits more often than nicknames do. Doubtful input counts as a
-// code, because a code must not leak as a publicly visible nickname.
+// Looks reports whether the text that a user entered as a nickname looks like a one-time code, and returns the code.
+// The text must either have three groups, or alternate between letters and digits more often than nicknames do.
+// Doubtful input counts as a code, because a code must not leak as a publicly visible nickname.
 func Looks(input string) (Code, bool) {
 	c, ok := Parse(input)
 	if !ok {

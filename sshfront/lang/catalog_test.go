@@ -172,7 +172,7 @@ func TestTranslationsKeepPlaceholders(t *testing.T) {
 	}
 }
 
-func TestExtractPlaceholders(t *testing.T) {
+func TestExtractPlaceholdersFindsVerbsSettingsCommandsAndFlags(t *testing.T) {
 	got := strings.Join(extractPlaceholders("%[2]s has %d of {limit.text}, 5%%: /join %[1]s --for a/b"), " ")
 	if want := "%[1]s %[2]s %[3]d --for /join {limit.text}"; got != want {
 		t.Errorf("%s, want %s", got, want)

@@ -6,15 +6,15 @@ import (
 	"unicode/utf8"
 )
 
-const maxCandidates = 256 // further candidates are ignored
+const maxCandidates = 256 // max number of completion candidates; any further candidates are ignored
 
-// completion holds the candidates that Tab cycles through, until another key accepts one. If
-// words is empty, no completion is active.
+// completion holds the candidates that Tab cycles through, until another key accepts one. No completion is active if
+// the words slice is empty.
 type completion struct {
 	words       []string // the candidates, followed by the text that the user originally typed
 	current     int      // index of the word that is in the draft
 	from        int      // byte offset of the current word in the draft
-	dir         int      // direction of the last Complete action
+	dir         int      // direction of the last completion: 1 for Tab, -1 for Shift-Tab
 	endsInSpace bool     // a space was appended to each candidate
 	spaceAdded  bool     // the character before the cursor is a space that completion added
 }

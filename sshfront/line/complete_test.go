@@ -86,7 +86,7 @@ func TestCompletionDoesNotDuplicateSpace(t *testing.T) {
 	}
 }
 
-func TestOtherKeysAcceptCandidate(t *testing.T) {
+func TestNonTabKeysAcceptCompletionCandidate(t *testing.T) {
 	for _, k := range []string{"x", "\x05", "\x1b[C", "\x12", "\x1bf", "\x0b", "\n", "\x04"} {
 		e := New(80, 24)
 		if acts := feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t"+k+"\t"); len(acts) < 2 || acts[1].Kind != Complete {
@@ -109,7 +109,7 @@ func TestOtherKeysAcceptCandidate(t *testing.T) {
 	}
 }
 
-func TestCandidatesAreSanitisedAndBounded(t *testing.T) {
+func TestCompletionCandidatesAreSanitizedAndBounded(t *testing.T) {
 	e := New(80, 24)
 	e.SetLimit(8)
 	feedWithCompletions(e, []string{"too long for it", "a\x1b[1m\u202eb", "al"}, "", "al\t")
@@ -126,7 +126,7 @@ func TestCandidatesAreSanitisedAndBounded(t *testing.T) {
 	}
 }
 
-func TestUpOnEmptyDraftEmitsRecall(t *testing.T) {
+func TestUpArrowOnEmptyDraftEmitsRecallAction(t *testing.T) {
 	e := New(80, 24)
 	recalls, set := 0, false
 	feed := func(keys string) (last Action) {

@@ -9,8 +9,8 @@ const (
 	esc = 0x1b
 	del = 0x7f
 
-	maxSequence = 64      // a longer control sequence is abandoned
-	maxString   = 4 << 10 // a longer OSC or DCS string is abandoned
+	maxSequence = 64      // max length of a control sequence in bytes; a longer sequence is abandoned
+	maxString   = 4 << 10 // max length of an OSC or DCS string in bytes; a longer string is abandoned
 )
 
 type decoderState uint8
@@ -29,7 +29,7 @@ const (
 // so input may be split at any byte.
 type decoder struct {
 	state     decoderState
-	paste     bool // between ESC[200~ and ESC[201~
+	paste     bool // a bracketed paste is in progress (between ESC[200~ and ESC[201~)
 	cr        bool // the last byte was CR, so LF is not a second Enter
 	runeN     uint8
 	rune      [utf8.UTFMax]byte
@@ -51,7 +51,7 @@ type decoder struct {
 // line break. ESC is dropped before any other control byte, in a paste, and in a plain editor. A control byte inside
 // a sequence aborts the sequence and is then handled normally.
 //
-// A line with invalid UTF-8 ends in a Garbled action instead of Enter.
+// When the user submits a line that contains invalid UTF-8, Feed emits a Garbled action instead of an Enter action.
 func (e *Editor) Feed(p []byte, emit func(Action)) {
 	if e.plain {
 		p = e.charset.Decode(p)
@@ -367,7 +367,7 @@ func (e *Editor) dispatchControlString(n int, emit func(Action)) {
 // csiParams holds the numbers between ESC [ and the final byte.
 type csiParams struct {
 	n        [3]int
-	released bool // kitty's protocol: the key was released
+	released bool // the sequence reports a key release (kitty keyboard protocol)
 }
 
 // parseCSIParams parses the numeric parameters of a control sequence. If a parameter has subparameters, only the

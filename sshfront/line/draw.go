@@ -30,7 +30,7 @@ const (
 // position after the last drawing.
 type screen struct {
 	width, height int
-	wide          bool // the terminal draws ambiguous characters in two cells
+	wide          bool // the terminal draws ambiguous-width characters in two cells
 	hasHint       bool // the last status item is the hint
 	lang          lang.Lang
 	inline        bool // line breaks in the draft do not start a new row, for compatibility with release 0.2.0
@@ -38,14 +38,14 @@ type screen struct {
 	status        []byte
 	items         []string // status items, retained for refitting after a resize; nil after SetStatus
 	pinnedItem    int      // index of the status item that is dropped last when space runs out
-	latest        [][]byte // rows set by SetLatest
+	latest        [][]byte // rows of the newest output line, as set by SetLatest
 	pending       pendingLines
 	dirty         dirtyLevel
 	added         []byte // characters typed since the last draw; valid when dirty == appended
 	drawn         bool
 	drawnRows     int // height of the live area as last drawn
 	cursor        drawnCursor
-	rowsToErase   int // number of rows above the cursor that the next drawing erases
+	rowsToErase   int // number of rows above the cursor that the next redraw erases
 	probe         resizeProbe
 	layout        layout
 }

@@ -60,8 +60,8 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 	}
 }
 
-// yank inserts the last removed text at the cursor, or nothing if there is no room for all of
-// it.
+// yank inserts the most recently killed text at the cursor. It inserts nothing unless the entire text fits in the
+// draft.
 func (e *Editor) yank(emit func(Action)) {
 	if len(e.draft)+len(e.killed) > e.limit {
 		if !e.overflowed {
@@ -225,8 +225,8 @@ func (e *Editor) prevSpaceDelimitedWordStart() int {
 	return i
 }
 
-// transpose swaps the clusters on both sides of the cursor, or the last two if the cursor is
-// at the end.
+// transpose swaps the grapheme clusters on either side of the cursor, or the last two clusters if the cursor is at
+// the end of the draft.
 func (e *Editor) transpose() {
 	mid := e.cursor
 	if mid == len(e.draft) {

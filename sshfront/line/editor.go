@@ -31,7 +31,7 @@ const (
 	// reply may arrive at any time and is emitted as a Background action.
 	AskBackground = "\x1b]11;?\x1b\\"
 
-	// Begin makes the terminal mark pasted text (bracketed paste). End undoes it.
+	// Begin is the escape sequence that enables bracketed paste, and End is the sequence that disables it.
 	Begin = "\x1b[?2004h"
 	End   = "\x1b[?2004l"
 
@@ -51,18 +51,18 @@ const (
 type Kind uint8
 
 const (
-	Enter      Kind = iota + 1 // Text is the line; the draft is now empty
-	Interrupt                  // Ctrl-C; Text is the discarded draft
+	Enter      Kind = iota + 1 // the user submitted the line in Action.Text, and the draft was cleared
+	Interrupt                  // Ctrl-C; Action.Text holds the discarded draft
 	EOF                        // Ctrl-D on an empty draft
-	Complete                   // Tab: Text is the word before the cursor, Before the text before that word, Dir is 1, or -1 for Shift-Tab
-	Clear                      // Ctrl-L; the caller usually answers with AppendClearScreen
+	Complete                   // Tab (Action.Dir is 1) or Shift-Tab (-1); Action.Text is the word to complete, and Action.Before is the text before it
+	Clear                      // Ctrl-L; the caller usually responds by calling AppendClearScreen
 	Overflow                   // the draft is full; further input is dropped until the draft gets shorter
-	Recall                     // Up on an empty draft; the editor shows the newest line of history unless the caller sets a draft
-	Garbled                    // Enter on a line that had invalid UTF-8; Text is its readable part; the draft is now empty
-	Measured                   // the terminal's answer to AppendMeasure; see Wide and NotUTF8
-	Background                 // the terminal's answer to AskBackground; Text is the colour, such as rgb:0000/0000/0000
-	Go                         // Alt-A, or Alt-1 to Alt-9; Text is "a" or the digit; the draft stays
-	Pick                       // Alt-Up, Alt-P and Ctrl-O, with Dir -1; Alt-Down and Alt-N, with Dir 1
+	Recall                     // the Up key on an empty draft; the editor shows the newest history line unless the caller sets a draft
+	Garbled                    // the user submitted a line with invalid UTF-8, and the draft was cleared; Action.Text holds the readable part
+	Measured                   // the terminal replied to the AppendMeasure query; Editor.Wide and Editor.NotUTF8 return the results
+	Background                 // the terminal replied to AskBackground; Action.Text holds the colour, such as rgb:0000/0000/0000
+	Go                         // Alt-A or Alt-1 to Alt-9, which switch places; Action.Text is "a" or the digit; the draft is unchanged
+	Pick                       // selects an older message (Alt-Up, Alt-P, Ctrl-O; Action.Dir is -1) or a newer one (Alt-Down, Alt-N; Action.Dir is 1)
 	Escape                     // Esc, except when it cancels a search
 )
 
@@ -72,7 +72,7 @@ type Action struct {
 	Text   string
 	Before string
 	Dir    int
-	Pasted bool // for Enter: the line begins with pasted text
+	Pasted bool // set on an Enter action if the line begins with pasted text
 }
 
 // lineBreakSource is a bit set that records whether the draft's line breaks were typed, pasted or both.
@@ -93,17 +93,17 @@ type Editor struct {
 	cursor          int             // byte offset of the cursor in draft
 	startsWithPaste bool            // the first character of draft was pasted
 	lineBreaks      lineBreakSource // whether the draft's line breaks were typed or pasted
-	overflowed      bool            // Overflow was emitted, and the draft has not become shorter since
+	overflowed      bool            // an Overflow action was emitted, and the draft has not become shorter since
 	killed          []byte          // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
 	undoLog         undoLog
 	dec             decoder
 	charset         charset.Decoder // used only by editors created with NewPlain
 	history         history
 	search          historySearch
-	draftSet        bool   // SetDraft was called after Recall was emitted
+	draftSet        bool   // SetDraft has been called since the last Recall action
 	replaced        uint32 // number of times that the whole draft was replaced
 	completion      completion
-	measuring       bool // the terminal has not answered AppendMeasure
+	measuring       bool // the terminal has not yet replied to the AppendMeasure query
 	notUTF8         bool // the terminal's character set is not UTF-8
 	screen          screen
 }
@@ -159,8 +159,8 @@ func (e *Editor) Replaced() uint32 { return e.replaced }
 // Cursor returns the byte offset of the cursor in Draft.
 func (e *Editor) Cursor() int { return e.cursor }
 
-// SetDraft replaces the draft by s, sanitised and cut to the limit, and moves the cursor to
-// its end. The next Up shows the newest line of history.
+// SetDraft replaces the draft with s, sanitized and truncated to the size limit, and moves the cursor to the end. It
+// also resets history browsing, so that the Up key next shows the newest line.
 func (e *Editor) SetDraft(s string) {
 	e.draftSet = true
 	e.acceptMatch()
@@ -168,7 +168,7 @@ func (e *Editor) SetDraft(s string) {
 	e.replaceDraft(Sanitize(truncateUTF8(s, 2*e.limit)))
 }
 
-// replaceDraft makes s the draft. s must be sanitised.
+// replaceDraft replaces the draft with s, which must already be sanitized.
 func (e *Editor) replaceDraft(s string) {
 	e.replaced++
 	e.replace(0, len(e.draft), truncateUTF8(s, e.limit))
@@ -211,7 +211,7 @@ func (e *Editor) handleInterrupt(emit func(Action)) {
 	emit(Action{Kind: Interrupt, Text: text})
 }
 
-// clearDraft empties the draft and ends any movement through the history.
+// clearDraft empties the draft and stops history browsing.
 func (e *Editor) clearDraft() {
 	e.endCompletionAndSearch()
 	e.replace(0, len(e.draft), "")

@@ -9,8 +9,8 @@ const (
 type history struct {
 	lines []string
 	bytes int
-	back  int    // how many lines back the shown line is; 0 is the unfinished draft
-	saved string // the unfinished draft while back > 0
+	back  int    // position of the displayed line: 1 is the newest history line, and 0 is the unfinished draft
+	saved string // the unfinished draft, saved while the user browses the history
 
 	searching bool // the last key was Page Up, and it found a line
 	query     string
@@ -41,7 +41,7 @@ func (h *history) add(s string) {
 	}
 }
 
-// reset ends the movement through the history, so that the next Up shows the newest line.
+// reset stops history browsing, so that the Up key next shows the newest line.
 func (h *history) reset() {
 	h.back, h.saved = 0, ""
 	h.searching, h.query = false, ""
@@ -81,7 +81,8 @@ func (e *Editor) searchHistory(dir int) {
 	}
 }
 
-// cancelAndRestoreDraft restores the draft from before completion, search or movement through the history.
+// cancelAndRestoreDraft cancels any completion, search or history browsing, and restores the draft that the user had
+// before.
 func (e *Editor) cancelAndRestoreDraft() {
 	if c := e.completion; c.words != nil {
 		typed := c.words[len(c.words)-1]

@@ -14,7 +14,7 @@ const (
 	keyWordRight
 	keyBackspace
 	keyDelete
-	keyKillWordLeft    // Alt-Backspace: removes letters and digits
+	keyKillWordLeft    // Alt-Backspace: deletes the word of letters and digits before the cursor
 	keyKillToSpaceLeft // Ctrl-W: deletes back to the previous whitespace
 	keyKillWordRight
 	keyKillEnd
@@ -25,7 +25,7 @@ const (
 	keySearch      // Ctrl-R: opens an incremental history search
 	keySearchOlder // Page Up: shows an older line that contains the draft
 	keySearchNewer // Ctrl-S and Page Down: shows the next newer match
-	keyCancel      // Ctrl-G: restores the draft from before the search, history or completion
+	keyCancel      // Ctrl-G: cancels a search, history browsing or completion, and restores the draft
 	keySelectOlder
 	keySelectNewer
 	keyUndo

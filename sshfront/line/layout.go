@@ -10,7 +10,7 @@ type layout struct {
 	row, col   int  // position of the cursor
 	top        int  // first row that is shown
 	draftRows  int  // maximum number of rows that are shown
-	latest     int  // latest, pending and status are the heights of the sections above the prompt
+	latest     int  // this field and the next two hold the heights of the sections above the prompt
 	pending    int
 	status     int // height of the status row: 0 or 1
 	promptFrom int // promptFrom and draftFrom are the byte offsets at which the first shown row starts
@@ -21,11 +21,11 @@ type layout struct {
 // breaks instead of relying on the terminal's auto-wrap.
 type rowWriter struct {
 	width, row, col int
-	wide            bool     // the terminal draws ambiguous characters in two cells
+	wide            bool     // the terminal draws ambiguous-width characters in two cells
 	inline          bool     // line breaks in the text do not start a new row
 	stopRow         int      // first row that is not written
-	softWrapRow     int      // row that continues in the next one without a line break, or negative
-	rowEnds         []uint16 // end of the text in each finished row
+	softWrapRow     int      // index of the row that soft-wraps into the next row; negative if there is none
+	rowEnds         []uint16 // column at which the text ends in each finished row
 }
 
 // advance moves the cursor past a character that is w cells wide, wrapping first if the character does not fit.

@@ -96,7 +96,7 @@ func TestIncomingLinesPreserveLongDraft(t *testing.T) {
 	d.expectScreen(11, 42, want...)
 }
 
-func TestTypingAtStartOfWrappedDraft(t *testing.T) {
+func TestTypingAtStartOfWrappedDraftRewrapsRows(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
 	d.pressKeys(strings.Repeat("a", 30))
@@ -133,7 +133,7 @@ func TestPasteOfSeveralLinesIsOneMessage(t *testing.T) {
 	}
 }
 
-func TestKeySequencesOfAllTerminals(t *testing.T) {
+func TestHomeEndAndDeleteKeysAreDecodedForAllTerminals(t *testing.T) {
 	home := []string{
 		"\x1b[H", "\x1b[1~", "\x1b[7~", "\x1bOH", "\x01", "\x1b[1;1H", "\x1b[D\x1b[D\x1bOD",
 		"\x1b[1;5H", "\x1b[7^", "\x1b[7$", "\x1b[7@", "\x1b[1;129H", "\x1b[1;1:1H", "\x1b[1;1H\x1b[1;1:3H", "\x1b[97;5u", "\x1b[27;5;97~",
@@ -155,7 +155,7 @@ func TestKeySequencesOfAllTerminals(t *testing.T) {
 	}
 }
 
-func TestWordMovementAndDeletionKeys(t *testing.T) {
+func TestEditingKeysMoveAndDeleteByWord(t *testing.T) {
 	for keys, want := range map[string]string{
 		"\x1b[1;5D": "one two |три.four",
 		"\x1bb":     "one two |три.four", "\x1b[5D": "one two |три.four", "\x1bOd": "one two |три.four",
@@ -378,7 +378,7 @@ func TestReplaceWordReplacesWordBeforeCursor(t *testing.T) {
 	}
 }
 
-func TestControlKeysEmitEOFClearAndInterrupt(t *testing.T) {
+func TestControlKeysEmitEOFClearAndInterruptActions(t *testing.T) {
 	var kinds []Kind
 	e := New(80, 24)
 	e.Feed([]byte("\x04\x0c\x03\x1b[M"[:4]), func(a Action) { kinds = append(kinds, a.Kind) })

@@ -9,14 +9,14 @@ type Live struct {
 	Height  int      `json:"height"`
 	Prompt  string   `json:"prompt"`
 	Status  string   `json:"status,omitempty"`
-	Latest  []string `json:"latest,omitempty"` // rows set by SetLatest
+	Latest  []string `json:"latest,omitempty"` // rows of the newest output line, as set by SetLatest
 	Pending []string `json:"pending,omitempty"`
-	Older   int      `json:"older,omitempty"` // number of older pending rows that are omitted from Pending
+	Older   int      `json:"older,omitempty"` // number of older unsent rows that are omitted from the Pending field
 	Draft   string   `json:"draft"`
-	Cursor  int      `json:"cursor"`         // as a byte offset in Draft
-	Rows    bool     `json:"rows,omitempty"` // Draft has line breaks that each start a new row; release 0.2.0 draws them inline
-	// Paste means that a bracketed paste is in progress, and Head that the draft begins with pasted text. CR means
-	// that the last input byte was a carriage return, and Garbled that the input contained invalid UTF-8.
+	Cursor  int      `json:"cursor"`         // byte offset of the cursor in the draft
+	Rows    bool     `json:"rows,omitempty"` // the draft has line breaks that each start a new row; release 0.2.0 draws them inline
+	// Paste is set during a bracketed paste. Head is set if the draft begins with pasted text. CR is set if the last
+	// input byte was a carriage return. Garbled is set if the input contained invalid UTF-8.
 	Paste   bool `json:"paste,omitempty"`
 	Head    bool `json:"head,omitempty"`
 	CR      bool `json:"cr,omitempty"`

@@ -40,7 +40,7 @@ func TestRestoredEditorDrawsSameOutputAsOriginal(t *testing.T) {
 	}
 }
 
-func TestAtRestIsFalseAfterPartialSequence(t *testing.T) {
+func TestEditorReportsIncompleteInputAfterPartialSequence(t *testing.T) {
 	for _, typed := range []string{"\x1b", "\x1b[", "\x1b[1;5", "\xe4\xbd", "\x1b]11;rgb"} {
 		e := New(0, 0)
 		e.Feed([]byte(typed), func(Action) {})

@@ -16,8 +16,8 @@ func (e *Editor) AppendMeasure(dst []byte) []byte {
 	return append(dst, charWidthProbe...)
 }
 
-// Wide reports whether the terminal draws ambiguous characters in two cells. It returns false
-// before the terminal has answered.
+// Wide reports whether the terminal draws ambiguous-width characters in two cells. It returns false until the
+// terminal has replied to the AppendMeasure query.
 func (e *Editor) Wide() bool { return e.screen.wide }
 
 // NotUTF8 reports whether the terminal uses a character set other than UTF-8. If so, every line with non-ASCII input

@@ -39,7 +39,7 @@ func TestAmbiguousCharactersWrapEarlierWhenDoubleWidth(t *testing.T) {
 	}
 }
 
-func TestNonASCIIInputOnNonUTF8TerminalEmitsGarbled(t *testing.T) {
+func TestNonASCIIInputOnNonUTF8TerminalIsReportedAsGarbled(t *testing.T) {
 	e := New(40, 5)
 	e.AppendMeasure(nil)
 	var last Action

@@ -24,9 +24,9 @@ type pendingLines struct {
 // that are not sent yet, oldest first. Each is shown on one row and ends in "..." if it is
 // wider than the terminal.
 //
-// The rows take at most half of the terminal's height, and none that the draft or the status
-// needs. If they do not all fit, the first row shows how many are hidden. If there is room for
-// only one row, it is the newest line. Rows are sanitised like a draft.
+// The rows use at most half of the terminal's height, and never displace the draft or the status row. If they do not
+// all fit, the first row shows how many are hidden. If only one row fits, it shows the newest line. Rows are
+// sanitized like a draft.
 func (e *Editor) SetPending(rows []string) {
 	p := pendingLines{older: max(0, len(rows)-maxPending)}
 	for _, r := range rows[p.older:] {

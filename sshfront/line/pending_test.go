@@ -22,7 +22,7 @@ func TestPendingRowsAreDrawnAboveStatusAndErased(t *testing.T) {
 	d.expectScreen(3, 12, "one", "two", "three", "> and if not")
 }
 
-func TestPendingRowIsTruncatedAndSanitised(t *testing.T) {
+func TestPendingRowIsTruncatedAndSanitized(t *testing.T) {
 	d := newTerminal(t, 20, 8, "> ")
 	defer d.close()
 	d.e.SetPending([]string{" unsent  a\nb\x1b[2J\u202e", strings.Repeat("x", 20), strings.Repeat("x", 21), strings.Repeat("世", 11)})

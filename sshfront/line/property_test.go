@@ -94,7 +94,7 @@ func TestScreenMatchesModel(t *testing.T) {
 	})
 }
 
-// resize changes the width of a terminal that cuts all rows, including the finished ones.
+// resize changes the width of the modelled terminal, which truncates all rows, including the finished ones.
 func (p *screenModel) resize(d *terminalFixture, w int) {
 	d.resize(w)
 	p.w = w

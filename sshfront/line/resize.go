@@ -2,8 +2,8 @@ package line
 
 import "strconv"
 
-// cursorPositionQuery asks for the cursor's position and then for the position of the right edge. The
-// terminal sends both answers as input.
+// cursorPositionQuery asks the terminal for the cursor position and then for the position of the right edge. Both
+// replies arrive as input.
 const cursorPositionQuery = "\x1b[6n\x1b7\x1b[9999C\x1b[6n\x1b8"
 
 // drawnCursor records the cursor position after the last draw, and the information needed to predict how a resize
@@ -22,11 +22,10 @@ type drawnCursor struct {
 // announce which kind they are, and another resize may happen before any output arrives. A wrong guess would erase a
 // finished line.
 //
-// Therefore the editor asks the terminal for the cursor's position and the width. The live
-// area stays as it is until an answer arrives that matches the known width and distinguishes
-// the two kinds. If the editor must print something earlier, or no answer distinguishes them,
-// it erases only the rows that belong to the live area in both cases. An old row may then
-// remain visible.
+// The editor therefore asks the terminal for the cursor position and the width. The live area stays unchanged until a
+// reply arrives that matches the known width and shows whether the terminal truncates or reflows. If the editor must
+// print something earlier, or no reply is conclusive, it erases only the rows that belong to the live area on both
+// kinds of terminal. A stale row may then remain visible.
 //
 // One case cannot be detected: the terminal replies, and then shrinks and grows back while the editor's next output
 // is still in flight.
@@ -37,17 +36,17 @@ type drawnCursor struct {
 type resizeProbe struct {
 	truncates, reflows      bool // behaviour observed so far; truncation wins if both were seen
 	expectReflow            bool // assume reflow if a reply is consistent with both kinds of terminal
-	resized                 bool // the width changed after the last drawing
-	needsQuery              bool // the next drawing must ask for the position
+	resized                 bool // the width has changed since the last redraw
+	needsQuery              bool // the next redraw must query the cursor position
 	pendingReplies          int  // number of outstanding replies, two per query
-	firstColumn             int  // column of the first of the two answers
-	valid                   bool // the last expected answer will still describe what is on the screen
+	firstColumn             int  // cursor column from the first of a query's two replies
+	valid                   bool // the reply to the latest query will still match the screen contents
 	width                   int
-	narrowest               int // the smallest width since the last drawing
+	narrowest               int // the smallest width since the last redraw
 	ifTruncated, ifReflowed resizePrediction
 	widePadding             int  // wide characters may have moved the cursor this many cells past ifReflowed.col
 	trailingSpaces          int  // trimmed spaces may have moved the cursor this many cells back
-	mayWaitAtEdge           bool // the cursor may remain at the end of the previous row, with its wrap deferred
+	mayDeferWrap            bool // the cursor may remain at the end of the previous row, with its wrap deferred
 }
 
 // resizePrediction is the expected state after a resize on either a truncating or a reflowing terminal. col is the
@@ -72,8 +71,8 @@ func (e *Editor) Resize(width, height int) {
 	}
 }
 
-// onResize records a new width and returns how many rows above the cursor can be erased safely
-// before the answer arrives.
+// onResize records a new width. It returns how many rows above the cursor can be erased safely before the terminal
+// reports the cursor position.
 func (t *resizeProbe) onResize(m *drawnCursor, width int) int {
 	t.invalidateQuery()
 	if !t.resized || width < t.narrowest {
@@ -94,7 +93,7 @@ func (t *resizeProbe) onResize(m *drawnCursor, width int) int {
 	if m.wide {
 		t.widePadding = off / width
 	}
-	t.mayWaitAtEdge = m.atEnd && m.trailingSpaces == 0 && t.ifReflowed.col == 0 && off > 0
+	t.mayDeferWrap = m.atEnd && m.trailingSpaces == 0 && t.ifReflowed.col == 0 && off > 0
 	return up
 }
 
@@ -152,7 +151,7 @@ func (s *screen) handlePositionReply(col int) {
 		return
 	}
 	col = t.firstColumn
-	waits := t.mayWaitAtEdge && col == t.width-1
+	waits := t.mayDeferWrap && col == t.width-1
 	cut := col == t.ifTruncated.col
 	back := (t.ifReflowed.col - col + t.width) % t.width
 	wrap := waits || back <= t.trailingSpaces || t.width-back <= t.widePadding

@@ -4,7 +4,8 @@ import "bytes"
 
 const tabStop = 8
 
-// Rows returns how many rows the cursor moves down when lines is printed, including rows added by wrapping.
+// Rows returns how many rows the cursor moves down when the given lines are printed, including rows added by
+// wrapping.
 func (e *Editor) Rows(lines []byte) int {
 	p := rowWriter{width: e.screen.width}
 	for i := 0; i < len(lines); {

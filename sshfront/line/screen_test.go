@@ -31,7 +31,7 @@ func newTerminal(t testing.TB, w, h int, prompt string) *terminalFixture {
 
 func (f *terminalFixture) close() { f.screen.Close() }
 
-// write sends b to the emulator and feeds the answers to the editor.
+// write sends b to the emulator and feeds the emulator's replies to the editor.
 func (f *terminalFixture) write(b []byte) {
 	if i := bytes.Index(b, []byte(cursorPositionQuery)); i >= 0 && !f.silent {
 		f.write(b[:i])

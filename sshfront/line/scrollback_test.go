@@ -15,7 +15,7 @@ type scrollbackTerminal struct {
 	terminalKind
 	rows         [][]byte
 	wrapped      []bool // the row continues in the next one
-	row, col     int    // col == w while a wrap is pending
+	row, col     int    // the cursor position; the column equals the width while a wrap is pending
 	top          int    // first row of the screen
 	wrapDisabled bool   // wrapping is off
 	answers      string
@@ -191,13 +191,13 @@ func newResizeFixture(w, h int, k terminalKind) *resizeFixture {
 func (s *resizeFixture) redraw() {
 	s.f.write(s.e.AppendRedraw(nil, nil))
 	s.deliverReplies()
-	if s.e.screen.probe.valid { // no answer, so force the next drawing
+	if s.e.screen.probe.valid { // the terminal has not replied, so force the next redraw
 		s.e.screen.markDirty(changed)
 		s.f.write(s.e.AppendRedraw(nil, nil))
 	}
 }
 
-// deliverReplies delivers the terminal's answers to the editor.
+// deliverReplies feeds the terminal's pending query replies to the editor.
 func (s *resizeFixture) deliverReplies() {
 	if in := s.f.answers; in != "" && !s.silent {
 		s.f.answers = ""

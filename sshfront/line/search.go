@@ -143,7 +143,7 @@ func (e *Editor) showNextMatch(dir int) {
 	}
 }
 
-// showMatch displays a history line as the current match. back is the line's position, where 1 is the newest line and
+// showMatch displays the history line at the given position as the current match. Position 1 is the newest line, and
 // 0 means no match.
 func (e *Editor) showMatch(back int) {
 	line := ""

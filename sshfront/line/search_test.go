@@ -112,7 +112,7 @@ func TestEnterSendsSearchMatch(t *testing.T) {
 	}
 }
 
-func TestEscSetDraftAndTabEndSearch(t *testing.T) {
+func TestSearchIsClosedByEscTabOrSetDraft(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
 	e.SetHistory([]string{"lunch"})

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestMessageSelectionKeys(t *testing.T) {
+func TestMessageSelectionKeysEmitActionsAndPreserveDraft(t *testing.T) {
 	older, newer, escape := Action{Kind: Pick, Dir: -1}, Action{Kind: Pick, Dir: 1}, Action{Kind: Escape}
 	for want, all := range map[Action][]string{
 		older:  {"\x1b[1;3A", "\x1b[1;9A", "\x1b[3A", "\x1bO3A", "\x1bO1;3A", "\x1b\x1b[A", "\x1b\x1bOA", "\x1bp", "\x0f", "\x1b[112;3u", "\x1b[27;5;111~"},

@@ -18,15 +18,15 @@ type undoLog struct {
 	next    int // offset at which a typed character extends the newest change
 }
 
-// draftChange is one undoable edit. It records that draft[at:at+n] replaced the text in the field old.
+// draftChange is one undoable edit. It records the old text that draft[at:at+n] replaced.
 type draftChange struct {
 	at, n  int
 	old    string
 	cursor int // cursor position before the change
 }
 
-// recordTyped records that size bytes will be typed at the cursor. They become part of the
-// newest change if they directly follow its text. A paste is one change, however long it is.
+// recordTyped records in the undo log that the given number of bytes is about to be inserted at the cursor. The bytes
+// extend the newest change if they directly follow its text. A paste is one change, however long it is.
 func (e *Editor) recordTyped(size int) {
 	u := &e.undoLog
 	if u.run == 0 || u.next != e.cursor || (u.run == maxUndoRun && !e.dec.paste) {

@@ -40,7 +40,7 @@ func Emojize(s string) string {
 	return string(append(out, s[from:]...))
 }
 
-// Emoji returns the emoji for a short code, which must include the colons.
+// Emoji returns the emoji for a shortcode, which must include the colons.
 func Emoji(code string) (string, bool) {
 	if len(code) < 3 || code[0] != ':' || code[len(code)-1] != ':' {
 		return "", false
@@ -57,9 +57,8 @@ func lookupEmoji(code string) (string, bool) {
 	return strings.TrimRight(e, " "), ok
 }
 
-// isShortcodeName reports whether s can be the name of a short code: lower-case letters, digits, _,
-// + and -. A name of digits only is not accepted, except 100 and 1234, so that 10:30:15 stays
-// a time.
+// isShortcodeName reports whether s can be the name of a shortcode, which consists of lower-case letters, digits, _,
+// + and -. Numeric names other than 100 and 1234 are rejected, so that a time such as 10:30:15 is left unchanged.
 func isShortcodeName(s string) bool {
 	if s == "" || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789_+-") != "" {
 		return false
@@ -72,8 +71,8 @@ func isWordOrPathByte(b byte) bool {
 	return (b >= 'a' && b <= 'z') || (b >= 'A' && b <= 'Z') || (b >= '0' && b <= '9') || b == '/' || b == '\\'
 }
 
-// Codes returns up to limit short codes that start with prefix, including colons. The
-// shortest come first, because they are the most common ones and the closest to prefix.
+// Codes returns up to limit shortcodes that start with prefix, including their colons. The shortest come first,
+// because they are the most common and the closest to the prefix.
 func Codes(prefix string, limit int) []string {
 	var out []string
 	for code := range emoji.CodeMap() {

@@ -29,7 +29,7 @@ const (
 	Name // the name of a function or a type
 )
 
-// Run is a part of a line with a single face. It ends before byte End.
+// Run is a part of a line that has a single style. The End field is its exclusive end offset in bytes.
 type Run struct {
 	End  int
 	Face Face
@@ -39,7 +39,7 @@ type Run struct {
 // Indent+Hang cells.
 type Line struct {
 	Text   string
-	Runs   []Run // in order and without gaps, up to the end of Text; empty if all text is plain
+	Runs   []Run // contiguous style runs that cover the entire text, in order; empty if the text is unstyled
 	Indent int
 	Hang   int
 }
@@ -48,7 +48,7 @@ type Line struct {
 type Mode struct {
 	AsTyped bool // do not interpret Markdown
 	Marks   bool // retain emphasis delimiters, for terminals that cannot display emphasis
-	Emoji   bool // replace short codes such as :tada: by emoji
+	Emoji   bool // replace shortcodes such as :tada: with emoji
 }
 
 // codeIndent is the indent of code in cells.

@@ -234,7 +234,7 @@ func stripEmphasisDelimiters(s string) string {
 }
 
 // Common emoji must not be hidden behind rare ones with long names.
-func TestCodesReturnsShortestFirst(t *testing.T) {
+func TestShortcodesAreListedShortestFirst(t *testing.T) {
 	for prefix, want := range map[string]string{":ta": ":taco: :tada: :taxi:", ":heart": ":heart: :hearts: :heartbeat:", ":+": ":+1:"} {
 		if got := strings.Join(Codes(prefix, 3), " "); got != want {
 			t.Errorf("%s: %s, want %s", prefix, got, want)

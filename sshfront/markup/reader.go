@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	maxCachedTexts = 512       // maximum number of texts in each of two generations
+	maxCachedTexts = 512       // maximum number of texts in each of the two cache generations
 	maxCachedBytes = 256 << 10 // maximum total size of the texts in each generation
 )
 
@@ -24,8 +24,8 @@ type Reader struct {
 	highlightBudget highlightBudget
 }
 
-// NewReader returns a Reader. It uses now to measure the time spent on highlighting. If now is nil, code is
-// not highlighted.
+// NewReader returns a Reader that measures the time spent on syntax highlighting with the given clock function. If
+// the function is nil, code is not highlighted.
 func NewReader(now func() time.Time) *Reader {
 	return &Reader{parser: newParser(), now: now}
 }

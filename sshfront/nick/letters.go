@@ -101,14 +101,13 @@ func isAccent(r rune) bool {
 		0x0323, 0x0329, 0x032D, 0x032E, 0x0330, 0x0331, 0x0358, 0x0358)
 }
 
-// decomposeVowels replaces the vowels ำ and ຳ by their two parts, because PRECIS accepts only
-// these. Many Thai and Lao names contain them.
+// decomposeVowels splits the vowels ำ and ຳ into their two parts, because PRECIS accepts only the decomposed
+// form. Many Thai and Lao names contain these vowels.
 func decomposeVowels(s string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(s, "ำ", "\u0E4Dา"), "ຳ", "\u0ECDາ")
 }
 
-// inRanges reports whether r is in one of the ranges. bounds has the first and last rune of
-// each.
+// inRanges reports whether r is in any of the inclusive ranges, which are given as pairs of first and last rune.
 func inRanges(r rune, bounds ...rune) bool {
 	for i := 0; i < len(bounds); i += 2 {
 		if bounds[i] <= r && r <= bounds[i+1] {

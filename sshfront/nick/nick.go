@@ -28,12 +28,13 @@ const (
 	// MaxLetters is the maximum number of letters, digits and separators (- _ .) in a nickname. Combining marks do
 	// not count.
 	MaxLetters = 24
-	// MaxBytes is the maximum length of Display and of Key. MaxSkeletonBytes is the maximum length of each skeleton.
+	// MaxBytes is the maximum length of Name.Display and Name.Key. MaxSkeletonBytes is the maximum length of each
+	// skeleton.
 	MaxBytes         = 128
 	MaxSkeletonBytes = 512
 
 	maxInput = 4 * MaxBytes // longer input is rejected at once
-	maxMarks = 3            // maximum number of marks on one letter
+	maxMarks = 3            // maximum number of combining marks on one letter
 
 	unicodeVersion = "15.0.0"
 )
@@ -41,12 +42,12 @@ const (
 // Name holds the display form of a nickname and the forms used to compare it.
 type Name struct {
 	Display   string    // as typed, in composed form (NFC) and normal width
-	Key       string    // PRECIS UsernameCaseMapped form; names with equal keys are the same
-	Skeletons [2]string // look-alike forms of Display and of the case-folded Key (ς is σ, ß is ss)
+	Key       string    // PRECIS UsernameCaseMapped form; two nicknames are the same if their keys are equal
+	Skeletons [2]string // look-alike forms of the display form and of the case-folded key (ς folds to σ, ß to ss)
 }
 
-// Alike reports whether a and b are the same name or look the same: their keys are equal, or a
-// skeleton of a equals a skeleton of b.
+// Alike reports whether a and b are the same nickname or look the same. That is the case if their keys are equal or
+// they share a skeleton.
 func Alike(a, b Name) bool {
 	if a.Key == b.Key {
 		return true
@@ -198,12 +199,13 @@ func dropHiddenMarks(s string) string {
 	}, s)
 }
 
-// errNotAllowed returns the error for a character that names cannot contain.
+// errNotAllowed returns the error for a character that nicknames cannot contain.
 func errNotAllowed(r rune) error {
 	return &Error{"%s cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.", quoteRune(r)}
 }
 
-// Error is a translatable error returned by Parse. Format is the English format string, and About is its argument.
+// Error is a translatable error returned by Parse. It holds an English format string (Format) and its argument
+// (About).
 type Error struct{ Format, About string }
 
 func (e *Error) Error() string { return fmt.Sprintf(e.Format, e.About) }
@@ -256,8 +258,7 @@ func errTooLong(s string) error {
 	return errWithSyntaxHint(lang.New("That name has %d letters.", n))
 }
 
-// explainPRECISFailure returns the error for a name that PRECIS rejects and that passed all other
-// rules.
+// explainPRECISFailure returns the error for a nickname that passes all other rules but is rejected by PRECIS.
 func explainPRECISFailure(s string) error {
 	var left, right bool
 	for _, r := range s {

@@ -49,7 +49,7 @@ func TestDifferentNamesAreNotAlike(t *testing.T) {
 	}
 }
 
-func TestDisplayKeepsCaseAndIsComposed(t *testing.T) {
+func TestDisplayFormPreservesCaseAndIsNFC(t *testing.T) {
 	for in, want := range map[string]string{"McKay": "McKay", "ＭｃＫａｙ": "McKay", "u\u0308": "ü", "ｶﾞｷﾞ": "ガギ"} {
 		if got := mustParse(t, in).Display; got != want {
 			t.Errorf("%q is shown as %q, want %q", in, got, want)
@@ -110,7 +110,7 @@ func TestNameMayHave24Letters(t *testing.T) {
 	}
 }
 
-func TestReservedNames(t *testing.T) {
+func TestServiceNicknamesAndLookAlikesAreReserved(t *testing.T) {
 	for _, s := range []string{"admin", "Admin", "ADMIN", "аdmin", "operator", "0perator", "server", "moniker", "Moniker", "system", "ѕystem", "root", "r00t", "ｒｏｏｔ"} {
 		if !Reserved(mustParse(t, s)) {
 			t.Errorf("%s is not reserved", s)

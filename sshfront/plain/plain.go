@@ -106,7 +106,7 @@ func read(r io.Reader, limit int, d Decoder) (string, error) {
 
 // UnreadableError identifies a line that contains undecodable bytes.
 type UnreadableError struct {
-	Line int    // counts from 1
+	Line int    // 1-based line number
 	Text string // the line, with undecodable bytes replaced by U+FFFD
 }
 

@@ -37,7 +37,7 @@ type terminal struct {
 	afterCR bool // a CR just ended a line, so a following LF is ignored
 
 	line    []rune
-	cursor  int  // at most len(line)
+	cursor  int  // cursor position in the line buffer, at most len(line)
 	redrawn bool // the line was overwritten, so trailing spaces are only padding
 	// erasePending defers erasing the line until more text is written. With colour enabled, grep emits an erase
 	// between the CR and the LF of a CRLF line, and that line must not be lost.

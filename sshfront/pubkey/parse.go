@@ -18,7 +18,7 @@ const (
 	// MaxInput is the maximum number of bytes of key input that a caller should read. It is enough for 20,000
 	// 4,096-bit RSA keys.
 	MaxInput = 16 << 20
-	// maxRows is how many rows a wrapped key may have.
+	// maxRows is the maximum number of lines over which one key may be wrapped.
 	maxRows = 256
 
 	beginBlock = "---- BEGIN SSH2 PUBLIC KEY ----"

@@ -143,7 +143,7 @@ func TestParseWordsAgreesWithParseOrFails(t *testing.T) {
 	})
 }
 
-func TestSeveralKeysAsArguments(t *testing.T) {
+func TestParseWordsSplitsArgumentsIntoKeys(t *testing.T) {
 	a, b := newEd25519TestKey(1), newEd25519TestKey(2)
 	for _, c := range []struct {
 		args []string

@@ -9,43 +9,43 @@ import (
 
 // These are the values of the Event field. Their comments refer to the other fields of the Event type.
 const (
-	Message      = "message"         // a room message, or a direct message if To is set; in history it may be edited or deleted
-	Edited       = "edited"          // the message with ID Of was changed to Text
-	Deleted      = "deleted"         // the message with ID Of was deleted; By is set unless its author deleted it
-	Cleared      = "cleared"         // By deleted the user's newest messages in Room (all of them from feature level 3); Text is the count
+	Message      = "message"         // a room message, or a direct message if the To field is set; in history it may be edited or deleted
+	Edited       = "edited"          // a message was edited; the Of field has its ID, and the Text field its new text
+	Deleted      = "deleted"         // the message in the Of field was deleted; the By field is set unless its author deleted it
+	Cleared      = "cleared"         // an operator deleted the user's newest messages in the room (all since feature level 3); the Text field has the count
 	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
-	RoomDeleted  = "room deleted"    // the operator By erased all messages in Room
-	Reacted      = "reacted"         // the user added the reaction Text to message Of, whose author is To
+	RoomDeleted  = "room deleted"    // an operator erased all messages in the room
+	Reacted      = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author
 	Unreacted    = "unreacted"       // the user removed a reaction
-	Joined       = "joined"          // the user joined Room
-	Left         = "left"            // the user left Room; Why is set if they were removed
+	Joined       = "joined"          // the user joined the room
+	Left         = "left"            // the user left the room; the Why field is set if they were removed
 	Connected    = "connected"       // a session of the user began
 	Disconnected = "disconnected"    // a session of the user ended
-	Renamed      = "renamed"         // Old was renamed to Nick; follows "disconnected" for Old and "connected" for Nick
-	Topic        = "topic"           // the topic of Room was set to Text, or removed if Text is empty
-	Private      = "private"         // Room is for members and invited users only
-	Public       = "public"          // Room is open to everybody
-	Registered   = "registered only" // only registered users may enter Room and write there
-	ForAll       = "for all"         // Room is not limited to registered users
-	ReadOnly     = "read-only"       // only the operators of Room may write there
-	Writable     = "writable"        // Room is not read-only
-	Slow         = "slow"            // the slow mode interval of Room was set to For; zero turns slow mode off
-	Retention    = "retention"       // Room's retention period is For, or none if Text is "nothing"; otherwise the cluster default
-	RoomGiven    = "room given"      // the user became an operator of Room
-	RoomTaken    = "room taken"      // the user is no longer an operator of Room
-	Invited      = "invited"         // the user named in To was invited to Room
-	Uninvited    = "uninvited"       // an invitation to Room was withdrawn
-	Muted        = "muted"           // the reader was muted, in Room or cluster-wide
+	Renamed      = "renamed"         // the user changed nickname; sent after "disconnected" for the old one (Old field) and "connected" for the new one
+	Topic        = "topic"           // the room's topic changed; the Text field is empty if the topic was removed
+	Private      = "private"         // the room is for members and invited users only
+	Public       = "public"          // the room is open to all users
+	Registered   = "registered only" // only registered users may enter the room and post there
+	ForAll       = "for all"         // the room is not limited to registered users
+	ReadOnly     = "read-only"       // only room operators may post in the room
+	Writable     = "writable"        // the room is not read-only
+	Slow         = "slow"            // the room's slow mode interval (For field) changed; zero turns slow mode off
+	Retention    = "retention"       // the room's retention period (For field) changed; if absent, the cluster default applies unless the Text field is "nothing"
+	RoomGiven    = "room given"      // the user became an operator of the room
+	RoomTaken    = "room taken"      // the user is no longer an operator of the room
+	Invited      = "invited"         // the user in the To field was invited to the room
+	Uninvited    = "uninvited"       // an invitation to the room was withdrawn
+	Muted        = "muted"           // the reader was muted, in the room or cluster-wide
 	Unmuted      = "unmuted"         // the reader was unmuted
-	Banned       = "banned"          // the reader was banned from Room (duration in For); "left" follows if they were a member
-	Unbanned     = "unbanned"        // the reader may join Room again
-	Motd         = "motd"            // the message of the day was set to Text
-	Called       = "called"          // a user ran Command in Room with the arguments Text; sent only to the bot named in To
+	Banned       = "banned"          // the reader was banned from the room (duration in the For field); "left" follows if they were a member
+	Unbanned     = "unbanned"        // the reader may join the room again
+	Motd         = "motd"            // the message of the day (Text field) changed
+	Called       = "called"          // a user ran a bot command, with the arguments in the Text field; sent only to the bot in the To field
 	Skipped      = "skipped"         // events were lost because the reader or its node was too slow
 )
 
-// Event is the JSON form of an event that the reader may see. Nick and Owner identify the user who acted or, if By is
-// set, the user who was affected.
+// Event is the JSON form of an event that the reader may see. The Nick and Owner fields identify the user who acted.
+// If the By field is set, they identify the user who was affected instead.
 type Event struct {
 	Event     string      `json:"event"`
 	ID        ID          `json:"id,omitzero"`
@@ -82,7 +82,7 @@ type Quote struct {
 	Nick    string `json:"nick,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Emote   bool   `json:"emote,omitempty"`
-	Cut     bool   `json:"cut,omitempty"`     // Text was truncated
+	Cut     bool   `json:"cut,omitempty"`     // the quoted text was truncated
 	Missing string `json:"missing,omitempty"` // why there is no text: Deleted, Ignored or NotKept
 }
 

@@ -121,8 +121,8 @@ type Room struct {
 	More      bool   `json:"more,omitempty"`      // there may be more unread messages than were counted
 }
 
-// OfRoom returns the record of a room. It returns false if the room does not exist or the reader cannot see it.
-// Connected is left zero, because counting in a large room would hold the state's lock for too long.
+// OfRoom returns the record of a room. It returns false if the room does not exist or the reader cannot see it. The
+// Connected field is left zero, because counting in a large room would hold the state's lock for too long.
 func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	r, _ := st.Rooms().Room(name)
 	if !st.Sees(name, reader) {

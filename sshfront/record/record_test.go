@@ -21,7 +21,7 @@ const (
 
 // The JSON encoding of events is a stable API. Fields may be added to these expectations, but existing fields must
 // not change.
-func TestEventsAsJSON(t *testing.T) {
+func TestEventJSONEncodingIsStable(t *testing.T) {
 	posted := id.Event{Index: 1041, Sub: 2}
 	private := room.Conversation(alice, bob)
 	for _, c := range []struct {
@@ -86,7 +86,7 @@ func checkEvent(t *testing.T, e *turn.Event, want string) {
 	}
 }
 
-func TestHistoryMessagesAsJSON(t *testing.T) {
+func TestHistoryMessageJSONEncodingIsStable(t *testing.T) {
 	m := history.Message{ID: id.Event{Index: 1042, Sub: 1}, Wall: 1_790_000_000_000_000, From: alice, Nick: "alice", Text: "hi", Edited: true}
 	m.Reactions = []history.Reaction{{Text: "+1", Who: []id.Identity{bob}}}
 	checkJSON(t, OfMessage("#lobby", m),
@@ -115,7 +115,7 @@ func checkJSON(t *testing.T, e Event, want string) {
 	}
 }
 
-func TestIDParsing(t *testing.T) {
+func TestIDRoundTripsAndRejectsMalformedText(t *testing.T) {
 	for _, bad := range []string{"1", "-", "1-", "-1", "1-2-3", "a-1", "1-4294967296", " 1-1", "+1-1"} {
 		var i ID
 		if i.UnmarshalText([]byte(bad)) == nil {

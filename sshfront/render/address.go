@@ -123,11 +123,11 @@ func isPath(word string, isNickname func(string) bool) bool {
 		return true
 	}
 	parts := strings.Split(strings.TrimPrefix(word, "w/"), "/")
-	choice := true
+	isAlternatives := true
 	for i := 1; i < len(parts); i++ {
-		choice = choice && !isSpacedScript(lastRune(parts[i-1])) && !isSpacedScript(firstRune(parts[i]))
+		isAlternatives = isAlternatives && !isSpacedScript(lastRune(parts[i-1])) && !isSpacedScript(firstRune(parts[i]))
 	}
-	if choice { // choice is also true if word has no slash
+	if isAlternatives { // also true if the word has no slash
 		return false
 	}
 	for i, part := range parts {

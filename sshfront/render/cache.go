@@ -30,7 +30,7 @@ func NewCache() *Cache {
 	return c
 }
 
-// Said is the content of a message, which is the same for all readers.
+// Said holds the content of a chat message, which is the same for all users who view it.
 type Said struct {
 	Clock string
 	Name  string
@@ -43,17 +43,17 @@ type Said struct {
 	// empty, Quote instead explains why the original is unavailable.
 	Quote, QuoteBy string
 
-	Verbatim bool // the text is shown without markup and emoji, whatever the reader's settings
+	Verbatim bool // the text is shown without markup and emoji, regardless of the user's settings
 }
 
-// cacheKey holds everything that the drawing of a cached message depends on.
+// cacheKey holds every input that affects how a cached message is rendered.
 type cacheKey struct {
 	line  Said
 	style styleKey
 }
 
-// styleKey holds the fields of Style that change how a cached message is drawn. Cached
-// messages never mention the reader and have no search words.
+// styleKey holds the fields of Style that affect how a cached message is rendered. Cached messages never mention the
+// viewing user and have no search words.
 type styleKey struct {
 	width                                       int
 	color, few, wide, noMarkdown, noEmoji, crlf bool

@@ -130,7 +130,7 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	for i := range reflect.TypeFor[Style]().NumField() {
 		switch name := reflect.TypeFor[Style]().Field(i).Name; name {
 		case "Name", "Keywords", "Words": // only matter for messages that are not cached
-		case "Zone", "Lang": // only matter for the clock, which is part of Said
+		case "Zone", "Lang": // these fields affect only the timestamp, which is in the cache key as Said.Clock
 		default:
 			names = append(names, strings.ToLower(name))
 		}
@@ -145,7 +145,7 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	}
 }
 
-// The cache keeps only messages that many readers see in the same way, and has a maximum size.
+// The cache stores only messages that look the same to many users, and has a maximum size.
 func TestCacheIsBounded(t *testing.T) {
 	c := NewCache()
 	st := Style{Width: 80, Color: true, Name: "alice"}

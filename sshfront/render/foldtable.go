@@ -20,7 +20,7 @@ var loadFoldTable = sync.OnceValue(newFoldTable)
 
 // foldRule describes how Fold treats one character.
 type foldRule struct {
-	text     string // replaces the character if changes is set
+	text     string // the replacement for the character; used only if the changes field is true
 	changes  bool
 	composes bool // NFC may compose the result with the preceding letter or reorder it with another mark
 }
@@ -28,7 +28,7 @@ type foldRule struct {
 // foldTable holds precomputed fold rules for the first two Unicode planes. Rules for the other planes are rarely
 // needed and are computed on demand.
 type foldTable struct {
-	index [0x20000]uint16 // maps each rune to its index in list
+	index [0x20000]uint16 // maps each rune to the position of its rule in the list field
 	list  []foldRule
 	plain map[rune]string // explicit replacements from plainforms.txt
 }

@@ -40,7 +40,8 @@ func Left(d time.Duration) string {
 	return Ago(max(d, 0) + unit - 1)
 }
 
-// Exact formats d with more precision than Ago, as in "8.8 s", "8 min 12 s" or "1 h 12 min". It rounds down.
+// Exact formats d with more precision than the Ago function, as in "8.8 s", "8 min 12 s" or "1 h 12 min". It rounds
+// down.
 func Exact(d time.Duration) string {
 	switch {
 	case d < time.Minute:

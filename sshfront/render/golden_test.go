@@ -36,7 +36,7 @@ func sampleConversation(st Style) []byte {
 	return Text(d, st, "alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then 10 min of grace")
 }
 
-func TestConversationInAllThemesAndWidths(t *testing.T) {
+func TestConversationMatchesGoldenInAllThemesAndWidths(t *testing.T) {
 	reader := markup.NewReader(func() time.Time { return time.Time{} })
 	styles := map[string]Style{
 		"auto": {Color: true}, "light": {Color: true, Theme: Light}, "dark": {Color: true, Theme: Dark}, "mono": {Color: true, Theme: Mono},

@@ -13,8 +13,8 @@ import (
 
 // Work limits for one MentionSearch.
 const (
-	maxLookups       = 1_000   // nickname lookups, each of which locks the state machine
-	maxExaminedBytes = 1 << 20 // total size of the texts that contain a candidate match
+	maxLookups       = 1_000   // max number of nickname lookups, each of which locks the state machine
+	maxExaminedBytes = 1 << 20 // max total size of the texts that contain a candidate match
 )
 
 // MentionSearch finds mentions of one user in many texts, within a shared work budget. Once the budget is exhausted,
@@ -25,7 +25,7 @@ type MentionSearch struct {
 	OtherNames string // the user's other nicknames, separated by spaces
 	Keywords   string // space-separated keywords, which match anywhere as whole words
 	NeedsSign  bool   // match only @nickname, and only outside code
-	Rivals     Rivals // may be nil
+	Rivals     Rivals // recognizes other users' nicknames that fold to the same string; may be nil
 
 	lookups, examined int
 }
@@ -39,12 +39,12 @@ type Rivals interface {
 // Reset restores the full work budget.
 func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 
-// In reports whether text mentions the nickname. The nickname must be a word of its own, in any spelling that Fold makes
-// equal, and not part of a link or an address. Without @, it must not be part of a path or of code either. A verbatim
-// text has no markup, so it contains no code.
+// In reports whether text mentions the nickname. Spellings are compared after folding (see Fold). The nickname must
+// be a separate word, and must not be part of a link or an address. Without a leading @, it must not be part of a
+// path or of code either. A verbatim text has no markup, so it contains no code.
 //
 // Chinese and Japanese have no spaces around a nickname, and Korean appends particles. In these scripts the nickname
-// counts unless it is part of a longer nickname for which present returns true. present may be nil.
+// counts unless it is part of a longer nickname for which isPresent returns true. isPresent may be nil.
 func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer string) bool) bool {
 	for range s.allMentions(text, verbatim, isPresent) {
 		return true

@@ -12,7 +12,7 @@ func isTestNickname(name string) bool {
 	return slices.Contains(strings.Fields("bob john.doe alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
 }
 
-func TestMentionDetectionAcrossScriptsAndContexts(t *testing.T) {
+func TestMentionsAreDetectedAcrossScriptsButNotInAddresses(t *testing.T) {
 	for name, c := range map[string]struct{ yes, no []string }{
 		"bob": {
 			yes: []string{

@@ -24,7 +24,7 @@ const (
 	narrowWidth    = 60 // below this terminal width, message text starts in a new row
 	narrowIndent   = 2  // indent of message text on a narrow terminal
 	maxMarkerCells = 80 // maximum width of a separator line
-	tabCells       = 8  // distance of tab stops
+	tabCells       = 8  // distance between tab stops
 	quoteCells     = 64 // maximum width of the quote above a reply
 	maxLabel       = 12 // maximum length in bytes of the label in a "label  text" line
 )
@@ -34,15 +34,15 @@ const QuoteSign = "↳ "
 
 // Style describes the viewing user's terminal and display settings.
 type Style struct {
-	Width      int            // in cells; 0 means no terminal, and no wrapping
+	Width      int            // terminal width in cells; 0 means that there is no terminal, so text is not wrapped
 	Color      bool           // if false, no escape sequences are used
 	Few        bool           // the terminal has 16 colours, not 256
-	Wide       bool           // the terminal draws ambiguous characters such as “ in two cells
-	Theme      Theme          // zero is Auto
+	Wide       bool           // the terminal draws ambiguous-width characters such as “ in two cells
+	Theme      Theme          // the colour scheme; defaults to the Auto theme
 	Ground     Ground         // the terminal's background, if known
-	Stamps     Stamps         // zero is StampsOn
+	Stamps     Stamps         // the timestamp format; defaults to StampsOn
 	NoMarkdown bool           // messages are shown as typed
-	NoEmoji    bool           // short codes of emoji are shown as typed
+	NoEmoji    bool           // emoji shortcodes are shown as typed
 	Name       string         // the user's nickname, shown in bold where it is mentioned
 	Keywords   string         // the user's space-separated keywords, shown in bold
 	Words      []string       // search words, shown in bold even inside longer words
@@ -177,8 +177,8 @@ func splitPlainLines(text string) (lines []markup.Line) {
 	return lines
 }
 
-// withNote returns lines followed by note. It does not change lines, because they are shared
-// with other readers.
+// withNote returns the given lines with the server annotation appended. It does not modify its input, which is shared
+// between users.
 func withNote(lines []markup.Line, note string) []markup.Line {
 	if len(lines) > 1 {
 		return append(slices.Clip(lines), markup.Line{Text: note, Runs: []markup.Run{{End: len(note), Face: markup.Faint}}})

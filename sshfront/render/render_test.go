@@ -29,7 +29,7 @@ func shortConversation(width int) string {
 	return string(Text(d, st, "alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then 10 min of grace"))
 }
 
-func TestConversationAt80Columns(t *testing.T) {
+func TestConversationWrapsAt80Columns(t *testing.T) {
 	checkOutput(t, shortConversation(80), `
 10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 ------------------------------------------
@@ -50,7 +50,7 @@ alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then 10 min of grace
 `)
 }
 
-func TestConversationAt60Columns(t *testing.T) {
+func TestConversationWrapsAt60Columns(t *testing.T) {
 	checkOutput(t, shortConversation(60), `
 10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 ----------------------
@@ -74,7 +74,7 @@ alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then
 `)
 }
 
-func TestConversationAt40Columns(t *testing.T) {
+func TestConversationWrapsAt40Columns(t *testing.T) {
 	checkOutput(t, shortConversation(40), `
 10:30    carol
   then I will sleep
@@ -225,7 +225,7 @@ func TestRemainingTimeRoundsUp(t *testing.T) {
 	}
 }
 
-func TestClockIncludesDayWhenNeeded(t *testing.T) {
+func TestFormattedTimeIncludesDayUnlessToday(t *testing.T) {
 	now := time.Date(2026, 1, 8, 0, 30, 0, 0, time.UTC) // a Thursday
 	east := Style{Zone: time.FixedZone("", 2*3600)}
 	for _, c := range []struct {
@@ -242,7 +242,7 @@ func TestClockIncludesDayWhenNeeded(t *testing.T) {
 	}
 }
 
-func TestStampFollowsClockStyle(t *testing.T) {
+func TestTimestampUsesConfiguredFormat(t *testing.T) {
 	now := time.Date(2026, 1, 8, 0, 30, 7, 0, time.UTC)
 	for _, c := range []struct {
 		stamps Stamps

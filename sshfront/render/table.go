@@ -17,9 +17,9 @@ const minTruncatedWidth = 12
 // Table is a table with a header.
 type Table struct {
 	Columns []Column
-	Rows    [][]string // each has a cell for every column
+	Rows    [][]string // each row has one cell per column
 
-	// Bold reports whether a cell is bold. If it is nil, no cell is.
+	// Bold reports whether a cell is bold. If the function is nil, no cell is bold.
 	Bold func(row, col int) bool
 }
 

@@ -31,17 +31,17 @@ func (t Theme) String() string { return Themes()[t] }
 // Stamps selects the format of the timestamp at the start of each line.
 type Stamps uint8
 
-// The clock styles. The zero value is StampsOn.
+// The timestamp formats. The zero value is StampsOn.
 const (
 	StampsOn      Stamps = iota // 10:31
 	StampsSeconds               // 10:31:07
-	StampsOff                   // no time and no clock column
+	StampsOff                   // no timestamp column
 )
 
-// ClockStyles returns the names of the clock styles, as users enter them.
+// ClockStyles returns the names of the timestamp formats, as users enter them.
 func ClockStyles() []string { return []string{"on", "seconds", "off"} }
 
-// ClockStyleNamed returns the clock style with this name.
+// ClockStyleNamed returns the timestamp format with the given name.
 func ClockStyleNamed(name string) (Stamps, bool) {
 	i := slices.Index(ClockStyles(), name)
 	return Stamps(max(i, 0)), i >= 0
@@ -49,7 +49,7 @@ func ClockStyleNamed(name string) (Stamps, bool) {
 
 func (s Stamps) String() string { return ClockStyles()[s] }
 
-// columnWidth returns the width of the clock column.
+// columnWidth returns the width of the timestamp column.
 func (s Stamps) columnWidth() int { return [...]int{5, 8, 0}[s] }
 
 // Ground is the brightness of a terminal's background.
@@ -62,8 +62,8 @@ const (
 	OnDark
 )
 
-// GroundOf returns the Ground for a background colour as terminals report it, such as
-// rgb:ffff/ffff/dddd. It returns Unknown if the colour is invalid, or neither light nor dark.
+// GroundOf classifies a terminal's reported background colour, such as rgb:ffff/ffff/dddd, as light or dark. It
+// returns Unknown if the colour is invalid, or neither light nor dark.
 func GroundOf(color string) Ground {
 	_, color, _ = strings.Cut(color, ":")
 	parts := strings.Split(color, "/")
@@ -99,7 +99,7 @@ func (st Style) background() Ground {
 	return st.Ground
 }
 
-// Colors is the number of different name colours.
+// Colors is the number of different nickname colours.
 const Colors = 12
 
 // appendColor appends the sequence for colour i. It appends nothing if i is negative or the
@@ -117,9 +117,9 @@ func (st Style) appendColor(dst []byte, i int) []byte {
 	return st.appendColor256(dst, st.background().colors256()[i%Colors])
 }
 
-// colors256 returns the name colours as numbers of the 256-colour palette. Each index has a
-// similar hue for every background. The contrast is at least 4.5:1 on a known background, else
-// 3:1 on both black and white.
+// colors256 returns the nickname colours as indexes into the 256-colour palette. Each entry has a similar hue on
+// every background. The contrast is at least 4.5:1 on a known background, and otherwise at least 3:1 on both black
+// and white.
 func (g Ground) colors256() [Colors]int {
 	switch g {
 	case OnLight:

@@ -65,7 +65,7 @@ func srgbToLinear(v int) float64 {
 	return math.Pow((c+0.055)/1.055, 2.4)
 }
 
-func TestThemesAndClockStylesAreFoundByName(t *testing.T) {
+func TestThemesAndTimestampFormatsAreFoundByName(t *testing.T) {
 	for i, name := range Themes() {
 		if th, ok := ThemeNamed(name); !ok || th != Theme(i) || th.String() != name {
 			t.Errorf("%s: %v, %v", name, th, ok)
@@ -84,14 +84,14 @@ func TestThemesAndClockStylesAreFoundByName(t *testing.T) {
 	}
 }
 
-func TestMonoHasNoColor(t *testing.T) {
+func TestMonoThemeHasNoColor(t *testing.T) {
 	got := string(Message(nil, Style{Width: 80, Color: true, Theme: Mono}, "10:30", ' ', "bob", 0, "hi", "", true))
 	if want := "\x1b[2m10:30\x1b[m      \x1b[1mbob\x1b[m  hi\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
 
-func TestClockColumnFitsClockStyle(t *testing.T) {
+func TestTimestampColumnWidthMatchesFormat(t *testing.T) {
 	long := strings.Repeat("word ", 16) + "end"
 	for _, c := range []struct {
 		stamps      Stamps

@@ -24,7 +24,7 @@ type lineWrapper struct {
 
 	src  string       // the current line
 	runs []markup.Run // style runs of src that are not written yet
-	face markup.Face  // the current face
+	face markup.Face  // the text style that is currently active
 }
 
 // writePlainLines appends all lines of s. The first one continues the current row.
@@ -224,7 +224,7 @@ func (w *lineWrapper) hardWrapWord(from, to, margin int) {
 	}
 }
 
-// writeStyledRange appends src[from:to] with its faces. It must be called in the order of the text.
+// writeStyledRange appends src[from:to] with its styles. Ranges must be written in increasing order.
 func (w *lineWrapper) writeStyledRange(from, to int) {
 	for len(w.runs) > 0 && from < to {
 		r := w.runs[0]
@@ -255,7 +255,7 @@ func (w *lineWrapper) setFace(f markup.Face) {
 // fits reports whether the row has room for n more cells.
 func (w *lineWrapper) fits(n int) bool { return w.st.Width <= 0 || w.col+n <= w.st.Width }
 
-// startRow starts a new row. Faces are switched off, so that the indent has none.
+// startRow starts a new row. It resets the text style, so that the indent is unstyled.
 func (w *lineWrapper) startRow(indent int) {
 	w.setFace(0)
 	w.dst = appendSpaces(w.st.endRow(w.dst), indent)

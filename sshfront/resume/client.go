@@ -21,7 +21,7 @@ const (
 	escPause            = 50 * time.Millisecond // delay after which a lone Esc counts as a key
 	defaultTimeoutTicks = 12                    // ticks to wait for a keepalive reply
 	keepaliveTicks      = 12                    // ticks between keepalives while no input is pending
-	maxTyped            = 64 << 10              // max unacknowledged input bytes before the client stops reading keys
+	maxUnackedBytes     = 64 << 10              // max unacknowledged input bytes before the client stops reading keys
 )
 
 // Run returns these exit statuses in addition to those of a session.
@@ -67,16 +67,16 @@ type client struct {
 	size     size
 
 	state         rawState  // the latest State received from a node
-	typed         []byte    // input that no node has acknowledged in a State yet
-	typedAt       time.Time // when input last arrived
-	typedOffset   int64     // offset of typed[0] in the whole input stream
-	sent          int       // length of the prefix of typed that was sent to the current node
+	unacked       []byte    // input that no node has acknowledged yet
+	lastInputAt   time.Time // when input last arrived
+	unackedOffset int64     // offset of the first unacknowledged byte in the whole input stream
+	sent          int       // number of unacknowledged bytes already sent to the current node
 	pendingOutput []byte    // output whose State has not arrived yet
 	ending        *Ending
 
-	link             *nodeSession       // nil while there is no node
+	link             *nodeSession       // the session on the current node; nil while there is no node
 	next             *node              // the node to switch to once the current session ends
-	stopSearch       context.CancelFunc // nil unless there is a search
+	stopSearch       context.CancelFunc // cancels the search for a new node; nil if no search is running
 	refusal          error              // set once all configured nodes permanently refuse the client in the current search
 	learnedMayAccept bool               // a learned node may still accept the terminal in the current search
 	learnedErr       error              // non-network errors from learned nodes in the current search
@@ -133,7 +133,7 @@ func (c *client) loop() {
 			frames = c.link.frames
 		}
 		keys := c.terminal.Keys
-		if len(c.typed) >= maxTyped {
+		if len(c.unacked) >= maxUnackedBytes {
 			keys = nil
 		}
 		select {
@@ -199,22 +199,22 @@ func (c *client) handleInput(p []byte) {
 	if string(p) == "\r" {
 		p = []byte{'\r', Pause}
 	}
-	if bytes.HasSuffix(c.typed, []byte{0x1b}) && time.Since(c.typedAt) >= escPause {
+	if bytes.HasSuffix(c.unacked, []byte{0x1b}) && time.Since(c.lastInputAt) >= escPause {
 		p = append([]byte{Pause}, p...)
 	}
-	c.typed, c.typedAt = append(c.typed, p...), time.Now()
+	c.unacked, c.lastInputAt = append(c.unacked, p...), time.Now()
 	if c.local != nil {
 		c.local.handleInput(p)
 	}
-	c.sendTyped()
+	c.sendUnackedInput()
 }
 
-// sendTyped sends the input that the current node has not received yet. It sends nothing before the first State
+// sendUnackedInput sends the input that the current node has not received yet. It sends nothing before the first State
 // arrives, because without a State the next node could not tell what the first node had processed.
-func (c *client) sendTyped() {
-	if c.link != nil && len(c.state) > 0 && c.sent < len(c.typed) {
-		c.link.write(bytes.Clone(c.typed[c.sent:]))
-		c.sent = len(c.typed)
+func (c *client) sendUnackedInput() {
+	if c.link != nil && len(c.state) > 0 && c.sent < len(c.unacked) {
+		c.link.write(bytes.Clone(c.unacked[c.sent:]))
+		c.sent = len(c.unacked)
 	}
 }
 
@@ -248,12 +248,12 @@ func (c *client) handleFrame(f frame) {
 		c.pendingOutput = c.pendingOutput[:0]
 		var typed Typed
 		_ = c.state.decodeField("typed", &typed)
-		if n := int(typed.Taken - c.typedOffset); n > 0 && n <= c.sent {
-			c.typed = c.typed[n:]
+		if n := int(typed.Taken - c.unackedOffset); n > 0 && n <= c.sent {
+			c.unacked = c.unacked[n:]
 			c.sent = c.sent - n
-			c.typedOffset = typed.Taken
+			c.unackedOffset = typed.Taken
 		}
-		c.sendTyped()
+		c.sendUnackedInput()
 		c.searchIfNodeUnhealthy()
 	case End:
 		var e Ending
@@ -421,7 +421,7 @@ func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
 	if at != c.size {
 		l.resize(c.size)
 	}
-	c.sendTyped()
+	c.sendUnackedInput()
 }
 
 // tick sends keepalives, and closes the connection if the node does not reply in time. It counts ticks instead of
@@ -437,7 +437,7 @@ func (c *client) tick() {
 	}
 	if !l.keepalivePending {
 		l.idleTicks++
-		if l.idleTicks < keepaliveTicks && len(c.typed) == 0 {
+		if l.idleTicks < keepaliveTicks && len(c.unacked) == 0 {
 			return
 		}
 		l.keepalivePending = true

@@ -251,7 +251,7 @@ func TestKeepalivesAreInfrequentUnlessInputIsPending(t *testing.T) {
 	}
 	defer conn.Close()
 	for typed, want := range map[string]int{"": 2, "a": 2 * keepaliveTicks} {
-		c := &client{ctx: t.Context(), events: make(chan func()), link: &nodeSession{node: &node{conn: conn}}, typed: []byte(typed)}
+		c := &client{ctx: t.Context(), events: make(chan func()), link: &nodeSession{node: &node{conn: conn}}, unacked: []byte(typed)}
 		questions := 0
 		for range 2 * keepaliveTicks {
 			c.tick()

@@ -8,12 +8,12 @@ import (
 
 // These are the size limits of a State. They are well above what a node writes, to leave headroom for later releases.
 const (
-	maxValues = 16_000   // members of all lists and objects, unknown ones included
-	maxReads  = 4000     // places in Shown
-	maxRows   = 1000     // entries in the prompt history, and rows in each part of the screen
-	maxLines  = 128      // entries in each list in Typed, in Drafts and in Who.Sessions
-	maxText   = 64 << 10 // bytes of a line or a row
-	maxName   = 1 << 10  // bytes of a name, a place or an id
+	maxValues = 16_000   // max total elements of all JSON arrays and objects, including unknown fields
+	maxReads  = 4000     // max read positions in Shown.Reads
+	maxRows   = 1000     // max entries in the prompt history, and max rows in each part of the screen
+	maxLines  = 128      // max entries in State.Drafts, in Who.Sessions and in each list of State.Typed
+	maxText   = 64 << 10 // max bytes of a line or a row
+	maxName   = 1 << 10  // max bytes of a nickname, a place name or an ID
 )
 
 // Decode parses a State received from a client. Empty data yields an empty State. Decode refuses a State in which a

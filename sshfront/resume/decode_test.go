@@ -103,7 +103,7 @@ func FuzzDecodeState(f *testing.F) {
 		runtime.ReadMemStats(&before)
 		state, err := Decode(data)
 		runtime.ReadMemStats(&after)
-		limit := 64<<10 + min(200*len(data), 4<<20) + 24*len(data) // a byte that is not UTF-8 becomes three
+		limit := 64<<10 + min(200*len(data), 4<<20) + 24*len(data) // each invalid UTF-8 byte decodes to a three-byte replacement character
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(limit) {
 			t.Fatalf("%d bytes of input took %d of memory", len(data), spent)
 		}

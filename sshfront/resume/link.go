@@ -123,7 +123,7 @@ func (l *nodeSession) sendLoop() {
 }
 
 func (l *nodeSession) write(p []byte) {
-	l.enqueue(func() { _, _ = l.ch.Write(p) }) // an error means that the connection is over
+	l.enqueue(func() { _, _ = l.ch.Write(p) }) // an error means that the connection has closed
 }
 
 func (l *nodeSession) resize(to size) {

@@ -26,7 +26,7 @@ type offlineEditor struct {
 	shown   line.Live // what the last node had drawn
 	entered []string  // entered lines and place-switching keys, shown as pending
 	unsent  []string  // entered lines, and the drafts that place-switching keys set aside
-	reason  string    // why there is no node
+	reason  string    // why the client is not connected to a node
 }
 
 func (c *client) startOfflineEditor(reason string) {
@@ -38,7 +38,7 @@ func (c *client) startOfflineEditor(reason string) {
 	l.ed = line.Follow(l.shown)
 	l.ed.SetLang(l.lang)
 	l.ed.Resize(c.size.width, c.size.height)
-	l.handleInput(c.typed)
+	l.handleInput(c.unacked)
 }
 
 // handleInput feeds input to the line editor and redraws.

@@ -11,8 +11,8 @@ import (
 
 // These are the SSH requests that only moniker chat sends.
 const (
-	ReadyRequest  = "ready@moniker"  // global request; the reply is a Ready
-	NodesRequest  = "nodes@moniker"  // global request; the reply is a Nodes
+	ReadyRequest  = "ready@moniker"  // global request that asks whether the node can serve a terminal; see the Ready type
+	NodesRequest  = "nodes@moniker"  // global request that asks for the addresses of all nodes; see the Nodes type
 	StateRequest  = "state@moniker"  // channel request that carries a chunk of the State as JSON
 	ResumeRequest = "resume@moniker" // channel request that replaces "shell"
 )
@@ -45,7 +45,7 @@ type Kind byte
 const (
 	Output Kind = 'o' // bytes for the terminal, which are written once the next Fields frame arrives
 	Fields Kind = 's' // the fields of the State that have changed, in JSON
-	End    Kind = 'e' // the session has ended; the payload is an Ending as JSON
+	End    Kind = 'e' // the session has ended; the payload is a JSON-encoded Ending
 )
 
 // Ending says how a session has ended.
@@ -61,7 +61,7 @@ func AppendFrame(dst []byte, k Kind, payload []byte) []byte {
 	return append(dst, payload...)
 }
 
-// AppendJSON appends a frame with v in JSON.
+// AppendJSON appends a frame whose payload is the JSON encoding of v.
 func AppendJSON(dst []byte, k Kind, v any) []byte {
 	payload, err := json.Marshal(v)
 	if err != nil {

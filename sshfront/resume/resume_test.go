@@ -196,7 +196,7 @@ func TestInputIsEchoedWhileDisconnected(t *testing.T) {
 	})
 }
 
-// A node that has lost the majority hands its terminals over while it still runs.
+// A node that has lost its quorum hands its terminals over to another node, even though it is still running.
 func TestTerminalFailsOverWhenNodeLosesQuorum(t *testing.T) {
 	w := fakecluster.New(t)
 	var cut atomic.Bool
@@ -248,7 +248,7 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	alice.WaitForText("#lobby alice> ")
 	alice.Type("/join #ops\r")
 	alice.WaitForText("#ops alice> ")
-	w.PauseCommits() // so that the lines stay in flight, and n2 takes the terminal after the kick
+	w.PauseCommits() // keep the lines in flight, so that the terminal reaches n2 only after the kick
 	alice.Type("in flight\rqueued\r")
 	fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() > 0 })
 	alice.Type("a draft")
@@ -260,7 +260,7 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	if screen := alice.WaitForText("#lobby alice> "); !strings.Contains(screen, "What you typed for #ops was not sent.") {
 		t.Fatalf("alice was shown\n%s", screen)
 	}
-	alice.Type("\x04") // the session ends after all its lines
+	alice.Type("\x04") // Ctrl-D ends the session once all its lines have been processed
 	alice.WaitForText("Bye.")
 	if all := w.PostedTexts("#lobby"); len(all) != 0 {
 		t.Errorf("said in the lobby: %q", all)

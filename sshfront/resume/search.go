@@ -15,7 +15,7 @@ import (
 
 const (
 	dialStagger       = 500 * time.Millisecond // delay before the next node is dialled in parallel
-	sequentialStagger = time.Hour              // dials one node at a time, for when the user may be prompted
+	sequentialStagger = time.Hour              // a delay so long that nodes are dialled one at a time; used when the user may be prompted
 	readyTimeout      = 10 * time.Second       // how long a node has to reply to ReadyRequest
 	minBackoff        = 250 * time.Millisecond // initial delay between rounds of dialling; doubles each round
 	maxBackoff        = 5 * time.Second
@@ -94,7 +94,7 @@ func joinErrors(errs []error) error {
 
 // node is a connection to a node that is ready to serve the terminal.
 type node struct {
-	address string // as in Config.Nodes
+	address string // the node's address, as in Config.Nodes
 	name    string
 	conn    *ssh.Client
 }

@@ -21,7 +21,7 @@ type State struct {
 	Search  *Search    `json:"search,omitempty"`
 	Trouble *string    `json:"trouble,omitempty"` // why the client should switch nodes; "" if the node is healthy
 	Title   *Title     `json:"title,omitempty"`
-	Gone    *int64     `json:"gone,omitempty"` // for how many seconds the terminal had no node; the client sets it
+	Gone    *int64     `json:"gone,omitempty"` // number of seconds that the terminal was disconnected; set by the client
 }
 
 // Who identifies the user of the terminal.
@@ -30,7 +30,7 @@ type Who struct {
 	Stream   string       `json:"stream"`   // prefix of the idempotency keys of all lines typed at this terminal
 	Sessions []id.Session `json:"sessions"` // the terminal's most recent sessions
 
-	Identity id.Identity `json:"identity,omitempty"` // the owner of the read positions in Shown; grants no access
+	Identity id.Identity `json:"identity,omitempty"` // the user whom the saved read positions belong to; grants no access
 }
 
 // Where describes the place that the user is viewing.
@@ -72,13 +72,13 @@ type Search struct {
 	Next  id.Event `json:"next"` // the next page is older than this event
 
 	Hits      []id.Event `json:"hits"`
-	Forgotten int        `json:"forgotten,omitempty"` // number of hits shown before those in Hits
+	Forgotten int        `json:"forgotten,omitempty"` // number of earlier search results that were shown and are no longer in the Hits field
 }
 
 // Title is the state of the window's title.
 type Title struct {
 	Saved bool `json:"saved,omitempty"` // the original title has been pushed onto the terminal's title stack
-	Shown int  `json:"shown,omitempty"` // number of messages that the title counts even though they were shown
+	Shown int  `json:"shown,omitempty"` // number of already displayed messages that the window title still counts
 }
 
 // Typed is the state of the user's input.
@@ -99,14 +99,14 @@ type Typed struct {
 type Ahead struct {
 	Doubt Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
 	Why   byte   `json:"why,omitempty"`
-	Next  bool   `json:"next,omitempty"` // the next line is suspect no matter when it is started
+	Next  bool   `json:"next,omitempty"` // the next line is held back no matter when it is started
 
-	Paste   Window `json:"paste,omitzero"`    // lines that follow private text in a paste
-	Address string `json:"address,omitempty"` // the command that addressed the private text
-	Surely  bool   `json:"surely,omitempty"`  // later commands also count as part of the paste
+	Paste   Window `json:"paste,omitzero"`    // lines that follow a direct message in a paste
+	Address string `json:"address,omitempty"` // the prefix of the pasted direct message, such as "/msg bob "
+	Surely  bool   `json:"surely,omitempty"`  // the paste is known to be text, so lines that look like commands are held back too
 
 	News  Window `json:"news,omitzero"`   // lines typed before the user could see who would receive a /reply
-	Reply bool   `json:"reply,omitempty"` // a /reply typed in the News window was rewritten to /msg
+	Reply bool   `json:"reply,omitempty"` // a /reply was expanded to /msg before the user could see its recipient
 }
 
 // Window is a period during which the user types without having seen the newest output.
@@ -127,7 +127,7 @@ type Pick struct {
 
 // Origin holds the parts of a Target that are saved with an unsent text.
 type Origin struct {
-	In          uint32   `json:"in"`  // CRC-32 of the name of its place
+	In          uint32   `json:"in"`  // CRC-32 of the name of the text's place
 	Sum         uint32   `json:"sum"` // CRC-32 of the text
 	Shown       id.Event `json:"shown,omitzero"`
 	PrivateRoom id.Event `json:"private_room,omitzero"`
@@ -159,15 +159,16 @@ type Line struct {
 	Text   string  `json:"text"`
 	Target *Target `json:"target,omitempty"`
 
-	// Key is set if the entry is a place-switching key or /next. Text is then KeyText.
+	// Key is set if the entry is a place-switching key or /next. In that case the Text field holds the KeyText
+	// constant.
 	Key     string `json:"key,omitempty"`
 	Drafted bool   `json:"drafted,omitempty"` // the key set aside a draft from the prompt; such drafts are at the end of Typed.Back
 
 	Verbatim bool `json:"verbatim,omitempty"` // the line is a message without markup
 	Begun    bool `json:"begun,omitempty"`    // the line may already have run, and must not run twice
 
-	// Waits means that the line has not run even though Begun is set. A line with a selected message is marked Begun
-	// so that a 0.2.0 node does not run it, because such a node would apply it to the wrong message.
+	// Waits is true if the line has not run even though the Begun field is set. Begun is set on a line with a
+	// selected message so that a 0.2.0 node does not run it, because such a node would apply it to the wrong message.
 	Waits bool `json:"waits,omitempty"`
 }
 
@@ -178,12 +179,12 @@ const KeyText = "/join"
 // Draft is unsent text for a place that the user is not currently viewing.
 type Draft struct {
 	Place  string   `json:"place"`
-	Joined id.Event `json:"joined"` // when the user had joined the room
+	Joined id.Event `json:"joined"` // the event at which the user joined the room
 	Lines  []string `json:"lines"`
 }
 
-// Since returns the fields of s that differ from an earlier state, and reports whether any field other than Shown
-// differs.
+// Since returns the fields of s that differ from an earlier state. It also reports whether anything other than the
+// Shown field differs.
 func (s State) Since(before State) (changed State, more bool) {
 	now := reflect.ValueOf(s)
 	was := reflect.ValueOf(before)

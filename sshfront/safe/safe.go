@@ -67,7 +67,7 @@ func isPlainASCII(s string) bool {
 // sanitizer tracks the most recently accepted characters, which determine whether the next mark or joiner is allowed.
 type sanitizer struct {
 	prev    rune // the last rune, or zero at the start
-	marks   int  // number of marks on the last letter
+	marks   int  // number of combining marks on the last letter
 	joiners int  // number of joiners in the current emoji
 }
 
@@ -200,9 +200,8 @@ func Joins(before, r rune) bool {
 	return isVariationSelector(before) || isJoinable(before)
 }
 
-// hasVariants reports whether the selector r can choose a form of base, which must be an
-// ideograph or a possible emoji. After other letters a selector is invisible and could carry
-// hidden text.
+// hasVariants reports whether the variation selector r applies to the base character, which must be an ideograph or a
+// possible emoji. After other letters a selector is invisible and could carry hidden text.
 func hasVariants(base, r rune) bool {
 	switch {
 	case r >= 0xe0100:

@@ -51,7 +51,7 @@ func TestConversationSurvivesSnapshotRestore(t *testing.T) {
 		synctest.Wait()
 		r.cluster.FallBehind()
 		r.postAsBob("anything")
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		synctest.Wait()
 		alice.typeInput("for bob alone\r")
 		if got := r.postedTexts(aliceBobConversation); got != "for bob alone" {
@@ -65,7 +65,7 @@ func TestConversationSurvivesSnapshotRestore(t *testing.T) {
 
 // The node applies the ban in the same batch as the messages before and after it.
 func TestRoomContentIsHiddenAfterBan(t *testing.T) {
-	for _, how := range []fakecluster.CatchUpMode{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
+	for _, how := range []fakecluster.CatchUpMode{fakecluster.CatchUpWithAllEvents, fakecluster.CatchUpWithHalfOfEvents, fakecluster.CatchUpFromSnapshot} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.postAsBob("seen")
 			if !alice.outputContains("seen") {
@@ -92,7 +92,7 @@ func TestRoomContentIsHiddenAfterBan(t *testing.T) {
 }
 
 func TestRemovedKeyReceivesNothing(t *testing.T) {
-	for _, how := range []fakecluster.CatchUpMode{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
+	for _, how := range []fakecluster.CatchUpMode{fakecluster.CatchUpWithAllEvents, fakecluster.CatchUpWithHalfOfEvents, fakecluster.CatchUpFromSnapshot} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			phone := r.all[1]
 			r.cluster.FallBehind()
@@ -103,7 +103,7 @@ func TestRemovedKeyReceivesNothing(t *testing.T) {
 			if phone.outputContains("4711") || !phone.outputContains("Your key was removed") || !phone.hasEnded() {
 				t.Errorf("%d: the removed key was shown\n%s", how, phone.out.String())
 			}
-			if !alice.outputContains("4711") && how == fakecluster.ByEntries {
+			if !alice.outputContains("4711") && how == fakecluster.CatchUpWithAllEvents {
 				t.Errorf("alice was shown\n%s", alice.out.String())
 			}
 		})
@@ -135,7 +135,7 @@ func TestUserBannedWhileJoiningDoesNotEnter(t *testing.T) {
 		alice.typeInput("for ops alone\r")
 		synctest.Wait()
 		r.apply(fsm.RoomBan{Session: bobSession, Token: r.token("bob"), Room: "#ops", What: ban.Out, Who: idOf("alice")})
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
 		r.postAsBob("4711")
 		if alice.outputContains("4711") || alice.outputContains("#ops on n2. Here: alice, bob.\r\n") && alice.session.base.timeline.Place == "#ops" {
@@ -193,7 +193,7 @@ func TestUnsentLinesMoveToPromptHistoryAfterKick(t *testing.T) {
 		synctest.Wait()
 		alice.typeInput("two\r")
 		synctest.Wait()
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if !alice.outputContains("What you typed for #ops was not sent. To get it back, press Up.") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
@@ -215,7 +215,7 @@ func TestTypeaheadIsNotUsedAsNickname(t *testing.T) {
 		synctest.Wait()
 		eve.typeInput("is anybody")
 		synctest.Wait()
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if !eve.outputContains("Another name [alice2]: ") {
 			t.Fatalf("eve was shown\n%s", eve.out.String())
 		}
@@ -239,7 +239,7 @@ func TestTypeaheadIsNotUsedAsNickname(t *testing.T) {
 }
 
 func TestKickedSessionIsShownReason(t *testing.T) {
-	for _, how := range []fakecluster.CatchUpMode{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
+	for _, how := range []fakecluster.CatchUpMode{fakecluster.CatchUpWithAllEvents, fakecluster.CatchUpWithHalfOfEvents, fakecluster.CatchUpFromSnapshot} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.cluster.FallBehind()
 			alice.typeInput("one\r")
@@ -266,7 +266,7 @@ func TestSessionEndedForUnknownReasonCanReclaimNickname(t *testing.T) {
 			r.apply(fsm.Attach{Session: other, Identity: idOf("alice"), Nick: nameOf("alice")})
 			r.apply(fsm.Detach{Session: other})
 		}
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		if !alice.outputContains("Your session has ended while n2 was behind the other nodes.") || !alice.outputContains("Another name [alice]: ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
@@ -286,7 +286,7 @@ func TestSessionSurvivesNodeLeaseExpiry(t *testing.T) {
 		r.apply(fsm.SetMotd{}) // This command renews the lease of the leader's node.
 		l.Apply(0, fsm.Tick{})
 		r.postAsBob("meanwhile")
-		l.CatchUp(fakecluster.ByEntries)
+		l.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if alice.outputContains("meanwhile") {
 			t.Errorf("alice has no session and was shown\n%s", alice.out.String())
 		}
@@ -307,7 +307,7 @@ func TestKickEndsAccessInALongBacklog(t *testing.T) {
 		}
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		r.postAsBob("the door code is 4711")
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if got := r.postedTexts("#ops"); !strings.HasSuffix(got, "4711") {
 			t.Fatalf("said in #ops: %q", got)
 		}
@@ -333,7 +333,7 @@ func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 		r.cluster.FallBehind()
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		deletes(said[1].ID)
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
 		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice said") != 1 {
 			t.Errorf("want only the deletion before the kick in\n%s", screen)

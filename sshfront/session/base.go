@@ -54,7 +54,7 @@ type base struct {
 	inbox     inbox
 	lifecycle lifecycle
 
-	hostKeys func() chat.HostKeys // may be nil
+	hostKeys func() chat.HostKeys // returns the connection's host key status; may be nil
 
 	user     *host.Attachment
 	screen   *screen.Screen
@@ -71,8 +71,8 @@ type base struct {
 	pendingConfirmation string      // the warning from the previous line, which the next line may confirm
 }
 
-// callAsync runs call on another goroutine with a timeout of Limits.Commit. If call returns a non-nil function, the
-// session loop runs that function.
+// callAsync runs the given function on another goroutine with a timeout of Limits.Commit. If the function returns a
+// non-nil callback, the session loop runs that callback.
 func (b *base) callAsync(call func(context.Context) (then func())) {
 	ctx, cancel := context.WithTimeout(b.ctx, b.host.Limits.Commit)
 	b.tasks.Go(func() {

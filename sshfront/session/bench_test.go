@@ -58,7 +58,7 @@ func BenchmarkFanOut(b *testing.B) {
 					n++
 					cluster.Apply(leaderNode, fsm.Post{Session: bobSession, Token: token, Room: room.Lobby, Text: fmt.Sprint("Welcome to all who came to talk number ", n)})
 				}
-				cluster.CatchUp(fakecluster.ByEntries)
+				cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 				left.Wait()
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*lines*users), "ns/delivery")

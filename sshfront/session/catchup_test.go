@@ -305,7 +305,7 @@ func TestMentionsInFeedGapAreListed(t *testing.T) {
 		r.cluster.FallBehind()
 		r.postAsBob("alice: here")
 		r.applyAsBob(fsm.Post{Room: "#lobby", Text: "alice: elsewhere"})
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		checkOutput(t, alice.lastRows(8), "1 message skipped", "alice: here", "alice: elsewhere", "#lobby 1>")
 	})
 }
@@ -318,12 +318,12 @@ func TestFeedGapCountsMessagesOnceEvenIfReadElsewhere(t *testing.T) {
 		r.postFiller("#ops", 2)
 		last := r.applyAsBob(fsm.Post{Room: "#ops", Text: "read elsewhere"}).Event
 		r.apply(fsm.Detach{Session: other, Reads: []fsm.Position{{Session: other.Number, Place: "#ops", At: last}}})
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		checkOutput(t, alice.lastRows(4), "3 messages skipped")
 
 		r.cluster.FallBehind()
 		r.postFiller("#ops", 2)
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		checkOutput(t, alice.lastRows(4), "2 messages skipped")
 	})
 }
@@ -363,7 +363,7 @@ func TestFeedGapIsReportedInRoomWithoutRetention(t *testing.T) {
 		synctest.Wait()
 		r.cluster.FallBehind()
 		r.postAsBob("gone at once")
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		checkOutput(t, alice.lastRows(4), "messages may be missing")
 	})
 }

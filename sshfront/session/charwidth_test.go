@@ -40,7 +40,7 @@ func TestNonUTF8TerminalIsWarnedAtLogin(t *testing.T) {
 	alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")
 	alice.Type("\x1b[1;5R")
 	alice.WaitForText("Your terminal does not send UTF-8.")
-	alice.Type("/nick \xd0\xa1\r\xd0\xa1\rhello\r") // 小 in GB18030 is С in UTF-8
+	alice.Type("/nick \xd0\xa1\r\xd0\xa1\rhello\r") // The GB18030 encoding of 小 is also the valid UTF-8 encoding of Cyrillic С.
 	bob.WaitForText("alice  hello")
 	if s := bob.Out.String(); strings.Contains(s, "С") || strings.Count(alice.Out.String(), "Your terminal does not") != 1 {
 		t.Errorf("bob reads %s\nalice reads %s", s, alice.Out.String())

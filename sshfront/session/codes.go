@@ -62,9 +62,9 @@ func (c codeRedeemer) codeFromUsername() (keycode.Code, bool) {
 // redeemAtLogin redeems a code that was given instead of a nickname, asking the user for confirmation if necessary.
 func (c codeRedeemer) redeemAtLogin(code keycode.Code) {
 	actor := c.user.Actor()
-	actor.Asked = c.pendingConfirmation
-	if err := actor.ConsentToCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // A removed key has no account to lose, so it needs no confirmation.
-		c.pendingConfirmation = ops.AsRefusal(err).Question
+	actor.PendingConfirmation = c.pendingConfirmation
+	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // A removed key has no account to lose, so it needs no confirmation.
+		c.pendingConfirmation = ops.AsRefusal(err).ConfirmationKey
 		c.refuseAndReprompt(actor.Lang.Error(err))
 		return
 	}
@@ -78,7 +78,7 @@ func (c codeRedeemer) redeem(line chat.Line, code keycode.Code) {
 		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
 		return
 	}
-	if err := c.client.Actor().CheckMayUseCode(); err != nil {
+	if err := c.client.Actor().CheckMayRedeemKeyCode(); err != nil {
 		c.refuseAndReprompt(c.screen.Prefs.Lang.Error(err))
 		return
 	}

@@ -195,7 +195,7 @@ func (d *draftManager) restoreSaved() {
 	if d.kind == pipe {
 		return
 	}
-	d.timeline.RefreshAccess() // Refresh before checking the drafts, so that a room recreated afterwards has a different Joined.
+	d.timeline.RefreshAccess() // Refresh before checking the drafts, so that a room that is recreated afterwards is detected by its different join event.
 	var here, left bool
 	var elsewhere []string
 	for _, k := range d.loadSaved() {

@@ -84,7 +84,7 @@ func TestLaggingReaderGetsNoTextFromErasedUserOrRoom(t *testing.T) {
 		s.ApplyAsUser("bob", fsm.Post{Room: room.Lobby, Text: "classified"})
 		s.ApplyAsUser("carol", fsm.Post{To: fake.Name("alice").Key, Text: "classified"})
 		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")}, fsm.DeleteRoom{Room: room.Lobby})
-		s.Cluster.CatchUp(fakecluster.ByEntries)
+		s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		s.WaitIdle()
 		v.AssertShown(`"event":"forgotten"`, `"event":"room deleted"`, `"why":"erased"`)
 		v.AssertNotShown("classified")

@@ -96,7 +96,7 @@ func TestLaggingReaderGetsNoDeletedTextAfterEviction(t *testing.T) {
 		if n := len(r.cluster.Leader.History().Last("#ops", 1000)); n > 100 {
 			t.Fatalf("the history has %d messages", n)
 		}
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if alice.outputContains("hunter2") || alice.outputContains("tpyo") || !alice.outputContains("corrected") || !alice.outputContains("untouched") {
 			t.Errorf("alice was shown\n%.1000s", alice.out.String())
 		}

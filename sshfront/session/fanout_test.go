@@ -114,7 +114,7 @@ func TestLargeRoomAnnouncesJoinsOnlyToBots(t *testing.T) {
 		for i := range 200 {
 			crowd = append(crowd, r.loginOnLeader(fmt.Sprint("user", i), i))
 		}
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		readAll(reader)
 		carols := r.loginOnLeader("carol", 200)
 		r.apply(fsm.Claim{Session: carols, Nick: nameOf("caroline")})

@@ -16,7 +16,7 @@ const (
 	wakeInput                              // something was typed, or the input has ended
 	wakeSeatChange                         // the seat, the node's health or the user's read positions have changed
 	wakeTimer                              // the session's timer has fired
-	wakeServerStop                         // the server stops
+	wakeServerStop                         // the server is stopping
 	wakeDisconnect                         // the connection or the channel is gone
 )
 
@@ -24,7 +24,7 @@ const (
 type inbox struct {
 	wake     host.Signal   // raised while the session has work to do
 	reasons  atomic.Uint32 // reasons accumulated since the last call to takeReasons
-	onNotify func()        // called after each notify
+	onNotify func()        // called after each call to the notify method
 
 	mu    sync.Mutex
 	calls []func()

@@ -335,7 +335,7 @@ func (k *keyboard) canBypassQueue(l chat.Line) bool {
 	if !k.user.Named() || !k.mustHoldInput() || l.Says() || l.Moves() {
 		return false
 	}
-	return l.Run(k.commandContext()).Go == "" && !k.runner.throttleLine(l) // /focus can go to a room, too
+	return l.Run(k.commandContext()).Go == "" && !k.runner.throttleLine(l) // /focus can also switch to a room.
 }
 
 // explainTooLong explains why a line is too long, or returns "" if it is not. A command gets extra room here and
@@ -354,7 +354,8 @@ func explainTooLong(in lang.Lang, l chat.Line, limit int) string {
 	return ""
 }
 
-// notUTF8 stays English, because the terminal cannot show other languages.
+// notUTF8 is the warning for a terminal that does not send UTF-8. It is not translated, because such a terminal
+// cannot show other languages.
 const notUTF8 = "Your terminal does not send UTF-8. Set its character set to UTF-8 and log in again. Until then you can send only ASCII text."
 
 // rejectNonUTF8Line refuses a line that was not valid UTF-8, because characters were dropped from it. text is what

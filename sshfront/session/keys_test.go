@@ -30,7 +30,7 @@ func requestKeyCode(p *fronttest.User) string {
 	return codes.FindAllString(s, -1)[before]
 }
 
-func TestCodeAddsTheKeyOfANewDevice(t *testing.T) {
+func TestKeyCodeAddsKeyOfNewDevice(t *testing.T) {
 	w := fakecluster.New(t)
 	h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	alice := h1.LogInToLobby("alice")
@@ -112,7 +112,7 @@ func TestKeyCodeTypedInRoomIsNotPosted(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	bob.WaitForText("#lobby bob> ")
-	requestKeyCode(bob) // While a code is open, the next line could be a mistyped copy of it.
+	requestKeyCode(bob) // While a code is valid, the next line could be a mistyped copy of it.
 	alice.Type("K7QM 2XWD 9FHT\r")
 	alice.WaitForText("That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT")
 	alice.WaitForText("What you typed is back in your\r\nprompt.")

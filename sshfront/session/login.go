@@ -35,10 +35,10 @@ type loginFlow struct {
 
 	deadline         time.Time              // the session ends at this time unless the user has chosen a nickname
 	previousLogin    timeline.PreviousLogin // what was known about the user before the claim
-	placeAmbiguous   bool                   // see isLoginPlaceAmbiguous
+	placeAmbiguous   bool                   // input typed during the login may be intended for a different place
 	hasBufferedInput func() bool            // reports whether input has arrived that the session has not processed
 	stalled          bool                   // input typed during the login may still be in flight
-	absence          absenceState           // valid while the phase is suspended or reattaching
+	absence          absenceState           // the state needed to reattach; valid in the suspended and reattaching phases
 }
 
 // absenceState holds what a session needs to reattach after its client was suspended or disconnected.
@@ -224,7 +224,7 @@ func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
 	explanation := l.texts().NameRefused(wanted, a)
 	owns := fsm.Query(l.host.View, func(st *fsm.State) bool { return len(st.Lease().Owned(l.client.Identity())) > 0 })
 	switch c := a.Code; {
-	case c == fsm.NotByKey: // the key has another owner, and this node has learned it only now
+	case c == fsm.NotByKey: // This node has only just learned that the key belongs to another user.
 		l.switchIdentity()
 	case c == fsm.KeyDenied:
 		l.promptForCode()
@@ -245,8 +245,8 @@ func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
 	}
 }
 
-// promptForNick asks the user for another nickname and suggests one based on wanted. If wanted is zero, the previous
-// suggestion is reused.
+// promptForNick asks the user for another nickname and suggests a variant of the one that they wanted. If the wanted
+// nickname is zero, the previous suggestion is reused.
 func (l *loginFlow) promptForNick(wanted lease.Nick) {
 	if l.lifecycle.lastActivePhase() == needsCode {
 		l.startPrompt(needsCode)
@@ -268,7 +268,7 @@ func (l *loginFlow) promptForCode() {
 	l.handleNickLost("the key was removed")
 	l.screen.ShowRefusal(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
 	l.suggestedNick = ""
-	if l.client.Actor().CheckMayUseCode() != nil {
+	if l.client.Actor().CheckMayRedeemKeyCode() != nil {
 		l.denyAccess(l.texts().NotListed())
 		return
 	}

@@ -31,7 +31,7 @@ func TestMissedChangesAreShownAfterSuspensionOrFeedGap(t *testing.T) {
 				} else {
 					r.cluster.FallBehind()
 					r.apply(change)
-					r.cluster.CatchUp(fakecluster.BySnapshot)
+					r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 				}
 				if !alice.outputContains(want) || alice.outputContains("Nothing was said") {
 					t.Errorf("suspended: %v, want %q in\n%s", suspended, want, alice.out.String())

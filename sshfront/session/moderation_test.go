@@ -324,7 +324,8 @@ func TestAuthorSeesWhoDeletedTheirMessage(t *testing.T) {
 	bob.WaitForText("--  alice deleted what bob said at 10:30")
 }
 
-// waitForRestoredLine waits until the output contains the text after and then ends with line in the prompt.
+// waitForRestoredLine waits until the output contains the given preceding text and ends with the given line in the
+// prompt.
 func waitForRestoredLine(p *fronttest.User, line, after string) {
 	p.T.Helper()
 	if s, ok := p.Out.Await(func(s string) bool {

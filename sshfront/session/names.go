@@ -16,8 +16,8 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// lookupPreviousLogin returns when and how the user was last connected. key is the key of the nickname that they
-// want. It must be called before the claim, which overwrites this information.
+// lookupPreviousLogin returns when and how the user was last connected. key is the normalized form of the requested
+// nickname. The function must be called before the claim, which overwrites this information.
 func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.PreviousLogin {
 	if _, ofTeam := st.TeamName(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
 		return timeline.PreviousLogin{} // the state knows the user only from the team file
@@ -69,8 +69,8 @@ func isLoginPlaceAmbiguous(st *fsm.State, who id.Identity, key string) bool {
 }
 
 // suggestNick returns a nickname to suggest after a claim was refused. If the user owns the wanted nickname or has
-// reached their limit, it suggests a nickname that they own. Otherwise it suggests a free variant of wanted, and
-// returns false if wanted is zero or no variant is free.
+// reached their limit, it suggests a nickname that they own. Otherwise it suggests a free variant of the wanted
+// nickname, and returns false if that nickname is zero or no variant is free.
 func suggestNick(st *fsm.State, who id.Identity, wanted lease.Nick) (name string, ok bool) {
 	switch owned := st.Lease().Owned(who); {
 	case slices.Contains(owned, wanted.Key):

@@ -17,9 +17,9 @@ var sendFileHint = lang.New("To send a file: ssh HOST send ROOM < FILE")
 
 // pasteState tracks pasted input for the keyboard.
 type pasteState struct {
-	// last is when the latest pasted byte arrived. It is used to detect a lost end marker of a bracketed paste, which
-	// would make all later keys count as pasted text.
-	last time.Time
+	// lastByteAt is when the latest pasted byte arrived. It is used to detect a lost end marker of a bracketed paste,
+	// which would make all later keys count as pasted text.
+	lastByteAt time.Time
 	// offer is the pending offer to split an overlong text that is back in the prompt.
 	offer *splitOffer
 	// truncated is true if text was dropped because the prompt was full.
@@ -49,9 +49,9 @@ type splitOffer struct {
 // That is assumed if p is short, starts with a control character, and arrives long after the last pasted byte.
 func (s *pasteState) isEndMarkerLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
 	if open && len(p) <= maxKeyBytes && len(p) > 0 {
-		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(s.last) >= pause
+		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(s.lastByteAt) >= pause
 	}
-	s.last = now
+	s.lastByteAt = now
 	return false
 }
 

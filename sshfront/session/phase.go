@@ -81,16 +81,16 @@ const maxLinger = 5 * time.Second
 // The end of input is not a phase, because a program can send all its lines before it has a nickname. The session
 // continues through its phases until those lines are answered.
 type lifecycle struct {
-	phase  phase
-	before phase     // the last phase before ending
-	reason endReason // zero until the input has ended or the phase is ending
-	linger time.Time // deadline for outstanding results after the end of input; may be zero
+	phase         phase
+	previousPhase phase     // the phase that preceded the ending phase
+	reason        endReason // why the session ends; zero until the input has ended or the ending phase has begun
+	lingerUntil   time.Time // deadline for outstanding results after the end of input; may be zero
 }
 
 // enterPhase moves to phase p. If the session is already ending, p is only recorded as its last active phase.
 func (l *lifecycle) enterPhase(p phase) {
 	if l.phase == ending {
-		l.before = p
+		l.previousPhase = p
 	} else {
 		l.phase = p
 	}
@@ -99,7 +99,7 @@ func (l *lifecycle) enterPhase(p phase) {
 // lastActivePhase returns the current phase or, if the session is ending, the phase before that.
 func (l *lifecycle) lastActivePhase() phase {
 	if l.phase == ending {
-		return l.before
+		return l.previousPhase
 	}
 	return l.phase
 }
@@ -120,7 +120,7 @@ func (l *lifecycle) isClosing() bool { return l.reason != 0 }
 // finish ends the session in the current loop iteration. If it is called more than once, the first reason wins.
 func (l *lifecycle) finish(r endReason) {
 	if l.phase != ending {
-		*l = lifecycle{phase: ending, before: l.phase, reason: r}
+		*l = lifecycle{phase: ending, previousPhase: l.phase, reason: r}
 	}
 }
 
@@ -132,7 +132,7 @@ func (l *lifecycle) endInput(wait bool) {
 	case l.isAtLoginPrompt():
 		l.finish(endNoNick)
 	case wait:
-		l.reason, l.linger = endInputClosed, time.Now().Add(maxLinger)
+		l.reason, l.lingerUntil = endInputClosed, time.Now().Add(maxLinger)
 	default:
 		l.reason = endInputClosed
 	}
@@ -140,7 +140,7 @@ func (l *lifecycle) endInput(wait bool) {
 
 // extendLinger moves the deadline for outstanding results to maxLinger after t, if such a deadline is set.
 func (l *lifecycle) extendLinger(t time.Time) {
-	if !l.linger.IsZero() {
-		l.linger = t.Add(maxLinger)
+	if !l.lingerUntil.IsZero() {
+		l.lingerUntil = t.Add(maxLinger)
 	}
 }

@@ -119,7 +119,7 @@ func newTestEnv(t testing.TB) *testEnv {
 // close ends all sessions.
 func (e *testEnv) close() {
 	e.cluster.WithLock(func() { e.cluster.Observe = nil })
-	e.cluster.CatchUp(fakecluster.ByEntries)
+	e.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	for _, u := range e.all {
 		if u != nil {
 			u.hangUp()
@@ -223,11 +223,11 @@ func (e *testEnv) performAction(a action) {
 	case "fall behind":
 		e.cluster.FallBehind()
 	case "catch up":
-		e.cluster.CatchUp(fakecluster.ByEntries)
+		e.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	case "lose events":
-		e.cluster.CatchUp(fakecluster.ByHalf)
+		e.cluster.CatchUp(fakecluster.CatchUpWithHalfOfEvents)
 	case "take a snapshot":
-		e.cluster.CatchUp(fakecluster.BySnapshot)
+		e.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 	case "bob: line", "bob: private line":
 		w := e.nextWord("s")
 		c := fsm.Post{Session: bobSession, Token: e.token("bob"), Room: place, Text: "alice: " + w}

@@ -81,8 +81,8 @@ func (r *resumeState) restore(saved *resume.State) {
 	if s := saved.Search; s != nil && len(s.Typed) <= search.MaxQueryBytes {
 		s.Typed = safe.Text(s.Typed)
 		s.Place = safe.Line(s.Place)
-		s.Hits = slices.Clone(firstN(s.Hits, search.MaxRecalled))
-		r.timeline.Searched = (*search.Recall)(s)
+		s.Hits = slices.Clone(firstN(s.Hits, search.MaxCursorHits))
+		r.timeline.LastSearch = (*search.Recall)(s)
 	}
 	if p := saved.Printed; p != nil {
 		p.Mentions = slices.Clone(firstN(p.Mentions, timeline.MaxMentions))
@@ -94,7 +94,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	for _, read := range firstN(saved.Shown.Reads, maxReadPositions) {
 		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
 	}
-	if who.Identity != "" && who.Identity != r.client.Identity() { // the key has gone to another user meanwhile
+	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
 	}
 	ed := r.screen.Editor
@@ -193,7 +193,7 @@ func (r *resumeState) snapshot() resume.State {
 	}
 	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
 	st.Printed = new(resume.Printed(t.Printed))
-	st.Search = (*resume.Search)(t.Searched)
+	st.Search = (*resume.Search)(t.LastSearch)
 	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // Without new input, the history is unchanged.
 		h := ed.History()
 		st.History = &h

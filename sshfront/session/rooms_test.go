@@ -168,7 +168,7 @@ func TestJoinReportsWhenItCreatesRoom(t *testing.T) {
 	})
 }
 
-func TestLastMemberConfirmsThatPartClosesTheRoom(t *testing.T) {
+func TestPartByLastMemberRequiresConfirmation(t *testing.T) {
 	const warning = "You are the last member of #ops, so leaving closes it"
 	t.Run("at a terminal", func(t *testing.T) {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {

@@ -21,7 +21,7 @@ type lineRunner struct {
 	codes      codeRedeemer
 	reconciler reconciler
 
-	throttledUntil time.Time // the rate limit delays the next line until this time; zero if it does not
+	throttledUntil time.Time // the rate limit delays the next line until this time; zero if the line is not delayed
 	warned         bool      // a program has been warned about the rate limit
 	outcomeUnknown bool      // it is unknown whether one of the lines was applied
 	retry          retryState
@@ -280,11 +280,11 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	case reason != nil && p.message:
 		r.returnRefusedLine(p.line, r.screen.Text("%s", reason))
 	case reason != nil:
-		r.screen.ShowRefusal(p.Explain(r.screen.Text("%s", reason)))
+		r.screen.ShowRefusal(p.ExplainRefusal(r.screen.Text("%s", reason)))
 		r.places.handleFailedCommand(p.line)
 	case errors.Is(err, ErrUnsent):
-		if p.Undone != "" {
-			r.screen.ShowRefusal(p.Undone)
+		if p.SkippedStepsText != "" {
+			r.screen.ShowRefusal(p.SkippedStepsText)
 		}
 		r.queue.PushFront(p.line)
 		r.returnQueuedLines()
@@ -298,7 +298,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	case a.Code == fsm.OK && p.Repeat && !r.hasArchive(): // With an archive, a single command does all the work and is not repeated.
 		p.repeated = true
 		r.propose(p)
-	case a.Code == fsm.OK && p.Then != nil:
+	case a.Code == fsm.OK && p.NextStep != nil:
 		r.proposeNextStep(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.repeated:
 		r.selector.onLineSent(p.line)
@@ -376,7 +376,7 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	case p.message:
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:
-		r.screen.ShowRefusal(p.Explain(u.Refused(a)))
+		r.screen.ShowRefusal(p.ExplainRefusal(u.Refused(a)))
 		r.places.handleFailedCommand(p.line)
 	}
 	if a.Code == fsm.NoSession && !r.lifecycle.isClientAway() {

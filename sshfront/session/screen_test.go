@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestWelcomeScreenForNewAndReturningUser(t *testing.T) {
+func TestWelcomeScreenGreetsNewAndReturningUsers(t *testing.T) {
 	w := fakecluster.New(t)
 	one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	bob, carol := one.LogIn("bob"), one.LogIn("carol")
@@ -53,7 +53,7 @@ Welcome back, alice. #lobby on n2. Here: alice, bob.
 #lobby alice>`)
 }
 
-func TestLoginScreenForNicknameConflict(t *testing.T) {
+func TestLoginScreenExplainsNicknameConflict(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice")

@@ -50,11 +50,11 @@ type messageSelector struct {
 	origins     draftOrigins
 
 	draftSum  uint32   // checksum of the draft; valid while a message is selected
-	draftKind lineKind // valid while there is a selection or a binding
+	draftKind lineKind // whether the draft is text, a command or an edit; valid while there is a selection or a binding
 	replaced  uint32   // last observed value of Editor.Replaced
 
 	sent        id.Event    // the last message that this terminal has sent
-	staleTarget chat.Target // what the client had shown before its last absence; zero if there was none
+	staleTarget chat.Target // the target as of the client's last disconnection or suspension; zero if there has been none
 	caughtUpAt  time.Time   // when the user is assumed to have seen the missed output; zero until that is known
 }
 

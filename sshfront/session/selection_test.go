@@ -239,7 +239,7 @@ func TestDeletionNoticeQuotesPrecedingMessage(t *testing.T) {
 	})
 }
 
-func TestRawPrintsAMessageAsItWasTyped(t *testing.T) {
+func TestRawCommandPrintsMessageAsTyped(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		code := "all:\n\techo **" + strings.Repeat("long ", 60) + "**"
 		p.Post("bob", "ops", code+"\x1b[2J\a")
@@ -352,7 +352,7 @@ func TestDumbTerminalPrintsSelectedMessage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestReplyBelowLevel3ReturnsToPrompt(t *testing.T) {
+func TestReplyReturnsToPromptBelowFeatureLevel3(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.NewAtLevel(t, nil, 2)
 	alice := fronttest.StartServer(t, w.N1, nil).LogInToLobby("alice")
@@ -376,7 +376,7 @@ func TestReplyMentionsTheAuthor(t *testing.T) {
 	}, "terminal")
 }
 
-func TestProgramsReplyAndGetQuotes(t *testing.T) {
+func TestRepliesFromBotsAndScriptsIncludeQuote(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		send := p.Fixture.Start(fronttest.Interface{First: fmt.Sprintf("send --json --reply %s ops yes", record.ID(p.Bob))}, p.MustDial(), "ops")
 		p.WaitIdle()
@@ -443,7 +443,7 @@ func TestPickCommandRefusesMessagesThatCannotBeRepliedTo(t *testing.T) {
 		p.PressKeys("/pick\n")
 		p.AssertShown("in #ops is too old")
 		p.ApplyAsUser("carol", fsm.Post{To: "alice", Text: "bye"})
-		p.ApplyAdmin(fsm.Release{Session: p.Others["carol"]})
+		p.ApplyAdmin(fsm.Release{Session: p.OtherSessions["carol"]})
 		p.WaitIdle()
 		p.PressKeys("/pick\n")
 		p.AssertShown("no longer has a name")

@@ -87,7 +87,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 		b.kind, iface = pipe, host.Pipe
 	}
 	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
-	client.Person = b.kind != pipe
+	client.IsHuman = b.kind != pipe
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
 
 	b.selector = messageSelector{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
@@ -140,7 +140,7 @@ func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = fals
 // Name returns the session's nickname, or "" if it has none.
 func (s *Session) Name() string { return s.base.user.Seat().Holds().Nick.Display }
 
-// Unconfirmed reports whether messages were written since the last call of Written.
+// Unconfirmed reports whether messages have been sent to the client since the last call to the Written method.
 func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWrittenMarks() }
 
 // Written returns a function that marks the messages written so far as read. The caller should ping the client after
@@ -194,7 +194,7 @@ func (s *Session) step() bool {
 	if b.lifecycle.lastActivePhase() != suspended {
 		s.updateAndRedraw()
 	}
-	if b.lifecycle.isClosing() && (b.lifecycle.linger.IsZero() || b.queue.Idle()) {
+	if b.lifecycle.isClosing() && (b.lifecycle.lingerUntil.IsZero() || b.queue.Idle()) {
 		s.alarm.timer.Stop()
 		s.exit = shutdown{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
 		return false
@@ -214,13 +214,13 @@ func (s *Session) updateAndRedraw() {
 	if changes.Presence {
 		s.idle.check(time.Now())
 	}
-	if changes.EarlierEnded {
+	if changes.PreviousSessionEnded {
 		s.drafts.deleteOwnSavedDrafts()
 	}
 	if changes.ReplyTarget {
 		b.queue.RecordContextChange()
 	}
-	if changes.Opened {
+	if changes.RoomBecamePublic {
 		b.queue.HoldAfterRoomOpened()
 	}
 	s.reconciler.reconcileAccess()
@@ -328,7 +328,7 @@ func (s *Session) armTimer() {
 		return
 	}
 	for _, t := range [...]time.Time{
-		s.login.absence.retry, s.keyboard.escAt, s.runner.throttledUntil, b.outage.Next, s.idle.next, s.login.deadline, b.lifecycle.linger,
+		s.login.absence.retry, s.keyboard.escAt, s.runner.throttledUntil, b.outage.Next, s.idle.next, s.login.deadline, b.lifecycle.lingerUntil,
 		b.queue.NextDeadline(), b.timeline.NextDeadline(), b.screen.NextDeadline(),
 	} {
 		if !t.IsZero() && (at.IsZero() || t.Before(at)) {
@@ -368,8 +368,8 @@ func (s *Session) handleDeadlines(now time.Time) {
 	if isDue(s.login.deadline, now) {
 		b.lifecycle.finish(endNoNick)
 	}
-	if isDue(b.lifecycle.linger, now) {
-		b.lifecycle.linger = time.Time{}
+	if isDue(b.lifecycle.lingerUntil, now) {
+		b.lifecycle.lingerUntil = time.Time{}
 	}
 	b.queue.Tick(now)
 	b.timeline.Tick(now)

@@ -315,7 +315,7 @@ func TestRenameOnOneTerminalKeepsOldNicknameOnOther(t *testing.T) {
 	alice.WaitForText("--  bob is now robert\r\n")
 }
 
-func TestJoinAndPartRoom(t *testing.T) {
+func TestJoinAndPartSwitchRoomsAndAreAnnounced(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	alice.WaitForText("#lobby alice> ")
@@ -438,7 +438,7 @@ func TestLoginAfterLeavingTheLobbyBeginsInAnotherRoom(t *testing.T) {
 	alice.WaitForText("#lobby alice> ")
 }
 
-// Messages that the user has seen or written are not new.
+// The new-messages marker does not count messages that the user has seen or written.
 func TestMarkerCountsNewMessages(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")

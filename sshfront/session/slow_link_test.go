@@ -61,7 +61,7 @@ func withSlowLink(t *testing.T, roundTrip time.Duration, f func(r *testEnv, caro
 	})
 }
 
-// checkPosted checks the messages posted in a place against want, in which they are joined by "|".
+// checkPosted checks that the messages posted in a place, joined by "|", equal want.
 func (e *testEnv) checkPosted(t *testing.T, at *client, place, want string) {
 	t.Helper()
 	if got := e.postedTexts(place); got != want {

@@ -64,7 +64,7 @@ func TestTerminalResumesAfterClientStall(t *testing.T) {
 	}
 }
 
-func TestResumePromptsForNicknameIfExpiredAndClaimedByOther(t *testing.T) {
+func TestResumePromptsForNewNicknameIfAnotherUserClaimedOldOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fronttest.NewShortKeepaliveCluster(t)
 		w.Set(setting.LeaseGrace, 0)

@@ -19,7 +19,7 @@ type standbyLoop struct {
 
 	vacant    atomic.Bool // no goroutine is running the loop; the goroutine that clears the flag must run it
 	writeDone bool        // the write has returned, so the standby goroutine must stop
-	done      chan bool   // receives whether the session continues
+	done      chan bool   // receives the standby goroutine's result, which is true if the session continues
 }
 
 // writeOutput writes the pending output and reports whether the session continues. If inputPending is true, it writes

@@ -41,7 +41,7 @@ func (s *statusArea) update() {
 	s.screen.SetTitleUnreadCount(s.timeline.UnreadMentionCount())
 	var others []string
 	unread := s.timeline.UnreadSummary()
-	if columns := s.screen.Columns(); unread != "" && columns > 0 { // the count of the first place must fit
+	if columns := s.screen.Columns(); unread != "" && columns > 0 { // Shorten the first place's name if necessary, so that its unread count fits.
 		first, rest, _ := strings.Cut(unread, " ")
 		if cells := max(columns-len("  999+> ..."), minTitleCells); len(first) > cells {
 			unread = abbreviateTitle(first, cells) + " " + rest

@@ -41,7 +41,7 @@ func (s *suspender) syncPhase() {
 func (s *suspender) suspend() {
 	s.login.absence = absenceState{name: s.user.Name(), since: s.lastHeard}
 	s.drafts.snapshotUnsent()
-	s.drafts.saveToCluster(s.drafts.all()) // the user may log in elsewhere, or the connection may be lost for good
+	s.drafts.saveToCluster(s.drafts.all()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
 	if s.kind != pipe {
 		s.queue.ReturnWaiting() // The user may move to another terminal before these lines can be sent.
 	}

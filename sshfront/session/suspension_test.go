@@ -24,7 +24,7 @@ func TestInputTypedWhileSuspendedIsNotPostedInOtherRoom(t *testing.T) {
 		alice.session.GoOn()
 		alice.typeInput("before\r")
 		synctest.Wait()
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		if !alice.outputContains("#lobby alice> ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
@@ -52,7 +52,7 @@ func TestInputTypedWhileSuspendedIsNotPostedAfterFailedSwitch(t *testing.T) {
 				synctest.Wait()
 				alice.session.StandStill()
 				synctest.Wait()
-				r.cluster.CatchUp(fakecluster.ByEntries)
+				r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 				synctest.Wait()
 				alice.session.GoOn()
 				alice.typeInput("elsewhere\r")
@@ -75,7 +75,7 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 		synctest.Wait()
 		carol.session.StandStill()
 		synctest.Wait()
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
 		if name := r.cluster.Leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
 			t.Errorf("the name is %+v", name)
@@ -110,7 +110,7 @@ func TestPipedInputIsSentIfEOFArrivesWhileSuspended(t *testing.T) {
 		synctest.Wait()
 		program.session.StandStill()
 		synctest.Wait()
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
 		program.typeInput("")
 		program.session.GoOn()

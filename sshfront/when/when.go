@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// MaxWords is the maximum number of words in a time expression that Words recognizes.
+	// MaxWords is the maximum number of words in a time expression that the Words function recognizes.
 	MaxWords = 8
 
 	maxInput = 1 << 10 // in bytes; longer input is rejected without being parsed
@@ -33,7 +33,7 @@ var (
 	wholeDays      = regexp.MustCompile(`(?i)^(\d{1,4}) ?(?:d|days?|天)$`)
 	dateOrDuration = regexp.MustCompile(`^(?:\d+ ?[月日]|\d{4} ?年)`) // ambiguous: 3月 can mean March or three months, and 5日 the fifth or five days
 	backupName     = regexp.MustCompile(`^\S*moniker-(\d{8}T\d{6}Z)-\S+$`)
-	unixTime       = regexp.MustCompile(`^[12]\d{9}(?:\d{3}){0,2}$`) // seconds, milliseconds or microseconds
+	unixTime       = regexp.MustCompile(`^[12]\d{9}(?:\d{3}){0,2}$`) // matches a Unix time in seconds, milliseconds or microseconds
 )
 
 // Time is the half-open interval [Start, End) of a year, a month or a day, or a single instant. For an instant, End

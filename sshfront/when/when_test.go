@@ -67,7 +67,7 @@ func TestAllPrintedTimeFormatsRoundTrip(t *testing.T) {
 		json, _ := record.Time(at.UnixMicro()).MarshalText()
 		check(string(json), second, false)
 		check(fmt.Sprint(at.UnixMicro()), at.Truncate(time.Microsecond), false)
-		check(ops.Actor{}.DayAndClock(id.Wall(at.UnixMicro())), minute, false)
+		check(ops.Actor{}.FormatDayAndTime(id.Wall(at.UnixMicro())), minute, false)
 		check(at.Format(hclog.TimeFormat), at.Truncate(time.Millisecond), false)
 		check(at.Format(hclog.TimeFormatJSON), at.Truncate(time.Microsecond), false)
 		for _, l := range []lang.Lang{lang.English, lang.Chinese} {

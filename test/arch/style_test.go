@@ -13,7 +13,7 @@ func TestNoTestSleepsInRealTime(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			if slices.Contains(f.imports(), "testing/synctest") || f.pkg == "test/sim" || f.pkg == "test/year" {
-				continue // time is virtual
+				continue // Sleeping is allowed here, because the time is virtual.
 			}
 			for n := range ast.Preorder(f.ast) {
 				if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "Sleep" && types.ExprString(sel.X) == "time" {

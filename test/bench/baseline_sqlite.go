@@ -29,7 +29,7 @@ func rowKey(e id.Event) []byte {
 // file's room index and decodes no rows. It matches words by scanning, because SQLite cannot use the archive's custom
 // search index.
 func (c searchCase) runPlainSQL(db *sql.DB) (found int, err error) {
-	first := 0 // number of the room's first message, from which the room's key is looked up
+	first := 0 // index of the room's first generated message, which is used to look up the room's key
 	if c.room == noisyRoom {
 		first = 1
 	}

@@ -50,7 +50,7 @@ func userName(i int) string { return fmt.Sprint("p", i) }
 func speakerName(i int) string { return fmt.Sprint("speaker", i) }
 
 // addListeners logs in the given number of users with terminals, spread over addrs and with limited concurrency. The
-// users are numbered consecutively, starting at first.
+// users are numbered consecutively from the given starting number.
 func (c *clientPool) addListeners(addrs []string, first, users, concurrency int) error {
 	slots, errs := make(chan struct{}, concurrency), make([]error, users)
 	var wg sync.WaitGroup
@@ -138,7 +138,7 @@ func startShell(client *ssh.Client, terminal bool) (io.Writer, io.Reader, error)
 	return in, out, readUntil(out, end)
 }
 
-// readUntil reads from out until text appears.
+// readUntil reads a session's output until the given text appears.
 func readUntil(out io.Reader, text string) error {
 	var screen []byte
 	for buf := make([]byte, 4<<10); !bytes.Contains(screen, []byte(text)); {

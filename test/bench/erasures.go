@@ -14,8 +14,8 @@ import (
 	"moniker/fsm/room"
 )
 
-// erasurePattern describes how a large number of erasures is distributed over places and authors. Each erasure covers
-// only its own log entry, so it removes no message and does not cover another erasure.
+// erasurePattern describes how a large number of erasures is distributed over places and authors. Each erasure spans
+// only its own log entry, so it removes no message and makes no other erasure redundant.
 type erasurePattern struct {
 	name  string
 	scope func(i int) (place string, who id.Identity)

@@ -23,7 +23,7 @@ type largeRoomBench struct {
 	*processGroup
 	size       int      // users in the room
 	quarter    int      // number of users who leave the room
-	bystanders *process // see runBystanders
+	bystanders *process // child process whose clients measure latency during the load; see runBystanders
 	err        error    // first error; once it is set, the methods do nothing
 }
 
@@ -167,7 +167,8 @@ func (h *largeRoomBench) measureChurn(gone *clientPool, idle nodeCost) {
 	})
 }
 
-// endSessionsAndWait calls end, and waits until the first node's session count has dropped by h.quarter.
+// endSessionsAndWait runs the callback that ends the sessions, and waits until the first node's session count has
+// dropped by h.quarter.
 func (h *largeRoomBench) endSessionsAndWait(end func()) error {
 	before, err := h.metric("moniker_sessions")
 	if err != nil {

@@ -81,8 +81,8 @@ func (g *processGroup) callAll(command string) (all []float64, err error) {
 	return all, err
 }
 
-// measureCPU runs load and returns the CPU seconds that each process used meanwhile. If profiling is enabled, name is
-// the prefix of the profile files.
+// measureCPU runs the given workload and returns the CPU seconds that each process used meanwhile. If profiling is
+// enabled, the profile files begin with the given name.
 func (g *processGroup) measureCPU(name string, load func() error) ([]float64, error) {
 	for _, p := range g.nodes {
 		file := ""

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	readerNick  = "reader" // a user who is in the lobby and in unreadRooms other rooms
-	unreadRooms = 49
+	readerNick     = "reader" // nickname of the measured user, who is in the lobby and in all rooms with unread messages
+	numUnreadRooms = 49
 )
 
 // measureReads measures the cost of one user's read operations on a node whose lobby has many members, all in their
@@ -50,7 +50,7 @@ func measureReads(b *bench) error {
 		return b.measureLockHolds(g, []readOp{
 			{"Tab", tab},
 			{"/names, /who and /rooms", func() error { return errors.Join(press("/names\r"), press("/who\r"), press("/rooms\r")) }},
-			{fmt.Sprintf("a login with %d rooms of %d unread messages, and /search all", unreadRooms, b.users), func() error {
+			{fmt.Sprintf("a login with %d rooms of %d unread messages, and /search all", numUnreadRooms, b.users), func() error {
 				r, err := newInteractiveUser(g.clientAddr(0), readerNick)
 				if err != nil {
 					return err
@@ -104,13 +104,13 @@ func (b *bench) measureLockHolds(g *processGroup, reads []readOp) error {
 	return nil
 }
 
-// addUnreadRooms joins readerNick to unreadRooms rooms that each have the given number of unread messages. The
+// addUnreadRooms adds the measured user to numUnreadRooms rooms, each with the given number of unread messages. The
 // messages are in Chinese, which is the slowest to search.
 func (b *stateBuilder) addUnreadRooms(messages int) {
 	text := strings.Repeat("数据库的备份在四点钟完成了，请查看日志。", 2)
 	readerSession, readerToken := b.login(readerNick)
 	writerSession, writerToken := b.login("writer")
-	for i := range unreadRooms {
+	for i := range numUnreadRooms {
 		place := fmt.Sprint("#unread", i)
 		b.join(readerSession, readerToken, place)
 		b.join(writerSession, writerToken, place)

@@ -80,8 +80,8 @@ func measureRooms(b *bench) error {
 	return nil
 }
 
-// measureOverload measures each room load with ten times the message rate and the speakers. It fails unless every
-// message reaches every user.
+// measureOverload measures each room load with ten times the message rate and ten times as many speakers. It fails
+// unless every message reaches every user.
 func measureOverload(b *bench) (err error) {
 	const factor = 10
 	for _, room := range b.roomLoads() {

@@ -10,7 +10,7 @@ const mib = 1 << 20
 
 // measureScale runs the same user load on clusters of 3, 5 and 9 nodes.
 func measureScale(b *bench) (err error) {
-	for _, nodes := range []int{voters, 5, maxNodes} {
+	for _, nodes := range []int{maxVoters, 5, maxNodes} {
 		err = errors.Join(err, b.withGroup(func(g *processGroup) error { return b.measureClusterSize(g, nodes) }))
 	}
 	return err
@@ -68,7 +68,7 @@ func (b *bench) measureClusterSize(g *processGroup, nodes int) error {
 // measureIdle measures a server without users, both as a single node and as the leader of three nodes.
 func measureIdle(b *bench) (err error) {
 	const secondsPerDay = 24 * 60 * 60
-	for _, nodes := range []int{1, voters} {
+	for _, nodes := range []int{1, maxVoters} {
 		err = errors.Join(err, b.withGroup(func(g *processGroup) error {
 			if err := startMoniker(g, nodes, ""); err != nil {
 				return err

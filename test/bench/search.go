@@ -85,7 +85,8 @@ func (c searchCase) run(querier archiveQuerier) (found int, err error) {
 	}
 }
 
-// measureSearch measures pages of history and searches on the generated file, in this process.
+// measureSearch measures the latency of history and search queries on the generated archive. The queries run in this
+// process.
 func measureSearch(b *bench) (err error) {
 	if err := b.generateArchive(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 const (
 	costlySearchers = 40
 	costlyRoom      = "#kana"
-	searchTimeLimit = 2 * time.Second // /search requests no more pages after this time
+	searchTimeLimit = 2 * time.Second // time after which the /search command stops fetching result pages
 )
 
 // userQuerier runs archive queries on behalf of one user, with a fixed context.

@@ -18,8 +18,8 @@ import (
 	"moniker/cmd/moniker/app"
 )
 
-// voters is the maximum number of voters in a cluster. Additional nodes join as non-voters.
-const voters = 3
+// maxVoters is the maximum number of voters in a cluster. Additional nodes join as non-voters.
+const maxVoters = 3
 
 // startMoniker starts a cluster of full moniker servers. If backup is not empty, the cluster is restored from that
 // file.
@@ -30,7 +30,7 @@ func startMoniker(g *processGroup, nodes int, backup string) error {
 		case i > 0:
 			file := filepath.Join(g.dir, "token")
 			create := "token create"
-			if i >= voters {
+			if i >= maxVoters {
 				create += " --non-voter"
 			}
 			token, err := g.runAdmin(create)
@@ -135,13 +135,13 @@ func (g *processGroup) checkAllJoined() error {
 	if err := errors.Join(err, json.Unmarshal(text, &status)); err != nil {
 		return err
 	}
-	if len(status.Nodes) < len(g.nodes) || slices.Contains(status.Nodes[:min(voters, len(g.nodes))], struct{ Voter bool }{false}) {
+	if len(status.Nodes) < len(g.nodes) || slices.Contains(status.Nodes[:min(maxVoters, len(g.nodes))], struct{ Voter bool }{false}) {
 		return fmt.Errorf("not all nodes have joined: %s", text)
 	}
 	return nil
 }
 
-// countElections runs load and returns how much the Raft term increased meanwhile.
+// countElections runs the given workload and returns how much the Raft term increased meanwhile.
 func (g *processGroup) countElections(load func() error) (float64, error) {
 	before, err := g.metric("moniker_term")
 	if err != nil {

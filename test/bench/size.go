@@ -126,7 +126,7 @@ func (s *intervalStats) measure(g *processGroup, measureInterval func() (traffic
 func (g *processGroup) newestSnapshots() []string {
 	newest := make([]string, len(g.nodes))
 	for i := range newest {
-		paths, _ := filepath.Glob(filepath.Join(g.dataDir(i), "snapshots", "*-*-*")) // the pattern is valid
+		paths, _ := filepath.Glob(filepath.Join(g.dataDir(i), "snapshots", "*-*-*")) // Glob fails only if the pattern is invalid
 		for _, path := range paths {
 			newest[i] = max(newest[i], path[strings.LastIndexByte(path, '-'):])
 		}

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// measureUnreadBacklog logs users in to a room that has more unread messages than a login reads. Each session then
-// scans the remaining messages for mentions. Meanwhile, the benchmark measures latency between two users in another
-// room.
+// measureUnreadBacklog logs users in to a room that has more unread messages than a session loads at login. Each
+// session then scans the remaining messages for mentions. Meanwhile, the benchmark measures latency between two users
+// in another room.
 func measureUnreadBacklog(b *bench) error {
 	const perSecond = 10
 	users, unread := b.users/10, 30*b.users

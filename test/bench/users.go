@@ -13,7 +13,7 @@ const (
 	lineBytes = 100 // approximate size of moniker's output for one message plus the prompt
 )
 
-// compareWithBareServer calls measure twice, with a moniker cluster and with a single bare SSH server. The client
+// compareWithBareServer runs a measurement twice, on a moniker cluster and on a single bare SSH server. The client
 // pool already has speakers, which are connected to the first two nodes.
 func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGroup, *clientPool) (T, error)) (ours, bare T, err error) {
 	with := func(result *T, padTo int, start func(*processGroup) error) error {
@@ -38,9 +38,8 @@ func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGrou
 	return ours, bare, err
 }
 
-// perUserCost holds a server's cost per user. The newcomer, login and line fields are CPU microseconds. The memory
-// and resident fields are KiB.
-type perUserCost struct{ newcomer, login, line, memory, resident float64 }
+// perUserCost holds a server's CPU time and memory use per user. The CPU times are in microseconds.
+type perUserCost struct{ firstLoginCPU, loginCPU, deliveryCPU, memoryKiB, rssKiB float64 }
 
 // measurePerUserCost measures CPU and memory per user on a single node, with all users in one room.
 func measurePerUserCost(b *bench) error {
@@ -56,30 +55,30 @@ func measurePerUserCost(b *bench) error {
 		}
 		first := newClientPool()
 		defer first.disconnect()
-		cost.resident, err = g.measureRSSPerSession(b.users, func() (err error) { cost.newcomer, err = g.measureLoginCPU(first, b.users); return err })
+		cost.rssKiB, err = g.measureRSSPerSession(b.users, func() (err error) { cost.firstLoginCPU, err = g.measureLoginCPU(first, b.users); return err })
 		first.disconnect()
 		if err != nil {
 			return cost, err
 		}
 		<-time.After(b.duration / 3) // wait for the first pool's sessions to end
-		if cost.login, err = g.measureLoginCPU(c, b.users); err != nil {
+		if cost.loginCPU, err = g.measureLoginCPU(c, b.users); err != nil {
 			return cost, err
 		}
-		if cost.line, err = g.measureDeliveryCPU(c, b.users, b.duration); err != nil {
+		if cost.deliveryCPU, err = g.measureDeliveryCPU(c, b.users, b.duration); err != nil {
 			return cost, err
 		}
 		after, err := g.callAll("memory")
-		cost.memory = (sum(after) - sum(before)) / 1024 / float64(b.users)
+		cost.memoryKiB = (sum(after) - sum(before)) / 1024 / float64(b.users)
 		return cost, err
 	})
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.newcomer).withBaseline("bare SSH", bare.newcomer)
-	b.add("CPU of the login of a user who comes back", "us", ours.login).withBaseline("bare SSH", bare.login)
-	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.line).withBaseline("bare SSH", bare.line)
-	b.add("memory that a session has in use", "KiB", ours.memory).withBaseline("bare SSH", bare.memory)
-	b.add("RSS of a session", "KiB", ours.resident).withBaseline("bare SSH", bare.resident)
+	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.firstLoginCPU).withBaseline("bare SSH", bare.firstLoginCPU)
+	b.add("CPU of the login of a user who comes back", "us", ours.loginCPU).withBaseline("bare SSH", bare.loginCPU)
+	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.deliveryCPU).withBaseline("bare SSH", bare.deliveryCPU)
+	b.add("memory that a session has in use", "KiB", ours.memoryKiB).withBaseline("bare SSH", bare.memoryKiB)
+	b.add("RSS of a session", "KiB", ours.rssKiB).withBaseline("bare SSH", bare.rssKiB)
 	return nil
 }
 

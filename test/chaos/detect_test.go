@@ -18,10 +18,10 @@ const quickBug = "two-owners"
 // TestPlantedTwoOwnersBugIsDetected runs the whole harness, with real nodes on loopback and real clients, and checks
 // the invariants twice a second. The nodes have a planted bug that must be detected.
 func TestPlantedTwoOwnersBugIsDetected(t *testing.T) {
-	const enough = 60 * time.Second // detection takes two seconds on an idle machine
+	const detectTimeout = 60 * time.Second // detection takes two seconds on an idle machine
 	c, s := startRun(t, quickBug)
-	if !isBugDetected(t, c, s, enough) {
-		t.Errorf("the planted bug %s was not detected within %s", s.Name, enough)
+	if !isBugDetected(t, c, s, detectTimeout) {
+		t.Errorf("the planted bug %s was not detected within %s", s.Name, detectTimeout)
 	}
 }
 
@@ -52,7 +52,7 @@ func startRun(t *testing.T, bugName string) (*harness, sabotage.Bug) {
 	}
 	sources.Depend(t, "moniker/test/chaos/node")
 	c := &harness{options: o}
-	if bugName != "" { // the bug is in a package that nearly all others import
+	if bugName != "" { // Build without optimization to save time, because the bug forces nearly all packages to be recompiled.
 		c.buildFlags = []string{rig.Unoptimized}
 	}
 	t.Cleanup(func() {
@@ -71,7 +71,8 @@ func startRun(t *testing.T, bugName string) (*harness, sabotage.Bug) {
 	return c, s
 }
 
-// isBugDetected reports whether the invariants that the bug should violate are found violated within the given time.
+// isBugDetected reports whether the run violates an invariant that the bug is expected to violate, within the given
+// time.
 func isBugDetected(t *testing.T, c *harness, s sabotage.Bug, within time.Duration) bool {
 	t.Helper()
 	return rig.WaitUntilWithInterval(within, 500*time.Millisecond, func() bool {

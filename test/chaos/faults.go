@@ -16,8 +16,8 @@ import (
 // clients misbehave.
 type fault struct {
 	name, summary            string
-	kind                     stage.FaultKind // set only for node faults
-	client                   string          // set only for client faults, to the fault's name in package load
+	kind                     stage.FaultKind // the node fault to inject; unset for a client fault
+	client                   string          // the client fault's name in package load; empty for a node fault
 	minDuration, maxDuration time.Duration
 }
 

@@ -19,7 +19,7 @@ type injector struct {
 	generator *load.Generator
 	rng       *rand.Rand
 	faults    []fault
-	queue     []fault // faults still to inject before the list starts again
+	queue     []fault // faults not yet injected in the current pass over the fault list
 	quick     bool
 	end       time.Time // deadline for repairing all faults
 	start     time.Time // when the run began

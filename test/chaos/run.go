@@ -170,7 +170,7 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 			}
 			return nodes
 		},
-		Clients: h.clients, Seed: h.seed, HostKey: h.stage.HostKey(), Operator: h.stage.Operator(), Began: began, Lasts: h.duration, ArchiveWorkload: true,
+		Clients: h.clients, Seed: h.seed, HostKey: h.stage.HostKey(), Operator: h.stage.Operator(), Began: began, RunLength: h.duration, ArchiveWorkload: true,
 	})
 	if err != nil {
 		return fmt.Errorf("start the clients: %w", err)

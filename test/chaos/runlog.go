@@ -18,7 +18,7 @@ import (
 type runLog struct {
 	mu            sync.Mutex
 	file          *os.File
-	terminal      bool
+	isTerminal    bool
 	began         time.Time
 	progressShown bool // the last line on the terminal is the status line
 	lastProgress  time.Time
@@ -30,7 +30,7 @@ func newRunLog(path string) (*runLog, error) {
 		return nil, err
 	}
 	_, err = unix.IoctlGetWinsize(int(os.Stdout.Fd()), unix.TIOCGWINSZ)
-	return &runLog{file: file, terminal: err == nil, began: time.Now()}, nil
+	return &runLog{file: file, isTerminal: err == nil, began: time.Now()}, nil
 }
 
 func (d *runLog) restartClock(began time.Time) {
@@ -43,7 +43,7 @@ func (d *runLog) restartClock(began time.Time) {
 func (d *runLog) print(format string, args ...any) { d.write(true, format, args...) }
 
 // debug writes a line to the file. It also writes the line to standard output unless standard output is a terminal.
-func (d *runLog) debug(format string, args ...any) { d.write(!d.terminal, format, args...) }
+func (d *runLog) debug(format string, args ...any) { d.write(!d.isTerminal, format, args...) }
 
 func (d *runLog) write(onTerminal bool, format string, args ...any) {
 	d.mu.Lock()
@@ -80,7 +80,7 @@ func (d *runLog) clearProgressLocked() {
 
 // showProgress updates the status line. Without a terminal it prints a new status line periodically.
 func (d *runLog) showProgress(s record.Sample, activeFaults []string) {
-	const quiet = 10 * time.Second // interval between status lines when there is no terminal
+	const statusInterval = 10 * time.Second // interval between status lines when there is no terminal
 	what := "no fault"
 	if len(activeFaults) > 0 {
 		what = strings.Join(activeFaults, "; ")
@@ -92,8 +92,8 @@ func (d *runLog) showProgress(s record.Sample, activeFaults []string) {
 	text := fmt.Sprintf("%5.0f s  leader %s  %d posts/s, %d failed, slowest %s  %s", s.At.Seconds(), leader, s.Accepted, s.Failed, s.Latency.Round(time.Millisecond), what)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.terminal {
-		if time.Since(d.lastProgress) >= quiet {
+	if !d.isTerminal {
+		if time.Since(d.lastProgress) >= statusInterval {
 			d.lastProgress = time.Now()
 			fmt.Println(text)
 		}

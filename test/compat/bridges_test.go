@@ -154,7 +154,7 @@ func startIRC(t *testing.T, program string, nodes ...*node) *interactiveSession 
 	conn, err := net.Dial("tcp", addr)
 	must(t, err)
 	c := &interactiveSession{t: t, in: conn, out: &rig.Output{}}
-	go io.Copy(c.out, conn) // until the connection ends
+	go io.Copy(c.out, conn) // The goroutine exits when the connection closes.
 	t.Cleanup(func() {
 		conn.Close()
 		if t.Failed() {

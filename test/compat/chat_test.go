@@ -17,10 +17,11 @@ import (
 	"moniker/test/rig"
 )
 
-// TestChatResumesAtNodesOfAnotherRelease runs both the released and the current `moniker chat`. The client logs in to
-// a node of the other version, resumes on a node of its own version, and then resumes on the other version again.
-// Each node is killed while a message is half typed, and every message must be posted in full and exactly once.
-func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
+// TestChatClientResumesOnNodesOfAnotherRelease runs both the released and the current `moniker chat`. The client logs
+// in to a node of the other version, resumes on a node of its own version, and then resumes on the other version
+// again. Each node is killed while a message is half typed, and every message must be posted in full and exactly
+// once.
+func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {

@@ -17,10 +17,10 @@
 //	host.txt       the commands of `ssh HOST` and their flags (from 0.3.0 on)
 //	variables.txt  environment variables and their effects (from 0.3.0 on)
 //
-// TestInterface compares the current binary with every release. New entries are allowed. An entry that is missing or
-// has a different type fails the test. If a release gave a wrong response, if an entry depends on timing, or if a Go
-// type was renamed and has an alias under its old name, correct the entry by hand and give the reason in the commit
-// message.
+// TestInterfaceIsCompatibleWithEveryRelease compares the current binary with every release. New entries are allowed.
+// An entry that is missing or has a different type fails the test. If a release gave a wrong response, if an entry
+// depends on timing, or if a Go type was renamed and has an alias under its old name, correct the entry by hand and
+// give the reason in the commit message.
 //
 // data/ holds the data directories of three nodes, written by the release itself. They contain data of every kind, a
 // snapshot, and log entries after the snapshot. From 0.2.0 on there is also a backup. record_test.go generates these
@@ -34,14 +34,14 @@
 // mentions.
 //
 // Other tests build the releases from the git history. TestRollingUpgrade upgrades and rolls back the nodes of a
-// cluster one at a time while users chat. TestChatResumesAtNodesOfAnotherRelease runs each release's `moniker chat`
-// against current nodes, and the current client against each release's nodes.
+// cluster one at a time while users chat. TestChatClientResumesOnNodesOfAnotherRelease runs each release's `moniker
+// chat` against current nodes, and the current client against each release's nodes.
 // TestBridgesWorkWithNodesOfAnotherRelease does the same for `moniker irc` and `moniker webhook`. A release is built
 // once and cached in moniker-releases in the user's cache directory.
 //
-// TestBurstsDuringRollingUpgrade and TestBurstsDuringAdminUpgrade upgrade a cluster while nodes are killed,
-// suspended, demoted and made leader. The flags -rounds and -seed run them on more clusters, and -artifacts keeps the
-// data directories.
+// TestBurstsOfFaultsDoNotBreakRollingUpgrade and TestBurstsOfFaultsDoNotBreakAdminUpgrade upgrade a cluster while
+// nodes are killed, suspended, demoted and made leader. The flags -rounds and -seed run them on more clusters, and
+// -artifacts keeps the data directories.
 //
 // The mode determines which tests run:
 //
@@ -52,7 +52,7 @@
 // To record a release, change only this package after the release commit. Add the release to the releases table, and
 // add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run
 //
-//	go test ./test/compat -run 'TestInterface|TestRecordedDataGives' -record NAME
+//	go test ./test/compat -run 'TestInterfaceIsCompatibleWithEveryRelease|TestRecordedDataGives' -record NAME
 //
 // and add the checksum that TestRecordedDataIsUnchanged prints to releases. If the release has a
 // new feature level, give it a test like fsm/level3_hash_test.go. Last, raise comingRelease in

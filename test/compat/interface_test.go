@@ -42,12 +42,13 @@ func listingKinds() []listingKind {
 	}
 }
 
-// TestInterface compares the public interface of the current binary with that of every release. New entries are
-// allowed. An entry that is missing or has a different type would break users' scripts, habits or dashboards.
+// TestInterfaceIsCompatibleWithEveryRelease compares the public interface of the current binary with that of every
+// release. New entries are allowed. An entry that is missing or has a different type would break users' scripts,
+// habits or dashboards.
 //
 // The listings that need hundreds of logins and processes, or that wait for a node's timeout, are compared only with
 // MONIKER_LONG=1.
-func TestInterface(t *testing.T) {
+func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
 		t.Parallel()

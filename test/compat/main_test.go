@@ -21,8 +21,8 @@ var (
 	sourceFlag  = flag.String("source", "", "the checkout whose Go names are listed; by default this one")
 )
 
-// program is the path of the binary under test. TestMain sets it, and TestInterface overrides it while recording a
-// release.
+// program is the path of the binary under test. TestMain sets it, and TestInterfaceIsCompatibleWithEveryRelease
+// overrides it while recording a release.
 var program string
 
 func TestMain(m *testing.M) {

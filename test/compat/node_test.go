@@ -14,7 +14,7 @@ import (
 // node is a `moniker serve` process and its data directory.
 type node struct {
 	name, dir          string
-	ssh, peer, metrics string   // addresses; metrics may be empty
+	ssh, peer, metrics string   // listen addresses; the metrics address may be empty
 	program            string   // path of the binary that the node runs
 	env                []string // additional environment variables
 	*rig.Process

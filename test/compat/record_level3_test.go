@@ -61,8 +61,8 @@ func (d clusterDriver) awaitExpiry(room string) {
 	})
 }
 
-// createArchiveOnlyMessages posts messages of every kind, and then enough filler to evict them from memory. It
-// returns the ID of an event between those messages and the filler.
+// createArchiveOnlyMessages posts messages of every kind, and then enough filler messages to evict them from memory.
+// It returns the ID of an event between the two groups.
 func (d clusterDriver) createArchiveOnlyMessages() (end string) {
 	d.runSSHAdmin("setting set rate.lines 600000")
 	d.sendLines("pete", "/register", "/join #attic", "/me opens the attic", erasedWord+" by an edit", "/edit an edited heirloom")

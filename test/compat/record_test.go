@@ -144,7 +144,7 @@ func (d clusterDriver) createSnapshotData() {
 	d.sendLines("erin", "hello from me as well")
 }
 
-// linkSecondKey adds the key of the test user named other to the identity of user.
+// linkSecondKey adds the key of a second test user to the identity of the first user.
 func (d clusterDriver) linkSecondKey(user, other string) {
 	d.t.Helper()
 	result := d.sendLines(user, "/key add")

@@ -9,8 +9,8 @@ import (
 )
 
 // recordRemainingBotRequests records the requests that recordBotTranscript omits, and the events of feature level 3.
-// earlier is the result of recordBotTranscript. The test fails if the node supports a request that neither transcript
-// covers.
+// It takes the result of recordBotTranscript, and fails the test if the node supports a request that neither
+// transcript covers.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")

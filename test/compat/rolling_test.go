@@ -43,12 +43,12 @@ func TestRollingUpgrade(t *testing.T) {
 			killed  bool  // whether the leader is killed first
 		}{
 			{n1, program, n1, false},
-			{n2, program, n1, false}, // Afterwards the old n3 follows the new n1.
-			{n1, released, n3, true}, // Two new nodes elect a successor to n3. The new n2 also follows the old n3.
+			{n2, program, n1, false}, // Afterwards n3 on the old release follows the upgraded leader n1.
+			{n1, released, n3, true}, // Two upgraded nodes elect a successor to n3. The upgraded n2 also follows n3 on the old release.
 			{n2, released, n2, false},
 			{n3, program, n1, false},
 			{n1, program, n2, false},
-			{n2, program, n3, true}, // One old and one new node elect a successor to n3.
+			{n2, program, n3, true}, // One node on the old release and one upgraded node elect a successor to n3.
 		} {
 			makeLeader(t, step.leader)
 			users.awaitProgress(t)
@@ -190,7 +190,7 @@ type chatWorkload struct {
 type workloadUser struct {
 	name      string
 	acked     atomic.Int64   // number of acknowledged messages
-	minCounts map[string]int // by message: 1 if it was acknowledged, 0 if the outcome is unknown
+	minCounts map[string]int // minimum number of times each message must be stored: 1 if it was acknowledged, 0 if its outcome is unknown
 }
 
 func startChatWorkload(t *testing.T, nodes []*node, names ...string) *chatWorkload {

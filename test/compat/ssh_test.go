@@ -109,7 +109,7 @@ func openSession(t *testing.T, n *node, user string, begin func(*ssh.Session) er
 	must(t, err)
 	out, err := s.StdoutPipe()
 	must(t, err)
-	go io.Copy(c.out, out) // until the connection ends
+	go io.Copy(c.out, out) // The goroutine exits when the connection closes.
 	must(t, begin(s))
 	t.Cleanup(func() {
 		if t.Failed() {

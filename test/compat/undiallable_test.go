@@ -12,7 +12,7 @@ import (
 
 // Followers of 0.3.0 do not support the request to dial the leader back. The leader must therefore infer from their
 // missing lease renewals that they cannot reach it.
-func TestLeaderHandsOverWhenOldFollowersCannotDialIt(t *testing.T) {
+func TestLeaderTransfersLeadershipWhenOldFollowersCannotDialIt(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	released, base := buildRelease(t, releasesSince("0.3.0")[0]), t.TempDir()

@@ -19,8 +19,8 @@ var (
 	seedFlag   = flag.Int("seed", 1, "the seed of the first round of bursts")
 )
 
-// TestBurstsDuringRollingUpgrade upgrades each 0.3.0 node to the current binary during a burst of faults.
-func TestBurstsDuringRollingUpgrade(t *testing.T) {
+// TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each 0.3.0 node to the current binary during a burst of faults.
+func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
 	runUpgradeRounds(t, releasesSince("0.3.0")[0], func(r *upgradeRound) {
 		for _, i := range r.rng.Perm(len(r.nodes)) {
 			r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
@@ -28,9 +28,9 @@ func TestBurstsDuringRollingUpgrade(t *testing.T) {
 	})
 }
 
-// TestBurstsDuringAdminUpgrade raises the feature level from 2 in the middle of a burst of faults. The faults
-// may prevent that, so it tries in up to five bursts.
-func TestBurstsDuringAdminUpgrade(t *testing.T) {
+// TestBurstsOfFaultsDoNotBreakAdminUpgrade raises the feature level from 2 in the middle of a burst of faults. The
+// faults may prevent that, so it tries in up to five bursts.
+func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
 	runUpgradeRounds(t, releasesSince("0.2.0")[0], func(r *upgradeRound) {
 		t := r.t
 		for _, n := range r.nodes {

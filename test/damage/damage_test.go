@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many seeds TestSeeds runs; 0: a few, and more with MONIKER_LONG=1")
+	seedCount = flag.Int("seeds", 0, "how many seeds the randomized test runs; 0: a few, and more with MONIKER_LONG=1")
 	firstSeed = flag.Uint64("from", 1, "the first of them")
 	logs      = flag.Bool("logs", false, "print what the nodes log")
 )
@@ -27,7 +27,7 @@ const (
 
 func TestMain(m *testing.M) { sim.Main(m) }
 
-func TestSeeds(t *testing.T) {
+func TestSeedsPreserveHistoryUnderDiskFaults(t *testing.T) {
 	long.SkipIfShort(t, "it simulates clusters with SQLite")
 	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRunSeeds))
 	var mu sync.Mutex

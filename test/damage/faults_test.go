@@ -30,7 +30,7 @@ type diskState struct {
 type damageRecord struct {
 	destroyed         map[*message]bool
 	destroyedErasures []archival.Erasure
-	beyondRows        bool // the damage goes beyond message values, or the file is new
+	beyondRows        bool // the damage affects more than the contents of message rows, or the file is new
 	unverifiable      bool // the file can no longer verify which records it should contain
 }
 
@@ -134,7 +134,7 @@ func (h *harness) readableRecords(nodes ...*sim.Node) (all archival.Batch) {
 // checkpoint moves a node's rows from the write-ahead log to the file. It saves a copy of the file unless the file
 // has unchecked damage.
 func (h *harness) checkpoint(n *sim.Node) {
-	_ = n.Archive().Scrub(h.timeoutContext(2 * time.Second)) // a damaged archive may refuse
+	_ = n.Archive().Scrub(h.timeoutContext(2 * time.Second)) // scrubbing may fail on a damaged archive
 	if d := h.disks[n]; !d.unchecked {
 		d.older = append(d.older, h.readImage(archivePath(n)))
 	}

@@ -134,7 +134,7 @@ func isErased(m *message, shown, known revisionRank) bool {
 func (h *harness) queryAllNodes() {
 	h.logf("all nodes are read")
 	for _, n := range h.c.Nodes {
-		_ = h.verifyQueries(n, func(*message) bool { return false }) // a node may refuse
+		_ = h.verifyQueries(n, func(*message) bool { return false }) // queries may fail on a damaged node
 		h.verifyLossesAreAccepted(n)
 	}
 }

@@ -28,9 +28,9 @@ type message struct {
 	from, to  userName
 	revisions []revision
 	latest    revisionRank
-	required  revisionRank // the rank that nodes must serve; below latest only if faults destroyed all newer copies
+	required  revisionRank // the rank that nodes must serve; lower than the latest rank only if faults destroyed all newer copies
 	entries   []id.Index   // log indexes under which archives have stored the newest revision
-	forgotten bool         // the state machine remembers the erasure, because a user was forgotten
+	forgotten bool         // the message was erased together with a user, so the state machine remembers the erasure
 }
 
 func (m *message) newest() revision { return m.revisions[len(m.revisions)-1] }

@@ -35,7 +35,7 @@ type workload struct {
 	rooms   [3]string
 	counter int // makes names and texts unique
 	node    *cluster.Node
-	seats   map[userName]*cluster.Seat // open sessions on the node above
+	seats   map[userName]*cluster.Seat // open sessions on the current node
 }
 
 func newWorkload(w *harness) *workload {

@@ -24,10 +24,10 @@ const (
 const (
 	// leaseLeft matches the remaining time of a node's 10 s lease. The full 10 s remain right after a renewal.
 	leaseLeft = `(10\.0|\d\.\d) s`
-	timeOfDay = `(\d+ [A-Z][a-z]+ )?\d\d:\d\d:\d\d` // with the date if it was yesterday
+	timeOfDay = `(\d+ [A-Z][a-z]+ )?\d\d:\d\d:\d\d` // matches a time of day, which is preceded by a date if midnight has passed since
 )
 
-func TestAdminOutputAndExitStatuses(t *testing.T) {
+func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 	d := sharedDemo(t)
 	anna, zoe := d.logIn(t, "anna", "n2"), d.logIn(t, "zoe", "n3")
 	zoe.typeKeys("\x04")
@@ -78,7 +78,7 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 				mine = &s
 			}
 		}
-		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.Heard < 0 || !strings.HasPrefix(mine.ID, "n2-") {
+		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.LastHeardMillis < 0 || !strings.HasPrefix(mine.ID, "n2-") {
 			t.Fatalf("%+v", mine)
 		}
 		checkJSONFields(t, d.runAdmin(t, "session", "list", "--json").Out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")

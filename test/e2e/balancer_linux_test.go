@@ -18,7 +18,7 @@ import (
 // and represent the second and third machines in docs/deploy.md. The first machine is down.
 type loadBalancedCluster struct {
 	*demoCluster
-	ssh, peer, metrics string // ports
+	ssh, peer, metrics string // the port numbers that the nodes listen on
 	running            []*rig.Process
 }
 

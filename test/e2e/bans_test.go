@@ -8,9 +8,9 @@ import (
 	"moniker/test/rig"
 )
 
-// TestNetworkBanAndUnban checks that OpenSSH clients from a banned network see the reason, with and without a
-// terminal, and that their sessions end on all nodes. Operators can still connect and remove the ban.
-func TestNetworkBanAndUnban(t *testing.T) {
+// TestBannedNetworkIsRefusedUntilUnbanned checks that OpenSSH clients from a banned network see the reason, with and
+// without a terminal, and that their sessions end on all nodes. Operators can still connect and remove the ban.
+func TestBannedNetworkIsRefusedUntilUnbanned(t *testing.T) {
 	d := startDemo(t)
 	alice := d.logIn(t, "alice", "n2")
 	d.runAdmin(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub"))).Want(t, exitOK)
@@ -42,8 +42,9 @@ func TestNetworkBanAndUnban(t *testing.T) {
 	d.logIn(t, "alice", "n3").waitFor("Welcome back, alice.", waitTimeout)
 }
 
-// TestUserBanAndUnban checks that a ban applies on every node, even if the user tries another nickname.
-func TestUserBanAndUnban(t *testing.T) {
+// TestBannedUserIsRefusedUntilUnbanned checks that a ban applies on every node, even if the user tries another
+// nickname.
+func TestBannedUserIsRefusedUntilUnbanned(t *testing.T) {
 	d := startDemo(t)
 	alice, mallory := d.logIn(t, "alice", "n1"), d.logIn(t, "mallory", "n2")
 	d.runAdmin(t, "mute", "add", "mallory", "--for", "10m").Want(t, exitOK, "mallory (SHA256:")

@@ -18,7 +18,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	d := startDemo(t)
 	bob := d.logIn(t, "bob", "n2")
 	for i := range recapMessages + 5 {
-		// Send the lines one by one, because only a limited number of unsent lines may wait.
+		// Send the lines one by one, because the queue of unsent lines is limited.
 		bob.sendLine(fmt.Sprintf("message %d", i+1))
 		bob.waitForMessage("bob", fmt.Sprintf("message %d", i+1), waitTimeout)
 	}
@@ -37,14 +37,14 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	alice.Close()
 
 	if long.Race {
-		return // the race detector would dominate the time
+		return // Skip the timing check, because the race detector's overhead would dominate it.
 	}
-	// This takes about 120 ms on an idle machine with two cores, and three times as long beside
-	// the tests of other packages.
-	const most, limit = 20, 500 * time.Millisecond * leeway
+	// A login takes about 120 ms on an idle machine with two cores, and three times as long while the tests of other
+	// packages are running.
+	const maxAttempts, limit = 20, 500 * time.Millisecond * leeway
 	var took []time.Duration
 	// Other load on the machine delays some attempts, so one fast attempt is enough to pass.
-	for len(took) < most {
+	for len(took) < maxAttempts {
 		began := time.Now()
 		p := d.openTerminal(t, "alice", "alice", "n1")
 		p.waitFor("#lobby alice>", waitTimeout)
@@ -58,7 +58,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	t.Errorf("from ssh to the prompt: %v, want one under %s", took, limit)
 }
 
-func TestUsersOnDifferentNodesChat(t *testing.T) {
+func TestUsersOnDifferentNodesExchangeMessages(t *testing.T) {
 	d := startDemo(t)
 	alice, bob := d.logIn(t, "alice", "n1"), d.logIn(t, "bob", "n2")
 	alice.sendLine("hello bob")
@@ -130,7 +130,7 @@ func TestUsersOnDifferentNodesChat(t *testing.T) {
 	}
 }
 
-func TestChatWithoutTerminal(t *testing.T) {
+func TestChatWorksWithoutTerminal(t *testing.T) {
 	d := sharedDemo(t)
 	r := d.runSSH(t, "dora", "dora", "n2", "said through a pipe\n").Want(t, 0, "dora  said through a pipe\n")
 	if strings.Contains(r.Out, "\x1b") || strings.Contains(r.Out, "lobby dora>") || r.Err != "" {

@@ -259,7 +259,7 @@ func runDemoHelpCommands(t *testing.T, prompt *terminal) {
 	for _, s := range steps[:last] {
 		prompt.runStep(s)
 	}
-	rig.Eventually(t, waitTimeout, "chaos begins", func() bool { // there may be no leader for a moment
+	rig.Eventually(t, waitTimeout, "chaos begins", func() bool { // Retry, because the cluster may briefly have no leader.
 		return prompt.runStep(steps[last]) != "chaos requires"
 	})
 	prompt.waitForMatch(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, 2*waitTimeout)

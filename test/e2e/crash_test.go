@@ -23,8 +23,8 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
 	// A node sends read positions with its lease renewals, every 3.3 s. It learns a client's read position when the
 	// client answers a keepalive, which is sent after 3 s.
-	const renewed = 8000 // milliseconds of cluster time
-	positionSavedAt := d.awaitLeaderStatus(t).ClusterTime + renewed
+	const readPositionSaveDelay = 8000 // milliseconds of cluster time
+	positionSavedAt := d.awaitLeaderStatus(t).ClusterTime + readPositionSaveDelay
 	rig.Eventually(t, waitTimeout, "her node's lease is renewed", func() bool { return d.awaitLeaderStatus(t).ClusterTime > positionSavedAt })
 
 	bob.typeKeys("the leader is gone")
@@ -134,7 +134,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 	}
 	t.Logf("what waited was sent: %v", sent)
 	if !sent {
-		alice.typeKeys("\x15") // the line has returned to the prompt
+		alice.typeKeys("\x15") // Press Ctrl-U to clear the unsent message, which was restored to the input line.
 	}
 	alice.waitForPrompt("#lobby alice>")
 	alice.sendLine("and on it goes")

@@ -103,7 +103,7 @@ func checkPermissions(t *testing.T, dir string) {
 	files := 0
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || strings.HasPrefix(e.Name(), ".new-") {
-			return nil // the file existed only for a moment
+			return nil // Skip temporary files, which exist only for a moment.
 		}
 		info, err := e.Info()
 		if err != nil {
@@ -306,7 +306,7 @@ func TestStartFailsWhenDataDirIsCorrupt(t *testing.T) {
 	// Each case damages a file of n2. The demo prints the reason after "n2 ended while it was starting".
 	for _, c := range []struct {
 		name, file string
-		damage     func([]byte) []byte // nil: the file is deleted
+		damage     func([]byte) []byte // returns the damaged content; if nil, the file is deleted instead
 		want       string
 		touched    string // a file that the failed start changes
 	}{

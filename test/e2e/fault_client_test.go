@@ -14,7 +14,7 @@ import (
 
 // These are the time limits that the invariants guarantee with the default settings.
 const (
-	closedConnReleaseLimit = 100 * time.Millisecond // time for one commit after a connection has closed
+	closedConnReleaseLimit = 100 * time.Millisecond // allows for one commit after a connection has closed
 	deadConnReleaseLimit   = 15 * time.Second       // three missed keepalives of 3 s each, plus the invariant's tolerance
 	minDeadConnLifetime    = 6 * time.Second        // minimum time that a dead connection stays open
 	// schedulingSlack is the tolerance for processes that wait for the CPU on a busy machine.
@@ -171,7 +171,7 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 
 	open := 0
 	if fault.machineUsable {
-		open = 1 // the new connection
+		open = 1 // Only the reconnected user's new connection remains open.
 	}
 	// The nicknames were checked above. The node must also close the dead connections.
 	rig.Eventually(t, waitTimeout, "the node has closed its connections", func() bool {

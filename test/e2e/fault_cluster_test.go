@@ -63,7 +63,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 		}
 		w.startNewNode(t, name, "--join", w.nodes["n1"].ip+":"+peerPort, "--token", "@"+path)
 	}
-	w.mustAdmin(t, "n1", "setting", "set", "keepalive.hold", "0s") // clients that are gone do not come back here
+	w.mustAdmin(t, "n1", "setting", "set", "keepalive.hold", "0s") // Do not hold unresponsive connections open, because they never resume in these tests.
 	w.awaitConvergence(t)
 	rig.Eventually(t, waitTimeout, "all vote", func() bool {
 		for _, n := range adminJSON[statusJSON](t, w.demoCluster, "status").Nodes {
@@ -176,7 +176,7 @@ func nickPollInterval() time.Duration {
 	return 100 * time.Millisecond
 }
 
-// nickSnapshot is the state of all nicknames, read at some point between the times began and ended.
+// nickSnapshot is the state of all nicknames, with the start and end times of the read that returned it.
 type nickSnapshot struct {
 	began, ended time.Time
 	names        map[string]nickJSON

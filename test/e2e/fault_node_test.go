@@ -263,35 +263,35 @@ func TestClientsOfIsolatedNodeKeepUnsentMessages(t *testing.T) {
 // isolatedNode is a node that is cut off from the others, with its clients.
 type isolatedNode struct {
 	*faultCluster
-	term          int64 // Raft term when the partition began
-	wasLeader     bool  // whether the node was the leader when the partition began
-	home, away    string
-	row           string   // row label in the table of measurements
-	dropRules     []string // rules for the packets that the switch drops
-	clientMachine *machine
-	observer      *observerClient
-	alice, dora   *terminal
+	term                int64 // Raft term when the partition began
+	wasLeader           bool  // whether the node was the leader when the partition began
+	homeNode, otherNode string
+	row                 string   // row label in the table of measurements
+	dropRules           []string // rules for the packets that the switch drops
+	clientMachine       *machine
+	observer            *observerClient
+	alice, dora         *terminal
 }
 
 func testIsolatedNode(t *testing.T, isLeader bool) {
 	w := startDedicatedFaultCluster(t)
 	leader := w.awaitLeaderStatus(t).Leader
 	rest := otherNodes(leader)
-	c := &isolatedNode{faultCluster: w, wasLeader: isLeader, home: rest[0], away: rest[1], row: "the user's node is cut off from the others", clientMachine: w.net.addMachine(t, "people")}
+	c := &isolatedNode{faultCluster: w, wasLeader: isLeader, homeNode: rest[0], otherNode: rest[1], row: "the user's node is cut off from the others", clientMachine: w.net.addMachine(t, "people")}
 	if isLeader {
-		c.home, c.away, c.row = leader, rest[0], "the user's node is cut off while it leads"
+		c.homeNode, c.otherNode, c.row = leader, rest[0], "the user's node is cut off while it leads"
 	}
-	for _, n := range otherNodes(c.home) {
-		c.dropRules = append(c.dropRules, partitionRules(w.nodes[c.home], w.nodes[n])...)
+	for _, n := range otherNodes(c.homeNode) {
+		c.dropRules = append(c.dropRules, partitionRules(w.nodes[c.homeNode], w.nodes[n])...)
 	}
-	c.observer = w.startObserver(t, w.net.addMachine(t, "judge"), "judge", c.away, "-T")
-	c.alice, _ = w.logInTimed(t, c.clientMachine, "alice", c.home)
-	c.dora, _ = w.logInTimed(t, c.clientMachine, "dora", c.home) // Dora stays on the isolated node.
+	c.observer = w.startObserver(t, w.net.addMachine(t, "judge"), "judge", c.otherNode, "-T")
+	c.alice, _ = w.logInTimed(t, c.clientMachine, "alice", c.homeNode)
+	c.dora, _ = w.logInTimed(t, c.clientMachine, "dora", c.homeNode) // Dora stays on the isolated node.
 	token := w.mustSnapshotNicks(t).names["alice"].Token
 
 	c.testShortPartition(t)
 	if isLeader {
-		w.makeLeader(t, c.home)
+		w.makeLeader(t, c.homeNode)
 	}
 	c.testLongPartition(t)
 
@@ -309,17 +309,17 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 	c.term = c.awaitLeaderStatus(t).Term
 	cutOff := c.partition(t)
 	c.alice.sendLine(waiting[0])
-	reconnected, took := c.logInTimed(t, c.clientMachine, "alice", c.away)
+	reconnected, took := c.logInTimed(t, c.clientMachine, "alice", c.otherNode)
 	faultMeasurements.add(c.row, columnEarlyReconnect, took)
-	t.Logf("alice was back on %s in %s, %s after", c.away, took, time.Since(cutOff))
+	t.Logf("alice was back on %s in %s, %s after", c.otherNode, took, time.Since(cutOff))
 	if took > loginTimeLimit+electionAllowance(c.wasLeader) {
 		t.Errorf("alice was back in %s", took)
 	}
 	reconnected.assertShown("Welcome back, alice.")
 	reconnected.sendLine("I am on the other side")
 	rig.Eventually(t, waitTimeout, "the others go on", func() bool { return c.observer.count("alice", "I am on the other side") == 1 })
-	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit+took))
-	c.alice.waitFor(" | "+c.home+": no majority for ", waitTimeout)
+	c.alice.waitFor(c.homeNode+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit+took))
+	c.alice.waitFor(" | "+c.homeNode+": no majority for ", waitTimeout)
 	c.alice.sendLine(waiting[1])
 	c.alice.waitFor(" unsent  "+waiting[1], waitTimeout)
 
@@ -329,9 +329,9 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 
 	c.net.updateDropRules(t, "delete", c.dropRules...)
 	healed := time.Now()
-	c.alice.waitFor(c.home+" has a majority again after ", waitTimeout)
-	t.Logf("%s was with the others again after %s", c.home, time.Since(healed))
-	c.alice.waitFor("Not sent while "+c.home+" was cut off. Enter sends it, Ctrl-C drops it.", waitTimeout)
+	c.alice.waitFor(c.homeNode+" has a majority again after ", waitTimeout)
+	t.Logf("%s was with the others again after %s", c.homeNode, time.Since(healed))
+	c.alice.waitFor("Not sent while "+c.homeNode+" was cut off. Enter sends it, Ctrl-C drops it.", waitTimeout)
 	c.alice.waitForPrompt("#lobby alice> " + waiting[0])
 	c.dora.waitForPrompt("#lobby dora> nobody is to say this for me")
 	reconnected.sendLine("nothing went out by itself")
@@ -358,10 +358,10 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	t.Helper()
 	within := followerReleaseLimit
-	m := c.awaitNicksOnNode(t, c.away, cutOff, 2*leaderReleaseLimit, func(names map[string]nickJSON) bool { return names["dora"].State == "grace" })
+	m := c.awaitNicksOnNode(t, c.otherNode, cutOff, 2*leaderReleaseLimit, func(names map[string]nickJSON) bool { return names["dora"].State == "grace" })
 	upperBound, lowerBound := m.since(cutOff)
 	faultMeasurements.add(c.row, columnNickHeld, upperBound)
-	if s := c.awaitLeaderStatus(t, c.away); s.Term != c.term {
+	if s := c.awaitLeaderStatus(t, c.otherNode); s.Term != c.term {
 		within = leaderReleaseLimit // On a busy machine, the leader may change at any time.
 	}
 	t.Logf("dora stayed held for %s", upperBound)
@@ -370,7 +370,7 @@ func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	}
 	for _, p := range []*terminal{c.alice, c.dora} {
 		p.waitFor("Read-only. "+p.name+" stays yours for at least 10 min.", waitTimeout)
-		for _, n := range otherNodes(c.home) {
+		for _, n := range otherNodes(c.homeNode) {
 			p.waitFor("    ssh -p "+sshPort+" "+p.name+"@"+c.nodes[n].ip+"\n", waitTimeout)
 		}
 	}
@@ -383,7 +383,7 @@ func (c *isolatedNode) testShortPartition(t *testing.T) {
 	const tries = 3
 	for try := 1; !c.tryShortPartition(t, "waits for a moment"); try++ {
 		if try == tries {
-			t.Fatalf("%s lost its lease %d times", c.home, tries)
+			t.Fatalf("%s lost its lease %d times", c.homeNode, tries)
 		}
 	}
 }
@@ -394,10 +394,10 @@ func (c *isolatedNode) tryShortPartition(t *testing.T, line string) bool {
 	t.Helper()
 	cutOff := c.partition(t)
 	c.alice.sendLine(line)
-	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit))
+	c.alice.waitFor(c.homeNode+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit))
 	c.checkNotPosted(t, []string{line}, "said by a node that is cut off")
 	c.net.updateDropRules(t, "delete", c.dropRules...)
-	c.alice.waitFor(c.home+" has a majority again after ", waitTimeout)
+	c.alice.waitFor(c.homeNode+" has a majority again after ", waitTimeout)
 	took := time.Since(cutOff)
 	posted := func() bool { return c.alice.countMessages("alice", line) > 0 }
 	rig.Eventually(t, waitTimeout, "what waited goes out, or comes back", func() bool { return posted() || c.alice.lastRow() == "#lobby alice> "+line })
@@ -409,10 +409,10 @@ func (c *isolatedNode) tryShortPartition(t *testing.T, line string) bool {
 	case took < nodeLeaseTTL/2:
 		t.Fatalf("what waited for %s did not go out by itself; the screen is\n%s", took, c.alice.screenText())
 	default:
-		t.Logf("this machine is slow: %s was cut off for %s", c.home, took)
+		t.Logf("this machine is slow: %s was cut off for %s", c.homeNode, took)
 		c.alice.typeKeys("\x15")
 	}
-	c.awaitLeaderStatus(t, c.away)
+	c.awaitLeaderStatus(t, c.otherNode)
 	c.awaitConvergence(t)
 	// Clear the screen, so that the notices of this partition are not mistaken for those of the next.
 	c.alice.typeKeys("\x0c")

@@ -22,7 +22,7 @@ import (
 const (
 	roomLines   = 1000
 	lineBytes   = 1000
-	maxInFlight = 15 // messages that bob may have sent and eve has not received
+	maxInFlight = 15 // maximum number of messages that bob has sent but the observer eve has not yet received
 	// postInterval is the time between bob's messages if the machine is fast enough. It is short enough that all
 	// messages are posted before the nodes close the faulty connections.
 	postInterval = 8 * time.Millisecond
@@ -163,7 +163,7 @@ func (a *roomLatencyTest) compareLatency(t *testing.T, row string, injectFaults 
 	t.Helper()
 	const alone = "nobody is hurt"
 	for try := 1; ; try++ {
-		a.makeLeader(t, a.home) // bob's lines take longer if another node leads
+		a.makeLeader(t, a.home) // Make bob's node the leader, because forwarding would add latency to his messages.
 		without := a.postAndMeasure(t, roomLines, postInterval)
 		before := a.readNodeUsage(t)
 		end := injectFaults()
@@ -178,7 +178,7 @@ func (a *roomLatencyTest) compareLatency(t *testing.T, row string, injectFaults 
 				t.Errorf("%s grew from %s to %s", n, before[n].memory, retained[n])
 			}
 		}
-		// On an overloaded machine all lines are late, by varying times.
+		// Subtract twice the baseline, because an overloaded machine delays all messages by varying amounts.
 		added := quantile(with, 0.99) - 2*quantile(without, 0.99)
 		retry := added > maxAddedLatency() && try < roomTries
 		if row == slowRow && *faultRuns == 1 && !retry {

@@ -24,7 +24,7 @@ type demoCluster struct {
 	base         string // the test's temporary directory
 	dir          string // parent of the nodes' data directories
 	port         int    // SSH port of n1
-	releasePorts func() // nil if no ports are reserved or the test releases them
+	releasePorts func() // releases the reserved ports; nil if there are none or if the test releases them itself
 	env          []string
 	operatorKey  string       // path of the local user's key, or empty
 	main         *rig.Process // the `moniker demo` process
@@ -204,14 +204,14 @@ func (d *demoCluster) checkLogs(t *testing.T) {
 
 // logTails returns the last lines of each node's logs.
 func (d *demoCluster) logTails() string {
-	const most = 25 // lines of each log
+	const maxLines = 25 // maximum number of lines taken from each log
 	var out strings.Builder
 	for _, n := range nodeNames() {
 		for _, f := range []string{"log", "stderr"} {
 			data, _ := os.ReadFile(d.path(n, f))
 			lines := strings.Split(strings.TrimSpace(string(data)), "\n")
 			fmt.Fprintf(&out, "--- %s/%s\n", n, f)
-			for _, l := range lines[max(0, len(lines)-most):] {
+			for _, l := range lines[max(0, len(lines)-maxLines):] {
 				fmt.Fprintf(&out, "%.300s\n", l)
 			}
 		}
@@ -343,38 +343,38 @@ func decodeStrictJSON[T any](t *testing.T, s string) T {
 // These types mirror the documented output of `admin -o json`.
 type (
 	statusJSON struct {
-		Leader      string     `json:"leader"`
-		Term        int64      `json:"term"`
-		Quorum      bool       `json:"quorum"`
-		ClusterTime int64      `json:"cluster_time_ms"`
-		Nodes       []nodeJSON `json:"nodes"`
-		Level       int        `json:"feature_level"`
-		Next        int        `json:"possible_feature_level"`
-		Behind      []string   `json:"held_back_by"`
-		Cluster     string     `json:"cluster_id"`
-		Calls       any        `json:"other_cluster_calls"`
-		Taken       any        `json:"other_cluster_addresses"`
-		Slow        any        `json:"slow"`
-		Degraded    bool       `json:"degraded"`
-		Refuses     bool       `json:"refuses_messages"`
-		Waits       string     `json:"waits_for_leader"`
+		Leader                string     `json:"leader"`
+		Term                  int64      `json:"term"`
+		Quorum                bool       `json:"quorum"`
+		ClusterTime           int64      `json:"cluster_time_ms"`
+		Nodes                 []nodeJSON `json:"nodes"`
+		Level                 int        `json:"feature_level"`
+		PossibleLevel         int        `json:"possible_feature_level"`
+		HeldBackBy            []string   `json:"held_back_by"`
+		Cluster               string     `json:"cluster_id"`
+		OtherClusterCalls     any        `json:"other_cluster_calls"`
+		OtherClusterAddresses any        `json:"other_cluster_addresses"`
+		Slow                  any        `json:"slow"`
+		Degraded              bool       `json:"degraded"`
+		RefusesMessages       bool       `json:"refuses_messages"`
+		WaitsForLeader        string     `json:"waits_for_leader"`
 	}
 	nodeJSON struct {
-		Name      string `json:"name"`
-		ID        string `json:"id"`
-		Leader    bool   `json:"leader"`
-		Voter     bool   `json:"voter"`
-		Reachable bool   `json:"reachable"`
-		Applied   *int64 `json:"applied_index"`
-		Sessions  *int   `json:"sessions"`
-		SSH       string `json:"ssh"`
-		Peer      string `json:"peer"`
-		Release   string `json:"release"`
-		Knows     int    `json:"known_feature_level"`
-		Ahead     int64  `json:"clock_ahead_ms"`
-		Lag       int64  `json:"lag_ms"`
-		Leaving   bool   `json:"leaving"`
-		Stale     bool   `json:"stale_configuration"`
+		Name               string `json:"name"`
+		ID                 string `json:"id"`
+		Leader             bool   `json:"leader"`
+		Voter              bool   `json:"voter"`
+		Reachable          bool   `json:"reachable"`
+		Applied            *int64 `json:"applied_index"`
+		Sessions           *int   `json:"sessions"`
+		SSH                string `json:"ssh"`
+		Peer               string `json:"peer"`
+		Release            string `json:"release"`
+		SupportedLevel     int    `json:"known_feature_level"`
+		ClockAheadMillis   int64  `json:"clock_ahead_ms"`
+		Lag                int64  `json:"lag_ms"`
+		Leaving            bool   `json:"leaving"`
+		StaleConfiguration bool   `json:"stale_configuration"`
 
 		NotServing string `json:"not_serving"`
 		Archive    any    `json:"archive"`
@@ -399,16 +399,16 @@ type (
 		Since time.Time `json:"since"`
 	}
 	sessionJSON struct {
-		ID       string    `json:"id"`
-		Nick     string    `json:"nick"`
-		Identity string    `json:"identity"`
-		Key      string    `json:"key"` // the identity's key that the session logged in with
-		Node     string    `json:"node"`
-		Since    time.Time `json:"since"`
-		Heard    int64     `json:"last_heard_ms"`
-		Purpose  *string   `json:"purpose"`
-		Away     *int64    `json:"away_ms"`
-		Address  string    `json:"address"`
+		ID              string    `json:"id"`
+		Nick            string    `json:"nick"`
+		Identity        string    `json:"identity"`
+		Key             string    `json:"key"` // the identity's key that the session logged in with
+		Node            string    `json:"node"`
+		Since           time.Time `json:"since"`
+		LastHeardMillis int64     `json:"last_heard_ms"`
+		Purpose         *string   `json:"purpose"`
+		Away            *int64    `json:"away_ms"`
+		Address         string    `json:"address"`
 	}
 )
 

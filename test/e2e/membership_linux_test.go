@@ -70,7 +70,7 @@ func newFleet(t *testing.T) *fleet {
 	t.Cleanup(func() {
 		f.checkLogs(t)
 		for _, p := range f.running {
-			p.Kill() // a graceful stop waits for a majority
+			p.Kill() // Kill the node, because a graceful stop would wait for a majority.
 		}
 		if err := f.shutdown(); err != nil {
 			t.Error(err)

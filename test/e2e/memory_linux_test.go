@@ -29,8 +29,8 @@ const (
 	sshWindow        = 2 << 20 // bytes that a channel buffers before the node reads them
 )
 
-// floodPattern is one kind of worst-case client input. start sends the channel's requests. The client then writes
-// input to the channel in chunks of packetSize bytes.
+// floodPattern is one kind of worst-case client input. Its start function sends the channel's requests. The client
+// then writes the input to the channel in chunks of packetSize bytes.
 type floodPattern struct {
 	start      func(*ssh.Session) error
 	input      []byte
@@ -74,7 +74,7 @@ func floodPatterns() []floodPattern {
 }
 
 // floodChannels fills all channels of a connection, and returns when the node has read the input or closed the
-// channels. It increments refused for each channel that receives the out-of-memory message.
+// channels. It increments the counter for each channel that receives the out-of-memory message.
 func (p floodPattern) floodChannels(c *ssh.Client, refused *atomic.Int64) {
 	var writers sync.WaitGroup
 	for range channelCount {

@@ -117,7 +117,7 @@ type panel struct {
 			Thresholds struct {
 				Steps []struct {
 					Color string
-					Value *float64 // nil in the first step
+					Value *float64 // the threshold; nil for the first step, which has no lower bound
 				}
 			}
 		}

@@ -4,5 +4,5 @@ package e2e
 
 const (
 	slower = 1
-	leeway = 3 // multiplier for time limits that no invariant specifies, because the tests run in parallel
+	leeway = 3 // multiplies the time limits that no invariant specifies, to allow for the load of parallel tests
 )

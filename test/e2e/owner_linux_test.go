@@ -14,7 +14,7 @@ import (
 )
 
 // packagedInstall simulates a machine on which moniker is installed from an OS package. The service runs as the Unix
-// user nobody.
+// user "nobody".
 type packagedInstall struct {
 	*demoCluster
 	t       *testing.T
@@ -129,7 +129,7 @@ func TestGroupWritableRootOwnedVolumeIsUsable(t *testing.T) {
 	m.start("sudo -u moniker", "")
 }
 
-func TestExistingRootNodeRestartsInDataDirOwnedByAnotherUser(t *testing.T) {
+func TestNodeRunningAsRootRestartsInDataDirOwnedByAnotherUser(t *testing.T) {
 	m := newPackagedInstall(t, 0, 0o700)
 	m.start("", "--name n1 --init")()
 	m.runShell("chown nobody /var/lib/moniker; sudo -u moniker moniker serve").Want(t, exitRefused, "belongs to the user root", "sudo chown -R 65534 ")

@@ -84,7 +84,7 @@ func (c *peerListCluster) wipeDataDir(t *testing.T, node string) {
 	}
 }
 
-func TestPeerListClusterBootstrapsAndRestartsInAnyOrder(t *testing.T) {
+func TestClusterWithPeerListBootstrapsAndRestartsInAnyOrder(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"n1 n2 n3", "n1 n3 n2", "n2 n1 n3", "n2 n3 n1", "n3 n1 n2", "n3 n2 n1"} {
 		t.Run(order, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestPeerListClusterBootstrapsAndRestartsInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestPeerListClusterSurvivesRollingDiskWipe(t *testing.T) {
+func TestClusterWithPeerListSurvivesRollingDiskWipe(t *testing.T) {
 	e := newPeerListCluster(t)
 	e.startNodes(t, nodeNames()...)
 	id := e.awaitSingleCluster(t)

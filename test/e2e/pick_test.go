@@ -7,7 +7,7 @@ import (
 
 // Bob, using OpenSSH, types a reaction while a newer message arrives. Alice, using `moniker chat`, types a reply
 // while her node is killed. Both must still refer to the original message.
-func TestReactionAndReplyTargetIntendedMessage(t *testing.T) {
+func TestReactionAndReplyReferToIntendedMessage(t *testing.T) {
 	d := startDemo(t)
 	bob := d.logIn(t, "bob", "n3")
 	alice := newTerminal(t, "alice", d.env, program, "chat", "-F", d.path("ssh_config"), "alice@n1,n2")

@@ -13,7 +13,7 @@ import (
 
 // This test checks read positions with the real binary and OpenSSH, and runs the push notification script from
 // docs/scripts.md. The detailed rules are tested in sshfront.
-func TestReadPositionsSyncAndScriptForwardsMentions(t *testing.T) {
+func TestReadPositionsAreSyncedAndPushScriptForwardsMentions(t *testing.T) {
 	d := startDemo(t)
 	d.runSSH(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitOK)
 	d.runSSH(t, "bob", "bob", "n3", "", "join", "desk").Want(t, exitOK) // Bob's terminals open in the room that he joined last.
@@ -46,7 +46,7 @@ func TestReadPositionsSyncAndScriptForwardsMentions(t *testing.T) {
 	if got, want := phone.Out.String(), "#ops alice: bob: one\n#ops alice: bob: two\n"; got != want {
 		t.Errorf("the phone got\n%s\nwant\n%s", got, want)
 	}
-	d.kill(t, "n2", syscall.SIGKILL) // Killing its last node ends the script.
+	d.kill(t, "n2", syscall.SIGKILL) // The script exits when the last node in its list is killed.
 }
 
 // pushNotificationScript returns the script from docs/scripts.md, changed to try n1 and n2 once each. Its curl is

@@ -14,9 +14,9 @@ import (
 	"moniker/test/rig"
 )
 
-// TestReadmeCommands runs every command line in the sh blocks of the README and the manuals against a demo, except
+// TestReadmeCommandsWork runs every command line in the sh blocks of the README and the manuals against a demo, except
 // the lines that are known to be tested elsewhere. An unknown line fails the test.
-func TestReadmeCommands(t *testing.T) {
+func TestReadmeCommandsWork(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	text := readDocs(t)
 	lines := shellLines(text)
@@ -65,7 +65,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "admin"
 	case strings.HasPrefix(l, "go test ./cluster/archive -run '^$' -bench "): // CI runs all benchmarks
 		return "bench"
-	case l == "go test ./...", l == "go test -race ./...": // this is the running test
+	case l == "go test ./...", l == "go test -race ./...": // Skip these commands, because they would run this test recursively.
 		return "tests"
 	case l == "go install ./cmd/moniker":
 		bin := t.TempDir()

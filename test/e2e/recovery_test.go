@@ -161,7 +161,7 @@ func TestClusterIsRecoveredFromSingleSurvivingNode(t *testing.T) {
 }
 
 // killAtIncreasingDelays runs a moniker command repeatedly and kills it after a longer delay each time, until the
-// command finishes on its own. The callbacks before and after run around each attempt.
+// command finishes on its own. The two callbacks run before and after each attempt.
 func (d *demoCluster) killAtIncreasingDelays(t *testing.T, args []string, before, after func()) {
 	t.Helper()
 	for ended, delay := false, time.Duration(0); !ended; delay += delay/4 + 5*time.Millisecond*slower {

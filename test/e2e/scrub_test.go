@@ -26,7 +26,7 @@ func (d *demoCluster) findWordsOnDisk(t *testing.T, node string, words ...string
 func (d *demoCluster) awaitScrubbed(t *testing.T, nodes ...string) {
 	t.Helper()
 	for _, node := range nodes {
-		d.mustAdmin(t, node, "room", "list") // a linearizable read
+		d.mustAdmin(t, node, "room", "list") // This linearizable read makes the node catch up with the log.
 		rig.Eventually(t, 2*waitTimeout, node+" has scrubbed", func() bool {
 			return slices.ContainsFunc(d.awaitLeaderStatus(t, node).Nodes, func(n nodeJSON) bool {
 				return n.Name == node && n.Reachable && n.ErasedSince == nil

@@ -14,9 +14,9 @@ import (
 
 const notAllowlistedText = "your key is not on it"
 
-// TestYearOfTeamMembershipChanges follows docs/access.md on three nodes, while team members join, change keys, leave
-// and return. Each step builds on the previous ones.
-func TestYearOfTeamMembershipChanges(t *testing.T) {
+// TestYearOfTeamChangesKeepsAccessCorrect follows docs/access.md on three nodes, while team members join, change
+// keys, leave and return. Each step builds on the previous ones.
+func TestYearOfTeamChangesKeepsAccessCorrect(t *testing.T) {
 	y := &teamScenario{t: t, d: startDemo(t), page: readRepoFile(t, "docs/access.md")}
 	y.setUpTeam()
 	y.onboardMember()

@@ -147,7 +147,7 @@ func (p *tmuxPane) waitForExit() string {
 	return status
 }
 
-func TestLineEditingInTmux(t *testing.T) {
+func TestLineEditingWorksInTmux(t *testing.T) {
 	rig.RequireTools(t, "tmux")
 	d := startDemo(t) // the test counts rows, so it needs a cluster without other users
 	p := d.logInWithTmux(t, "erin", "n1", 80, 24)

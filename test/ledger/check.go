@@ -11,12 +11,12 @@ const maxViolations = 20
 
 // Verdict lists the invariant violations of a run, and counts how much the run has verified.
 type Verdict struct {
-	Breaches map[string][]string // violations by invariant
+	Violations map[string][]string // violation descriptions, keyed by invariant name
 
-	Done  map[Kind]int // acknowledged operations
-	Whole int          // observations that claimed to be complete
-	Kept  int          // messages that some observation had to include
-	Gone  int          // texts that some observation had to omit
+	AcknowledgedOps      map[Kind]int // number of acknowledged operations of each kind
+	CompleteObservations int          // number of observations that claimed to be complete
+	RequiredMessages     int          // number of messages that some observation had to include
+	ForbiddenTexts       int          // number of erased texts that some observation had to omit
 }
 
 // RequireCoverage returns an error if the run verified too little to be meaningful. It requires the given number of
@@ -28,21 +28,21 @@ func (v Verdict) RequireCoverage(posts int, kinds ...Kind) error {
 			errs = append(errs, fmt.Errorf("only %d %s, at least %d are required", got, what, least))
 		}
 	}
-	want("messages that an archive had to keep", v.Kept, posts)
-	want("texts that an archive had to drop", v.Gone, len(kinds))
+	want("messages that an archive had to keep", v.RequiredMessages, posts)
+	want("texts that an archive had to drop", v.ForbiddenTexts, len(kinds))
 	for _, k := range kinds {
-		want(fmt.Sprintf("acts of the kind %q", k), v.Done[k], 1)
+		want(fmt.Sprintf("acts of the kind %q", k), v.AcknowledgedOps[k], 1)
 	}
 	return errors.Join(errs...)
 }
 
 func (v Verdict) String() string {
-	return fmt.Sprintf("%d whole looks, %d messages to keep, %d texts to drop; acts: %v", v.Whole, v.Kept, v.Gone, v.Done)
+	return fmt.Sprintf("%d whole looks, %d messages to keep, %d texts to drop; acts: %v", v.CompleteObservations, v.RequiredMessages, v.ForbiddenTexts, v.AcknowledgedOps)
 }
 
 func (v *Verdict) addViolation(invariant string, l *Observation, format string, args ...any) {
-	if len(v.Breaches[invariant]) < maxViolations {
-		v.Breaches[invariant] = append(v.Breaches[invariant], fmt.Sprintf("%s on %s from %d to %d ", l.Way, l.Node, l.From, l.To)+fmt.Sprintf(format, args...))
+	if len(v.Violations[invariant]) < maxViolations {
+		v.Violations[invariant] = append(v.Violations[invariant], fmt.Sprintf("%s on %s from %d to %d ", l.Way, l.Node, l.From, l.To)+fmt.Sprintf(format, args...))
 	}
 }
 
@@ -64,10 +64,10 @@ type version struct {
 
 // Check verifies every observation against the recorded operations.
 func (l *Ledger) Check() Verdict {
-	v := Verdict{Breaches: map[string][]string{}, Done: map[Kind]int{}}
+	v := Verdict{Violations: map[string][]string{}, AcknowledgedOps: map[Kind]int{}}
 	for _, a := range l.Acts {
 		if a.Outcome == Done {
-			v.Done[a.Kind]++
+			v.AcknowledgedOps[a.Kind]++
 		}
 	}
 	messages, versions := l.buildMessageHistories()
@@ -75,7 +75,7 @@ func (l *Ledger) Check() Verdict {
 		obs := &l.Looks[i]
 		shown := v.checkShown(obs, versions)
 		if obs.Whole {
-			v.Whole++
+			v.CompleteObservations++
 		}
 		for _, m := range messages {
 			if obs.Place == "" || obs.Place == m.post.Place {
@@ -129,14 +129,14 @@ func (ver *version) mustBeAbsentFrom(l *Observation) bool {
 	return ver.removedBy != nil && ver.removedBy.before(l.Span) && !l.mayHaveLost(ver.removedBy)
 }
 
-// checkMessage records a violation if the observation had to include m but did not. It also updates the Kept and Gone
-// counters.
+// checkMessage records a violation if the observation had to include m but did not. It also updates the
+// RequiredMessages and ForbiddenTexts counters.
 func (v *Verdict) checkMessage(l *Observation, m *message, shown bool) {
 	lost := false
 	for _, ver := range m.versions {
 		if !ver.forbidden && ver.mustBeAbsentFrom(l) {
 			ver.forbidden = true
-			v.Gone++
+			v.ForbiddenTexts++
 		}
 		lost = lost || l.mayHaveLost(ver.Op)
 	}
@@ -145,7 +145,7 @@ func (v *Verdict) checkMessage(l *Observation, m *message, shown bool) {
 	}
 	if !m.required {
 		m.required = true
-		v.Kept++
+		v.RequiredMessages++
 	}
 	if !shown {
 		v.addViolation(Kept, l, "lacks %v", m.post)

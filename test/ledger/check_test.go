@@ -68,8 +68,8 @@ func TestCheckComparesObservationsWithAcknowledgedOps(t *testing.T) {
 	}
 	for name, c := range cases {
 		v := (&Ledger{Acts: exampleOps(), Looks: c.looks}).Check()
-		if !slices.Equal(slices.Sorted(maps.Keys(v.Breaches)), c.broken) {
-			t.Errorf("%s: found %q, want %q", name, v.Breaches, c.broken)
+		if !slices.Equal(slices.Sorted(maps.Keys(v.Violations)), c.broken) {
+			t.Errorf("%s: found %q, want %q", name, v.Violations, c.broken)
 		}
 	}
 	want := slices.Sorted(slices.Values(append(gone, "old", "newer")))

@@ -9,7 +9,7 @@
 // code. An operation without a response may or may not have taken effect, until a reader observes its text.
 //
 // Operations and observations share one timeline, which is the log index in a simulation and real time for real
-// processes. One definitely precedes another if its To is less than the other's From.
+// processes. One definitely precedes another if its interval ends before the other's begins.
 //
 // Package scribe generates the workload for simulated nodes, and package faulty provides archives with injected bugs.
 package ledger
@@ -34,13 +34,13 @@ type Kind string
 
 // These are the kinds of operations.
 const (
-	Post       Kind = "post"        // Who posts Text in Place; Partner is set for a direct message
-	Edit       Kind = "edit"        // the message whose original text is Op.Of is changed to Text
-	Delete     Kind = "delete"      // the message whose original text is Op.Of is deleted
-	Clear      Kind = "clear"       // Who's messages in Place are deleted; those up to Op.After may belong to a closed room, and may remain
-	Forget     Kind = "forget"      // the messages and conversations of Who are erased
-	DeleteRoom Kind = "delete room" // the messages of Place are erased
-	Expire     Kind = "expire"      // the messages up to Through expire, in Place or everywhere
+	Post       Kind = "post"        // a user posts a message; Op.Partner is set for a direct message
+	Edit       Kind = "edit"        // changes a message's text; Op.Of identifies the message by its original text
+	Delete     Kind = "delete"      // deletes a message; Op.Of identifies the message by its original text
+	Clear      Kind = "clear"       // deletes a user's messages in a room; messages up to Op.After may remain, because they may belong to a closed room
+	Forget     Kind = "forget"      // erases a user's messages and direct conversations
+	DeleteRoom Kind = "delete room" // erases all messages of a room
+	Expire     Kind = "expire"      // expires the messages up to Op.Through, in one place or in all places
 )
 
 // Kinds returns all kinds of operations.
@@ -69,7 +69,7 @@ type Op struct {
 	Who     string  `json:",omitempty"`
 	Partner string  `json:",omitempty"`
 	Place   string  `json:",omitempty"`
-	Text    string  `json:",omitempty"` // unique among all operations
+	Text    string  `json:",omitempty"` // the message text, which is unique among all operations
 	Of      string  `json:",omitempty"`
 	After   int64   `json:",omitempty"`
 	Through int64   `json:",omitempty"`
@@ -79,15 +79,15 @@ func (o *Op) String() string {
 	return fmt.Sprintf("%s %q from %d to %d", o.Kind, slices.DeleteFunc([]string{o.Who, o.Place, o.Of, o.Text}, func(s string) bool { return s == "" }), o.From, o.To)
 }
 
-// Observation is the result of reading messages from a node. The node had applied all operations before From, and
-// none after To.
+// Observation is the result of reading messages from a node. The node had applied all operations that precede the
+// observation's interval, and none that follow it.
 type Observation struct {
 	Span
 	Node  string
 	Way   string   // the interface through which the node was queried
 	Place string   `json:",omitempty"` // empty for all places
-	Whole bool     // the result claims to include all messages of Place
-	Texts []string // excludes deleted messages
+	Whole bool     // the result claims to include all messages of the queried place
+	Texts []string // texts of the returned messages, excluding deleted messages
 	Lost  []Span   `json:",omitempty"` // intervals in which faults destroyed every copy of the operations
 }
 

@@ -19,7 +19,7 @@ type Activity struct {
 	Leaders       int     // terms in which a leader was elected
 	Failovers     int     // elections that started before Raft's own timeout
 	Expiries      int     // expired node leases
-	Probes        int     // commands that a majority had to accept
+	Probes        int     // number of commands proposed to check that a majority makes progress
 	MaxProbeRatio float64 // highest ratio of a probe's latency to its time limit
 	Faults        map[string]int
 }
@@ -34,7 +34,7 @@ func checkActivity(h *History) []Finding {
 	var found []Finding
 	e, required := h.Activity, minActivity()
 	if h.Bursts > 0 {
-		required.Expiries = 0 // a burst may be shorter than a lease
+		required.Expiries = 0 // Require no lease expiry, because a burst may be shorter than a lease.
 		required.Leaders = max(required.Leaders, h.Bursts/2)
 	}
 	for _, c := range []struct {

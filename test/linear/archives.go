@@ -27,7 +27,7 @@ const (
 func checkArchives(h *History) (found []Finding) {
 	v := h.archiveVerdict()
 	for _, invariant := range []string{ledger.Kept, ledger.Erased} {
-		for _, violation := range v.Breaches[invariant] {
+		for _, violation := range v.Violations[invariant] {
 			found = append(found, Finding{Checker: invariant, Message: violation})
 		}
 	}

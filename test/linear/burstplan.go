@@ -26,7 +26,7 @@ type burstWeights struct {
 	speeds     map[string]int // network and disk speeds, set before any fault
 	first      map[string]int // faults that trigger an election
 	next       map[string]int
-	persistent map[string]int // faults that outlast the burst, whether or not a minority is lost
+	persistent map[string]int // faults that remain active after the burst, whether or not the burst also takes down a minority
 	brief      bool           // whether some faults end before their burst does
 }
 
@@ -82,7 +82,7 @@ func newBurstWeights(r *rand.Rand, nodes int) burstWeights {
 func (w burstWeights) newBurst(r *rand.Rand) (b Burst) {
 	add := func(fault string, persistent bool) {
 		gap := millis(r.IntN(oneOf(r, 50, 200, 700)))
-		duration := time.Hour // until the burst ends
+		duration := time.Hour // long enough that the fault lasts until the burst ends
 		if w.brief && r.IntN(2) == 0 {
 			duration = millis(r.IntN(1000))
 		}

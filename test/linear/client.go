@@ -185,6 +185,6 @@ func (w *testCluster) recordRead(clientID int, proc process, prepare func(proces
 			op.Outcome, op.Err = Unsent, err.Error()
 			return
 		}
-		op.Outcome, op.Seen, op.Messages, op.Clock = OK, seen, lines, clock
+		op.Outcome, op.ObservedNicks, op.Messages, op.ClusterTime = OK, seen, lines, clock
 	})
 }

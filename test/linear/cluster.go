@@ -26,9 +26,9 @@ const (
 	grace       = 2 * time.Second
 	baseLatency = time.Millisecond // latency of every link without faults
 
-	inMemoryMessages = 20 // per-place limit; low, so that most messages exist only in the archives
+	inMemoryMessages = 20 // in-memory history limit per place; it is low, so that most messages exist only in the archives
 
-	maxHosts = 10 // per run, including hosts that were removed or failed to join
+	maxHosts = 10 // maximum number of hosts in a run, including hosts that were removed or failed to join
 )
 
 // testCluster is a simulated cluster with its clients and everything that is recorded. It exists
@@ -62,18 +62,18 @@ type testCluster struct {
 	committed    sim.StoredConfiguration // newest configuration that a sample shows as committed
 
 	// The remaining fields are used only by the goroutine that injects faults.
-	cuts          map[oneWayLink]int // number of faults that cut each link
-	faultRefs     map[string]int     // number of active faults per key; see refCountFault
-	persistent    []persistentFault  // active persistent faults, oldest first
-	absent        *hostNode          // the voter that misses the changes of this round; may be nil
-	changed       *hostNode          // the host that moved or joined last; may be nil
-	moves         int                // number of ports allocated by newPort
-	delayedUntil  time.Duration      // time by which all delayed connections have taken effect
-	slowestWrite  time.Duration      // highest write latency of any disk since the last recovery
-	probes        []Probe
-	stablePeriods []StablePeriod
-	recoveries    []Recovery
-	statusMisses  []StatusMiss
+	cuts            map[oneWayLink]int // number of faults that cut each link
+	faultRefs       map[string]int     // number of active faults per key; see refCountFault
+	persistent      []persistentFault  // active persistent faults, oldest first
+	absentVoter     *hostNode          // the voter that is offline during this round's changes; may be nil
+	lastChangedHost *hostNode          // the host that moved or joined last; may be nil
+	moves           int                // number of ports allocated by newPort
+	delayedUntil    time.Duration      // time by which all delayed connections have taken effect
+	slowestWrite    time.Duration      // highest write latency of any disk since the last recovery
+	probes          []Probe
+	stablePeriods   []StablePeriod
+	recoveries      []Recovery
+	statusMisses    []StatusMiss
 }
 
 // hostNode tracks one node across restarts. Its fields are guarded by testCluster.mu.

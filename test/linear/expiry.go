@@ -28,14 +28,14 @@ func checkExpiry(h *History) []Finding {
 		if op.Kind != Read || op.Outcome != OK {
 			continue
 		}
-		for _, s := range op.Seen {
-			if s.State == lease.Grace && op.Clock > s.Until.Add(clusterDuration(expirySlack)) {
+		for _, s := range op.ObservedNicks {
+			if s.State == lease.Grace && op.ClusterTime > s.Until.Add(clusterDuration(expirySlack)) {
 				found = append(found, Finding{Checker: "late", Name: s.Name, Message: fmt.Sprintf(
-					"%s is in grace until %.3fs, and it is %.3fs (#%d)", s.Name, seconds(s.Until), seconds(op.Clock), op.ID)})
+					"%s is in grace until %.3fs, and it is %.3fs (#%d)", s.Name, seconds(s.Until), seconds(op.ClusterTime), op.ID)})
 			}
 			if reason, overdue := b.areAllSessionsOverdue(op, s); overdue {
 				found = append(found, Finding{Checker: "late", Name: s.Name, Message: fmt.Sprintf(
-					"%s is held at %.3fs (#%d), though %s", s.Name, seconds(op.Clock), op.ID, reason)})
+					"%s is held at %.3fs (#%d), though %s", s.Name, seconds(op.ClusterTime), op.ID, reason)})
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func seconds(t id.Time) float64 { return float64(t) / 1e6 }
 
 // areAllSessionsOverdue reports whether every session that holds the nickname should have expired.
 func (b *lifetimeBounds) areAllSessionsOverdue(op Op, s ObservedNick) (reason string, overdue bool) {
-	for _, sid := range s.Live {
+	for _, sid := range s.LiveSessions {
 		l, known := b.incarnations[sid.Incarnation]
 		if !known {
 			return "", false
@@ -56,16 +56,16 @@ func (b *lifetimeBounds) areAllSessionsOverdue(op Op, s ObservedNick) (reason st
 			return "", false
 		}
 	}
-	return reason, len(s.Live) > 0
+	return reason, len(s.LiveSessions) > 0
 }
 
 // isLeaseOverdue reports whether, at the time of the read op, the node had been unreachable for so long that its
 // lease should have expired.
 func (b *lifetimeBounds) isLeaseOverdue(op Op, l incarnationLifetime) (string, bool) {
 	for _, q := range b.h.Outages {
-		deadline := q.Clock.Add(clusterDuration(2*b.h.TTL + expirySlack + maxClusterTimeLead))
-		if q.Node == l.node && l.process <= q.Process && op.At >= q.From && op.Done <= q.To && op.Clock > deadline {
-			return fmt.Sprintf("%s/%d can say nothing since %.3fs, when it was %.3fs at the latest", l.node, l.process, q.From.Seconds(), seconds(q.Clock)), true
+		deadline := q.ClusterTime.Add(clusterDuration(2*b.h.TTL + expirySlack + maxClusterTimeLead))
+		if q.Node == l.node && l.process <= q.Process && op.At >= q.From && op.Done <= q.To && op.ClusterTime > deadline {
+			return fmt.Sprintf("%s/%d can say nothing since %.3fs, when it was %.3fs at the latest", l.node, l.process, q.From.Seconds(), seconds(q.ClusterTime)), true
 		}
 	}
 	return "", false

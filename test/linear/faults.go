@@ -97,7 +97,7 @@ func (w *testCluster) randomAvailableHost(r *rand.Rand) *hostNode {
 func (w *testCluster) isAvailable(h *hostNode) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return h != nil && h != w.absent && h.Running() && !h.stopping && !h.removed && h.node != nil
+	return h != nil && h != w.absentVoter && h.Running() && !h.stopping && !h.removed && h.node != nil
 }
 
 // oneWayLink is the link from one host to another.
@@ -150,7 +150,7 @@ func (w *testCluster) recordOutage(h *hostNode) (end func()) {
 	w.mu.Unlock()
 	clock := w.latestClusterTime()
 	w.mu.Lock()
-	w.outages[i].Clock = clock
+	w.outages[i].ClusterTime = clock
 	w.mu.Unlock()
 	return func() {
 		w.mu.Lock()

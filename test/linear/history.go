@@ -38,7 +38,7 @@ type Outcome byte
 
 // Outcomes.
 const (
-	Unknown Outcome = iota // may take effect at any time until History.Quiesced
+	Unknown Outcome = iota // the operation may take effect at any point before the sequence number History.Quiesced
 	OK
 	Refused // definitely refused by the state machine
 	Unsent  // definitely not executed, and never will be
@@ -46,40 +46,41 @@ const (
 
 func (o Outcome) String() string { return [...]string{"unknown", "ok", "refused", "unsent"}[o] }
 
-// never is the sequence number and the time of an event that does not happen.
+// never is a sentinel sequence number and time for an event that does not happen.
 const never = math.MaxInt64
 
-// Op is one client operation. Call and Return are sequence numbers that order its start and end relative to all other
-// operations. At and Done are the corresponding virtual times since the start of the recording.
+// Op is one client operation. The Call and Return fields are sequence numbers that order its start and end relative
+// to all other operations. The At and Done fields are the corresponding virtual times since the start of the
+// recording.
 type Op struct {
 	ID           int
 	ClientID     int // identifies the client in porcupine's visualization
 	Kind         Kind
 	Call, Return int64
 	At, Done     time.Duration
-	Abandoned    int64 // sequence number at which the client stopped waiting; the command was already in its node's stream
+	Abandoned    int64 // sequence number at which the client stopped waiting for a command that it had already submitted
 	Outcome      Outcome
 	Code         fsm.Code // the reason, if the operation was refused
 	Err          string   // why the operation is unsent or unknown
 
-	Seat        int // unique in the run; zero for a read
-	Identity    id.Identity
-	Node        string
-	Process     int            // number of the node's process, starting at 1
-	Inc         id.Incarnation // incarnation that executed the operation, if known
-	Session     id.Session     // zero if unknown
-	Name        string         // the nickname claimed (Claim, Reattach), posted under (Post, StalePost) or held (Leave)
-	From        []string       // for Claim and Leave, the nicknames that the seat may have held beforehand
-	FromCertain bool           // for Claim, whether the seat certainly held the single nickname in From
-	Quit        bool
-	Text        string
-	Token       id.Token // fencing token that was granted or used for posting
-	Event       id.Event // event ID of an accepted post
-	Clock       id.Time  // the node's applied cluster time on return; for Read, the time of the state that was read
+	Seat             int // seat number, unique within the run; zero for a read
+	Identity         id.Identity
+	Node             string
+	Process          int            // number of the node's process, starting at 1
+	Inc              id.Incarnation // incarnation that executed the operation, if known
+	Session          id.Session     // zero if unknown
+	Name             string         // the nickname that the operation claims, posts under or releases
+	PriorNicks       []string       // the nicknames that the seat may have held before a Claim or Leave operation
+	PriorNickCertain bool           // whether the seat certainly held the only nickname in PriorNicks; set only for claims
+	Quit             bool
+	Text             string
+	Token            id.Token // fencing token that was granted or used for posting
+	Event            id.Event // event ID of an accepted post
+	ClusterTime      id.Time  // the node's cluster time when the operation returned or, for a read, the cluster time of the state that was read
 
-	Seen         []ObservedNick // all nicknames for Read; the conflicting nickname for a refused Claim
-	Messages     []Message      // for Read, the room's in-memory messages
-	MessageCount int            // for Read, the total number of messages in the room up to the end of Messages
+	ObservedNicks []ObservedNick // all nicknames that a read returned, or the conflicting nickname of a refused claim
+	Messages      []Message      // the room's in-memory messages; set only for reads
+	MessageCount  int            // total number of messages in the room, up to the last message that was read; set only for reads
 }
 
 // ObservedNick is the state of a nickname as a client saw it.
@@ -89,8 +90,8 @@ type ObservedNick struct {
 	Owner        id.Identity
 	Token        id.Token
 	Until        id.Time
-	Live         []id.Session
-	LiveComplete bool // whether Live lists all live sessions
+	LiveSessions []id.Session
+	LiveComplete bool // whether the LiveSessions field lists all live sessions
 }
 
 // Message is a chat message as a client saw it.
@@ -103,10 +104,10 @@ type Message struct {
 
 // Outage is a period in which a node could send nothing.
 type Outage struct {
-	Node     string
-	Process  int           // number of the newest affected process
-	From, To time.Duration // To is the constant never if the node crashed
-	Clock    id.Time       // upper bound on the cluster time at the start of the outage
+	Node        string
+	Process     int           // number of the newest affected process
+	From, To    time.Duration // start and end of the outage; the end is math.MaxInt64 if the node crashed
+	ClusterTime id.Time       // upper bound on the cluster time at the start of the outage
 }
 
 // Termination is an event that may end an incarnation before its lease expires: the next process
@@ -172,7 +173,7 @@ func newRecorder() *recorder { return &recorder{start: time.Now()} }
 
 func (r *recorder) now() time.Duration { return time.Since(r.start) }
 
-// begin records the invocation of an operation. Its outcome is Unknown until end is called.
+// begin records the invocation of an operation. Its outcome is unknown until recorder.end is called.
 func (r *recorder) begin(op *Op) *Op {
 	r.mu.Lock()
 	op.ID = len(r.ops)
@@ -256,14 +257,14 @@ func (op Op) summary() string {
 	switch op.Kind {
 	case Claim, Reattach:
 		what += " " + op.Name
-		if len(op.From) > 0 {
-			what += " from " + strings.Join(op.From, "|")
+		if len(op.PriorNicks) > 0 {
+			what += " from " + strings.Join(op.PriorNicks, "|")
 		}
 	case Leave:
 		if op.Quit {
 			what = "quit"
 		}
-		what += " " + strings.Join(op.From, "|")
+		what += " " + strings.Join(op.PriorNicks, "|")
 	case Post, StalePost:
 		what += fmt.Sprintf(" %q for %s under %d", op.Text, op.Name, op.Token)
 	}
@@ -278,11 +279,11 @@ func (op Op) summary() string {
 	case op.Err != "":
 		result += " (" + op.Err + ")"
 	}
-	for _, s := range op.Seen {
+	for _, s := range op.ObservedNicks {
 		result += fmt.Sprintf("; %s", s)
 	}
 	if op.Kind == Read {
-		result += fmt.Sprintf("; %d lines; cluster time %.3fs", op.MessageCount, float64(op.Clock)/1e6)
+		result += fmt.Sprintf("; %d lines; cluster time %.3fs", op.MessageCount, float64(op.ClusterTime)/1e6)
 	}
 	who := ""
 	if op.Seat != 0 {
@@ -296,7 +297,7 @@ func (n ObservedNick) String() string {
 		return n.Name + " is free"
 	}
 	state := [...]string{"free", "held", "in grace", "reserved"}[n.State]
-	return fmt.Sprintf("%s is %s by %s under %d (%d live)", n.Name, state, n.Owner, n.Token, len(n.Live))
+	return fmt.Sprintf("%s is %s by %s under %d (%d live)", n.Name, state, n.Owner, n.Token, len(n.LiveSessions))
 }
 
 // markAbandoned records that the client stopped waiting for the answer.

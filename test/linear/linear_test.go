@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seedCount  = flag.Int("seeds", 0, "how many seeds TestSeeds runs; 0: a few, and more with MONIKER_LONG=1")
+	seedCount  = flag.Int("seeds", 0, "how many seeds the randomized test runs; 0: a few, and more with MONIKER_LONG=1")
 	firstSeed  = flag.Uint64("from", 1, "the first of them")
 	rerunsFlag = flag.Int("again", 20, "how often a failing seed is run again")
 )
@@ -58,7 +58,7 @@ func planForSeed(seed uint64) Plan {
 	return p
 }
 
-func TestSeeds(t *testing.T) {
+func TestSeedsSatisfyAllInvariants(t *testing.T) {
 	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, 24))
 	var mu sync.Mutex
 	var sum Activity

@@ -20,7 +20,7 @@ type nameState struct {
 	owner     id.Identity // empty if the nickname is free
 	token     id.Token    // zero if the claim was unanswered, so that the token is unknown
 	lastToken id.Token    // every later grant must have a larger token
-	// operations that attached the live sessions
+	// holders contains the operations that attached the live sessions.
 	holders  opSet
 	earliest time.Duration // earliest time at which this state is possible
 	// The following fields apply to a nickname that has an owner but no live session.
@@ -54,10 +54,10 @@ func newOpSet(ids []int) opSet {
 type effectKind byte
 
 const (
-	effectClaim   effectKind = iota + 1 // Claim and Reattach, for the claimed nickname
-	effectRelease                       // Leave, and Claim for the seat's previous nickname
-	effectPost                          // Post, for the author's nickname
-	effectRead                          // Read, for every nickname
+	effectClaim   effectKind = iota + 1 // a Claim or Reattach operation requests the nickname
+	effectRelease                       // a Leave operation or a rename releases the nickname
+	effectPost                          // a message is posted under the nickname
+	effectRead                          // a read observes the nickname; every read observes all nicknames
 )
 
 // modelInput is the effect of an operation on one nickname.
@@ -117,7 +117,7 @@ func (m *ownershipModel) partition(h *History) map[string][]porcupine.Operation 
 			switch {
 			case op.Outcome == OK, op.Outcome == Unknown:
 				add(op.Name, op, effectClaim, nil)
-				for _, from := range op.From {
+				for _, from := range op.PriorNicks {
 					if from != op.Name {
 						add(from, op, effectRelease, nil)
 					}
@@ -126,7 +126,7 @@ func (m *ownershipModel) partition(h *History) map[string][]porcupine.Operation 
 				add(op.Name, op, effectClaim, nil)
 			}
 		case Leave:
-			for _, from := range op.From {
+			for _, from := range op.PriorNicks {
 				if op.Outcome == OK || op.Outcome == Unknown || op.Code == fsm.NoSession {
 					add(from, op, effectRelease, nil)
 				}
@@ -136,9 +136,9 @@ func (m *ownershipModel) partition(h *History) map[string][]porcupine.Operation 
 				add(op.Name, op, effectPost, nil)
 			}
 		case Read:
-			for i := range op.Seen {
+			for i := range op.ObservedNicks {
 				if op.Outcome == OK {
-					add(op.Seen[i].Name, op, effectRead, &op.Seen[i])
+					add(op.ObservedNicks[i].Name, op, effectRead, &op.ObservedNicks[i])
 				}
 			}
 		}
@@ -250,7 +250,7 @@ func (m *ownershipModel) applyClaim(h nameState, op Op) []nameState {
 		if claimable {
 			return nil
 		}
-		for _, seen := range op.Seen {
+		for _, seen := range op.ObservedNicks {
 			if seen.Name == op.Name {
 				return m.applyRead(h, op, seen)
 			}
@@ -303,13 +303,13 @@ func (m *ownershipModel) applyLeave(h nameState, op Op) []nameState {
 		if op.Quit {
 			after = nameState{lastToken: h.lastToken, earliest: h.earliest}
 		} else {
-			after.graceFrom, after.graceBy = max(h.graceFrom, op.At), op.Clock
+			after.graceFrom, after.graceBy = max(h.graceFrom, op.At), op.ClusterTime
 			if op.Outcome == Unknown {
 				after.graceBy = math.MaxInt64
 			}
 		}
 	}
-	sure := op.FromCertain || (op.Kind == Leave && len(op.From) == 1)
+	sure := op.PriorNickCertain || (op.Kind == Leave && len(op.PriorNicks) == 1)
 	switch {
 	case op.Outcome == Unknown && wasHolder:
 		return []nameState{h, after}
@@ -362,9 +362,9 @@ func (m *ownershipModel) applyRead(h nameState, op Op, s ObservedNick) []nameSta
 	switch {
 	case s.Owner != h.owner,
 		(s.State == lease.Held) != (live > 0),
-		s.LiveComplete && len(s.Live) != live:
+		s.LiveComplete && len(s.LiveSessions) != live:
 		return nil
-	case s.State == lease.Grace && op.Kind == Read && h.graceBy != math.MaxInt64 && op.Clock > h.graceBy.Add(clusterDuration(m.b.h.Grace+expirySlack)):
+	case s.State == lease.Grace && op.Kind == Read && h.graceBy != math.MaxInt64 && op.ClusterTime > h.graceBy.Add(clusterDuration(m.b.h.Grace+expirySlack)):
 		return nil
 	}
 	if h.token == 0 {

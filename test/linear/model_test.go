@@ -34,7 +34,7 @@ func (b *historyBuilder) add(at time.Duration, op Op) *Op {
 		op.Return, op.Done, op.Abandoned = never, never, op.Call+1
 	}
 	if op.Kind == Leave {
-		op.From = []string{"ann"}
+		op.PriorNicks = []string{"ann"}
 	}
 	b.h.Ops = append(b.h.Ops, op)
 	b.h.Quiesced, b.h.QuiescedAt = b.order+1, at
@@ -65,7 +65,7 @@ func leaveOp(identity id.Identity, seat int, inc id.Incarnation, quit bool) Op {
 }
 
 func readOp(state lease.State, identity id.Identity, token id.Token, live int) Op {
-	return Op{Kind: Read, Outcome: OK, Node: "n3", Seen: []ObservedNick{{Name: "ann", State: state, Owner: identity, Token: token, Live: make([]id.Session, live), LiveComplete: true}}}
+	return Op{Kind: Read, Outcome: OK, Node: "n3", ObservedNicks: []ObservedNick{{Name: "ann", State: state, Owner: identity, Token: token, LiveSessions: make([]id.Session, live), LiveComplete: true}}}
 }
 
 func refusedClaimOp(identity id.Identity, seat int, inc id.Incarnation) Op {
@@ -74,9 +74,9 @@ func refusedClaimOp(identity id.Identity, seat int, inc id.Incarnation) Op {
 	return op
 }
 
-// TestOwnershipModel checks short hand-written histories. Most come in pairs of a correct history and a variant that
-// violates an invariant.
-func TestOwnershipModel(t *testing.T) {
+// TestOwnershipModelAcceptsOnlyCorrectHistories checks short hand-written histories. Most come in pairs of a correct
+// history and a variant that violates an invariant.
+func TestOwnershipModelAcceptsOnlyCorrectHistories(t *testing.T) {
 	const amy, ben, cat = id.Identity("amy"), id.Identity("ben"), id.Identity("cat")
 	sec := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	over := (ttl + grace).Seconds()

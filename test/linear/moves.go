@@ -31,7 +31,7 @@ func (w *testCluster) moveHost(h *hostNode, r *rand.Rand, port int) (string, fun
 		return "", nil
 	}
 	h.setPort(port)
-	w.changed = h
+	w.lastChangedHost = h
 	return desc + " and moves to " + h.address(), restart
 }
 
@@ -88,7 +88,7 @@ func (w *testCluster) restartWithHints(hosts []*hostNode) {
 			newest = h
 		}
 	}
-	canReach := func(a, b *hostNode) bool { // a knows b's address, and b accepts a as a member
+	canReach := func(a, b *hostNode) bool { // reports whether host a knows host b's address, and host b accepts host a as a member
 		s, _ := b.findServer(known[a].Servers)
 		_, member := a.findServer(known[b].Servers)
 		return member && (string(s.Address) == b.address() || slices.Contains(a.hinted, b.address()))

@@ -43,7 +43,7 @@ func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 // restart starts a new process from the host's disk, unless one is running. A removed host is restarted only while
 // Raft may need its vote. The host's address hints are cleared after use.
 func (w *testCluster) restart(h *hostNode) {
-	if h.Running() || w.hasLeft(h) {
+	if h.Running() || w.isFullyRemoved(h) {
 		return
 	}
 	w.processEnded(h)
@@ -92,8 +92,8 @@ func transferLeadership(w *testCluster, r *rand.Rand, _ time.Duration) (string, 
 	if via == nil {
 		return "", nil
 	}
-	if w.isAvailable(w.changed) && r.IntN(3) > 0 {
-		to = w.changed
+	if w.isAvailable(w.lastChangedHost) && r.IntN(3) > 0 {
+		to = w.lastChangedHost
 	}
 	node := via.node
 	w.background.Go(func() {
@@ -140,7 +140,7 @@ func (w *testCluster) join(through *hostNode, role member.Role) (desc string) {
 	if err != nil {
 		return through.Name + " was to let in " + n.Name + ": " + err.Error()
 	}
-	w.changed = w.addNode(n)
+	w.lastChangedHost = w.addNode(n)
 	return through.Name + " lets in " + n.Name
 }
 
@@ -198,7 +198,7 @@ func takeSnapshots(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func(
 	hosts := w.availableHosts()
 	for _, h := range hosts {
 		r := h.Inspector().Raft
-		w.watchers.Go(func() { _ = r.Snapshot().Error() }) // Raft logs the error
+		w.watchers.Go(func() { _ = r.Snapshot().Error() }) // The error is ignored, because Raft logs it.
 	}
 	return "a snapshot is taken by " + formatHostNames(hosts), nil
 }
@@ -212,7 +212,7 @@ func snapshotOften(w *testCluster, r *rand.Rand, _ time.Duration) (string, func(
 			w.mu.Lock()
 			inspector := h.inspector
 			w.mu.Unlock()
-			_ = inspector.Raft.Snapshot().Error() // Raft logs the error
+			_ = inspector.Raft.Snapshot().Error() // The error is ignored, because Raft logs it.
 		}))
 	}
 	return "all take snapshots again and again", func() {

@@ -13,11 +13,11 @@ import (
 type Plan struct {
 	Seed          uint64
 	Nodes         int
-	Bursts        []Burst // executed first
-	InitialRounds []Round // executed before Steps
+	Bursts        []Burst // the bursts run before all rounds and steps
+	InitialRounds []Round // the rounds that run before the steps
 	Length        time.Duration
-	Steps         []Step  // may overlap, and all end within Length
-	Rounds        []Round // executed after Steps
+	Steps         []Step  // faults that may overlap and that all end within Plan.Length
+	Rounds        []Round // the rounds that run after the steps
 	Scrubs        bool    // shortens erase.within, so that nodes often take snapshots and compact their logs
 	SQLite        bool    // stores the archives in SQLite files instead of in memory
 	// WrapArchive wraps every archive store in order to inject a bug. It may be nil.
@@ -28,9 +28,9 @@ type Plan struct {
 	LenientStatus bool
 }
 
-// Step is one fault of a plan. Seed determines its random choices.
+// Step is one fault of a plan. Its Seed field determines the fault's random choices.
 type Step struct {
-	At, For          time.Duration // start time and duration; rounds ignore At
+	At, For          time.Duration // start time and duration of the fault; the start time is ignored within a round
 	Fault            string
 	Seed             uint64
 	Persistent       bool // the fault stays active until progress was checked (rounds and bursts only)

@@ -29,7 +29,7 @@ const maxQuorumWriteLatency = time.Second
 type Probe struct {
 	Node        string        // node through which the command was proposed
 	At          time.Duration // time since which the majority was connected
-	Took, Limit time.Duration // Took is the constant never if the command was not accepted
+	Took, Limit time.Duration // latency of the command and its time limit; the latency is math.MaxInt64 if the command was not accepted
 	Majority    string
 	Faults      string // persistent faults that were active during the probe
 }
@@ -53,7 +53,7 @@ func (w *testCluster) probeProgress() bool {
 	w.restartExitedProcesses()
 	for !w.isMajority(w.healthyHosts()) {
 		if len(w.persistent) == 0 {
-			return true // heal will report the nodes that are not running
+			return true // testCluster.heal will report the nodes that are not running
 		}
 		w.endOldestFault()
 	}
@@ -75,8 +75,8 @@ func (w *testCluster) probeProgress() bool {
 	return !stalled
 }
 
-// probeAll proposes a command through all hosts concurrently. It returns a copy of p for each host, with Node and
-// Took filled in.
+// probeAll proposes a command through all hosts concurrently. It returns a copy of p for each host, with the node
+// name and the latency filled in.
 func (w *testCluster) probeAll(hosts []*hostNode, p Probe) []Probe {
 	ctx, cancel := context.WithTimeout(context.Background(), p.Limit)
 	defer cancel()
@@ -119,12 +119,12 @@ func (w *testCluster) proposeUntilAccepted(ctx context.Context, h *hostNode) boo
 // towards a majority. These hosts can all reach each other, because persistent faults create no partial partitions.
 func (w *testCluster) healthyHosts() []*hostNode {
 	return slices.DeleteFunc(w.allHosts(), func(h *hostNode) bool {
-		return !h.Running() || h.stopping || h.firewalled || w.isIsolated(h) || h.writeLatency > maxQuorumWriteLatency || w.hasLeft(h)
+		return !h.Running() || h.stopping || h.firewalled || w.isIsolated(h) || h.writeLatency > maxQuorumWriteLatency || w.isFullyRemoved(h)
 	})
 }
 
-// hasLeft reports whether the host was removed and raft cannot need its vote any more.
-func (w *testCluster) hasLeft(h *hostNode) bool {
+// isFullyRemoved reports whether the host was removed and raft cannot need its vote any more.
+func (w *testCluster) isFullyRemoved(h *hostNode) bool {
 	return w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.isVoter)
 }
 

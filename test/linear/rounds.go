@@ -77,7 +77,7 @@ func (w *testCluster) endPersistentFaults() {
 // always the oldest fault.
 func (w *testCluster) endOldestFault() {
 	f := w.persistent[0]
-	w.persistent, w.absent = w.persistent[1:], nil
+	w.persistent, w.absentVoter = w.persistent[1:], nil
 	f.end()
 }
 
@@ -90,15 +90,15 @@ func beginVoterAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (desc stri
 	}
 	h := voters[r.IntN(len(voters))]
 	desc, end = []func(*hostNode) (string, func()){w.crash, w.stop, w.isolate}[r.IntN(3)](h)
-	w.absent = h
-	w.await(membershipTimeout, func() bool { return w.leader() != nil && w.leader() != w.absent })
+	w.absentVoter = h
+	w.await(membershipTimeout, func() bool { return w.leader() != nil && w.leader() != w.absentVoter })
 	return desc, end
 }
 
 // endVoterAbsence brings the absent voter back and returns a description of the event. It returns "" if no voter is
 // absent.
 func (w *testCluster) endVoterAbsence() string {
-	h := w.absent
+	h := w.absentVoter
 	if h == nil {
 		return ""
 	}

@@ -53,7 +53,7 @@ func correctHistoryForSeed(t *testing.T, seed uint64) *History {
 	c := *h
 	c.Ops, c.FinalRoom = slices.Clone(h.Ops), slices.Clone(h.FinalRoom)
 	for i := range c.Ops {
-		c.Ops[i].Seen, c.Ops[i].Messages = slices.Clone(c.Ops[i].Seen), slices.Clone(c.Ops[i].Messages)
+		c.Ops[i].ObservedNicks, c.Ops[i].Messages = slices.Clone(c.Ops[i].ObservedNicks), slices.Clone(c.Ops[i].Messages)
 	}
 	c.Applied = slices.Clone(h.Applied)
 	for i := range c.Applied {
@@ -161,9 +161,9 @@ func middleOp(t *testing.T, h *History, match func(*Op) bool) *Op {
 
 func isAcceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
 
-// TestSaboteurStaleRead uses clients that read without checking that the data is current, and
+// TestSaboteurStaleReadIsDetected uses clients that read without checking that the data is current, and
 // nodes that are cut off. It records a real run instead of changing a history.
-func TestSaboteurStaleRead(t *testing.T) {
+func TestSaboteurStaleReadIsDetected(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 11, Nodes: 3, Length: 30 * time.Second, StaleReads: true, Steps: []Step{
 		{At: time.Second, For: 6 * time.Second, Fault: "isolate", Seed: 1},
@@ -196,9 +196,9 @@ func TestSaboteurLosesPostOnOneReplica(t *testing.T) {
 	mustDetect(t, h, "room")
 }
 
-// TestSaboteurFaultyArchiveStores records a real run for each faulty archive store. In each run, a node restarts with
-// an archive backup that is older than its snapshot.
-func TestSaboteurFaultyArchiveStores(t *testing.T) {
+// TestSaboteurFaultyArchiveStoresAreDetected records a real run for each faulty archive store. In each run, a node
+// restarts with an archive backup that is older than its snapshot.
+func TestSaboteurFaultyArchiveStoresAreDetected(t *testing.T) {
 	long.Only(t, "it simulates a cluster for each faulty archive")
 	for name, c := range map[string]struct {
 		wrap       func(cluster.ArchiveStore) cluster.ArchiveStore
@@ -298,9 +298,9 @@ func messageAfter(h *History, l Message) Message {
 func TestSaboteurGrantsNickHeldByAnotherUser(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
 		op := middleOp(t, h, func(op *Op) bool {
-			return op.Kind == Claim && op.Code == fsm.Taken && len(op.Seen) == 1 && op.Seen[0].State == lease.Held
+			return op.Kind == Claim && op.Code == fsm.Taken && len(op.ObservedNicks) == 1 && op.ObservedNicks[0].State == lease.Held
 		})
-		op.Outcome, op.Code, op.Seen, op.Token = OK, 0, nil, 1_000_000
+		op.Outcome, op.Code, op.ObservedNicks, op.Token = OK, 0, nil, 1_000_000
 	})
 }
 
@@ -336,8 +336,8 @@ func replaceTokens(h *History, replacements map[id.Token]id.Token) {
 	}
 	for i := range h.Ops {
 		change(&h.Ops[i].Token)
-		for j := range h.Ops[i].Seen {
-			change(&h.Ops[i].Seen[j].Token)
+		for j := range h.Ops[i].ObservedNicks {
+			change(&h.Ops[i].ObservedNicks[j].Token)
 		}
 	}
 }
@@ -376,7 +376,7 @@ func TestSaboteurExpiresLeaseLate(t *testing.T) {
 	var was ObservedNick
 	for _, op := range h.Ops {
 		if op.Kind == Claim && op.Outcome == OK && op.Node == dead.Node && op.Process == dead.Process && op.Session.Incarnation != 0 {
-			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity, Token: op.Token, Live: []id.Session{op.Session}, LiveComplete: true}
+			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity, Token: op.Token, LiveSessions: []id.Session{op.Session}, LiveComplete: true}
 		}
 	}
 	read := middleOp(t, h, func(op *Op) bool {
@@ -385,17 +385,17 @@ func TestSaboteurExpiresLeaseLate(t *testing.T) {
 	if session == (id.Session{}) {
 		t.Fatal("the crashed node had no session")
 	}
-	i := slices.IndexFunc(read.Seen, func(s ObservedNick) bool { return s.Name == was.Name })
-	read.Seen[i] = was
+	i := slices.IndexFunc(read.ObservedNicks, func(s ObservedNick) bool { return s.Name == was.Name })
+	read.ObservedNicks[i] = was
 	mustDetect(t, h, "late")
 }
 
 func TestSaboteurEndsGracePeriodLate(t *testing.T) {
 	keep := func(h *History) {
 		read := middleOp(t, h, func(op *Op) bool {
-			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.Seen, func(s ObservedNick) bool { return s.State == lease.Grace })
+			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.ObservedNicks, func(s ObservedNick) bool { return s.State == lease.Grace })
 		})
-		read.Clock = read.Clock.Add(clusterDuration(grace + expirySlack + time.Second))
+		read.ClusterTime = read.ClusterTime.Add(clusterDuration(grace + expirySlack + time.Second))
 	}
 	h := correctHistory(t)
 	keep(h)
@@ -421,11 +421,13 @@ func TestSaboteurAcceptsPostFromEndedSession(t *testing.T) {
 func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
 		left := middleOp(t, h, func(op *Op) bool {
-			return op.Kind == Leave && op.Outcome == OK && len(op.From) == 1 &&
-				slices.ContainsFunc(h.Ops, func(o Op) bool { return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.From[0] })
+			return op.Kind == Leave && op.Outcome == OK && len(op.PriorNicks) == 1 &&
+				slices.ContainsFunc(h.Ops, func(o Op) bool {
+					return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.PriorNicks[0]
+				})
 		})
 		post := middleOp(t, h, func(o *Op) bool {
-			return o.Kind == Post && o.Outcome == OK && o.Seat == left.Seat && o.Name == left.From[0]
+			return o.Kind == Post && o.Outcome == OK && o.Seat == left.Seat && o.Name == left.PriorNicks[0]
 		})
 		post.Call, post.Return, post.At, post.Done = left.Return, left.Return, left.Done, left.Done
 		left.Return = left.Call // so that the two operations do not overlap
@@ -437,9 +439,9 @@ func TestSaboteurRunWithoutFaultsIsInconclusive(t *testing.T) {
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
 }
 
-// TestSaboteurMakesNoProgress records a real run. Its second round has a persistent partition that probeProgress does
-// not account for, so one node appears healthy but accepts no command.
-func TestSaboteurMakesNoProgress(t *testing.T) {
+// TestSaboteurStalledMajorityIsDetected records a real run. Its second round has a persistent partition that
+// probeProgress does not account for, so one node appears healthy but accepts no command.
+func TestSaboteurStalledMajorityIsDetected(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 1, Nodes: 3, InitialRounds: []Round{{{Fault: "crash leader", Persistent: true}}, {{Fault: "halves", Persistent: true}}}})
 	mustDetect(t, h, "progress")
@@ -489,7 +491,7 @@ func TestSaboteurRewindsLastIndex(t *testing.T) {
 	mustDetect(t, h, "indexes")
 }
 
-func TestSaboteurMakesNonVoterLeader(t *testing.T) {
+func TestSaboteurNonVotingLeaderIsDetected(t *testing.T) {
 	h := correctHistory(t)
 	recovery := h.Recoveries[0]
 	recovery.Servers = slices.Clone(recovery.Servers)

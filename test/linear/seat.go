@@ -20,7 +20,7 @@ type process struct {
 	name string
 	// number is 1 for the node's first process and increases with each restart.
 	number int
-	// closed when the process has ended
+	// ended is closed when the process has ended.
 	ended <-chan struct{}
 }
 
@@ -39,7 +39,7 @@ type recordingSeat struct {
 	reattaching   *Op      // the Reattach operation in flight, if any
 	reattachments int      // number of Reattach operations started
 	dead          bool     // the seat has no session and will not get one
-	leaving       bool     // leave was called
+	leaving       bool     // whether recordingSeat.leave has been called
 }
 
 func (w *testCluster) openSeat(clientID int, identity id.Identity, proc process) *recordingSeat {
@@ -91,12 +91,12 @@ func (s *recordingSeat) onWake() {
 func setRefusal(op *Op, a fsm.Answer) {
 	op.Outcome, op.Code, op.Inc = Refused, a.Code, a.From
 	if a.Refusal != nil && a.Refusal.Rival.State != lease.Free {
-		op.Seen = []ObservedNick{newObservedNick(a.Refusal.Rival.Nick.Key, a.Refusal.Rival, false)}
+		op.ObservedNicks = []ObservedNick{newObservedNick(a.Refusal.Rival.Nick.Key, a.Refusal.Rival, false)}
 	}
 }
 
 func newObservedNick(name string, st lease.Status, liveComplete bool) ObservedNick {
-	return ObservedNick{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until, Live: slices.Clone(st.Live), LiveComplete: liveComplete}
+	return ObservedNick{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until, LiveSessions: slices.Clone(st.Live), LiveComplete: liveComplete}
 }
 
 // setOutcome records an answer or an error.
@@ -126,7 +126,7 @@ func (s *recordingSeat) claim(name string, timeout time.Duration) bool {
 	op.Name = name
 	s.mu.Lock()
 	reattachments := s.reattachments
-	op.From = slices.Clone(s.possibleNames)
+	op.PriorNicks = slices.Clone(s.possibleNames)
 	sure := s.name != "" && len(s.possibleNames) == 1 && s.reattaching == nil
 	s.mu.Unlock()
 	s.w.rec.begin(op)
@@ -139,8 +139,8 @@ func (s *recordingSeat) claim(name string, timeout time.Duration) bool {
 	defer s.mu.Unlock()
 	s.w.rec.end(op, func(op *Op) {
 		setOutcome(op, a, err)
-		op.Clock = clock
-		op.FromCertain = sure && reattachments == s.reattachments
+		op.ClusterTime = clock
+		op.PriorNickCertain = sure && reattachments == s.reattachments
 		if op.Outcome == OK {
 			op.Token = a.Token
 			if h.Session.Incarnation == a.From {
@@ -170,7 +170,7 @@ func (s *recordingSeat) leave(quit bool, timeout time.Duration) (held cluster.Ho
 	op.Quit = quit
 	s.mu.Lock()
 	s.leaving = true
-	op.From, op.Name = slices.Clone(s.possibleNames), s.name
+	op.PriorNicks, op.Name = slices.Clone(s.possibleNames), s.name
 	s.mu.Unlock()
 	select {
 	case <-s.proc.ended:
@@ -188,7 +188,7 @@ func (s *recordingSeat) leave(quit bool, timeout time.Duration) (held cluster.Ho
 	clock := s.proc.clusterTime()
 	s.w.rec.end(op, func(op *Op) {
 		setOutcome(op, a, err)
-		op.Clock, op.Session = clock, held.Session
+		op.ClusterTime, op.Session = clock, held.Session
 	})
 	return held, op.Outcome == OK
 }

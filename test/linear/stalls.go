@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	largeMessageSize  = 3 << 10         // bytes; more than a handshake, and less than a snapshot
+	largeMessageSize  = 3 << 10         // size in bytes that is larger than a handshake and smaller than a snapshot
 	stallMatchTimeout = 3 * time.Second // how long stallConnection waits for a matching message
 )
 
@@ -18,7 +18,7 @@ const (
 // a snapshot. If no voter is absent, it stalls the next message to a random host. The returned hosts are nil if no
 // connection was stalled.
 func (w *testCluster) stallConnection(r *rand.Rand, halfway bool) (s *memnet.Stall, from, to *hostNode) {
-	to, burst := w.absent, largeMessageSize
+	to, burst := w.absentVoter, largeMessageSize
 	if to == nil {
 		to, burst = w.randomAvailableHost(r), 1+r.IntN(300)
 	}

@@ -71,7 +71,7 @@ func collectGrants(h *History) (grants []*grant, found []Finding) {
 		if (op.Kind == Claim || op.Kind == Reattach) && op.Outcome == OK {
 			record(op, op.Name, op.Identity, op.Token)
 		}
-		for _, s := range op.Seen {
+		for _, s := range op.ObservedNicks {
 			record(op, s.Name, s.Owner, s.Token)
 		}
 	}

@@ -17,7 +17,7 @@ type Log struct {
 	State   *fsm.State
 	Archive memarchive.Archive
 	Index   id.Index                  // index of the last entry
-	Numbers map[id.Incarnation]uint64 // the last proposal number of each incarnation
+	Numbers map[id.Incarnation]uint64 // the last sequence number of each incarnation
 	Now     id.Time                   // cluster time, which only the test advances
 	Start   time.Time                 // the wall clock at cluster time zero
 }
@@ -41,7 +41,7 @@ func (l *Log) Commit(from id.Incarnation, c fsm.Command) fsm.Outcome {
 	return l.Apply(l.Append(from, c))
 }
 
-// Append returns the next entry without applying it. If the command needs a proposal number, it gets the next number
+// Append returns the next entry without applying it. If the command needs a sequence number, it gets the next number
 // of the proposing incarnation.
 func (l *Log) Append(from id.Incarnation, c fsm.Command) Entry {
 	p := fsm.Proposal{From: from, Command: c}

@@ -28,7 +28,7 @@ func (w *transition) applyLeaderMove(m Move) {
 	case barrier:
 		w.completeBarrier()
 	case lateLeaderStart:
-		w.submitToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Verb: leaderStart}}})
+		w.submitToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Kind: leaderStart}}})
 	case propose:
 		w.proposeBatch(false)
 	case tickAlone:
@@ -36,25 +36,25 @@ func (w *transition) applyLeaderMove(m Move) {
 	case commit:
 		w.commitOldest()
 	case resumeRaft:
-		w.Stuck = false
+		w.RaftStalled = false
 		for r.PendingN > 0 {
 			w.commitOldest()
 		}
 	case elect:
 		w.electLeader(m.A, m.B)
 	case lateAppend:
-		e := w.Old
-		w.Old, w.OldBy = Entry{}, 0
+		e := w.StaleEntry
+		w.StaleEntry, w.StaleEntryNode = Entry{}, 0
 		w.commit(e, w.Term)
 		w.replicate()
 	case stallRaft:
-		w.Stuck = true
+		w.RaftStalled = true
 	case drift:
 		r.Clock++
-		w.Gained++
+		w.ClockDrift++
 		w.RenewTime++
 	case changeSettings:
-		w.receiveCommand(Cmd{Verb: set})
+		w.receiveCommand(Cmd{Kind: set})
 	}
 }
 
@@ -79,7 +79,7 @@ func (w *transition) applyNodeMove(m Move) {
 	case sendCommand:
 		w.sendQueuedCommand(m.A, m.B)
 	case sendRegister:
-		w.send(m.A, Cmd{Verb: register, Inc: node.Incarnation, Token: node.Replaces, At: w.Real})
+		w.send(m.A, Cmd{Kind: register, Inc: node.Incarnation, Token: node.Replaces, At: w.Real})
 	case deliver:
 		w.receiveCommand(w.Net[m.A])
 		w.removeMessage(m.A)
@@ -88,7 +88,7 @@ func (w *transition) applyNodeMove(m Move) {
 	case lose:
 		w.removeMessage(m.A)
 	case suspend:
-		node.Stopped = true
+		node.Suspended = true
 	case sleep:
 		node.Asleep = true
 	case crash:
@@ -103,8 +103,8 @@ func (w *transition) applyNodeMove(m Move) {
 // resumeNode resumes a suspended process. If it leads, its clock is updated.
 func (w *transition) resumeNode(n uint8) {
 	node := &w.Nodes[n]
-	node.Stopped, node.Asleep = false, false
-	if r := &w.Leader; r.Node == n && r.Phase == open && w.monotonicTime(n) != r.Mark {
+	node.Suspended, node.Asleep = false, false
+	if r := &w.Leader; r.Node == n && r.Phase == open && w.monotonicTime(n) != r.ClockUpdatedAt {
 		w.RenewTime++ // a stall may consume one second of a lease
 		w.advanceLeaderClock()
 	}
@@ -115,8 +115,8 @@ func (w *transition) resumeNode(n uint8) {
 func (w *transition) crash(n uint8) {
 	node := &w.Nodes[n]
 	for _, c := range node.Out[:node.OutN] {
-		if c.Verb == post {
-			w.Messages[c.Post].Status = settled // its author will not send it again
+		if c.Kind == post {
+			w.Messages[c.Post].Status = settled // the message's author will not send it again
 		}
 	}
 	w.Nodes[n] = Node{Wall: node.Wall, Slept: node.Slept}
@@ -128,8 +128,8 @@ func (w *transition) crash(n uint8) {
 	if w.Leader.Node == n {
 		w.Leader = Leadership{Node: n, Pending: w.Leader.Pending, PendingN: w.Leader.PendingN}
 	}
-	if w.Old.Term != 0 && w.OldBy == n {
-		w.Old, w.OldBy = Entry{}, 0
+	if w.StaleEntry.Term != 0 && w.StaleEntryNode == n {
+		w.StaleEntry, w.StaleEntryNode = Entry{}, 0
 	}
 }
 
@@ -145,7 +145,7 @@ func (w *transition) applyClientMove(m Move) {
 	case changeNick:
 		s := &w.Seats[m.A]
 		s.ClaimPending = true
-		w.enqueueCommand(s.Node, Cmd{Verb: claim, Sess: s.Sess, Name: m.B})
+		w.enqueueCommand(s.Node, Cmd{Kind: claim, Sess: s.Sess, Name: m.B})
 	case postMessage, retryPost:
 		w.postMessage(m.A, m.B)
 	case abandonIncarnation:

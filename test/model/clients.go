@@ -4,13 +4,13 @@ package model
 // nickname.
 func (w *transition) openSession(i uint8) bool {
 	seat := &w.Seats[i]
-	if w.Sess == maxSess {
+	if w.SessionCount == maxSess {
 		return false
 	}
-	w.Sess++
-	w.SessionOwner[w.Sess], w.SessionInc[w.Sess] = seat.Who, w.Nodes[seat.Node].Incarnation
-	seat.Sess, seat.ClaimPending = w.Sess, true
-	return w.enqueueCommand(seat.Node, Cmd{Verb: attach, Sess: w.Sess, Name: seat.WantedNick})
+	w.SessionCount++
+	w.SessionOwner[w.SessionCount], w.SessionInc[w.SessionCount] = seat.Who, w.Nodes[seat.Node].Incarnation
+	seat.Sess, seat.ClaimPending = w.SessionCount, true
+	return w.enqueueCommand(seat.Node, Cmd{Kind: attach, Sess: w.SessionCount, Name: seat.WantedNick})
 }
 
 // updateSeats updates a node's clients from its replica.
@@ -24,7 +24,7 @@ func (w *transition) updateSeats(n uint8) {
 		if s.ClaimPending {
 			s.ClaimPending = false
 			for _, c := range node.Out[:node.OutN] {
-				s.ClaimPending = s.ClaimPending || (c.Sess == s.Sess && (c.Verb == attach || c.Verb == claim))
+				s.ClaimPending = s.ClaimPending || (c.Sess == s.Sess && (c.Kind == attach || c.Kind == claim))
 			}
 		}
 		k := node.Replica.SessionNick[s.Sess]
@@ -61,9 +61,9 @@ func (w *transition) hangUp(i uint8, quit bool) {
 		w.log("no Detach follows its Attach")
 		return
 	}
-	c := Cmd{Verb: detach, Sess: s.Sess, Name: s.HeldNick}
+	c := Cmd{Kind: detach, Sess: s.Sess, Name: s.HeldNick}
 	if quit {
-		c.Verb = release
+		c.Kind = release
 	}
 	w.enqueueCommand(s.Node, c)
 }
@@ -72,5 +72,5 @@ func (w *transition) hangUp(i uint8, quit bool) {
 func (w *transition) postMessage(i, line uint8) {
 	s := w.Seats[i]
 	w.Messages[line].Status, w.Messages[line].Who = pending, s.Who
-	w.enqueueCommand(s.Node, Cmd{Verb: post, Sess: s.Sess, Post: line, Token: s.Token})
+	w.enqueueCommand(s.Node, Cmd{Kind: post, Sess: s.Sess, Post: line, Token: s.Token})
 }

@@ -10,9 +10,9 @@ type Config struct {
 	Grace            [2]uint8
 	SessionLimit     uint8 // sessions per identity
 	Horizon          uint8 // real time at which a search ends; at most 100, because times are stored in bytes
-	Net              bool  // messages may take any time; otherwise they arrive at once or never
-	Lag              bool  // followers may apply entries late; otherwise at once
-	Slow             bool  // entries may take time to commit; otherwise at once unless raft is stuck
+	DelayMessages    bool  // whether messages can be delayed; if false, they arrive at once or are lost
+	DelayFollowers   bool  // whether followers can apply entries late
+	DelayCommits     bool  // whether commits can be delayed; if false, entries commit at once unless Raft is stalled
 	StartWithSession bool  // alice initially holds the first nickname with a session on the second node
 	MoveLimits       MoveLimits
 
@@ -38,14 +38,14 @@ func (c *Config) InitialState() State {
 	}
 	for n := range c.Nodes {
 		i := n + 1
-		s.Committed.Member[n] = i
+		s.Committed.NodeIncarnation[n] = i
 		s.NodeOfInc[i] = n
 		s.Committed.Inc[i] = Incarnation{Status: live, Deadline: c.TTL[0]}
-		s.Guarantees[i] = LeaseGuarantee{TTL: c.TTL[0], Need: c.TTL[0], Latest: c.TTL[0] + 1}
+		s.Guarantees[i] = LeaseGuarantee{TTL: c.TTL[0], RenewWindowLength: c.TTL[0], LatestExpiry: c.TTL[0] + 1}
 	}
 	s.Leader = Leadership{Phase: open}
 	if c.StartWithSession {
-		s.Sess, s.SessionOwner[1], s.SessionInc[1] = 1, alice, 2
+		s.SessionCount, s.SessionOwner[1], s.SessionInc[1] = 1, alice, 2
 		s.Committed.SessionNick[1], s.Committed.LastToken = 1, 1
 		s.Committed.Name[1] = NickLease{Owner: alice, Token: 1}
 		s.LastOwners[1] = NickLease{Owner: alice, Token: 1, Until: none}

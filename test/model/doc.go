@@ -54,7 +54,7 @@
 //   - Cleaning up an ended incarnation in batches of a thousand. The model cleans up in one step.
 //   - The sweep that detaches sessions without a client. It is a fallback for detachFollows, and is slower than the
 //     invariant allows.
-//   - Lookalike nicknames, guests, registration, rooms, all limits except the session limit, snapshots, restoring
+//   - Look-alike nicknames, guests, registration, rooms, all limits except the session limit, snapshots, restoring
 //     into a new epoch, node removal, admin commands, Exit, and idempotency keys, which are a fallback for
 //     unsentAfterEnd.
 //   - Liveness. The model checks only time bounds, not that something eventually happens.
@@ -128,7 +128,7 @@
 //	ownerJoins                         The owner returns at once   3
 //	graceFirst                         Never early                 5
 //	graceFixed                         Never early                 6
-//	checkTokensIncrease                         Fenced                      3
+//	tokensGrow                         Fenced                      3
 //	sessionChecked                     Fenced                      5
 //	tokenChecked+claimWaits            Fenced                      5
 //	detachFollows                      No ghosts                   4

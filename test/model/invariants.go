@@ -29,12 +29,12 @@ func (w *transition) recordLeaseGuarantee(c Cmd) {
 	ttl := w.ttl(t)
 	v := &w.Guarantees[c.Inc]
 	if t.Inc[c.Inc].Deadline > t.Now+ttl { // an earlier renewal set a later deadline
-		v.Latest = max(v.Latest, t.Inc[c.Inc].Deadline+1)
+		v.LatestExpiry = max(v.LatestExpiry, t.Inc[c.Inc].Deadline+1)
 	} else {
-		v.Latest = t.Now + ttl + 1
+		v.LatestExpiry = t.Now + ttl + 1
 	}
-	v.Sent, v.TTL, v.Gained = c.At, ttl, w.entry.Gained
-	v.WorkedTime, v.From, v.Need, v.Changes = w.WorkedTime, w.entry.RenewTime, ttl, 0
+	v.Sent, v.TTL, v.ClockDrift = c.At, ttl, w.entry.ClockDrift
+	v.WorkedTime, v.RenewWindowStart, v.RenewWindowLength, v.LeaderChanges = w.WorkedTime, w.entry.RenewTime, ttl, 0
 }
 
 // recordLeaderReady records that a new leader has started to accept commands. Earlier renewals may have been lost, so
@@ -42,22 +42,22 @@ func (w *transition) recordLeaseGuarantee(c Cmd) {
 func (w *transition) recordLeaderReady(renewTime uint8) {
 	for i := uint8(1); i <= w.Incs; i++ {
 		v := &w.Guarantees[i]
-		if v.Changes == 0 {
-			v.From = renewTime
+		if v.LeaderChanges == 0 {
+			v.RenewWindowStart = renewTime
 		}
-		v.Changes = min(v.Changes+1, 100)
+		v.LeaderChanges = min(v.LeaderChanges+1, 100)
 	}
 }
 
 // markExecuted records the execution of a numbered command.
 func (w *transition) markExecuted(c Cmd) {
 	v := &w.Guarantees[c.Inc]
-	if v.Done&(1<<(c.Num&7)) != 0 {
+	if v.ExecutedMask&(1<<(c.Num&7)) != 0 {
 		w.reportViolation(invAtMostOnce)
 	}
-	v.Done |= 1 << (c.Num & 7)
+	v.ExecutedMask |= 1 << (c.Num & 7)
 	for n := uint8(1); n < c.Num; n++ {
-		if v.Done&(1<<(n&7)) == 0 {
+		if v.ExecutedMask&(1<<(n&7)) == 0 {
 			w.reportViolation(invNoSkippedCommand)
 		}
 	}
@@ -66,15 +66,15 @@ func (w *transition) markExecuted(c Cmd) {
 // checkExpiry checks that the lease of incarnation i is not expiring earlier than guaranteed.
 func (w *transition) checkExpiry(i uint8) {
 	v := w.Guarantees[i]
-	if w.Real+w.Gained-v.Gained < v.Sent+v.TTL {
+	if w.Real+w.ClockDrift-v.ClockDrift < v.Sent+v.TTL {
 		w.reportViolation(invNoEarlyExpiry)
 	}
-	if w.RenewTime < v.From+v.Need {
+	if w.RenewTime < v.RenewWindowStart+v.RenewWindowLength {
 		w.reportViolation(invTimeToRenew)
 	}
-	waiting := w.entry.Waiting&(1<<i) != 0
+	waiting := w.entry.QueuedRenewals&(1<<i) != 0
 	for _, c := range w.commandsAfterTick() {
-		waiting = waiting || (c.Verb == renew && c.Inc == i && c.Num > w.Committed.Inc[i].Counter)
+		waiting = waiting || (c.Kind == renew && c.Inc == i && c.Num > w.Committed.Inc[i].Counter)
 	}
 	if waiting {
 		w.reportViolation(invTimelyRenewalCounts)
@@ -90,7 +90,7 @@ func (w *transition) checkGraceExpiry(k uint8) {
 		w.reportViolation(invFullGracePeriod)
 	}
 	for _, c := range w.commandsAfterTick() {
-		ownerReturns := c.Verb == attach && c.Name == k && w.SessionOwner[c.Sess] == w.Committed.Name[k].Owner
+		ownerReturns := c.Kind == attach && c.Name == k && w.SessionOwner[c.Sess] == w.Committed.Name[k].Owner
 		if inc := w.Committed.Inc[c.Inc]; ownerReturns && inc.Status == live && inc.Stream+1 == c.Num {
 			w.reportViolation(invReclaimBeforeExpiry)
 		}
@@ -101,11 +101,11 @@ func (w *transition) checkGraceExpiry(k uint8) {
 func (w *transition) checkCommittedState() {
 	t := &w.Committed
 	for i := uint8(1); i <= w.Incs; i++ {
-		if t.Inc[i].Status == live && t.Now > w.Guarantees[i].Latest+w.Gained-w.Guarantees[i].Gained {
+		if t.Inc[i].Status == live && t.Now > w.Guarantees[i].LatestExpiry+w.ClockDrift-w.Guarantees[i].ClockDrift {
 			w.reportViolation(invNoLateExpiry)
 		}
 	}
-	for s := uint8(1); s <= w.Sess; s++ {
+	for s := uint8(1); s <= w.SessionCount; s++ {
 		if k := t.SessionNick[s]; k != 0 && t.Name[k].Owner != w.SessionOwner[s] {
 			w.reportViolation(invSingleOwner)
 		}
@@ -129,7 +129,7 @@ func (w *transition) checkGlobalInvariants() {
 			w.reportViolation(invNoStaleOwnership)
 		}
 	}
-	for s := uint8(1); s <= w.Sess; s++ {
+	for s := uint8(1); s <= w.SessionCount; s++ {
 		if t.SessionNick[s] != 0 && w.isOrphanedSession(s) {
 			w.reportViolation(invNoOrphanedSession)
 		}
@@ -145,10 +145,10 @@ func (w *transition) checkGlobalInvariants() {
 // is one TTL plus a second or, if the leader changed, two TTLs plus a second per change.
 func (w *transition) maxLeaseLifetime(v LeaseGuarantee) uint8 {
 	longest := max(v.TTL, w.cfg.TTL[0], w.cfg.TTL[1])
-	if v.Changes == 0 {
+	if v.LeaderChanges == 0 {
 		return longest + 1
 	}
-	return 2*longest + v.Changes
+	return 2*longest + v.LeaderChanges
 }
 
 // isOrphanedSession reports whether the session has neither a client at its node nor a pending command that
@@ -165,7 +165,7 @@ func (w *transition) isOrphanedSession(s uint8) bool {
 		}
 	}
 	for _, c := range node.Out[:node.OutN] {
-		if c.Sess == s && (c.Verb == detach || c.Verb == release) {
+		if c.Sess == s && (c.Kind == detach || c.Kind == release) {
 			return false
 		}
 	}

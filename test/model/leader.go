@@ -6,7 +6,7 @@ func (w *transition) monotonicTime(n uint8) uint8 { return w.Real - w.Nodes[n].S
 // isRunning reports whether the node's process can act now.
 func (w *transition) isRunning(n uint8) bool {
 	node := &w.Nodes[n]
-	return node.Alive && !node.Stopped && !node.Asleep
+	return node.Alive && !node.Suspended && !node.Asleep
 }
 
 // hasActiveLeader reports whether the leader is running and has reached at least the given phase.
@@ -14,8 +14,8 @@ func (w *transition) hasActiveLeader(phase LeaderPhase) bool {
 	return w.Leader.Phase >= phase && w.isRunning(w.Leader.Node)
 }
 
-// electLeader makes n the leader of a new term. The given number of the last leader's pending entries
-// survive.
+// electLeader makes node n the leader of a new term. The second argument is the number of the previous leader's
+// pending entries that survive.
 func (w *transition) electLeader(n, survive uint8) {
 	last := w.Leader
 	for _, e := range last.Pending[:survive] {
@@ -23,16 +23,16 @@ func (w *transition) electLeader(n, survive uint8) {
 		w.commit(e, w.Term)
 	}
 	if survive < last.PendingN && w.MovesLeft[lateAppend] > 0 && w.Nodes[last.Node].Alive {
-		w.Old, w.OldBy = last.Pending[survive], last.Node
+		w.StaleEntry, w.StaleEntryNode = last.Pending[survive], last.Node
 	}
 	w.Term++
-	w.Stuck = false
+	w.RaftStalled = false
 	w.Leader = Leadership{Node: n, Phase: elected}
 	if !w.isEnabled(AnchorAfterBarrier) {
 		w.Leader.Clock = w.initialLeaderClock()
 	}
 	if !w.isEnabled(MarkAfterBarrier) {
-		w.Leader.Mark = w.monotonicTime(n)
+		w.Leader.ClockUpdatedAt = w.monotonicTime(n)
 	}
 	w.replicate()
 }
@@ -56,7 +56,7 @@ func (w *transition) completeBarrier() {
 		r.Clock = w.initialLeaderClock()
 	}
 	if w.isEnabled(MarkAfterBarrier) {
-		r.Mark = w.monotonicTime(r.Node)
+		r.ClockUpdatedAt = w.monotonicTime(r.Node)
 	}
 	w.log("its clock starts at %d", r.Clock)
 	r.Phase = starting
@@ -66,7 +66,7 @@ func (w *transition) completeBarrier() {
 		w.startAcceptingCommands(w.RenewTime)
 		return
 	}
-	w.submitToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Verb: leaderStart}}})
+	w.submitToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Kind: leaderStart}}})
 }
 
 func (w *transition) startAcceptingCommands(renewTime uint8) {
@@ -79,8 +79,8 @@ func (w *transition) startAcceptingCommands(renewTime uint8) {
 func (w *transition) advanceLeaderClock() {
 	r := &w.Leader
 	mono := w.monotonicTime(r.Node)
-	elapsed := mono - r.Mark
-	r.Mark = mono
+	elapsed := mono - r.ClockUpdatedAt
+	r.ClockUpdatedAt = mono
 	stalled := r.PendingN > 0 && mono-r.Pending[0].At > 1
 	switch {
 	case !w.isEnabled(LeaderClock):
@@ -100,10 +100,10 @@ func (w *transition) submitToRaft(e Entry) {
 	r := &w.Leader
 	w.advanceLeaderClock()
 	e.Term, e.Now, e.At = w.Term, r.Clock, w.monotonicTime(r.Node)
-	e.RenewTime, e.Gained = w.RenewTime, w.Gained
+	e.RenewTime, e.ClockDrift = w.RenewTime, w.ClockDrift
 	r.Pending[r.PendingN] = e
 	r.PendingN++
-	if !w.Stuck && !w.cfg.Slow {
+	if !w.RaftStalled && !w.cfg.DelayCommits {
 		w.commitOldest()
 	}
 }
@@ -116,12 +116,12 @@ func (w *transition) commitOldest() {
 	r.PendingN--
 	r.Pending[r.PendingN] = Entry{}
 	w.commit(e, w.Term)
-	if e.N > 0 && e.Cmds[0].Verb == leaderStart {
+	if e.N > 0 && e.Cmds[0].Kind == leaderStart {
 		if r.StartMissing {
 			r.StartMissing = false
 		} else {
 			w.startAcceptingCommands(e.RenewTime)
-			if w.monotonicTime(r.Node) != r.Mark {
+			if w.monotonicTime(r.Node) != r.ClockUpdatedAt {
 				w.RenewTime++ // the commit took time, and up to a second of that may be lost
 			}
 		}
@@ -148,7 +148,7 @@ func (w *transition) isTickDue() bool {
 func (w *transition) queuedRenewalMask() (mask uint8) {
 	r := &w.Leader
 	for _, c := range r.Batch[:r.BatchN] {
-		if c.Verb == renew && c.Num > w.Committed.Inc[c.Inc].Counter {
+		if c.Kind == renew && c.Num > w.Committed.Inc[c.Inc].Counter {
 			mask |= 1 << c.Inc
 		}
 	}
@@ -174,7 +174,7 @@ func (w *transition) proposeBatch(tickOnly bool) {
 	for !tickOnly && e.N < maxEntry && r.BatchN > 0 {
 		at := uint8(0)
 		for i, c := range r.Batch[:r.BatchN] {
-			if c.Verb == renew {
+			if c.Kind == renew {
 				at = uint8(i)
 				break
 			}
@@ -188,7 +188,7 @@ func (w *transition) proposeBatch(tickOnly bool) {
 		r.BatchN--
 		r.Batch[r.BatchN] = Cmd{}
 	}
-	e.Waiting = w.queuedRenewalMask()
+	e.QueuedRenewals = w.queuedRenewalMask()
 	e.Tick = tickOnly || w.isTickDue()
 	if e.Tick {
 		w.log("with a Tick")

@@ -40,7 +40,7 @@ func (w *transition) applyTimestamp(e Entry, logTerm uint8) {
 }
 
 func (w *transition) runCommand(c Cmd) {
-	switch c.Verb {
+	switch c.Kind {
 	case renew:
 		w.runRenew(c)
 	case register:
@@ -59,21 +59,21 @@ func (w *transition) runCommand(c Cmd) {
 func (w *transition) runStreamCommand(c Cmd) {
 	inc := &w.Committed.Inc[c.Inc]
 	if inc.Status != live {
-		w.log("%v of ended %i: refused", uint8(c.Verb), c.Inc)
+		w.log("%v of ended %i: refused", uint8(c.Kind), c.Inc)
 		return
 	}
 	switch {
 	case c.Num <= inc.Stream && w.isEnabled(OnceOnly):
-		w.log("%v number %d again: not executed", uint8(c.Verb), c.Num)
+		w.log("%v number %d again: not executed", uint8(c.Kind), c.Num)
 		return
 	case c.Num > inc.Stream+1 && w.isEnabled(GapRefused):
-		w.log("%v number %d, one before it is missing: refused", uint8(c.Verb), c.Num)
+		w.log("%v number %d, one before it is missing: refused", uint8(c.Kind), c.Num)
 		return
 	}
 	w.markExecuted(c)
 	inc.Stream = max(inc.Stream, c.Num)
 	w.renewLease(c, true)
-	switch c.Verb {
+	switch c.Kind {
 	case attach:
 		w.runAttach(c)
 	case claim:
@@ -123,7 +123,7 @@ func (w *transition) renewLease(c Cmd, fresh bool) {
 func (w *transition) runRegister(c Cmd) {
 	t := &w.Committed
 	n := w.NodeOfInc[c.Inc]
-	have := t.Member[n]
+	have := t.NodeIncarnation[n]
 	switch {
 	case have == c.Inc && t.Inc[have].Status == live:
 		return
@@ -143,7 +143,7 @@ func (w *transition) runRegister(c Cmd) {
 	if t.Inc[c.Inc].Status == ended {
 		w.reportViolation(invEndIsFinal)
 	}
-	t.Member[n] = c.Inc
+	t.NodeIncarnation[n] = c.Inc
 	t.Inc[c.Inc] = Incarnation{Status: live, Renewed: t.Now, Deadline: t.Now + w.ttl(t)}
 	w.log("%i is live until %d", c.Inc, t.Now+w.ttl(t))
 	w.recordLeaseGuarantee(c)
@@ -157,8 +157,8 @@ func (w *transition) runLeaderStart() {
 			continue
 		}
 		if !inc.Extended {
-			w.Guarantees[i].Latest = max(w.Guarantees[i].Latest, t.Now+w.ttl(t)+1)
-			w.Guarantees[i].Need = w.ttl(t)
+			w.Guarantees[i].LatestExpiry = max(w.Guarantees[i].LatestExpiry, t.Now+w.ttl(t)+1)
+			w.Guarantees[i].RenewWindowLength = w.ttl(t)
 		}
 		inc.Extended = true
 		inc.Deadline = max(inc.Deadline, t.Now+w.ttl(t))
@@ -197,7 +197,7 @@ func (w *transition) endIncarnation(i uint8) {
 	t := &w.Committed
 	t.Inc[i].Status = ended
 	w.log("%i ENDS", i)
-	for s := uint8(1); s <= w.Sess; s++ {
+	for s := uint8(1); s <= w.SessionCount; s++ {
 		if w.SessionInc[s] == i && t.SessionNick[s] != 0 {
 			w.releaseNick(s, false)
 		}

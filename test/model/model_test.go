@@ -127,7 +127,7 @@ func TestRandomWalksDetectDisabledRules(t *testing.T) {
 // TestInvariantsHoldNearInitialState exhaustively checks the states within a few moves of the initial state.
 func TestInvariantsHoldNearInitialState(t *testing.T) {
 	c := AllFaultsConfig()
-	c.Nodes, c.Names, c.Slow = 2, 1, false
+	c.Nodes, c.Names, c.DelayCommits = 2, 1, false
 	c.MoveLimits = MoveLimits{elect: 2, stallRaft: 1, suspend: 1, crash: 1, hangUp: 1, connect: 1, postMessage: 1, changeSettings: 1}
 	found := c.Search(10 * stateBudget())
 	if found.Violation != "" {

@@ -3,8 +3,8 @@ package model
 // MoveKind is a kind of move.
 type MoveKind uint8
 
-// Kinds of moves. The kinds listed before elect are unlimited by default. The other kinds occur only as often as the
-// configuration allows.
+// Kinds of moves. By default, the kinds up to message delivery are unlimited. Elections and all later kinds occur
+// only as often as the configuration allows.
 const (
 	passTime MoveKind = iota
 	barrier
@@ -91,16 +91,16 @@ func (x *possibleMoves) addLeaderMoves() {
 	works := x.hasActiveLeader(open)
 	hasCapacity := r.PendingN < maxPending
 	x.add(x.Real < x.cfg.Horizon && x.canAdvanceTime(), Move{Kind: passTime})
-	x.add(r.Phase == elected && x.hasActiveLeader(elected) && !x.Stuck, Move{Kind: barrier})
+	x.add(r.Phase == elected && x.hasActiveLeader(elected) && !x.RaftStalled, Move{Kind: barrier})
 	x.add(works && r.StartMissing && hasCapacity, Move{Kind: lateLeaderStart})
 	x.add(works && hasCapacity && x.hasWork(), Move{Kind: propose})
 	x.add(works && hasCapacity && !x.isEnabled(TickWaitsForRenew) && x.queuedRenewalMask() != 0 && x.isTickDue(), Move{Kind: tickAlone})
-	x.add(x.hasActiveLeader(starting) && !x.Stuck && r.PendingN > 0, Move{Kind: commit})
-	x.add(works && !x.Stuck, Move{Kind: stallRaft})
-	x.add(x.Stuck && x.hasActiveLeader(starting), Move{Kind: resumeRaft})
+	x.add(x.hasActiveLeader(starting) && !x.RaftStalled && r.PendingN > 0, Move{Kind: commit})
+	x.add(works && !x.RaftStalled, Move{Kind: stallRaft})
+	x.add(x.RaftStalled && x.hasActiveLeader(starting), Move{Kind: resumeRaft})
 	x.add(works, Move{Kind: drift})
 	x.add(works && r.BatchN < maxBatch, Move{Kind: changeSettings})
-	x.add(x.Old.Term != 0 && x.hasActiveLeader(elected) && x.OldBy == r.Node && !x.Stuck && (r.Phase == elected || !x.isEnabled(DrainBeforeLeading)), Move{Kind: lateAppend})
+	x.add(x.StaleEntry.Term != 0 && x.hasActiveLeader(elected) && x.StaleEntryNode == r.Node && !x.RaftStalled && (r.Phase == elected || !x.isEnabled(DrainBeforeLeading)), Move{Kind: lateAppend})
 	for n := range x.cfg.Nodes {
 		for k := uint8(0); k <= r.PendingN; k++ {
 			x.add(x.isRunning(n) && !x.Nodes[n].Partitioned, Move{Kind: elect, A: n, B: k})
@@ -115,7 +115,7 @@ func (x *possibleMoves) canAdvanceTime() bool {
 	case !x.hasActiveLeader(starting):
 		return true
 	case x.Leader.PendingN > 0:
-		return x.Stuck
+		return x.RaftStalled
 	}
 	return !x.hasWork()
 }
@@ -128,7 +128,7 @@ func (x *possibleMoves) addClockMoves(n uint8) {
 	x.add(x.isRunning(n), Move{Kind: sleep, A: n})
 	x.add(node.Asleep, Move{Kind: wake, A: n})
 	x.add(x.isRunning(n), Move{Kind: suspend, A: n})
-	x.add(node.Stopped, Move{Kind: resume, A: n})
+	x.add(node.Suspended, Move{Kind: resume, A: n})
 }
 
 // addProcessMoves adds the moves that affect a node's process and connectivity, such as crashes and partitions.
@@ -139,7 +139,7 @@ func (x *possibleMoves) addProcessMoves(n uint8) {
 	x.add(!node.Alive && x.Incs < maxIncs, Move{Kind: restart, A: n})
 	x.add(x.isRunning(n) && !node.Partitioned && !(x.Leader.Node == n && x.Leader.Phase != gone), Move{Kind: partition, A: n})
 	x.add(node.Partitioned, Move{Kind: heal, A: n})
-	x.add(x.cfg.Lag && x.isRunning(n) && !node.Partitioned && !leads && node.Replica != x.Committed, Move{Kind: apply, A: n})
+	x.add(x.cfg.DelayFollowers && x.isRunning(n) && !node.Partitioned && !leads && node.Replica != x.Committed, Move{Kind: apply, A: n})
 	x.add(!x.isEnabled(UnsentAfterEnd) && node.Live && x.isRunning(n) && !x.trustsLease(n) && x.Incs < maxIncs, Move{Kind: abandonIncarnation, A: n})
 }
 
@@ -151,24 +151,24 @@ func (x *possibleMoves) addSendMoves(n uint8) {
 	}
 	last := node.SentAt[node.Counter%maxUnconfirmed]
 	x.add(node.Live && node.Counter < 100 && (node.Counter == 0 || last != x.leaseClock(n)), Move{Kind: sendRenew, A: n})
-	x.add(!node.Live && !x.isInFlight(Cmd{Verb: register, Inc: node.Incarnation}), Move{Kind: sendRegister, A: n})
+	x.add(!node.Live && !x.isInFlight(Cmd{Kind: register, Inc: node.Incarnation}), Move{Kind: sendRegister, A: n})
 	for i := range node.OutN {
 		x.add(node.Live && !x.isInFlight(node.Out[i]), Move{Kind: sendCommand, A: n, B: i})
 	}
 }
 
-// canSend reports whether there is capacity for another message. If Config.Net is false, the leader must be able to
-// accept the message, because sending would otherwise have no effect.
+// canSend reports whether there is capacity for another message. If messages cannot be delayed, the leader must be
+// able to accept the message, because sending would otherwise have no effect.
 func (x *possibleMoves) canSend() bool {
-	if x.cfg.Net {
-		return x.Net[maxNet-1].Verb == nothing
+	if x.cfg.DelayMessages {
+		return x.Net[maxNet-1].Kind == nothing
 	}
 	return x.hasActiveLeader(open) && x.Leader.BatchN < maxBatch
 }
 
 // isInFlight reports whether a copy of the command is on the network or at the leader.
 func (x *possibleMoves) isInFlight(c Cmd) bool {
-	same := func(o Cmd) bool { return o.Verb == c.Verb && o.Inc == c.Inc && o.Num == c.Num }
+	same := func(o Cmd) bool { return o.Kind == c.Kind && o.Inc == c.Inc && o.Num == c.Num }
 	for _, o := range x.Net {
 		if same(o) {
 			return true
@@ -192,7 +192,7 @@ func (x *possibleMoves) isInFlight(c Cmd) bool {
 // addNetworkMoves adds the moves that deliver, duplicate or lose a message in flight.
 func (x *possibleMoves) addNetworkMoves() {
 	for i := range uint8(maxNet) {
-		if x.Net[i].Verb == nothing {
+		if x.Net[i].Kind == nothing {
 			return
 		}
 		leaderAccepts := x.hasActiveLeader(open) && x.Leader.BatchN < maxBatch && !x.Nodes[x.Leader.Node].Partitioned
@@ -205,7 +205,7 @@ func (x *possibleMoves) addNetworkMoves() {
 // addConnectMoves adds the moves in which a client connects to node n.
 func (x *possibleMoves) addConnectMoves(n uint8) {
 	node := &x.Nodes[n]
-	hasCapacity := x.Sess < maxSess && node.OutN < maxOut && node.Next < 6 && x.trustsLease(n)
+	hasCapacity := x.SessionCount < maxSess && node.OutN < maxOut && node.LastSequence < 6 && x.trustsLease(n)
 	free := false
 	for _, s := range x.Seats {
 		free = free || s.Who == 0
@@ -224,10 +224,10 @@ func (x *possibleMoves) addClientMoves(i uint8) {
 		return
 	}
 	node := &x.Nodes[s.Node]
-	hasCapacity := node.OutN < maxOut && node.Next < 7
+	hasCapacity := node.OutN < maxOut && node.LastSequence < 7
 	x.add(hasCapacity, Move{Kind: hangUp, A: i})
 	x.add(hasCapacity && s.Attached, Move{Kind: quit, A: i})
-	canPost := hasCapacity && node.Next < 6 && s.Attached && x.trustsLease(s.Node)
+	canPost := hasCapacity && node.LastSequence < 6 && s.Attached && x.trustsLease(s.Node)
 	for k := uint8(1); k <= x.cfg.Names; k++ {
 		x.add(canPost && !s.ClaimPending && k != s.HeldNick, Move{Kind: changeNick, A: i, B: k})
 	}

@@ -80,7 +80,7 @@ func (w *transition) enforceSessionLimit(who uint8) {
 	t := &w.Committed
 	for {
 		count, oldest := uint8(0), uint8(0)
-		for s := uint8(1); s <= w.Sess; s++ {
+		for s := uint8(1); s <= w.SessionCount; s++ {
 			if t.SessionNick[s] == 0 || w.SessionOwner[s] != who {
 				continue
 			}
@@ -110,11 +110,11 @@ func (w *transition) runDetachOrRelease(c Cmd) {
 	on := w.Committed.SessionNick[c.Sess]
 	switch {
 	case on == 0:
-		w.log("%v of %s, which has ended", uint8(c.Verb), c.Sess)
+		w.log("%v of %s, which has ended", uint8(c.Kind), c.Sess)
 	case on != c.Name && !w.isEnabled(LeaveNamesSession):
-		w.log("%v of %s from %k, but it has %k: ignored", uint8(c.Verb), c.Sess, c.Name, on)
+		w.log("%v of %s from %k, but it has %k: ignored", uint8(c.Kind), c.Sess, c.Name, on)
 	default:
-		w.releaseNick(c.Sess, c.Verb == release)
+		w.releaseNick(c.Sess, c.Kind == release)
 	}
 }
 
@@ -134,8 +134,8 @@ func (w *transition) runPost(c Cmd) {
 	}
 	w.log("line %d is POSTED", c.Post)
 	l := &w.Messages[c.Post]
-	l.Times++
-	if l.Times > 1 {
+	l.ApplyCount++
+	if l.ApplyCount > 1 {
 		w.reportViolation(invAtMostOnce)
 	}
 }

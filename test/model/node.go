@@ -30,7 +30,7 @@ func (w *transition) trustsLease(n uint8) bool {
 func (w *transition) replicate() {
 	for n := range w.cfg.Nodes {
 		leads := w.Leader.Node == n && w.Leader.Phase >= starting
-		if leads || (!w.cfg.Lag && w.isRunning(n) && !w.Nodes[n].Partitioned) {
+		if leads || (!w.cfg.DelayFollowers && w.isRunning(n) && !w.Nodes[n].Partitioned) {
 			w.applyAll(n)
 		}
 	}
@@ -51,7 +51,7 @@ func (w *transition) applyAll(n uint8) {
 		w.abandonIncarnation(n)
 	case !node.Live && inc.Status == live:
 		w.markIncarnationLive(n)
-	case !node.Live && node.Replica.Member[n] != node.Replaces:
+	case !node.Live && node.Replica.NodeIncarnation[n] != node.Replaces:
 		w.newIncarnation(n)
 	}
 	w.updateSeats(n)
@@ -75,7 +75,7 @@ func (w *transition) confirmAppliedCommands(n uint8) {
 		}
 	}
 	for node.OutN > 0 && node.Out[0].Num <= inc.Stream {
-		if c := node.Out[0]; c.Verb == post {
+		if c := node.Out[0]; c.Kind == post {
 			w.Messages[c.Post].Status = settled
 		}
 		confirmRenewal(node.OutAt[0])
@@ -83,7 +83,8 @@ func (w *transition) confirmAppliedCommands(n uint8) {
 	}
 }
 
-// counterInSlot returns the highest renewal counter, not above last, that maps to the given slot of Node.SentAt.
+// counterInSlot returns the highest renewal counter that maps to the given slot of Node.SentAt and does not exceed
+// the given counter.
 func counterInSlot(slot, last uint8) uint8 {
 	for c := last; c > 0 && c+maxUnconfirmed > last; c-- {
 		if c%maxUnconfirmed == slot {
@@ -106,7 +107,7 @@ func (node *Node) dequeueCommand() {
 func (w *transition) abandonIncarnation(n uint8) {
 	node := &w.Nodes[n]
 	for node.OutN > 0 {
-		if c := node.Out[0]; c.Verb == post {
+		if c := node.Out[0]; c.Kind == post {
 			w.Messages[c.Post].Status = unsent
 			w.log("line %d is shown as unsent", c.Post)
 		}
@@ -123,20 +124,20 @@ func (w *transition) abandonIncarnation(n uint8) {
 // newIncarnation assigns a new incarnation to the node.
 func (w *transition) newIncarnation(n uint8) {
 	node := &w.Nodes[n]
-	node.Live, node.Incarnation, node.Counter, node.Next = false, 0, 0, 0
+	node.Live, node.Incarnation, node.Counter, node.LastSequence = false, 0, 0, 0
 	node.SentAt = emptySendTimes()
 	if w.Incs == maxIncs {
 		return // the model's limit on incarnations has been reached
 	}
 	w.Incs++
 	w.NodeOfInc[w.Incs] = n
-	node.Incarnation, node.Replaces, node.FirstTry = w.Incs, node.Replica.Member[n], w.leaseClock(n)
+	node.Incarnation, node.Replaces, node.RegisterStartedAt = w.Incs, node.Replica.NodeIncarnation[n], w.leaseClock(n)
 }
 
 // markIncarnationLive records that the incarnation is live and attaches all clients again.
 func (w *transition) markIncarnationLive(n uint8) {
 	node := &w.Nodes[n]
-	node.Live, node.ConfirmedAt = true, node.FirstTry
+	node.Live, node.ConfirmedAt = true, node.RegisterStartedAt
 	w.log("%n learns that %i is live", n, node.Incarnation)
 	for i := range w.Seats {
 		if s := &w.Seats[i]; s.Who != 0 && s.Node == n && s.WantedNick != 0 {
@@ -148,11 +149,11 @@ func (w *transition) markIncarnationLive(n uint8) {
 // enqueueCommand appends a command to the node's stream. It returns false if the stream is full.
 func (w *transition) enqueueCommand(n uint8, c Cmd) bool {
 	node := &w.Nodes[n]
-	if node.OutN == maxOut || node.Next == 7 {
+	if node.OutN == maxOut || node.LastSequence == 7 {
 		return false
 	}
-	node.Next++
-	c.Inc, c.Num = node.Incarnation, node.Next
+	node.LastSequence++
+	c.Inc, c.Num = node.Incarnation, node.LastSequence
 	node.Out[node.OutN], node.OutAt[node.OutN] = c, none
 	node.OutN++
 	return true
@@ -163,7 +164,7 @@ func (w *transition) sendRenew(n uint8) {
 	node := &w.Nodes[n]
 	node.Counter++
 	node.SentAt[node.Counter%maxUnconfirmed] = w.leaseClock(n)
-	w.send(n, Cmd{Verb: renew, Inc: node.Incarnation, Num: node.Counter, At: w.Real})
+	w.send(n, Cmd{Kind: renew, Inc: node.Incarnation, Num: node.Counter, At: w.Real})
 }
 
 // sendQueuedCommand sends an unapplied command of the stream, for the first time or again.
@@ -175,12 +176,13 @@ func (w *transition) sendQueuedCommand(n, i uint8) {
 	w.send(n, node.Out[i])
 }
 
-// send sends a message to the leader. If Config.Net is false, the message either arrives immediately or is lost.
+// send sends a message to the leader. Unless Config.DelayMessages is set, the message either arrives immediately or
+// is lost.
 func (w *transition) send(n uint8, c Cmd) {
 	switch {
 	case w.Nodes[n].Partitioned:
 		w.log("the message is lost")
-	case w.cfg.Net:
+	case w.cfg.DelayMessages:
 		w.Net[maxNet-1] = c // callers keep the last position empty
 		w.sortNet()
 	case !w.receiveCommand(c):
@@ -197,14 +199,14 @@ func (w *transition) sortNet() {
 // messageLess defines a canonical order of messages, so that states that differ only in send order are equal. Empty
 // slots sort last.
 func messageLess(a, b Cmd) bool {
-	if (a.Verb == nothing) != (b.Verb == nothing) {
-		return b.Verb == nothing
+	if (a.Kind == nothing) != (b.Kind == nothing) {
+		return b.Kind == nothing
 	}
 	if a.Inc != b.Inc {
 		return a.Inc < b.Inc
 	}
-	if a.Verb != b.Verb {
-		return a.Verb < b.Verb
+	if a.Kind != b.Kind {
+		return a.Kind < b.Kind
 	}
 	return a.Num < b.Num
 }

@@ -26,10 +26,10 @@ type searchNode struct {
 // have been visited. The returned moves are a shortest counterexample.
 func (c *Config) Search(maxStates int) SearchResult {
 	seed := maphash.MakeSeed()                                          // the seed affects only the storage of states, never the result
-	all := []*searchNode{{state: c.InitialState(), from: -1, next: -1}} // pointers, so that growing copies no states
+	all := []*searchNode{{state: c.InitialState(), from: -1, next: -1}} // the slice holds pointers so that growing it does not copy states
 	seen := map[uint64]int32{maphash.Comparable(seed, all[0].state): 0}
 	found := SearchResult{}
-	level := 1 // start of the next level
+	level := 1 // the index of the first state at the next search depth
 	var moves []Move
 	for at := 0; at < len(all); at++ {
 		if at == level {

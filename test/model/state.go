@@ -26,13 +26,13 @@ const (
 
 // StateMachine is the replicated state.
 type StateMachine struct {
-	Now         uint8 // cluster time
-	Settings    uint8 // current index into Config.TTL and Config.Grace
-	LastToken   uint8 // the most recently granted fencing token
-	Member      [maxNodes]uint8
-	Inc         [maxIncs + 1]Incarnation
-	SessionNick [maxSess + 1]uint8 // the nickname that each session holds
-	Name        [maxNames + 1]NickLease
+	Now             uint8 // cluster time
+	Settings        uint8 // current index into Config.TTL and Config.Grace
+	LastToken       uint8 // the most recently granted fencing token
+	NodeIncarnation [maxNodes]uint8
+	Inc             [maxIncs + 1]Incarnation
+	SessionNick     [maxSess + 1]uint8 // the nickname that each session holds
+	Name            [maxNames + 1]NickLease
 }
 
 // Incarnation is a node lease and its stream.
@@ -65,26 +65,26 @@ const (
 
 // Cmd is a command.
 type Cmd struct {
-	Verb  CommandKind
+	Kind  CommandKind
 	Inc   uint8
-	Num   uint8 // a Renew's counter, or the number in the stream
+	Num   uint8 // the counter of a Renew, or the sequence number of a stream command
 	Sess  uint8
 	Name  uint8 // the nickname to claim; for a Detach, the nickname that the session is expected to hold
 	Post  uint8
 	Token uint8 // for a Post, the fencing token; for a Register, the incarnation that it replaces
-	At    uint8 // real time when it was first sent
+	At    uint8 // the real time at which the command was first sent
 }
 
 // Entry is a log entry.
 type Entry struct {
-	Term, Now uint8 // the leader's timestamp
-	At        uint8 // the leader's monotonic clock when it was proposed
-	Waiting   uint8 // bitmask of the incarnations with a Renew queued at the leader at proposal time
-	RenewTime uint8 // State.RenewTime when the entry was timestamped
-	Gained    uint8
-	Tick      bool
-	N         uint8
-	Cmds      [maxEntry]Cmd
+	Term, Now      uint8 // the leader's timestamp
+	At             uint8 // the leader's monotonic time when the entry was proposed
+	QueuedRenewals uint8 // bitmask of the incarnations with a Renew queued at the leader at proposal time
+	RenewTime      uint8 // State.RenewTime when the entry was timestamped
+	ClockDrift     uint8
+	Tick           bool
+	N              uint8
+	Cmds           [maxEntry]Cmd
 }
 
 // LeaderPhase is the stage that a leader has reached in starting its term.
@@ -100,35 +100,35 @@ const (
 
 // Leadership is the state of the newest leader.
 type Leadership struct {
-	Node         uint8
-	Phase        LeaderPhase
-	StartMissing bool  // the leader accepts commands before LeaderStart, because LeaderStartFirst is disabled
-	Clock        uint8 // the leader's cluster time: its starting value plus the elapsed time counted since
-	Mark         uint8 // the leader's monotonic time when Clock was last updated
-	BatchN       uint8
-	Batch        [maxBatch]Cmd
-	PendingN     uint8
-	Pending      [maxPending]Entry
+	Node           uint8
+	Phase          LeaderPhase
+	StartMissing   bool  // the leader accepts commands before LeaderStart, because LeaderStartFirst is disabled
+	Clock          uint8 // the leader's current cluster time
+	ClockUpdatedAt uint8 // the leader's monotonic time when it last updated its cluster time
+	BatchN         uint8
+	Batch          [maxBatch]Cmd
+	PendingN       uint8
+	Pending        [maxPending]Entry
 }
 
 // Node is the local state of a node's process.
 type Node struct {
-	Alive, Stopped, Asleep, Partitioned bool
+	Alive, Suspended, Asleep, Partitioned bool
 
-	Slept       uint8 // how far its monotonic clock is behind real time
-	Wall        uint8 // how far its wall clock is ahead
-	Incarnation uint8 // the current incarnation, which may not be registered yet
-	Replaces    uint8
-	Live        bool // the node has applied its own registration
-	FirstTry    uint8
-	ConfirmedAt uint8 // send time of the latest confirmed renewal
-	Counter     uint8
-	SentAt      [maxUnconfirmed]uint8 // send times of renewals, indexed by counter; none once confirmed
-	Next        uint8                 // number of the newest command
-	OutN        uint8
-	Out         [maxOut]Cmd
-	OutAt       [maxOut]uint8 // when each command in Out was first sent, by the node's clock
-	Replica     StateMachine  // the node's copy of the replicated state
+	Slept             uint8 // how far its monotonic clock is behind real time
+	Wall              uint8 // how far its wall clock is ahead
+	Incarnation       uint8 // the current incarnation, which may not be registered yet
+	Replaces          uint8
+	Live              bool // the node has applied its own registration
+	RegisterStartedAt uint8
+	ConfirmedAt       uint8 // send time of the latest confirmed renewal
+	Counter           uint8
+	SentAt            [maxUnconfirmed]uint8 // send times of unconfirmed renewals, indexed by counter; other slots hold the sentinel 255
+	LastSequence      uint8                 // number of the newest command
+	OutN              uint8
+	Out               [maxOut]Cmd
+	OutAt             [maxOut]uint8 // when each queued command was first sent, by the node's clock
+	Replica           StateMachine  // the node's copy of the replicated state
 }
 
 // Seat is a client's connection to a node.
@@ -156,50 +156,50 @@ const (
 
 // ChatMessage is a message that a client posts.
 type ChatMessage struct {
-	Status PostStatus
-	Who    uint8
-	Times  uint8 // how often it was applied
+	Status     PostStatus
+	Who        uint8
+	ApplyCount uint8 // how often the message was applied
 }
 
 // LeaseGuarantee records the bounds on when a node lease may expire. Only the invariant checks use it, not the
 // modelled protocol.
 type LeaseGuarantee struct {
-	Sent       uint8 // real time when the last accepted renewal was sent
-	TTL        uint8 // the TTL in effect when the renewal was accepted
-	Gained     uint8 // State.Gained when the renewal was timestamped
-	WorkedTime uint8 // State.WorkedTime when the renewal was accepted
-	From       uint8 // State.RenewTime at the renewal, or when the next leader began to accept commands
-	Need       uint8 // how far State.RenewTime must advance past From before the lease may expire
-	Changes    uint8 // leader changes since the renewal
-	Latest     uint8 // cluster time by which the lease must have expired
-	Done       uint8 // bitmask of the executed commands of the incarnation's stream
+	Sent              uint8 // real time when the last accepted renewal was sent
+	TTL               uint8 // the TTL in effect when the renewal was accepted
+	ClockDrift        uint8 // the value of State.ClockDrift when the renewal was timestamped
+	WorkedTime        uint8 // the value of State.WorkedTime when the renewal was accepted
+	RenewWindowStart  uint8 // the value of State.RenewTime at the renewal, or when the next leader began to accept commands
+	RenewWindowLength uint8 // how far State.RenewTime must advance past RenewWindowStart before the lease may expire
+	LeaderChanges     uint8 // leader changes since the renewal
+	LatestExpiry      uint8 // cluster time by which the lease must have expired
+	ExecutedMask      uint8 // bitmask of the executed commands of the incarnation's stream
 }
 
 // State is the complete state of the model. It is comparable and contains no pointers.
 type State struct {
-	Real      uint8
-	Term      uint8
-	Stuck     bool // Raft cannot commit, because of a stalled disk or a lost quorum
-	Committed StateMachine
-	Leader    Leadership
-	Old       Entry // submitted to Raft by node OldBy in an earlier term, and not yet appended
-	OldBy     uint8
-	Nodes     [maxNodes]Node
-	Net       [maxNet]Cmd
-	Seats     [maxSeats]Seat
-	Messages  [maxPosts + 1]ChatMessage
+	Real           uint8
+	Term           uint8
+	RaftStalled    bool // Raft cannot commit, because of a stalled disk or a lost quorum
+	Committed      StateMachine
+	Leader         Leadership
+	StaleEntry     Entry // an entry that was submitted to Raft in an earlier term and has not been appended yet
+	StaleEntryNode uint8
+	Nodes          [maxNodes]Node
+	Net            [maxNet]Cmd
+	Seats          [maxSeats]Seat
+	Messages       [maxPosts + 1]ChatMessage
 
 	Incs         uint8 // number of incarnations
 	NodeOfInc    [maxIncs + 1]uint8
-	Sess         uint8
+	SessionCount uint8
 	SessionOwner [maxSess + 1]uint8 // identity of each session
 	SessionInc   [maxSess + 1]uint8 // incarnation of each session
 
 	MovesLeft [numMoves]uint8 // how often each move is still allowed
 
 	WorkedTime uint8 // total time with a working leader
-	RenewTime  uint8 // WorkedTime plus the lease time that stalls and fast clocks may consume
-	Gained     uint8 // total time by which leaders' clocks have run fast
+	RenewTime  uint8 // time with a working leader, plus the lease time that stalls and fast clocks may consume
+	ClockDrift uint8 // total time by which leaders' clocks have run fast
 	Stamped    uint8 // real time of the latest valid timestamp
 	Guarantees [maxIncs + 1]LeaseGuarantee
 	LastOwners [maxNames + 1]NickLease // the last owner of each nickname, and the end of that owner's grace period

@@ -46,7 +46,7 @@ func (w *transition) formatValue(kind byte, v uint8) string {
 }
 
 func (w *transition) describeCommand(c Cmd) string {
-	switch c.Verb {
+	switch c.Kind {
 	case renew:
 		return w.formatText("%i's Renew %d", c.Inc, c.Num)
 	case register:
@@ -54,11 +54,11 @@ func (w *transition) describeCommand(c Cmd) string {
 	case set:
 		return "a new setting"
 	case attach, claim:
-		return w.formatText("%i's number %d, %v of %s to %k", c.Inc, c.Num, uint8(c.Verb), c.Sess, c.Name)
+		return w.formatText("%i's number %d, %v of %s to %k", c.Inc, c.Num, uint8(c.Kind), c.Sess, c.Name)
 	case post:
 		return w.formatText("%i's number %d, line %d", c.Inc, c.Num, c.Post)
 	}
-	return w.formatText("%i's number %d, %v of %s", c.Inc, c.Num, uint8(c.Verb), c.Sess)
+	return w.formatText("%i's number %d, %v of %s", c.Inc, c.Num, uint8(c.Kind), c.Sess)
 }
 
 // describeMove returns a description of a move. It must be called before the move is applied.

@@ -16,7 +16,7 @@ const (
 	columns = 80
 	rows    = 22
 
-	pollEvery = 10 * time.Millisecond
+	pollInterval = 10 * time.Millisecond
 
 	// darkBackground is a dark terminal's response to the background colour query (OSC 11).
 	darkBackground = "\x1b]11;rgb:0d0d/1111/1717\x1b\\"
@@ -60,7 +60,7 @@ func (u *user) waitFor(ctx context.Context, text string) error {
 		screen = u.Screen.Text()
 		return strings.Contains(screen, text) && strings.HasSuffix(screen, "#lobby "+u.name+">")
 	}
-	if err := rig.Poll(ctx, pollEvery, func() bool { return shown() || u.Ended() }); err != nil {
+	if err := rig.Poll(ctx, pollInterval, func() bool { return shown() || u.Ended() }); err != nil {
 		return fmt.Errorf("%s does not see %q: %w\n%s", u.name, text, context.Cause(ctx), screen)
 	}
 	if u.Ended() {

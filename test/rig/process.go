@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// pipeDelay is how long the children of a process that has ended may keep its output open.
+// pipeDelay is how long to wait for the output pipes to close after a process has exited. Its child processes may
+// still hold them open.
 const pipeDelay = 20 * time.Second
 
 // Process is a child process. Its methods may be called from any goroutine, even after the process has exited.
@@ -19,8 +20,8 @@ type Process struct {
 
 	cmd     *exec.Cmd
 	done    chan struct{}
-	waitErr error     // set before done is closed
-	endedAt time.Time // set before done is closed
+	waitErr error     // the result of exec.Cmd.Wait; valid once the done channel is closed
+	endedAt time.Time // when the process ended; valid once the done channel is closed
 }
 
 // Start starts a command. The caller must end the process with Kill or Stop, or wait for it.
@@ -126,8 +127,8 @@ func (p *Process) Stop(sig os.Signal, timeout time.Duration) error {
 	return fmt.Errorf("%s did not end within %s of the signal %q", p, timeout, sig)
 }
 
-// AwaitOutput waits until the process has printed the text to Out. It returns an error if the process has exited or
-// the timeout expires.
+// AwaitOutput waits until the process has printed the text to standard output. It returns an error if the process has
+// exited or the timeout expires.
 func (p *Process) AwaitOutput(text string, timeout time.Duration) error {
 	switch printed := WaitUntil(timeout, func() bool { return p.Ended() || p.Out.Has(text) }); {
 	case p.Ended():
@@ -148,8 +149,8 @@ func (r Result) String() string {
 	return fmt.Sprintf("exit status %d\nstdout:\n%s\nstderr:\n%s", r.Exit, r.Out, r.Err)
 }
 
-// Want fails the test unless the command exited with the given status and printed all the texts. It looks for the
-// texts in Out if the status is 0, and in Err otherwise.
+// Want fails the test unless the command exited with the given status and printed all the texts. It searches standard
+// output if the status is 0, and standard error otherwise.
 func (r Result) Want(t testing.TB, exit int, texts ...string) Result {
 	t.Helper()
 	if r.Exit != exit {

@@ -8,7 +8,8 @@ import (
 	"github.com/creack/pty"
 )
 
-// Terminal is a process on a pseudo-terminal. Its output is rendered on Screen and copied unmodified to Out.
+// Terminal is a process on a pseudo-terminal. Its output is rendered on an emulated screen and copied unmodified to
+// Process.Out.
 type Terminal struct {
 	*Process
 	Screen   *Screen
@@ -22,7 +23,7 @@ func StartInTerminal(cmd *exec.Cmd, width, height int) (*Terminal, error) {
 		t.Keyboard, err = pty.StartWithSize(cmd, &pty.Winsize{Cols: uint16(width), Rows: uint16(height)})
 		return err
 	}
-	// Write to Out first, so that Out always contains everything that the screen shows.
+	// Write to t.Out first, so that it always contains everything that the screen shows.
 	draw := func() { io.Copy(io.MultiWriter(&t.Out, t.Screen), t.Keyboard) }
 	if err := t.start(cmd, start, draw); err != nil {
 		t.Screen.Close()

@@ -122,7 +122,7 @@ func TestBlockedListenerDelaysNoOthers(t *testing.T) {
 	}
 }
 
-func TestSequentialWritesAreDetected(t *testing.T) {
+func TestBlockingFanOutBugIsDetected(t *testing.T) {
 	n := countDelayedListeners(t, true)
 	t.Logf("%d listeners are delayed by blocked ones", n)
 	if n == 0 {

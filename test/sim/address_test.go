@@ -207,7 +207,7 @@ func TestLastNodeToChangeAddressFindsPeers(t *testing.T) {
 			n.Port = 7301
 			n.Start()
 		}
-		time.Sleep(3 * time.Second) // virtual time, in which the peers send n3 their new addresses
+		time.Sleep(3 * time.Second) // Give the peers time to send n3 their new addresses.
 		release()
 		last.Crash()
 		last.Port = 7301

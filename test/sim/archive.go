@@ -56,7 +56,7 @@ func (f *ArchiveFile) withLock(do func()) {
 
 // Delete deletes the file. The node must be stopped.
 func (f *ArchiveFile) Delete() {
-	f.node.Archived = new(memarchive.Archive)
+	f.node.ArchiveStore = new(memarchive.Archive)
 	if f.node.c.archiveDir != "" {
 		f.node.c.must(os.RemoveAll(f.Dir()))
 	}
@@ -71,8 +71,8 @@ type ArchiveCopy struct {
 
 // Copy returns the content of the file. If the cluster uses Options.OpenArchive, the node must be running.
 func (f *ArchiveFile) Copy() (c ArchiveCopy, err error) {
-	c.Coverage = f.node.Archived.Coverage() // read first, so that the batch contains everything that the coverage lists
-	c.Batch, _, err = f.node.Archived.Changes(context.Background(), id.Event{}, archival.End(math.MaxInt64), math.MaxInt)
+	c.Coverage = f.node.ArchiveStore.Coverage() // read first, so that the batch contains everything that the coverage lists
+	c.Batch, _, err = f.node.ArchiveStore.Changes(context.Background(), id.Event{}, archival.End(math.MaxInt64), math.MaxInt)
 	return c, err
 }
 
@@ -115,9 +115,9 @@ func (f *ArchiveFile) open() (cluster.ArchiveStore, error) {
 		if err != nil {
 			return nil, err
 		}
-		f.node.Archived = s
+		f.node.ArchiveStore = s
 	}
-	return f.node.Archived, nil
+	return f.node.ArchiveStore, nil
 }
 
 // openWithFaults opens the store for a new process. The store is subject to the faults of both f and d.

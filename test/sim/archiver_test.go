@@ -82,7 +82,7 @@ func (a *archiveFixture) compactLog(nodes ...*Node) {
 	}
 }
 
-func (n *Node) memArchive() *memarchive.Archive { return n.Archived.(*memarchive.Archive) }
+func (n *Node) memArchive() *memarchive.Archive { return n.ArchiveStore.(*memarchive.Archive) }
 
 // archivedTexts returns the texts of the non-deleted messages in a node's archive.
 func (a *archiveFixture) archivedTexts(n *Node) (texts []string, p archival.Page, err error) {
@@ -166,7 +166,7 @@ func TestUnwrittenArchiveRowsSurviveCrash(t *testing.T) {
 	})
 }
 
-func TestFailingArchiveAllowsSnapshotIfPeersStoredRows(t *testing.T) {
+func TestNodeWithFailingArchiveTakesSnapshotIfPeersHaveRows(t *testing.T) {
 	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		n := a.Nodes[2]
 		n.memArchive().Fail(errors.New("no space left on device"))
@@ -199,7 +199,7 @@ func TestErasureFreesSpaceInFullArchive(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		n.Stop()
-		n.Archived = sizeLimitedStore{n.memArchive()}
+		n.ArchiveStore = sizeLimitedStore{n.memArchive()}
 		n.Start()
 		a.Await("it serves", n.IsServing)
 		a.seat, _ = mustClaimNick(a.t, n, alice, "alice")
@@ -235,11 +235,11 @@ func TestArchiveIsScrubbedAfterBackfillingDeletion(t *testing.T) {
 		a.deleteLast(a.post(3, ""))
 		a.compactLog(a.Nodes...)
 		n.Stop()
-		n.Archived = w
+		n.ArchiveStore = w
 		n.Start()
 		a.awaitCompleteArchives(n)
 		time.Sleep(time.Second)
-		if w.dirty.Load() { // the node's periodic scrub is not due yet
+		if w.dirty.Load() { // The backfill must have triggered a scrub, because the periodic scrub is not due yet.
 			a.t.Error("the archive was not scrubbed")
 		}
 	})

@@ -48,7 +48,7 @@ type commandResult struct {
 
 // postAsync posts a message in #lobby and returns a channel that receives the result.
 func postAsync(seat *cluster.Seat, text string) <-chan commandResult {
-	done := make(chan commandResult, 2) // space for two, so that a second completion is noticed
+	done := make(chan commandResult, 2) // The buffer holds two results, so that a duplicate completion can be detected.
 	seat.Do(func(s id.Session, tok id.Token) fsm.Command {
 		return fsm.Post{Session: s, Token: tok, Room: "#lobby", Text: text}
 	}, func(a fsm.Answer, err error) { done <- commandResult{a, err} })

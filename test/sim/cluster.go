@@ -54,36 +54,36 @@ type Cluster struct {
 type Node struct {
 	*cluster.Node
 
-	Space func() store.Space // reports disk space, from the next start on; may be nil
+	DiskSpace func() store.Space // reports the node's disk space; may be nil; a change takes effect when the node next starts
 
-	Name      string // host name; also the node name unless Label is set
-	Label     string
-	Port      int      // peer port; change it while the node is stopped to move the node
-	Hints     []string // addresses of other members to try, from the next start on
-	Clock     *Clock
-	Archived  cluster.ArchiveStore // the underlying archive store, which survives restarts
-	ID        id.Node
-	Err       error // why the process ended
-	c         *Cluster
-	key       transport.NodeKey
-	log       *raft.InmemStore
-	snaps     *memorySnapshotStore
-	opened    bool              // the data directory has been opened before
-	OnWrite   func(what string) // called before each disk write, from the next start on; may be nil
-	DiskFull  bool              // simulates a full disk from the next start on
-	slow      writeLatency
-	Level     uint64          // highest supported feature level, from the next start on
-	disk      *disk           // disk of the current process
-	network   *processNetwork // network of the current process
-	bootstrap bool
-	cancel    context.CancelFunc
-	done      chan struct{}
+	Name         string // the host name, which is also the node name unless the Label field is set
+	Label        string
+	Port         int      // peer port; change it while the node is stopped to move the node
+	Hints        []string // addresses of other members for the node to try when it starts
+	Clock        *Clock
+	ArchiveStore cluster.ArchiveStore // the underlying archive store, which survives restarts
+	ID           id.Node
+	Err          error // why the process ended
+	c            *Cluster
+	key          transport.NodeKey
+	log          *raft.InmemStore
+	snaps        *memorySnapshotStore
+	opened       bool              // the data directory has been opened before
+	OnWrite      func(what string) // called before each disk write; may be nil; a change takes effect when the node next starts
+	DiskFull     bool              // if set, the node starts with a full disk
+	slow         writeLatency
+	Level        uint64          // highest supported feature level; a change takes effect when the node next starts
+	disk         *disk           // disk of the current process
+	network      *processNetwork // network of the current process
+	bootstrap    bool
+	cancel       context.CancelFunc
+	done         chan struct{}
 
 	startedRaft *raft.Raft // Raft instance of the current process
 
-	ArchiveFile *ArchiveFile // injects faults into Archived
+	ArchiveFile *ArchiveFile // injects faults into the node's archive store
 
-	authority *transport.Authority // nil while the node cannot admit others
+	authority *transport.Authority // the cluster's CA, which is needed to admit other nodes; nil if this node lacks the CA's key
 	ca, cert  []byte
 	members   []id.Node // the cluster's members at the time when the node joined
 	HostKeys  cluster.HostKeys
@@ -266,7 +266,7 @@ func (c *Cluster) addNode(name string) *Node {
 	c.nodeCount++
 	n := &Node{
 		Name: name, Port: 7201, c: c, key: key, ID: id.Node(key.ID()), Clock: &Clock{start: time.Now().Add(-time.Minute), skew: c.idle},
-		log: raft.NewInmemStore(), snaps: new(memorySnapshotStore), Archived: new(memarchive.Archive), Level: cmp.Or(c.Level, fsm.Newest),
+		log: raft.NewInmemStore(), snaps: new(memorySnapshotStore), ArchiveStore: new(memarchive.Archive), Level: cmp.Or(c.Level, fsm.Newest),
 	}
 	n.ArchiveFile = &ArchiveFile{node: n}
 	n.issueCertificate()
@@ -318,7 +318,7 @@ func (n *Node) TryStart() error {
 			})
 		},
 		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.storeHostKeys, KeepCA: n.storeCA,
-		Store: disk, Archive: archive, Space: n.Space,
+		Store: disk, Archive: archive, Space: n.DiskSpace,
 		Clock: n.Clock, Random: random, Logger: logger,
 		Tune: n.c.tune, Inspect: func(r *raft.Raft) { n.startedRaft = r },
 	})

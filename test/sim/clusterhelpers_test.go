@@ -54,5 +54,5 @@ func (n *Node) restartOnPort(port int) {
 	n.Port = port
 	n.Start()
 	n.c.Await(n.Name+" serves at its new address", n.IsServing)
-	time.Sleep(5 * time.Second) // virtual time, in which the leader changes raft's configuration
+	time.Sleep(5 * time.Second) // Give the leader time to change Raft's configuration.
 }

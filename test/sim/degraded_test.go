@@ -73,7 +73,7 @@ func TestFirewalledLeaderTransfersLeadership(t *testing.T) {
 
 // The leader rejects inbound connections and reaches only one follower. That follower still receives heartbeats, so
 // it rejects the other follower's pre-votes.
-func TestFirewalledLeaderTransfersWithOneFollowerUnreachable(t *testing.T) {
+func TestFirewalledLeaderTransfersLeadershipDespiteUnreachableFollower(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)
@@ -89,7 +89,7 @@ func TestFirewalledLeaderTransfersWithOneFollowerUnreachable(t *testing.T) {
 
 // The successor needs the vote of a slow node, so its timeouts are longer than the old leader's. The old leader must
 // not pre-empt the successor's election.
-func TestFirewalledLeaderTransfersWhenQuorumNeedsSlowNode(t *testing.T) {
+func TestFirewalledLeaderTransfersLeadershipWhenQuorumNeedsSlowNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)
@@ -97,7 +97,7 @@ func TestFirewalledLeaderTransfersWhenQuorumNeedsSlowNode(t *testing.T) {
 		leader := c.Leader()
 		fast, slow := c.Others(leader)[0], c.Others(leader)[1]
 		slow.SetDiskLatency(500 * time.Millisecond)
-		time.Sleep(30 * time.Second) // virtual time, in which the disk is measured
+		time.Sleep(30 * time.Second) // Give the cluster time to measure the disk's latency.
 		c.Net.SetFirewall(leader.Name, memnet.Reject)
 		c.Net.Cut(leader.Name, slow.Name)
 		c.Await("the fast node leads and serves", func() bool { return fast.Counts().Leads == 1 && fast.IsServing() })
@@ -181,7 +181,7 @@ func TestLeaderIsElectedWithoutDNS(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newLANCluster(t, 3)
 				defer c.Close()
-				time.Sleep(6 * time.Second) // virtual time, in which all nodes dial each other
+				time.Sleep(6 * time.Second) // Give all nodes time to dial each other.
 				fault(&c.DNS)
 				leader := c.Leader()
 				leader.Crash()

@@ -35,7 +35,7 @@ func tamperWithPost(t *testing.T, n *Node, text, replacement string) {
 			body = p.Encode(body)
 		}
 		l.Data = fsm.EncodeEntry(nil, e.Stamp, len(e.Proposals), body)
-		return false // the disk must not hang
+		return false // The hook only alters the entry, so it does not block the write.
 	})
 }
 
@@ -159,7 +159,7 @@ func TestWrongStateHashInLogDoesNotStopReplicas(t *testing.T) {
 			t.Fatal("no entry has a wrong hash")
 		}
 		for range 2 {
-			time.Sleep(5 * time.Second) // virtual time for several comparisons
+			time.Sleep(5 * time.Second) // Wait for several comparisons of the state hashes.
 			for _, n := range c.Nodes {
 				if !n.Running() {
 					t.Fatalf("%s stopped: %v", n.Name, n.Err)

@@ -20,7 +20,7 @@ func TestRecoverRetainsUncommittedLogEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		postMessages(t, c.Leader(), 50) // snapshots are taken meanwhile
+		postMessages(t, c.Leader(), 50) // Post enough messages to trigger snapshots.
 		leader := c.Leader()
 		seat, a := mustClaimNick(t, leader, alice, "alice")
 		mustPost(t, seat, "accepted")
@@ -55,8 +55,8 @@ func TestRecoverRetainsUncommittedLogEntries(t *testing.T) {
 	})
 }
 
-// TestRepeatedBackupAndRestore restores a backup into a new cluster four times in a row.
-func TestRepeatedBackupAndRestore(t *testing.T) {
+// TestClusterSurvivesRepeatedBackupAndRestore restores a backup into a new cluster four times in a row.
+func TestClusterSurvivesRepeatedBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 1, frequentSnapshots)
@@ -88,7 +88,7 @@ func TestRecoverFromDiskCopiesOfRunningNodes(t *testing.T) {
 		restore := map[*Node]func(){}
 		for _, n := range c.Nodes {
 			postMessages(t, c.Leader(), 10)
-			time.Sleep(2 * time.Minute) // virtual time in which each node records the progress of the others
+			time.Sleep(2 * time.Minute) // Give each node time to record the progress of its peers.
 			synctest.Wait()             // nothing is written during the copy
 			restore[n] = n.BackUpDisk()
 		}

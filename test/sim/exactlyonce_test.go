@@ -179,7 +179,7 @@ func frequentSnapshots(c *raft.Config) {
 	c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 20, 10, 100*time.Millisecond
 }
 
-func TestSnapshotInstallAnswersPendingCommands(t *testing.T) {
+func TestPendingCommandsGetResultsFromInstalledSnapshot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, frequentSnapshots)

@@ -30,7 +30,7 @@ func measureFailover(t *testing.T, c *Cluster, leader *Node, fault func()) (time
 		}
 	}
 	seat, _ := mustClaimNick(t, follower, "SHA256:alice", "alice")
-	time.Sleep(3 * time.Second) // virtual time, in which the followers connect to each other
+	time.Sleep(3 * time.Second) // Give the followers time to connect to each other.
 	term, began := follower.Counts().Term, time.Now()
 	fault()
 	if o := <-postAsync(seat, "hello"); o.err != nil {

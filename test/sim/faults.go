@@ -65,8 +65,8 @@ func (n *Node) SetDiskLatency(d time.Duration) {
 	n.applyWriteLatency()
 }
 
-// SetDiskJitter adds the latency tail to each disk write with probability 1/oneIn. The setting survives restarts. A
-// oneIn of zero disables the jitter.
+// SetDiskJitter adds extra latency to a random 1/oneIn of the disk writes. The setting survives restarts. A oneIn of
+// zero disables the jitter.
 func (n *Node) SetDiskJitter(oneIn int, tail time.Duration) {
 	n.slow.oneIn = oneIn
 	n.slow.tail = tail

@@ -242,10 +242,10 @@ func TestTransferToUnreachableNodeDoesNotBlockCluster(t *testing.T) {
 	})
 }
 
-// TestRepeatedTransfersToSilentNode reproduces hashicorp/raft#696. Leadership is repeatedly transferred to an
-// unreachable, lagging node, and the leader steps down during a transfer. The bug leaks Raft goroutines and makes the
-// node refuse all commands when it next becomes leader.
-func TestRepeatedTransfersToSilentNode(t *testing.T) {
+// TestLeaderRecoversFromRepeatedTransfersToUnreachableNode reproduces hashicorp/raft#696. Leadership is repeatedly
+// transferred to an unreachable, lagging node, and the leader steps down during a transfer. The bug leaks Raft
+// goroutines and makes the node refuse all commands when it next becomes leader.
+func TestLeaderRecoversFromRepeatedTransfersToUnreachableNode(t *testing.T) {
 	t.Parallel()
 	for i := range numTrials(6) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {

@@ -82,7 +82,7 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 		c.Isolate(away)
 		cut := time.Now()
 		for time.Since(cut) < 90*time.Second {
-			away.Health() // a caller without a seat
+			away.Health() // Reading the health without a seat must not keep the seats from being woken.
 			time.Sleep(37 * time.Millisecond)
 		}
 		c.Net.HealAll()
@@ -170,7 +170,7 @@ func TestUnreachableTimeIsCorrectAfterIncarnationIsDeleted(t *testing.T) {
 				defer c.Close()
 				observer := c.Leader()
 				gone, other := c.Others(observer)[0], c.Others(observer)[1]
-				time.Sleep(3 * time.Minute) // time since the last status request
+				time.Sleep(3 * time.Minute) // Let a long time pass without a status request.
 				if how == "killed" {
 					gone.Crash()
 				} else {
@@ -190,7 +190,7 @@ func TestUnreachableTimeIsCorrectAfterIncarnationIsDeleted(t *testing.T) {
 					time.Sleep(4 * time.Second)
 					check(observer, other)
 				}
-				other.Crash() // so that the node learns everything from the log
+				other.Crash() // Restart the node, so that it has only the log to derive the unreachable time from.
 				other.Start()
 				c.Await("it serves", other.IsServing)
 				check(observer, other)

@@ -191,7 +191,7 @@ func TestLogLevelsMatchEventSeverity(t *testing.T) {
 		}
 		crash := func(n *Node) {
 			n.Crash()
-			read[n.Name] = len(logs.nodeLines(n.Name)) // a real process writes nothing as it dies
+			read[n.Name] = len(logs.nodeLines(n.Name)) // Ignore the lines logged during the simulated crash, because a killed process would log nothing.
 		}
 		step("first start and joins", 15*time.Second, c.Nodes[0], `node joined: node=n3`)
 		for _, n := range c.Nodes {
@@ -238,8 +238,9 @@ func TestLogLevelsMatchEventSeverity(t *testing.T) {
 	})
 }
 
-// TestIsolatedNodeLogsLittle checks that raft's four lines per second are suppressed.
-func TestIsolatedNodeLogsLittle(t *testing.T) {
+// TestIsolatedNodeSuppressesRepeatedRaftLogLines checks that an isolated node suppresses the four lines per second
+// that Raft would log.
+func TestIsolatedNodeSuppressesRepeatedRaftLogLines(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}

@@ -86,7 +86,7 @@ func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
 
 // n3 is down while n4 replaces n2. Then n1 crashes, so that n3 knows no running member. Both n3 and n4 must log how
 // to fix this, and the fix must work.
-func TestVoterCanVoteAfterMissingNodeReplacement(t *testing.T) {
+func TestVoterThatMissedNodeReplacementCanVote(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
@@ -118,7 +118,7 @@ func TestVoterCanVoteAfterMissingNodeReplacement(t *testing.T) {
 }
 
 // n3 is down while n4 is promoted. Later n4 needs the vote of n3, whose configuration still lists n4 as a non-voter.
-func TestVoterCanVoteAfterMissingCandidatePromotion(t *testing.T) {
+func TestVoterThatMissedPromotionCanVoteForPromotedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

@@ -37,7 +37,7 @@ func TestEveryNodeReportsLiveVoterCount(t *testing.T) {
 		c.Isolate(n2)
 		awaitVotersUp(c, 1, 3, n2, n3, n4)
 
-		began := time.Now() // virtual time passes only while all goroutines wait
+		began := time.Now() // Virtual time advances only if the call below blocks.
 		if lag := n2.Counts().Lag; lag != -1 || time.Since(began) > 0 {
 			t.Errorf("a node that is cut off has the lag %d after %v", lag, time.Since(began))
 		}

@@ -22,7 +22,7 @@ func TestDivergedNonVotersDoNotStopVoter(t *testing.T) {
 		}
 		seat, _ := mustClaimNick(t, voter, alice, "alice")
 		mustPost(t, seat, "the truth")
-		time.Sleep(10 * time.Second) // virtual time for several comparisons
+		time.Sleep(10 * time.Second) // Wait for several comparisons of the state hashes.
 		if !voter.Running() {
 			t.Fatalf("the voter stopped: %v", voter.Err)
 		}

@@ -23,7 +23,7 @@ func (n *Node) readRecoveryData() cluster.Remains {
 
 // A deposed leader has a longer log than a follower in a later term, but lacks an accepted message. Recovering from
 // the follower must preserve the message.
-func TestSurvivorWithHighestTermHasAcceptedMessages(t *testing.T) {
+func TestRecoveryFromNodeWithHighestTermKeepsAcceptedMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, nil)

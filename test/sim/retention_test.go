@@ -30,7 +30,7 @@ func awaitRetainedMessages(t *testing.T, nodes []*Node, want ...string) {
 	for _, n := range nodes {
 		n.c.Await(n.Name+" keeps only "+strings.Join(want, ", "), func() bool {
 			var texts []string
-			p, _ := n.Archived.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
+			p, _ := n.ArchiveStore.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
 			for _, r := range p.Rows {
 				texts = append(texts, r.Text)
 			}
@@ -102,7 +102,7 @@ func TestSizeRetentionWorksWhileLeaderArchiveFails(t *testing.T) {
 		defer c.Close()
 		leader := c.Leader()
 		seat, _ := mustClaimNick(t, leader, alice, "alice")
-		for _, text := range []string{"one", "two", "six", "ten"} { // each costs 99 bytes
+		for _, text := range []string{"one", "two", "six", "ten"} { // each message counts as 99 bytes towards the size limit
 			mustPost(t, seat, text)
 		}
 		awaitRetainedMessages(t, c.Nodes, "one", "two", "six", "ten")

@@ -27,7 +27,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 		restore := n3.BackUpDisk()
 		n3.Start()
 		c.Await("n3 serves", n3.IsServing)
-		time.Sleep(2 * time.Minute) // virtual time in which n2 records the progress of n3
+		time.Sleep(2 * time.Minute) // Give n2 time to record the progress of n3.
 		n2.Crash()
 		mustPost(t, seat, "accepted")
 		n1.Crash()
@@ -67,7 +67,7 @@ func TestNormalRestartsDoNotTriggerRollbackDetection(t *testing.T) {
 		c.Isolate(away)
 		for i := range 100 {
 			mustPost(t, talker, fmt.Sprint("line ", i))
-			time.Sleep(20 * time.Millisecond) // virtual time for snapshots
+			time.Sleep(20 * time.Millisecond) // Give the nodes time to take snapshots.
 		}
 		c.Net.HealAll()
 		c.Await("the node that was away has a snapshot", func() bool { return away.Counts().SnapshotsInstalled > 0 })

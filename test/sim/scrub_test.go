@@ -103,7 +103,7 @@ func TestDeletedTextIsScrubbedDespiteFrequentRestarts(t *testing.T) {
 	})
 }
 
-func TestScrubsBatchDeletionsAndCauseNoSnapshotInstalls(t *testing.T) {
+func TestDeletionsAreScrubbedInBatchesWithoutSnapshotInstalls(t *testing.T) {
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		const each = eraseWithin / 8
 		for i := range 16 {

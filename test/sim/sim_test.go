@@ -137,7 +137,7 @@ func TestClusterRestartsFromDisk(t *testing.T) {
 		for _, n := range c.Nodes {
 			n.Crash()
 		}
-		time.Sleep(time.Hour) // virtual time: cluster time stops without a leader
+		time.Sleep(time.Hour) // This hour does not count as cluster time, because there is no leader.
 		for _, n := range c.Nodes {
 			n.Start()
 		}

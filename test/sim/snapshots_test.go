@@ -118,7 +118,8 @@ func deposeWithUncommittedTail(c *Cluster, leader *Node) uint64 {
 	return r.LastIndex()
 }
 
-// compactUpTo makes a leader compact its log. This requires two snapshots, and the second is taken at index end.
+// compactUpTo makes a leader compact its log. This requires two snapshots, and the second is taken at the given
+// index.
 func compactUpTo(c *Cluster, leader *Node, end uint64) {
 	r := leader.Inspector().Raft
 	for _, index := range []uint64{end - 10, end} {

@@ -115,7 +115,7 @@ func TestCorruptSnapshotDoesNotReplaceLog(t *testing.T) {
 		behind := c.Nodes[2]
 		start()
 		<-sent
-		time.Sleep(time.Millisecond) // virtual time; the leader waits longer before it tries again
+		time.Sleep(time.Millisecond) // This is shorter than the leader's delay before it resends the snapshot.
 		behind.Crash()
 		behind.Start()
 		c.Await("n3 serves", behind.IsServing)

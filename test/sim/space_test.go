@@ -18,7 +18,7 @@ func TestMessagesAreRefusedUnlessMajorityHasDiskSpace(t *testing.T) {
 		const size = 10e9
 		for i, n := range a.Nodes[1:] { // the user's own node always has free space
 			n.Stop()
-			n.Space = func() store.Space { return store.Space{Size: size, Free: size - used[i+1].Load()} }
+			n.DiskSpace = func() store.Space { return store.Space{Size: size, Free: size - used[i+1].Load()} }
 			n.Start()
 		}
 		expect := func(when string, want error) {

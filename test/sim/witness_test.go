@@ -22,7 +22,7 @@ func TestShortRollbackIsDetectedAfterGracefulStop(t *testing.T) {
 		n2.Start()
 		c.Await("n2 serves", n2.IsServing)
 		postMessages(t, n1, 3)
-		time.Sleep(10 * time.Second) // virtual time in which n1 records the progress of n2
+		time.Sleep(10 * time.Second) // Give n1 time to record the progress of n2.
 		n1.Stop()
 		n2.Crash()
 

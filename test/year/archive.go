@@ -32,7 +32,7 @@ type archiveChecker struct {
 	y        *simulation
 	recorder *scribe.Recorder
 	writers  []*scribe.Writer
-	seen     id.Index    // the newest entry that a process has applied
+	seen     id.Index    // highest log index that any process has applied
 	expiry   []ledger.Op // the expirations that the limits and retention permit or require
 	copies   map[*sim.Node]sim.ArchiveCopy
 	verdict  ledger.Verdict // result of the most recent weekly check
@@ -132,7 +132,7 @@ func (a *archiveChecker) check() (violations []string) {
 	l := a.recorder.Ledger(slices.Concat(a.expiry, postOps(a.y.posts))...)
 	a.verdict = l.Check()
 	for _, invariant := range []string{ledger.Kept, ledger.Erased} {
-		for _, b := range a.verdict.Breaches[invariant] {
+		for _, b := range a.verdict.Violations[invariant] {
 			violations = append(violations, invariant+": "+b)
 		}
 	}

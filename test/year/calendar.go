@@ -30,7 +30,7 @@ var calendar = []calendarEvent{
 	{"a backup was taken", everyNWeeks(26, 10), backUp},
 	{"a backup was restored", everyNWeeks(26, 11), restoreBackup},
 	{"a survivor was recovered", everyNWeeks(26, 17), recoverSurvivor},
-	{"a user registered and never came back", betweenWeeks(18, 18), abandonName},
+	{"a user registered and never came back", betweenWeeks(18, 18), abandonNickname},
 	{"a program was upgraded", betweenWeeks(20, 23), upgradeOneNode},
 	{"a program went back", betweenWeeks(21, 21), downgradeOneNode},
 	{"the feature level was raised", betweenWeeks(24, 24), raiseLevel},
@@ -78,9 +78,9 @@ func fallBehind(y *simulation) {
 	y.scenarioCounts["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
 }
 
-// abandonName registers a nickname whose owner never returns. A new epoch restarts all registration periods, so the
+// abandonNickname registers a nickname whose owner never returns. A new epoch restarts all registration periods, so the
 // calendar must not start an epoch in the following 90 days.
-func abandonName(y *simulation) {
+func abandonNickname(y *simulation) {
 	p, at := y.addUser(true), y.c.Leader()
 	p.awayUntil = weeks + 1
 	v := y.connect(p, at)

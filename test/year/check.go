@@ -29,7 +29,7 @@ func (y *simulation) checkInvariants() (violations []string) {
 	y.collectEvents()
 	events := y.eventLog.sorted()
 	names := replayOwnership(events, y.epochs...)
-	violations = slices.Concat(y.eventLog.violations, names.violations, checkPosts(y.posts, events), y.checkNames(names))
+	violations = slices.Concat(y.eventLog.violations, names.violations, checkPosts(y.posts, events), y.checkNicknameClaims(names))
 	for _, n := range y.c.Nodes {
 		shown := map[string][]history.Message{}
 		var owned []lease.Status
@@ -83,8 +83,8 @@ func (y *simulation) sameState() bool {
 	return true
 }
 
-// checkNames verifies the responses to nickname claims against the recorded events.
-func (y *simulation) checkNames(n *ownershipModel) (violations []string) {
+// checkNicknameClaims verifies the responses to nickname claims against the recorded events.
+func (y *simulation) checkNicknameClaims(n *ownershipModel) (violations []string) {
 	for _, g := range y.grants {
 		e, known := y.eventLog.events[g.answer.Event]
 		if !g.answer.Event.IsZero() && (!known || e.Identity != g.who || e.Key != g.name || e.Token != g.answer.Token) {

@@ -14,8 +14,8 @@ import (
 // epoch describes the start of a new cluster that continues from the state of a lost cluster.
 type epoch struct {
 	first id.Index // first log index of the new cluster
-	at    id.Time  // cluster time of the state
-	last  id.Token // the highest token that the lost cluster granted
+	at    id.Time  // cluster time of the state from which the new cluster continues
+	last  id.Token // the highest fencing token that the lost cluster granted
 	names []lease.Status
 }
 

@@ -16,13 +16,13 @@ const (
 
 // nickState is the state of a nickname according to the events so far.
 type nickState struct {
-	owner      id.Identity
-	token      id.Token
-	registered bool
-	reserved   bool
-	sessions   map[id.Session]bool
-	lost       id.Time // when its last session ended
-	since      id.Time // when it was reserved
+	owner          id.Identity
+	token          id.Token
+	registered     bool
+	reserved       bool
+	sessions       map[id.Session]bool
+	lastSessionEnd id.Time // when the nickname's last session ended
+	reservedAt     id.Time // when the nickname was reserved
 }
 
 // ownershipPeriod records the owner of a nickname from a log index onward. The owner is empty while the nickname is
@@ -79,12 +79,12 @@ func (m *ownershipModel) beginEpoch(e epoch) {
 		if nick.reserved {
 			full = registrationPeriod
 		}
-		nick.lost = s.Until.Add(-full)
-		nick.since = nick.lost
+		nick.lastSessionEnd = s.Until.Add(-full)
+		nick.reservedAt = nick.lastSessionEnd
 		if !nick.reserved {
 			nick.token = s.Token
 		}
-		if nick.lost < e.at || (!nick.reserved && (s.Token <= last || granted[s.Token])) || nick.token != s.Token {
+		if nick.lastSessionEnd < e.at || (!nick.reserved && (s.Token <= last || granted[s.Token])) || nick.token != s.Token {
 			m.violations = append(m.violations, fmt.Sprintf("a new epoch has %+v, its time was %v, and the last token %d", s, e.at, last))
 		}
 		granted[s.Token] = true
@@ -123,7 +123,7 @@ func (m *ownershipModel) apply(e turn.Event) {
 		if !down {
 			end = e.At
 		}
-		nick.lost = max(nick.lost, end)
+		nick.lastSessionEnd = max(nick.lastSessionEnd, end)
 	case turn.Registered, turn.NotRegistered:
 		nick.registered = e.Kind == turn.Registered
 	case turn.Graced, turn.Reserved, turn.Freed:
@@ -155,16 +155,16 @@ func (m *ownershipModel) applyRelease(e turn.Event, nick *nickState) {
 	}
 	switch e.Why {
 	case turn.GraceOver:
-		m.checkOnTime(e, nick.lost.Add(gracePeriod))
+		m.checkOnTime(e, nick.lastSessionEnd.Add(gracePeriod))
 		if nick.registered != (e.Kind == turn.Reserved) {
 			m.addViolation(e, "registered: %v", nick.registered)
 		}
 	case turn.Unused:
-		m.checkOnTime(e, nick.since.Add(registrationPeriod))
+		m.checkOnTime(e, nick.reservedAt.Add(registrationPeriod))
 	}
 	switch e.Kind {
 	case turn.Reserved:
-		nick.reserved, nick.since = true, e.At
+		nick.reserved, nick.reservedAt = true, e.At
 	case turn.Freed:
 		delete(m.all, e.Key)
 		m.periods[e.Key] = append(m.periods[e.Key], ownershipPeriod{e.ID.Index, ""})

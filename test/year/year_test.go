@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	years = flag.Int("years", 1, "how many years TestYear simulates")
+	years = flag.Int("years", 1, "how many years to simulate")
 	seed  = flag.Uint64("seed", 1, "the seed of the first year; the others have the next ones")
 	acts  = flag.Int("acts", 20, "how often users act in a week")
 	logs  = flag.Bool("logs", false, "print what the nodes log")
@@ -22,7 +22,7 @@ var (
 
 func TestMain(m *testing.M) { sim.Main(m) }
 
-func TestYear(t *testing.T) {
+func TestYearOfOperationPreservesInvariants(t *testing.T) {
 	long.SkipIfShort(t, "it simulates weeks")
 	for i := range *years {
 		o := Options{Seed: *seed + uint64(i), ActionsPerWeek: *acts}

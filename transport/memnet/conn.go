@@ -32,7 +32,7 @@ type stream struct {
 	packetsBeforeStall int    // packets that are still delivered before the stall takes effect
 	received           []byte
 	ended              bool      // the end of the stream was received
-	ready              sync.Cond // L is the network's mutex
+	ready              sync.Cond // uses the network's mutex as its lock
 }
 
 type packet struct {

@@ -242,7 +242,7 @@ type listener struct {
 	net    *Net
 	host   string
 	addr   Addr
-	ready  sync.Cond // L is the network's mutex
+	ready  sync.Cond // uses the network's mutex as its lock
 	queue  []*conn
 	closed bool
 }

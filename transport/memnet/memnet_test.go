@@ -70,7 +70,7 @@ func TestDataAndEOFArrive(t *testing.T) {
 	})
 }
 
-func TestCutDelaysDataUntilHeal(t *testing.T) {
+func TestCutLinkDelaysDataUntilHealed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		a, b := connectHosts(t, n)
@@ -213,7 +213,7 @@ func TestLatencyDelaysDataWithoutReordering(t *testing.T) {
 	})
 }
 
-func TestDeadlines(t *testing.T) {
+func TestReadsAndWritesObeyDeadlines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		a, b := connectHosts(t, n)

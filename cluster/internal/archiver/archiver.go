@@ -28,30 +28,30 @@ type Archiver struct {
 	machine         *replica.Machine
 	store           Store         // nil on a node without an archive
 	writeLock       chan struct{} // semaphore held by the goroutine that is modifying the store
-	queued          base.Signal   // the queue has changes
-	flushNow        base.Signal   // a caller is waiting for the queued changes, or they fill a batch
-	gapOpened       base.Signal   // there is a new gap
-	snapshotWaiting base.Signal   // a snapshot is waiting to learn the coverage of the other nodes
-	highTraffic     base.Signal   // so much was queued that the other nodes' queues may be full
-	copied          base.Signal   // rows or erasures were backfilled into the store
+	queued          base.Signal   // signaled when changes are queued
+	flushNow        base.Signal   // signaled when a caller is waiting for the queued changes, or when they fill a batch
+	gapOpened       base.Signal   // signaled when there is a new gap
+	snapshotWaiting base.Signal   // signaled when a snapshot needs to know the coverage of the other nodes
+	highTraffic     base.Signal   // signaled when so much was queued that the other nodes' queues may be full
+	copied          base.Signal   // signaled when rows or erasures were backfilled into the store
 
-	others     atomic.Pointer[Others] // nil until Fill starts
-	checkAhead func() error           // calls CheckNotAhead on the store
+	others     atomic.Pointer[Others] // access to the peers and the raft log; nil until Archiver.Fill starts
+	checkAhead func() error           // returns ErrAhead if the archive is newer than the raft log
 
 	mu        sync.Mutex
-	coverage  archival.Coverage // includes the changes that are still queued
+	coverage  archival.Coverage // log entries that the archive covers, including those that are still queued
 	applied   id.Index          // last applied index, or zero below feature level 3; lags behind coverage after a restart
 	revised   id.Index          // the newest entry that has changed or removed a message
 	queue     []queueEntry      // oldest first; an entry stays until it is written
 	queueCost int               // total Batch.Cost of the queue
 	traffic   int               // bytes queued since highTraffic was last signaled
-	stored    id.Index          // the Through index of the coverage in the store
-	repairGen int               // see repairGeneration
-	damaged   bool              // the store needs Rebuild
+	stored    id.Index          // last log index of the coverage that has been written to the store
+	repairGen int               // changes when damage is found and when it is repaired
+	damaged   bool              // the store is damaged and must be rebuilt
 	damagedAt time.Time         // when damage was last detected
 	failure   error             // error from the last modification of the store
 	backfill  backfillState
-	changed   chan struct{} // closed when a write finishes or backfill changes
+	changed   chan struct{} // closed when a write finishes or the backfill state changes
 
 	loggedErr base.WarningLimiter // guarded by writeLock
 }
@@ -66,8 +66,8 @@ type queueEntry struct {
 type backfillState struct {
 	onOtherNodes archival.Ranges // entries that other nodes have stored durably
 	notInLog     archival.Ranges // entries that were not found in this node's log
-	unfillable   archival.Ranges // see peer.Archive
-	waitReason   string          // see peer.Archive
+	unfillable   archival.Ranges // missing entries that no member has in full
+	waitReason   string          // why backfilling is blocked; empty if it is not
 }
 
 // New returns an archiver. store is nil on a node without an archive.

@@ -10,13 +10,13 @@ import (
 	"moniker/fsm/id"
 )
 
-// Copy passes the whole archive to put in batches, and returns an image of the state and the coverage of the copy.
-// Writing the batches to an empty store reproduces the archive as of that image. On a node without an archive, Copy
-// returns only the image. It returns archival.ErrIncomplete while a gap is being backfilled. If the store is not
-// writable, Copy reads the unwritten changes from the queue.
+// Copy passes the whole archive to the put callback in batches, and returns an image of the state and the coverage of
+// the copy. Writing the batches to an empty store reproduces the archive as of that image. On a node without an
+// archive, Copy returns only the image. It returns archival.ErrIncomplete while a gap is being backfilled. If the
+// store is not writable, Copy reads the unwritten changes from the queue.
 //
-// A row that changes during the copy gets a new version and is passed to put again. Copy can therefore run alongside
-// the writer until it has almost caught up, and blocks the writer only for the remainder.
+// A row that changes during the copy gets a new version and is passed to the callback again. Copy can therefore run
+// alongside the writer until it has almost caught up, and blocks the writer only for the remainder.
 func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 	image := a.machine.Image()
 	if !a.Report().Kept {
@@ -39,7 +39,7 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*f
 		if err != nil {
 			return nil, archival.Coverage{}, err
 		}
-		c.at = c.reached
+		c.pageStart = c.pageEnd
 	}
 	image, rest, err := c.finish(ctx)
 	for i := 0; i < len(rest) && err == nil; i++ {
@@ -50,9 +50,9 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*f
 
 // backupReader reads the archive page by page for Copy.
 type backupReader struct {
-	a           *Archiver
-	at, reached id.Event          // bounds of the last page; nextPage rereads it until the caller advances c.at
-	coverage    archival.Coverage // accumulates the ranges that were missing when each page was read
+	a                  *Archiver
+	pageStart, pageEnd id.Event          // bounds of the last page; nextPage rereads that page until the caller advances pageStart
+	coverage           archival.Coverage // accumulates the ranges that were missing when each page was read
 }
 
 // nextPage reads the next page from the store, and reports whether it has reached coverage.Through.
@@ -61,17 +61,17 @@ func (r *backupReader) nextPage(ctx context.Context, coverage archival.Coverage)
 		return b, false, archival.ErrIncomplete
 	}
 	end := archival.End(coverage.Through)
-	if b, r.reached, err = r.a.store.Changes(ctx, r.at, end, pageBytes); err != nil {
+	if b, r.pageEnd, err = r.a.store.Changes(ctx, r.pageStart, end, pageBytes); err != nil {
 		return b, false, err
 	}
-	entries := archival.Ranges{{After: lastCompleteEntry(r.at), Through: r.reached.Index}}
+	entries := archival.Ranges{{After: lastCompleteEntry(r.pageStart), Through: r.pageEnd.Index}}
 	r.coverage = archival.Coverage{
 		Through: coverage.Through,
 		Gaps:    r.coverage.Gaps.Union(coverage.Gaps.Within(entries)),
 		Lost:    r.coverage.Lost.Union(coverage.Lost.Within(entries)),
 		Holes:   r.coverage.Holes.Union(coverage.Holes.Within(entries)),
 	}
-	return b, r.reached == end, nil
+	return b, r.pageEnd == end, nil
 }
 
 // finish blocks the writer and captures an image of the state. It returns the image, and the remaining stored and
@@ -100,7 +100,7 @@ func (r *backupReader) finish(ctx context.Context) (image *fsm.Image, rest []arc
 			if caughtUp || err != nil {
 				return err
 			}
-			r.at = r.reached
+			r.pageStart = r.pageEnd
 		}
 	})
 	return image, rest, err
@@ -108,7 +108,7 @@ func (r *backupReader) finish(ctx context.Context) (image *fsm.Image, rest []arc
 
 // Import fills gaps, holes and lost ranges from a backup. The other nodes then copy the data from this node. The
 // caller must have verified that the backup is intact and that its entries up to coverage.Through belong to this
-// cluster. read must pass every batch of the backup to put.
+// cluster. The read function must pass every batch of the backup to its callback.
 func (a *Archiver) Import(ctx context.Context, coverage archival.Coverage, read func(put func(archival.Batch) error) error) error {
 	if err := a.modifyStore(ctx, a.writeErasuresForLostRanges); err != nil {
 		return err

@@ -43,7 +43,7 @@ func (f *backfiller) compareNextRange(ctx context.Context) {
 	v := versionRange{f.comparedThrough, archival.End(through)}
 	p, err := f.a.readPage(ctx, v, compareBytes)
 	if err != nil {
-		return // if the error is damage, a repair has already been requested
+		return // if the store is damaged, a repair has already been requested
 	}
 	f.comparedThrough = p.Reached
 	if p.Reached == v.Through {

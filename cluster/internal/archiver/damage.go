@@ -58,7 +58,7 @@ func (a *Archiver) rebuildIfDamaged(ctx context.Context) error {
 	if err := a.store.Rebuild(ctx); err != nil {
 		return fmt.Errorf("rebuild it: %v", err) // does not wrap ErrDamaged, so that the error is logged
 	}
-	if err := a.checkAhead(); errors.Is(err, ErrAhead) { // at startup, the damage hid the coverage from this check
+	if err := a.checkAhead(); errors.Is(err, ErrAhead) { // repeat the startup check, which could not read the coverage of a damaged store
 		a.env.Halt(err)
 		return err
 	}
@@ -98,8 +98,8 @@ func (a *Archiver) isBackfilledLocked() bool {
 	return !a.damaged && !a.reportLocked().Seeking()
 }
 
-// retryAcrossRepairs calls read, and retries whenever damage or a repair interrupts it. Before each attempt it waits
-// for ready to return true, but no longer than repairWait after the damage was detected. It returns
+// retryAcrossRepairs calls the read function, and retries whenever damage or a repair interrupts it. Before each
+// attempt it waits until ready returns true, but no longer than repairWait after the damage was detected. It returns
 // archival.ErrIncomplete if the repair takes longer.
 func (a *Archiver) retryAcrossRepairs(ctx context.Context, ready func() bool, read func() error) error {
 	for range maxRepairs {
@@ -120,7 +120,8 @@ func (a *Archiver) retryAcrossRepairs(ctx context.Context, ready func() bool, re
 }
 
 // Check verifies this node's whole archive, and returns once any damage has been repaired as far as the file allows.
-// Report then lists the remaining gaps and holes. found describes the damage, and is empty if there was none.
+// The returned string describes the damage, and is empty if there was none. Archiver.Report lists the gaps and holes
+// that remain.
 func (a *Archiver) Check(ctx context.Context) (found string, err error) {
 	if !a.Report().Kept {
 		return "", archival.ErrNone

@@ -38,7 +38,7 @@ func (f *backfiller) copyVersionRange(ctx context.Context, from *peerReport, v v
 		if err != nil {
 			return err
 		}
-		v.After, has = p.Reached, has.Within(p.Has)
+		v.After, has = p.Reached, has.Within(p.Covered)
 		from.Gaps, from.Holes = from.Gaps.Union(p.Gaps), from.Holes.Union(p.Holes)
 		if err := f.storeBatch(ctx, p.Batch, has.Within(archival.Ranges{{Through: lastCompleteEntry(p.Reached)}})); err != nil {
 			return err
@@ -49,16 +49,16 @@ func (f *backfiller) copyVersionRange(ctx context.Context, from *peerReport, v v
 
 // fetchPage fetches one page from a peer, reassembling it if it is sent in parts.
 func (f *backfiller) fetchPage(ctx context.Context, node id.Node, v versionRange) (changesPage, error) {
-	p, err := f.fetchPart(ctx, node, pageRequest{versionRange: v, InParts: true})
+	p, err := f.fetchPart(ctx, node, pageRequest{versionRange: v, AcceptsParts: true})
 	v.Through = p.Reached
 	for err == nil && p.NextPlace != "" {
 		var part changesPage
-		part, err = f.fetchPart(ctx, node, pageRequest{versionRange: v, InParts: true, FromPlace: p.NextPlace})
+		part, err = f.fetchPart(ctx, node, pageRequest{versionRange: v, AcceptsParts: true, FromPlace: p.NextPlace})
 		if err == nil && part.Reached != p.Reached {
 			err = errors.New("its page has changed")
 		}
 		p.Add(part.Batch)
-		p.NextPlace, p.Has = part.NextPlace, p.Has.Within(part.Has)
+		p.NextPlace, p.Covered = part.NextPlace, p.Covered.Within(part.Covered)
 		p.Gaps, p.Holes = p.Gaps.Union(part.Gaps), p.Holes.Union(part.Holes)
 	}
 	return p, err

@@ -24,7 +24,7 @@ import (
 const (
 	fillPause    = 250 * time.Millisecond // initial pause after a round that leaves a gap
 	maxFillPause = 5 * time.Second
-	pageTimeout  = 10 * time.Second // for fetching one page from a peer
+	pageTimeout  = 10 * time.Second // time limit for fetching one page from a peer
 )
 
 // Others holds the parts of the node that an archiver needs to reach its peers and to read the raft log.
@@ -38,7 +38,7 @@ type Others struct {
 	Snapshots raft.SnapshotStore
 }
 
-// peerReport is the archive status of another member. Archive is zero if the member did not respond.
+// peerReport is the archive status of another member. The embedded status is zero if the member did not respond.
 type peerReport struct {
 	node id.Node
 	peer.Archive
@@ -71,7 +71,7 @@ type backfiller struct {
 	*Others
 	a                 *Archiver
 	repairGen         int                         // Archiver.repairGen at the start of the round
-	salvagedFromPeer  map[id.Node]archival.Ranges // entries whose surviving rows were copied from a peer that could not complete them either
+	salvagedFromPeer  map[id.Node]archival.Ranges // per peer, the incomplete entries whose surviving rows have already been copied from that peer
 	salvagedFromState archival.Ranges             // entries whose surviving messages were copied from the state machine
 	comparedThrough   id.Event                    // the last version compared with a peer in the current pass
 }

@@ -130,8 +130,8 @@ func (f *backfiller) recoverLostLoop(ctx context.Context) {
 	}
 }
 
-// MemberRemoved makes Fill poll the members soon, because a gap may have been waiting for the removed member. It does
-// not block.
+// MemberRemoved makes the backfiller poll the members soon, because it may have been waiting for the removed member
+// to fill a gap. It does not block.
 func (a *Archiver) MemberRemoved() { a.gapOpened.Notify() }
 
 // convertGapsToHoles turns unfillable gaps into holes where a peer has all the erasures and is only missing rows.

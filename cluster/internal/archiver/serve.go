@@ -15,7 +15,7 @@ import (
 
 const (
 	pageBytes       = 512 << 10 // target size of a page of changes, measured by Batch.Cost
-	erasuresPerPart = 2048      // fits in one peer message; a page has more erasures only if they share its last version
+	erasuresPerPart = 2048      // max erasures in one peer message; a page has more only if they share its last version
 )
 
 // versionRange selects the rows and erasures with versions in (After, Through].
@@ -38,15 +38,15 @@ func hasExtendedFields(x *wire.Coder) bool { return !x.Reading() || (*wire.Decod
 // middle of a version, and one version can have erasures for any number of places.
 type pageRequest struct {
 	versionRange
-	InParts   bool   // the caller understands changesPage.NextPlace
-	FromPlace string // empty for the first part
+	AcceptsParts bool   // the caller supports pages that are split into parts
+	FromPlace    string // the place at which the requested part starts; empty for the first part
 }
 
 // Code implements wire.Coded.
 func (r *pageRequest) Code(x *wire.Coder) {
 	r.versionRange.Code(x)
 	if hasExtendedFields(x) {
-		x.Bool(&r.InParts)
+		x.Bool(&r.AcceptsParts)
 		wire.String(x, &r.FromPlace, pageBytes)
 	}
 }
@@ -55,7 +55,7 @@ func (r *pageRequest) Code(x *wire.Coder) {
 type changesPage struct {
 	archival.Batch
 	Reached id.Event
-	Has     archival.Ranges // entries that the sender covered when it read the page
+	Covered archival.Ranges // entries that the sender covered when it read the page
 	// Newest is the last log entry that may have affected the page. If a row is absent because it was revised or
 	// erased, that change happened at or before Newest.
 	Newest id.Index
@@ -68,7 +68,7 @@ type changesPage struct {
 func (p *changesPage) Code(x *wire.Coder) {
 	p.Batch.Code(x)
 	p.Reached.Code(x)
-	p.Has.Code(x)
+	p.Covered.Code(x)
 	wire.Uint(x, &p.Newest)
 	if hasExtendedFields(x) {
 		p.Gaps.Code(x)
@@ -138,7 +138,7 @@ func (a *Archiver) Serve(peers *peer.Peers) {
 	}
 	handle(peer.MsgRows, func(ctx context.Context, r pageRequest) (wire.Coded, error) {
 		p, err := a.readPage(ctx, r.versionRange, pageBytes)
-		if r.InParts {
+		if r.AcceptsParts {
 			p.trimToPart(r.FromPlace)
 		}
 		return &p, err
@@ -153,7 +153,7 @@ func (a *Archiver) Serve(peers *peer.Peers) {
 func (a *Archiver) readPage(ctx context.Context, v versionRange, bytes int) (p changesPage, err error) {
 	err = a.retryAcrossRepairs(ctx, a.isRepairedLocked, func() (err error) {
 		c := a.Report().Coverage
-		p = changesPage{Has: c.Has(), Gaps: c.Gaps, Holes: c.Holes}
+		p = changesPage{Covered: c.Has(), Gaps: c.Gaps, Holes: c.Holes}
 		p.Batch, p.Reached, err = a.store.Changes(ctx, v.After, v.Through, bytes)
 		return err
 	})

@@ -21,19 +21,19 @@ type Store interface {
 
 	// Select returns a page of rows. A search index may speed it up, but never changes the overall result.
 	Select(context.Context, archival.Query) (archival.Page, error)
-	// Changes returns all rows and erasures with versions in (after, reached]. reached equals through unless the
-	// batch's Cost hits the byte limit first.
+	// Changes returns all rows and erasures with versions in the range (after, reached]. That is the full requested
+	// range, unless the batch hits the byte limit first (see Batch.Cost).
 	Changes(ctx context.Context, after, through id.Event, bytes int) (b archival.Batch, reached id.Event, err error)
 	// Places returns the usage of each place that has rows, sorted by name. While the counts still include erased
 	// rows, it also returns archival.ErrPurging.
 	Places(context.Context) ([]archival.Usage, error)
-	// Size returns how much the store holds, as Places counts it. It does not block.
+	// Size returns how much the store holds, counted in the same way as by the Places method. It does not block.
 	Size() archival.Size
 
 	// Work performs a few milliseconds of deferred work. It purges erased rows first, and then builds indexes.
 	Work(context.Context) (more bool, err error)
 	// Scrub removes all remaining bytes of replaced and purged rows from the store's files. It returns
-	// archival.ErrPurging while Work still has rows to purge.
+	// archival.ErrPurging while erased rows are still waiting to be purged.
 	Scrub(context.Context) error
 	// Rebuild repairs a damaged store. It keeps the rows and erasures that can be salvaged, and the part of the
 	// coverage that it can verify.

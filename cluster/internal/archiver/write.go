@@ -14,9 +14,9 @@ import (
 
 const (
 	batchBytes           = 1 << 20                // target size of one write, measured by Batch.Cost
-	batchDelay           = 500 * time.Millisecond // how long changes are batched unless a reader is waiting; a commit costs more than its rows
+	batchDelay           = 500 * time.Millisecond // how long changes are batched to amortize the cost of a commit, unless a reader is waiting
 	retryPause           = 100 * time.Millisecond // delay before a repair, and poll interval while purging
-	idleInterval         = time.Second            // interval between calls of Work when idle, and delay after a failure
+	idleInterval         = time.Second            // interval between calls of Store.Work when idle, and delay after a failure
 	coverageSaveInterval = 5 * time.Second        // how often the stored coverage advances over entries without changes
 	syncTimeout          = 30 * time.Second       // how long a snapshot waits for the archive
 )
@@ -186,8 +186,8 @@ func (a *Archiver) writeQueuedErasures() (bool, error) {
 	return true, a.writeBatch(b, 0, nil)
 }
 
-// writeBatch stores b together with the coverage. through is the index of the last queued entry in b, or zero if b
-// does not advance the queue. If edit is not nil, it modifies the coverage as part of the same write.
+// writeBatch stores b together with the coverage. The through argument is the index of the last queued entry in b, or
+// zero if b does not advance the queue. The optional edit function modifies the coverage as part of the same write.
 func (a *Archiver) writeBatch(b archival.Batch, through id.Index, edit func(*archival.Coverage)) error {
 	a.mu.Lock()
 	c := truncateCoverage(a.coverage, max(through, a.stored, a.writtenCoverageLocked().Through))
@@ -292,6 +292,6 @@ func (a *Archiver) Scrub(ctx context.Context) error {
 		if !errors.Is(err, archival.ErrPurging) {
 			return err
 		}
-		base.Sleep(ctx, retryPause) // give Run time to purge
+		base.Sleep(ctx, retryPause) // give the background goroutine time to purge
 	}
 }

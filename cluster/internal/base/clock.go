@@ -9,7 +9,7 @@ import (
 // Clock is a node's source of time. Timers come from package time instead. They only determine when the node runs a
 // check, so an inaccurate timer cannot violate a guarantee.
 type Clock interface {
-	Now() time.Time      // wall clock, to show to users, and for retention
+	Now() time.Time      // wall clock time, used for display and for retention
 	Mono() time.Duration // monotonic; may stop while the machine sleeps
 	Boot() time.Duration // monotonic; includes the time that the machine sleeps
 }

@@ -25,7 +25,7 @@ type Env struct {
 	Clock Clock
 	Log   hclog.Logger
 
-	Ready   *Latch // set once the node has served, which implies that it has applied everything committed before it started
+	Ready   *Latch // set once the node starts serving, which implies that it has applied everything committed before it started
 	Removed *Latch // set once the node knows that it is no longer a member
 	Leaving *Latch // set once the node begins to end its incarnation deliberately
 
@@ -41,8 +41,8 @@ func NewEnv(info NodeInfo, clock Clock, log hclog.Logger) *Env {
 	return e
 }
 
-// Stopped returns a context that ends when the node stops. Its cause is the argument of Halt, or
-// context.Canceled after Stop.
+// Stopped returns a context that is canceled when the node stops. Its cause is the error passed to Halt, or
+// context.Canceled if Stop was called.
 func (e *Env) Stopped() context.Context { return e.stopped }
 
 // Stop stops the node without an error.

@@ -10,7 +10,7 @@ const (
 // WarningLimiter rate-limits the log warnings about one problem, even if the problem flaps.
 type WarningLimiter struct {
 	active   bool          // a warning was logged, and the recovery has not been logged yet
-	loggedAt time.Duration // boot clock of the last warning; zero if there was none
+	loggedAt time.Duration // time of the last warning on the boot clock; zero if there was none
 }
 
 // ShouldWarn reports whether the caller should log a warning now, and if so records the warning. causeChanged means

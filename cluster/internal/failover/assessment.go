@@ -16,7 +16,7 @@ type leaderAssessment struct {
 	logIndex        uint64
 	fitness         candidateFitness
 
-	voter id.Node // not sent, because the connection already identifies the voter
+	voter id.Node // the responding voter; not encoded, because the connection already identifies it
 }
 
 // candidateFitness ranks how suitable a voter is as a candidate. Higher is better. The values are part of the wire

@@ -31,7 +31,7 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 			r.wake.Notify()
 			if e.Kind == turn.NodeDown && e.Session.Incarnation == inc && inc != 0 {
 				if e.Why != turn.NodeExited {
-					r.lost.Add(1)
+					r.incarnationsLost.Add(1)
 				}
 				r.onIncarnationEnded(inc, base.ErrUnsent)
 			}
@@ -69,7 +69,7 @@ func (r *Renewer) OnRestored() {
 	if live {
 		r.seats.syncAllFromState(inc)
 	} else {
-		r.lost.Add(1)
+		r.incarnationsLost.Add(1)
 		r.env.Log.Warn("this node's incarnation has ended, as the restored snapshot shows")
 		r.onIncarnationEnded(inc, base.ErrUnknown) // the state forgets a stream's answers when the stream ends
 	}

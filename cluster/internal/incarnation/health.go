@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	waitingAfter        = 2 * time.Second        // after this time without an answer, the node counts as Waiting
+	waitingAfter        = 2 * time.Second        // the node enters the Waiting state after this long without an answer
 	clockDriftDivisor   = 50                     // the clock rates of two machines may differ by 1/50 = 2%
 	leaseMargin         = 250 * time.Millisecond // safety margin at the end of a lease, during which the node already stops acting
 	healthCheckInterval = 100 * time.Millisecond // max age of a health sample; less than leaseMargin
@@ -24,7 +24,7 @@ type HealthMonitor struct {
 	env     *base.Env
 	view    *view.View
 	renewer *Renewer
-	changed base.Signal // the health state has changed, and the seats have not been woken yet
+	changed base.Signal // signaled when the health state has changed, so that the seats are woken
 
 	evalMu sync.Mutex // held while a sample is taken, so that concurrent callers wait and share the result
 	newest atomic.Pointer[healthSample]
@@ -35,9 +35,9 @@ type HealthMonitor struct {
 // healthSample is the health of a node at one moment. It is immutable.
 type healthSample struct {
 	state       Standing
-	since       time.Duration // boot clock when the node entered the current state
-	lastServing time.Duration // boot clock when the node last was Serving, or when the process started
-	at          time.Duration // boot clock when this sample was taken
+	since       time.Duration // when the node entered the current state, on the boot clock
+	lastServing time.Duration // when the node was last serving, or else when the process started, on the boot clock
+	at          time.Duration // when this sample was taken, on the boot clock
 	removed     bool
 	leader      string
 }
@@ -50,8 +50,8 @@ func NewHealthMonitor(r *Renewer, v *view.View) *HealthMonitor {
 	return m
 }
 
-// Counts returns how often the node has seen a new leader or term, has begun Waiting, and has become
-// ReadOnly.
+// Counts returns how often the node has seen a new leader or term, entered the Waiting state, and entered the
+// ReadOnly state.
 func (m *HealthMonitor) Counts() (leaders, waiting, readOnly int64) {
 	return m.leaders.Load(), m.waiting.Load(), m.readOnly.Load()
 }
@@ -174,9 +174,9 @@ type healthInputs struct {
 	leaderKnown   bool          // a leader is known
 	age           time.Duration // time since the latest applied renewal or command was first sent
 	unanswered    time.Duration // time since the oldest unapplied renewal or command was first sent
-	maxUnanswered time.Duration // the node is Waiting once unanswered exceeds this limit
+	maxUnanswered time.Duration // how long a command may go unanswered before the node enters the Waiting state
 	ttl           time.Duration // current value of the lease.ttl setting
-	lease         time.Duration // length of the lease given by the newest renewal applied here; zero if no incarnation is live
+	lease         time.Duration // lease duration granted by the latest renewal that this node has applied; zero if no incarnation is live
 	grace         time.Duration
 }
 
@@ -238,8 +238,8 @@ func (s Standing) String() string {
 type Health struct {
 	Standing Standing
 	For      time.Duration // time since the node entered the current state
-	Away     time.Duration // time since the node was last Serving, or since the process started; zero while Serving
-	Removed  bool          // the node is no longer a member, so it is Lost, its sessions have ended, and their nicknames are in the grace period
+	Away     time.Duration // time since the node last served users, or since the process started; zero while it is serving
+	Removed  bool          // the node is no longer a member, so it is in the Lost state, its sessions have ended, and their nicknames are in the grace period
 	Leader   string        // name of the leader; empty if none is known
 }
 
@@ -258,7 +258,7 @@ func (m *HealthMonitor) logProcessPause(elapsed time.Duration) {
 type loggedLeader struct {
 	node id.Node
 	term uint64
-	seen time.Duration // boot clock when a leader was last known
+	seen time.Duration // when a leader was last known, on the boot clock
 }
 
 // logLeaderlessAfter is how long a node must be without a leader before it logs a warning. It is longer than a normal
@@ -284,14 +284,15 @@ func (m *HealthMonitor) logLeaderChange(logged loggedLeader) loggedLeader {
 	return now
 }
 
-// logWaitingAfter is how long the node must be Waiting before it logs a warning. It is longer than a normal election.
+// logWaitingAfter is how long the node must be in the Waiting state before it logs a warning. It is longer than a
+// normal election.
 const logWaitingAfter = 1500 * time.Millisecond
 
 // loggedHealth records what was last logged about the node's health.
 type loggedHealth struct {
 	last        Standing      // health state at the previous call of logHealthChange
 	logged      Standing      // last health state that was logged
-	lastServing time.Duration // boot clock when the node was last Serving before the outage
+	lastServing time.Duration // when the node was last serving before the outage, on the boot clock
 }
 
 // logHealthChange logs the node's health state if it has changed since the last call. It returns the value to pass to

@@ -54,7 +54,7 @@ func newTestNodeAtLevel(t *testing.T, level uint64) *testNode {
 	return n
 }
 
-// drainStream applies the commands that the node's stream wants to send.
+// drainStream applies all commands that are waiting to be sent in the node's stream.
 func (s *testNode) drainStream() {
 	for bundle := s.stream.NextBundle(); len(bundle) > 0; bundle = s.stream.NextBundle() {
 		for some := range slices.Chunk(bundle, fsm.MaxBatch) {

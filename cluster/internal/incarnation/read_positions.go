@@ -27,7 +27,7 @@ type readPositionQueue struct {
 	seats       *Seats
 	inc         id.Incarnation
 	waiting     []fsm.Position
-	collectedAt time.Duration // boot clock at the last collection
+	collectedAt time.Duration // when positions were last collected, on the boot clock
 }
 
 // nextBatches returns the next read positions to send, one batch per renewal. It is called when all earlier renewals
@@ -49,8 +49,8 @@ func (q *readPositionQueue) nextBatches(inc id.Incarnation, period, now time.Dur
 	return slices.Collect(slices.Chunk(some, fsm.MaxReads))
 }
 
-// Read records how far the user has read a place. The position is sent within a third of the time
-// between two renewals, or with Leave.
+// Read records the user's read position in a room or direct conversation. The position is sent to the leader within a
+// third of the renewal interval, or when the session ends.
 func (s *Seat) Read(place string, at id.Event) {
 	s.mu.Lock()
 	if at.After(s.unreported[place]) {

@@ -35,31 +35,31 @@ type Sender interface {
 // Renewer registers this node's incarnation and renews its lease, which also renews the nicknames claimed on this
 // node. When the incarnation expires or ends otherwise, the Renewer registers a new one.
 type Renewer struct {
-	env            *base.Env
-	machine        *replica.Machine
-	timing         *timing.Timing
-	stream         *outbox.Stream
-	seats          *Seats
-	leader         Sender
-	random         func() uint64
-	hooks          Hooks
-	wake           base.Signal
-	changed        base.Signal  // wakes the HealthMonitor
-	lost           atomic.Int64 // counter returned by IncarnationsLost
-	renewRequested atomic.Bool  // set by RenewSoon
-	reads          readPositionQueue
+	env              *base.Env
+	machine          *replica.Machine
+	timing           *timing.Timing
+	stream           *outbox.Stream
+	seats            *Seats
+	leader           Sender
+	random           func() uint64
+	hooks            Hooks
+	wake             base.Signal
+	changed          base.Signal  // wakes the HealthMonitor
+	incarnationsLost atomic.Int64 // how often other nodes have ended this process's incarnation
+	renewRequested   atomic.Bool  // set by RenewSoon
+	reads            readPositionQueue
 
 	mu            sync.Mutex
 	incarnation   id.Incarnation // the incarnation that is live or being registered
 	replaces      id.Incarnation // the previous incarnation, which the current one replaces
-	firstRegister time.Duration  // boot clock when Register was first sent
-	lastRegister  time.Duration  // boot clock when Register was last sent
+	firstRegister time.Duration  // when the Register command was first sent, on the boot clock
+	lastRegister  time.Duration  // when the Register command was last sent, on the boot clock
 	live          bool
 	counter       uint64
-	sentAt        map[uint64]time.Duration // boot clock when each unapplied renewal was first sent
-	confirmedAt   time.Duration            // boot clock when the newest applied renewal or command was first sent
-	renewedAt     time.Duration            // boot clock when a renewal was last sent
-	steps         int                      // counts iterations; only Run's goroutine uses steps and straySweeps
+	sentAt        map[uint64]time.Duration // when each unapplied renewal was first sent, on the boot clock
+	confirmedAt   time.Duration            // when the newest applied renewal or command was first sent, on the boot clock
+	renewedAt     time.Duration            // when a renewal was last sent, on the boot clock
+	steps         int                      // number of loop iterations; only the Run goroutine uses this field and the next
 	straySweeps   int                      // consecutive sweeps in which the state listed more sessions than this node has
 }
 
@@ -82,7 +82,7 @@ func (r *Renewer) OnLeaderChanged() {
 func (r *Renewer) RenewSoon() { r.renewRequested.Store(true) }
 
 // IncarnationsLost returns how often other nodes have ended an incarnation of this process.
-func (r *Renewer) IncarnationsLost() int64 { return r.lost.Load() }
+func (r *Renewer) IncarnationsLost() int64 { return r.incarnationsLost.Load() }
 
 // Propose adds a command to the stream and waits until this node has applied it. See
 // cluster.Node.Propose.
@@ -140,7 +140,7 @@ type leaseStatus struct {
 	live     bool
 	counter  uint64
 	ttl      time.Duration // current value of the lease.ttl setting
-	lease    time.Duration // length of the lease given by the newest renewal applied here; zero if no incarnation is live
+	lease    time.Duration // lease duration granted by the latest renewal that this node has applied; zero if no incarnation is live
 	grace    time.Duration
 	sessions int
 }

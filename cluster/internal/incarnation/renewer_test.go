@@ -131,7 +131,7 @@ func TestLeaseKeepsGrantedLengthAfterTTLChange(t *testing.T) {
 			t.Fatalf("%+v, %v", a, err)
 		}
 	})
-	n.drainStream() // this renews with the old ttl
+	n.drainStream() // renews the lease with the old TTL
 	if f := n.renewer.readLease(); f.ttl != time.Minute || f.lease != 10*time.Second {
 		t.Errorf("ttl %v, lease %v", f.ttl, f.lease)
 	}

@@ -18,7 +18,7 @@ type Seat struct {
 	seats      *Seats
 	identity   id.Identity
 	key        id.Fingerprint // the key that the user authenticated with
-	remoteAddr string         // the address of the user; empty if it is not known
+	remoteAddr string         // the user's network address; empty if unknown
 	wake       func()
 
 	mu         sync.Mutex
@@ -26,8 +26,8 @@ type Seat struct {
 	holding    Holding
 	lastNick   lease.Nick    // the nickname most recently granted to this seat
 	lastToken  id.Token      // fencing token of lastNick
-	answered   chan struct{} // closed when the Attach or Claim in flight is answered; nil if there is none
-	proposed   bool          // an Attach was proposed for holding.Session, so a Detach must follow
+	answered   chan struct{} // closed when the in-flight Attach or Claim command is answered; nil if there is none
+	proposed   bool          // an Attach command was proposed for the current session, so a Detach command must follow
 	left       bool
 	unreported map[string]id.Event // read positions that the state may not have yet
 }
@@ -140,7 +140,7 @@ func (s *Seat) proposeClaim(n lease.Nick) (w *outbox.Future, retry chan struct{}
 		done := func(a fsm.Answer, err error) {
 			s.onClaimAnswered(session, n, a, err)
 			w.Complete(a, err)
-			s.wake() // the caller may have stopped waiting
+			s.wake() // notify the front end too, because the caller may have stopped waiting
 		}
 		if s.holding.Attached {
 			err = s.proposeLocked(fsm.Claim{Session: session, Nick: n}, false, done)
@@ -159,8 +159,9 @@ func (s *Seat) proposeClaim(n lease.Nick) (w *outbox.Future, retry chan struct{}
 	return nil, s.answered, nil
 }
 
-// proposeLocked proposes an Attach or Claim. The caller holds s.mu, which Leave also holds when it marks the seat as
-// left. The Detach from Leave therefore follows every Attach and Claim in the stream, and no session is leaked.
+// proposeLocked proposes an Attach or Claim command. The caller holds s.mu, which Seat.Leave also holds when it
+// closes the seat. The Detach command therefore follows every Attach and Claim in the stream, and no session is
+// leaked.
 func (s *Seat) proposeLocked(c fsm.Command, force bool, done func(fsm.Answer, error)) error {
 	err := s.seats.stream.Add(s.holding.Session.Incarnation, c, force, done)
 	if err == nil {

@@ -114,7 +114,7 @@ func TestRefusedClaimKeepsPreviousNickname(t *testing.T) {
 		synctest.Wait()
 		n.renewer.registerOrRenew(t.Context())
 		n.Register("me", n.renewer.incarnation)
-		n.stream.Open(n.renewer.incarnation) // before reattachAll, so that Take comes first
+		n.stream.Open(n.renewer.incarnation) // open the stream before reattachAll runs, so that the new claim goes first
 		n.machine.WakeWaiters()
 		synctest.Wait()
 		n.seats.reattachAll(n.renewer.incarnation)
@@ -161,8 +161,8 @@ func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 	})
 }
 
-// Take races with Leave. The Detach must be the session's last command, or the session would stay in the state
-// forever.
+// A nickname claim races with the end of the session. The Detach command must come last, or the session would stay in
+// the state forever.
 func TestDetachIsTheLastCommandOfASession(t *testing.T) {
 	for range 200 {
 		n := newServingNode(t)

@@ -22,11 +22,11 @@ type Seats struct {
 	machine *replica.Machine
 	stream  *outbox.Stream
 
-	mu         sync.Mutex // locked before the lock of a seat
+	mu         sync.Mutex // must be acquired before Seat.mu
 	all        map[*Seat]struct{}
 	byID       map[id.Session]*Seat
 	inc        id.Incarnation          // the incarnation under which session numbers are being assigned
-	lastNumber uint64                  // the newest session number
+	lastNumber uint64                  // the most recently assigned session number
 	detaching  map[id.Session]struct{} // sessions whose detach was proposed but not yet answered
 }
 
@@ -71,9 +71,9 @@ func (ss *Seats) onIncarnationEnded(inc id.Incarnation) {
 	}
 }
 
-// onSessionEnded updates a seat when the state has ended its session while the user is still
-// connected. The reason may be a newer session of the same user, an operator, or a key
-// that no longer belongs to the user.
+// onSessionEnded updates a seat after the state machine has ended its session while the user is still connected. This
+// happens when a newer session of the same user evicts it, an operator ends it, or its key no longer belongs to the
+// user.
 func (ss *Seats) onSessionEnded(session id.Session, reason turn.Why) {
 	switch reason {
 	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:

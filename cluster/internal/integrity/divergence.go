@@ -22,8 +22,7 @@ import (
 // compareEvery is how often a node compares its state with that of the others.
 const compareEvery = time.Second
 
-// Diverged is the error of a node that has stopped because its state differs from that of
-// a majority of voters.
+// Diverged is the error with which a node stops when its state differs from the state of a majority of the voters.
 type Diverged struct {
 	Index       id.Index
 	Have, Wants uint64 // the rolling hashes of this node and of the majority

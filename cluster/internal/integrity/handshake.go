@@ -107,7 +107,7 @@ func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 // that it acknowledged, so it must not take part in raft again.
 type RolledBack struct {
 	Has, Had id.Index // the node's current last index, and a higher index that it had applied earlier
-	Witness  string   // name of the node that saw this node apply Had
+	Witness  string   // name of the peer that saw this node apply the higher index
 }
 
 func (r RolledBack) Error() string {

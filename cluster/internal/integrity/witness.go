@@ -27,7 +27,7 @@ type Witness struct {
 
 	mu      sync.Mutex
 	applied map[id.Node]id.Index
-	unsaved bool // applied has changed since the last save
+	unsaved bool // the indexes have changed since they were last saved
 }
 
 // NewWitness returns a Witness initialized with the indexes saved in the stable store.

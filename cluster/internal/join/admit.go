@@ -21,7 +21,7 @@ import (
 
 const (
 	admitTimeout       = 25 * time.Second
-	secretAdmitTimeout = 10 * time.Second // shorter, because a node that joins by secret retries and shows what it is waiting for
+	secretAdmitTimeout = 10 * time.Second // shorter than admitTimeout, because a node that joins with the shared secret retries and shows what it is waiting for
 	reachTimeout       = 3 * time.Second
 )
 

@@ -32,7 +32,7 @@ type Joined struct {
 	CA        []byte // the cluster's certificate
 	Cert      []byte // the node's certificate
 	Secrets   []byte // the SSH host key, which all nodes share
-	Authority []byte // the CA with its key, for voters; empty for others
+	Authority []byte // the CA certificate and key; empty unless the new node is a voter
 	Peers     []string
 	Members   []id.Node // member ids, which let the new node recognize its peers if the CA changes before they contact it
 }
@@ -70,7 +70,7 @@ type Applicant struct {
 	Name, Peer, SSH string
 	Release         string // the node's software version
 	Level           uint64 // the highest feature level that the node supports
-	Answers         bool   // the node accepts a reachability check at Peer while it joins; see transport.AnswerReaches
+	Answers         bool   // the node accepts a reachability check at its peer address while it joins; see transport.AnswerReaches
 }
 
 // codeFields encodes or decodes the fields that follow the version byte. more reports whether the optional Answers

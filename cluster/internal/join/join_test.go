@@ -39,7 +39,7 @@ func TestApplicantDecodesInBothProtocolVersions(t *testing.T) {
 	if got, version, err := decodeApplicant(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
 		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
 	}
-	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // as release 0.1.0 writes it
+	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // the encoding used by release 0.1.0
 	if got := a.encode(joinVersion1); !bytes.Equal(got, first) {
 		t.Errorf("in version 1 it is %q", got)
 	}

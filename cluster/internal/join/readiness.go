@@ -30,7 +30,7 @@ const (
 // configuration.
 type Shared struct {
 	Peers  []string            // the addresses of all voters
-	Secret transport.JoinToken // see transport.SecretToken
+	Secret transport.JoinToken // the join token derived from the shared secret; see transport.SecretToken
 }
 
 // newNodeKey is the stable store key whose value is 1 from the time a node joins until it first becomes ready.
@@ -101,7 +101,7 @@ func (r *Readiness) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, readinessPollInterval) {
 		reason := r.notReadyReason()
 		r.waitReason.Store(reason)
-		if reason == "" && (r.admitsUsers.IsSet() || wasVoter || !r.view.HasVote(r.env.Self) || r.cluster.Read(ctx) == nil) { // a successful Read proves that a recent promotion is committed
+		if reason == "" && (r.admitsUsers.IsSet() || wasVoter || !r.view.HasVote(r.env.Self) || r.cluster.Read(ctx) == nil) { // a successful linearizable read proves that a recent promotion is committed
 			break
 		}
 		if reason != "" && reason != logged && r.env.Clock.Boot()-began >= logWaitReasonAfter {

@@ -27,25 +27,25 @@ const (
 // batcher packs commands into log entries and timestamps them during one term as leader. No other code builds
 // entries. A batcher starts when raft's LeaderCh reports leadership, and stops as soon as the node may have lost it.
 type batcher struct {
-	raft        *raft.Raft
-	summary     func() replica.Summary
-	confirmed   func() *fsm.Check // see Hooks.Confirmed
-	clock       base.Clock
-	self        id.Node
-	term        uint64
-	clusterTime clusterClock
+	raft          *raft.Raft
+	summary       func() replica.Summary
+	confirmedHash func() *fsm.Check // returns the latest state hash confirmed by a majority, or nil
+	clock         base.Clock
+	self          id.Node
+	term          uint64
+	clusterTime   clusterClock
 
 	mu           sync.Mutex
 	urgent       [][]byte // commands that are not part of a stream; they are submitted first
 	queue        [][]byte
 	urgentBytes  int
 	queueBytes   int
-	renewQueued  bool // the urgent queue contains a Renew
+	renewQueued  bool // the urgent queue contains a lease renewal
 	submitted    uint64
 	finished     uint64
 	changed      chan struct{} // closed when the next entry is finished
 	inFlight     []time.Duration
-	tickInFlight bool // an entry with a Tick is in flight
+	tickInFlight bool // an entry with a Tick command is in flight
 	lastSubmit   time.Duration
 	established  bool
 	quiesced     bool // submitting entries to raft is paused
@@ -63,7 +63,7 @@ type inFlightEntry struct {
 
 func newBatcher(env *base.Env, r *raft.Raft, m *replica.Machine, confirmed func() *fsm.Check) *batcher {
 	return &batcher{
-		raft: r, summary: m.Summary, confirmed: confirmed, clock: env.Clock, self: env.Self, term: r.CurrentTerm(),
+		raft: r, summary: m.Summary, confirmedHash: confirmed, clock: env.Clock, self: env.Self, term: r.CurrentTerm(),
 		changed: make(chan struct{}), wake: base.NewSignal(),
 		slots: make(chan struct{}, base.MaxInFlight), awaiting: make(chan inFlightEntry, base.MaxInFlight),
 	}
@@ -210,7 +210,7 @@ func (b *batcher) hasWork(now id.Time) bool {
 // isTickDueLocked reports whether a Tick should be proposed. That is the case if a lease or another deadline in the
 // state has expired, no other Tick is in flight, and no Renew is queued.
 func (b *batcher) isTickDueLocked(sum replica.Summary, now id.Time) bool {
-	return sum.HasDue && sum.Due <= now && !b.tickInFlight && !b.renewQueued
+	return sum.HasDeadline && sum.NextDeadline <= now && !b.tickInFlight && !b.renewQueued
 }
 
 // nextEntry builds an entry from urgent commands, queued commands and, if due, a Tick. The Tick comes last, so that a
@@ -259,7 +259,7 @@ func (b *batcher) submit(count int, body []byte) raft.ApplyFuture {
 		Term: b.term, Now: b.clusterTime.advance(b.clock.Mono(), b.isStalled()),
 		Wall: base.WallTime(b.clock),
 	}
-	if c := b.confirmed(); c != nil {
+	if c := b.confirmedHash(); c != nil {
 		stamp.Check = *c // stamp only a hash confirmed by a majority, because replicas of release 0.1.0 stop on a mismatch
 	}
 	return b.raft.Apply(fsm.EncodeEntry(nil, stamp, count, body), enqueueTimeout)

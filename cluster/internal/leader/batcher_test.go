@@ -16,7 +16,7 @@ const inc = id.Incarnation(7)
 // batcherWithDueTick returns a batcher without raft whose state has a deadline at cluster time 100.
 func batcherWithDueTick() *batcher {
 	return &batcher{
-		summary: func() replica.Summary { return replica.Summary{Due: 100, HasDue: true} },
+		summary: func() replica.Summary { return replica.Summary{NextDeadline: 100, HasDeadline: true} },
 		clock:   fake.NewClock(), changed: make(chan struct{}), wake: base.NewSignal(),
 	}
 }
@@ -100,7 +100,7 @@ func TestEntryIsBoundedAndUrgentCommandsGoFirst(t *testing.T) {
 	for n := range uint64(10) {
 		l.enqueue([][]byte{encodePost(n+1, 15<<10)}, false, false)
 	}
-	if ks, tick := nextEntryKinds(t, l, 100); len(ks) != 5 || !tick { // 4 x 15 KiB, and the Tick
+	if ks, tick := nextEntryKinds(t, l, 100); len(ks) != 5 || !tick { // four commands of 15 KiB each, plus the Tick command
 		t.Errorf("an entry of large commands has %d", len(ks))
 	}
 }

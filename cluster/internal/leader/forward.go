@@ -54,8 +54,8 @@ func (f *Forwarder) CanSend() bool {
 	return ok && (!self || f.leadership.IsLeading())
 }
 
-// SendBundle sends encoded proposals of this node's stream. It returns the link that it has used, or
-// nil if this node leads.
+// SendBundle sends encoded proposals from this node's stream to the leader. It returns the connection that it used,
+// or nil if this node is the leader.
 func (f *Forwarder) SendBundle(ctx context.Context, bundle [][]byte) (*transport.Peer, error) {
 	return f.send(ctx, peer.MsgStream, bundle)
 }
@@ -73,14 +73,14 @@ func (f *Forwarder) send(ctx context.Context, kind peer.Kind, bundle [][]byte) (
 	}
 	ctx, cancel := f.leaderCtx.withTimeout(ctx, base.ProgressTimeout)
 	defer cancel()
-	leader, self, ok := f.view.Leader() // read again, so that ctx ends with any later change of leader
+	leader, self, ok := f.view.Leader() // look up the leader again, so that any later leader change cancels ctx
 	if !ok || self {
 		return nil, base.ErrNoLeader
 	}
 	return f.peers.Send(ctx, leader, kind, bytes.Join(bundle, nil))
 }
 
-// enqueue gives proposals to the batcher. It returns ErrNoLeader if this node has none.
+// enqueue passes proposals to the local batcher. It returns ErrNoLeader if this node is not running a batcher.
 func (f *Forwarder) enqueue(kind peer.Kind, bundle [][]byte) error {
 	b := f.leadership.current.Load()
 	if b == nil {
@@ -112,7 +112,7 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 		bundle = append(bundle, payload[:size:size])
 		payload = payload[size:]
 	}
-	_ = f.enqueue(kind, bundle) // the sender tries again
+	_ = f.enqueue(kind, bundle) // the sender retries on failure
 }
 
 // mayPropose reports whether the node is allowed to forward p. A node may forward only commands of its own

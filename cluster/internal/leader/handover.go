@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	leadTimeout     = 5 * time.Second         // total time allowed for Lead
+	leadTimeout     = 5 * time.Second         // total time allowed for Handover.Lead, including retries
 	takeOverTimeout = 1500 * time.Millisecond // time allowed for the new leader to start its term
 	chooseTimeout   = 1500 * time.Millisecond // time allowed for a successor to catch up and dial the other voters
 	quiesceTimeout  = time.Second             // time allowed for the in-flight entries to be applied here and stored by the successor
@@ -104,7 +104,7 @@ func (h *Handover) requestHandover(ctx context.Context, target id.Node) error {
 	var remote *transport.RemoteError
 	switch {
 	case errors.As(err, &remote):
-		return fmt.Errorf("%w: %w", base.ErrNotTaken, err) // a leader of an older version does not know the message
+		return fmt.Errorf("%w: %w", base.ErrNotTaken, err) // a leader of an older release does not support the request
 	case err != nil:
 		return fmt.Errorf("%w: %w", base.ErrNoLeader, err) // if the handover happened anyway, the next attempt detects it
 	case len(answer) == 0:
@@ -153,7 +153,7 @@ func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 		}
 		select {
 		case <-changed:
-		case <-time.After(5 * base.RetryInterval): // raft may learn of the leader later than the state
+		case <-time.After(5 * base.RetryInterval): // poll, because raft may learn of the leader after the state machine does
 		case <-ctx.Done():
 			return false
 		}
@@ -215,7 +215,7 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule cool
 	return h.nominate(ctx, successor, b.term)
 }
 
-// nominate makes a successor stand for election, and waits until this node's term is over.
+// nominate tells the successor to start an election, and waits until this node's term is over.
 func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64) error {
 	if !h.view.IsLeaderInTerm(term) {
 		return base.ErrNoLeader

@@ -16,20 +16,20 @@ import (
 
 // Hooks connect a Leadership to other components. They must not block.
 type Hooks struct {
-	Started     func()            // called when this node's batcher starts to accept commands
-	Established func()            // called when the new leader has applied all entries of earlier terms
-	Confirmed   func() *fsm.Check // returns the latest state hash confirmed by a majority of voters, or nil
+	Started       func()            // called when this node's batcher starts to accept commands
+	Established   func()            // called when the new leader has applied all entries of earlier terms
+	ConfirmedHash func() *fsm.Check // returns the latest state hash confirmed by a majority of voters, or nil
 }
 
 // Leadership runs a batcher whenever raft makes this node leader. Its methods are safe for concurrent
 // use.
 type Leadership struct {
-	env     *base.Env
-	view    *view.View
-	machine *replica.Machine
-	hooks   Hooks
-	current atomic.Pointer[batcher] // nil while this node does not lead
-	times   atomic.Int64
+	env          *base.Env
+	view         *view.View
+	machine      *replica.Machine
+	hooks        Hooks
+	current      atomic.Pointer[batcher] // nil while this node does not lead
+	timesLeading atomic.Int64
 }
 
 // NewLeadership returns the Leadership of a node that does not lead yet.
@@ -50,8 +50,8 @@ func (l *Leadership) EstablishedTerm() (term uint64, ok bool) {
 	return b.term, true
 }
 
-// TimesLeading returns how often this node has begun to lead.
-func (l *Leadership) TimesLeading() int64 { return l.times.Load() }
+// TimesLeading returns how often this node has become the leader.
+func (l *Leadership) TimesLeading() int64 { return l.timesLeading.Load() }
 
 // Run runs a batcher whenever raft makes this node the leader, until ctx ends. It is the only reader of LeaderCh,
 // which buffers only the latest value. A false between two true values may be lost, so Run treats every true as a new
@@ -104,10 +104,10 @@ func (l *Leadership) Run(ctx context.Context) {
 // runBatcher runs one batcher until it stops. restarted means that an earlier batcher ran in the same term.
 // runBatcher logs that case because nothing else does.
 func (l *Leadership) runBatcher(ctx context.Context, restarted bool) {
-	b := newBatcher(l.env, l.view.Raft(), l.machine, l.hooks.Confirmed)
+	b := newBatcher(l.env, l.view.Raft(), l.machine, l.hooks.ConfirmedHash)
 	l.current.Store(b)
 	defer l.current.CompareAndSwap(b, nil)
-	l.times.Add(1)
+	l.timesLeading.Add(1)
 	if restarted {
 		l.env.Log.Info("this node leads again", "term", b.term)
 	}

@@ -91,11 +91,10 @@ func (r *Reader) serveReadIndex(ctx context.Context, _ id.Node, _ []byte) ([]byt
 // readIndex runs on the leader. It returns an index that covers everything acknowledged so
 // far.
 //
-// Every acknowledged command went through the batcher of this leadership, or was in the
-// log when it began. So once all entries given to raft are applied here, this node's
-// applied index covers them. Then confirmLeadership shows that no other node has led
-// meanwhile. Raft's commit index cannot be used, because no-ops and barriers never reach
-// the state machine.
+// Every acknowledged command either went through the current batcher or was already in the log when this node became
+// leader. Once this node has applied all submitted entries, its applied index therefore covers those commands.
+// confirmLeadership then proves that no other node has become leader in the meantime. Raft's commit index cannot be
+// used, because no-ops and barriers never reach the state machine.
 func (r *Reader) readIndex(ctx context.Context) (id.Index, error) {
 	b := r.leadership.current.Load()
 	if b == nil || !r.view.IsLeader() {

@@ -36,10 +36,10 @@ func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.
 
 // departure describes a node whose incarnation has ended and whose users' nicknames are entering their grace period.
 type departure struct {
-	node     id.Node
-	reason   turn.Why
-	names    int
-	returned bool // the node has a new incarnation already
+	node         id.Node
+	reason       turn.Why
+	nicksInGrace int
+	returned     bool // the node has a new incarnation already
 }
 
 // departureLogger collects node departures from the feed and logs them.
@@ -49,7 +49,7 @@ type departureLogger struct {
 	machine    *replica.Machine
 	cursor     uint64 // the cursor up to which the feed was read
 	pending    map[id.Incarnation]*departure
-	loggedDown map[id.Node]bool // the nodes that were logged as gone
+	loggedDown map[id.Node]bool // nodes whose departure has been logged
 }
 
 func newDepartureLogger(env *base.Env, v *view.View, m *replica.Machine) *departureLogger {
@@ -73,7 +73,7 @@ func (dl *departureLogger) readFeed() {
 			case turn.Graced:
 				for _, d := range dl.pending {
 					if d.node == e.Node && d.reason == e.Why {
-						d.names++
+						d.nicksInGrace++
 					}
 				}
 			}
@@ -106,7 +106,7 @@ func (dl *departureLogger) logCompleted() {
 		default:
 			dl.loggedDown[d.node] = true
 		}
-		dl.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.names)
+		dl.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.nicksInGrace)
 		if d.returned {
 			dl.logReturn(d.node)
 		}

@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	firstSearchDelay = time.Second // longer than an election, but before the leader's retries to reach this node back off far
+	firstSearchDelay = time.Second // longer than an election, but short enough that the leader's retry backoff is still small
 	searchEvery      = 5 * time.Second
 	searchTimeout    = 2 * time.Second   // covers a new connection and one response, which take four round trips
 	findTimeout      = 2 * searchTimeout // timeout of peer.MsgFind; doubled because the other node calls back
@@ -212,8 +212,8 @@ func (s *Discovery) identifyMember(ctx context.Context, p endpoint) (id.Node, er
 	}
 }
 
-// callFind sends peer.MsgFind. It asks for a report first, so that a dead address delays the search only
-// by the shorter time limit.
+// callFind sends peer.MsgFind to a node. It first requests a status report, which has a shorter timeout, so that a
+// dead address does not delay the search for long.
 func (s *Discovery) callFind(ctx context.Context, node id.Node) ([]byte, error) {
 	call := func(limit time.Duration, kind peer.Kind, payload []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -315,8 +315,8 @@ func (s *Discovery) respondingNodes(answers []findResponse) (answered map[id.Nod
 	return answered, len(voters)-len(missing) > len(voters)/2
 }
 
-// waitLogLevel returns the log level for the message that this node is waiting for a leader. At first it is only a
-// warning if an election is in progress or the nodes are waiting for each other at startup.
+// waitLogLevel returns the log level for the message that this node is waiting for a leader. The level is Error if
+// the wait has lasted logWaitInterval, or if a node that was serving cannot reach a majority. Otherwise it is Warn.
 func (s *Discovery) waitLogLevel(answers []findResponse, waited time.Duration) hclog.Level {
 	_, majority := s.respondingNodes(answers)
 	if waited >= logWaitInterval || (!majority && s.env.Ready.IsSet()) {

@@ -29,10 +29,10 @@ const (
 
 // planNextChange returns the next single change that brings raft's configuration closer to the members in the state.
 //
-// A new node is added as a non-voter and promoted once isReadyForPromotion returns true, because AddVoter does not
-// wait for a node to catch up. Removals come first, because raft refuses two servers with the same address and a new
-// node may reuse a removed node's address. A node whose address is still in use is skipped, so that it does not block
-// changes to other nodes.
+// A new node is added as a non-voter and promoted once caughtUp returns true, because AddVoter does not wait for a
+// node to catch up. Removals come first, because raft refuses two servers with the same address and a new node may
+// reuse a removed node's address. A node whose address is still in use is skipped, so that it does not block changes
+// to other nodes.
 //
 // A voter is removed or demoted only if canRemoveVoter reports that a majority of the remaining voters is up to date.
 // Raft uses the new configuration for its quorum immediately, so it could otherwise wait forever for dead voters.
@@ -62,7 +62,7 @@ func planNextChange(members []member.Member, servers []raft.Server, caughtUp, ca
 		case string(s.Address) != m.Peer && !occupied:
 			return configChange{updateAddress, m.ID, m.Peer}
 		case m.Role == member.Voter && !voter && caughtUp(m.ID):
-			return configChange{promote, m.ID, string(s.Address)} // m.Peer may still be occupied
+			return configChange{promote, m.ID, string(s.Address)} // keep the current address, because another server may still be using m.Peer
 		case m.Role == member.NonVoter && voter && canRemoveVoter(m.ID):
 			return configChange{demote, m.ID, ""}
 		}

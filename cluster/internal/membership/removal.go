@@ -42,7 +42,7 @@ func NewRemovalWatcher(env *base.Env, v *view.View, t *timing.Timing, peers *pee
 // has rejected it as removed, and no node has sent it entries or requested its vote for 2 s. Run also returns when
 // ctx ends.
 func (r *RemovalWatcher) Run(ctx context.Context) {
-	var voteWanted atomic.Int64 // boot clock when another node last asked for this node's vote
+	var voteWanted atomic.Int64 // when another node last requested this node's vote, on the boot clock
 	o := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.RequestVoteRequest, raft.RequestPreVoteRequest:
@@ -86,12 +86,12 @@ func (r *RemovalWatcher) contactServers(ctx context.Context) {
 	r.peers.Reports(ctx, servers)
 }
 
-// AwaitNoVote waits for a committed configuration in which a node has no vote. See
+// AwaitNoVote waits until raft has committed a configuration in which the node is not a voter. See
 // cluster.Node.AwaitNoVote.
 func (r *RemovalWatcher) AwaitNoVote(ctx context.Context, node id.Node) error {
 	ticker := time.NewTicker(voteCheckEvery)
 	defer ticker.Stop()
-	checks, newest := 0, uint64(0) // consecutive checks that found no vote, and the last log index at the second of those checks
+	checks, newest := 0, uint64(0) // number of consecutive checks in which the node was not a voter, and the last log index at the second such check
 	for {
 		checks++
 		if r.hasVote(node) {

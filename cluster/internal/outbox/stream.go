@@ -13,7 +13,7 @@ import (
 	"moniker/transport"
 )
 
-// MaxQueued is how many commands may wait in a node. More are refused with ErrBusy.
+// MaxQueued is the maximum number of pending commands on a node. Further commands are refused with ErrBusy.
 const MaxQueued = 16 << 10
 
 // Stream is this node's stream of numbered commands. The numbers begin at 1 for
@@ -23,14 +23,14 @@ const MaxQueued = 16 << 10
 type Stream struct {
 	mu           sync.Mutex
 	inc          id.Incarnation    // zero while no incarnation is live, in which case nothing can be proposed
-	next         uint64            // number of the next command
-	queue        []*pendingCommand // unapplied commands, in the order of their numbers
-	sent         uint64            // newest number sent to a leader since the last rewind
-	lastProgress time.Duration     // boot clock of the last applied command, rewind, or command added to an empty queue
+	next         uint64            // sequence number of the next command
+	queue        []*pendingCommand // unapplied commands, in sequence order
+	sent         uint64            // highest sequence number sent to a leader since the last rewind
+	lastProgress time.Duration     // boot clock time at which the stream last applied a command, rewound, or became non-empty
 	afterGap     bool              // a gap caused the last rewind, and no command was applied since
 	wake         base.Signal
 	clock        base.Clock
-	level        func() uint64 // the feature level of the state; must not block
+	level        func() uint64 // returns the cluster's feature level; must not block
 	timing       *timing.Timing
 	proposed     int64 // total number of commands proposed
 	resent       int64 // total number of resends
@@ -39,7 +39,7 @@ type Stream struct {
 type pendingCommand struct {
 	number    uint64
 	body      []byte
-	firstSent time.Duration // boot clock when the command was first sent; negative if it has not been sent
+	firstSent time.Duration // when the command was first sent, on the boot clock; negative if it has not been sent
 	done      func(fsm.Answer, error)
 }
 
@@ -284,8 +284,7 @@ func (s *Stream) Incarnation() id.Incarnation {
 	return s.inc
 }
 
-// Counts returns how many commands were proposed, how often one was sent again, and how
-// many are unapplied.
+// Counts returns the numbers of proposed commands, resends and pending commands.
 func (s *Stream) Counts() (proposed, resent, pending int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

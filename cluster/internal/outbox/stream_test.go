@@ -89,7 +89,7 @@ func TestStreamResendsFromFirstUnappliedCommand(t *testing.T) {
 	drainSequenceNumbers(t, o)
 	o.OnApplied(executedAnswer(1))
 	want := "2-20 (19)"
-	o.Rewind() // as after a leader change or a reconnect
+	o.Rewind() // simulates a leader change or a reconnect
 	if got := formatRange(drainSequenceNumbers(t, o)); got != want {
 		t.Errorf("after a rewind: %s", got)
 	}
@@ -228,8 +228,8 @@ func TestFullStreamAcceptsOnlyForcedCommands(t *testing.T) {
 	}
 }
 
-// A leader of an older release drops a command that it does not know. If the command had a
-// number, all later ones would be refused for ever.
+// A leader of an older release drops commands that it does not support. If such a command had a sequence number, the
+// resulting gap would block all later commands forever.
 func TestCommandAboveFeatureLevelGetsNoSequenceNumber(t *testing.T) {
 	level := uint64(0)
 	s := New(fake.NewClock(), timing.New(), func() uint64 { return level })

@@ -46,7 +46,7 @@ type addressBook struct {
 	servers func() []raft.Server                // raft's newest configuration
 	connect func(ctx context.Context, proto, addr string, want id.Node) (*transport.Conn, error)
 	stable  raft.StableStore
-	changed base.Signal // signaled when the verified or ips map needs to be saved
+	changed base.Signal // signaled when the cached addresses need to be saved
 
 	mu       sync.Mutex
 	verified map[id.Node]string // the address at which each node last responded

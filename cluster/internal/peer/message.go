@@ -11,26 +11,25 @@ const Proto = "moniker-node/1"
 // Kind identifies the type of a message between nodes.
 type Kind byte
 
-// Message kinds. Each comment starts with the package that handles the message. Existing values must never be
-// renumbered.
+// Message kinds. Existing values must never be renumbered.
 const (
-	MsgStream    Kind = iota + 1 // leader: one-way; carries commands of a stream
-	MsgUrgent                    // leader: one-way; carries a command that is not part of a stream
-	MsgRead                      // leader: returns the read index
-	MsgReport                    // peer: returns a Report
-	MsgLead                      // leader: transfers leadership to the given node; returns a status byte
-	MsgHash                      // integrity: returns the rolling hash at an entry
-	MsgMember                    // roster: returns 1 if the node with this id is a member, else 0
-	MsgFind                      // membership: takes the caller's process id and address; returns the known member addresses
-	MsgSecrets                   // secrets: takes the versions of the caller's secrets; returns any newer secrets
-	MsgRows                      // archiver: takes two versions; returns a page of the rows between them
-	MsgDigest                    // archiver: takes two versions; returns the digest of the rows between them
-	MsgSuspect                   // failover: takes a term; returns whether its leader seems to have failed, and the receiver's last log entry
-	MsgCallBack                  // leader: takes a timeout in milliseconds; returns whether the receiver's commands and renewals can reach the caller
-	MsgElectable                 // leader: returns whether the node may lead and can dial a majority
+	MsgStream    Kind = iota + 1 // one-way message that carries stream commands to the leader
+	MsgUrgent                    // one-way message that carries a command to the leader outside the stream
+	MsgRead                      // requests a read index from the leader
+	MsgReport                    // requests the receiver's status report
+	MsgLead                      // asks the leader to hand over to the given node; the response is a status byte
+	MsgHash                      // requests the rolling state hash at a log index (see package integrity)
+	MsgMember                    // asks whether a node is a member; the response is 1 or 0 (see package roster)
+	MsgFind                      // sends the caller's process id and address, and requests the known member addresses (see package membership)
+	MsgSecrets                   // requests any secrets that are newer than the caller's versions (see package secrets)
+	MsgRows                      // requests a page of the archive rows in a version range (see package archiver)
+	MsgDigest                    // requests the digest of the archive rows in a version range (see package archiver)
+	MsgSuspect                   // asks whether the leader of a term seems to have failed, and for the receiver's last log entry (see package failover)
+	MsgCallBack                  // asks whether the receiver's commands and renewals can reach the caller within a timeout in milliseconds (see package leader)
+	MsgElectable                 // asks whether the receiver may lead and can dial a majority (see package leader)
 )
 
-// Limits of fields, in bytes.
+// Maximum sizes of message fields, in bytes.
 const (
 	MaxFingerprint = 128 // fingerprint of a node or a CA
 	MaxRelease     = 128

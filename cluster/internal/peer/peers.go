@@ -42,7 +42,7 @@ type Peers struct {
 	mu         sync.Mutex
 	open       map[linkKey]*transport.Peer
 	closed     bool                      // the node has stopped, so new connections are closed at once
-	answeredAt map[id.Node]time.Duration // boot clock of each node's last answer
+	answeredAt map[id.Node]time.Duration // when each node last responded, on the boot clock
 	absent     map[id.Node]absence
 }
 
@@ -51,7 +51,7 @@ type Handler func(ctx context.Context, from id.Node, payload []byte) ([]byte, er
 
 type linkKey struct {
 	node          id.Node
-	addr          string // a connection is replaced when the node moves
+	addr          string // part of the key, so that a node gets a new connection when its address changes
 	dedicatedKind Kind   // set for renewals and archive pages, which use dedicated connections to avoid head-of-line blocking
 }
 
@@ -107,8 +107,8 @@ func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byt
 	return answer, err
 }
 
-// Send sends a one-way message to another node, and returns the link that it has used. The message
-// may be lost when the link connects again.
+// Send sends a one-way message to another node, and returns the connection that it used. The message may be lost if
+// that connection is reestablished.
 func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byte) (*transport.Peer, error) {
 	link, err := p.getOrCreateLink(node, kind)
 	if err != nil {

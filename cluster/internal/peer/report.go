@@ -15,8 +15,8 @@ import (
 )
 
 // Report is the status that a node reports about itself. Nodes of release 0.1.0 send and accept only the short form,
-// which ends after Leader. They ignore the request payload, so newer nodes send wantLong as the payload to request
-// the long form.
+// which ends with the Leader field. They ignore the request payload, so newer nodes send wantLong as the payload to
+// request the long form.
 type Report struct {
 	Applied  id.Index
 	Sessions uint64
@@ -35,9 +35,9 @@ type Report struct {
 
 	Archive    Archive
 	Unscrubbed Unscrubbed
-	Health     string // the node's incarnation.Standing as a string; empty for releases up to 0.3.0
+	Health     string // name of the node's health state; empty for releases up to 0.3.0
 
-	Disk         store.Space // zero for releases up to 0.3.0
+	Disk         store.Space // the node's disk space; zero for releases up to 0.3.0
 	ErasedBySize ErasedBySize
 }
 
@@ -64,7 +64,7 @@ type Archive struct {
 	Kept bool // the node has an archive; false below feature level 3
 	archival.Coverage
 	archival.Size
-	Stored  id.Index // index at which the coverage would end after a crash; later covered entries did not change the archive
+	Stored  id.Index // last log index that the archive would still cover after a crash; later covered entries did not change the archive
 	Queued  uint64   // fill level of the write queue, in percent
 	Trouble string   // the error that prevents writes, such as a full disk; empty if there is none
 
@@ -73,7 +73,8 @@ type Archive struct {
 	Waits      string          // the reason that backfilling is blocked; empty if it is not
 }
 
-// Complete reports whether the archive has neither gaps nor holes.
+// Complete reports whether the archive exists and has neither gaps (skipped log entries) nor holes (rows lost to
+// corruption).
 func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
 
 // Filling reports whether the archive has a gap that may still be backfilled from another member.
@@ -173,8 +174,8 @@ func decodeReport(b []byte) (Report, error) {
 // the report arrived.
 func (r Report) timingSample(roundTrip time.Duration, now time.Time) timing.Sample {
 	return timing.Sample{
-		RoundTrip: roundTrip, Write: time.Duration(min(r.Write, maxWriteMicros)) * time.Microsecond, ReportsWrite: r.Process != 0,
-		Ahead: time.UnixMilli(r.Wall).Sub(now.Add(-roundTrip / 2)), ReportsClock: r.Wall != 0,
+		RoundTrip: roundTrip, WriteLatency: time.Duration(min(r.Write, maxWriteMicros)) * time.Microsecond, ReportsWrite: r.Process != 0,
+		ClockOffset: time.UnixMilli(r.Wall).Sub(now.Add(-roundTrip / 2)), ReportsClock: r.Wall != 0,
 	}
 }
 

@@ -54,7 +54,7 @@ func TestReportFromOldReleaseHasNoDiskOrClockSample(t *testing.T) {
 	if a := (Report{}).timingSample(time.Second, now); a.ReportsWrite || a.ReportsClock {
 		t.Errorf("from release 0.1.0: %+v", a)
 	}
-	want := timing.Sample{RoundTrip: 2 * time.Second, Write: time.Minute, ReportsWrite: true, Ahead: time.Second, ReportsClock: true}
+	want := timing.Sample{RoundTrip: 2 * time.Second, WriteLatency: time.Minute, ReportsWrite: true, ClockOffset: time.Second, ReportsClock: true}
 	if a := (Report{Process: 1, Write: 1 << 62, Wall: now.UnixMilli()}).timingSample(2*time.Second, now); a != want {
 		t.Errorf("%+v, want %+v", a, want)
 	}

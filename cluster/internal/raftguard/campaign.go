@@ -51,7 +51,7 @@ func (in *inbox) rejectCompetingPreVote(rpc raft.RPC) bool {
 // ConfigurationGuard.
 func (t *Transport) MayLead() bool { return t.mayLead() == nil }
 
-// IsConnected reports whether raft on another node has a connection to this one.
+// IsConnected reports whether the given node has an open raft connection to this node.
 func (t *Transport) IsConnected(node id.Node) bool { return t.inbound.has(node) }
 
 // Disconnected returns a channel that is signaled when IsConnected becomes false for some node. Only one goroutine

@@ -14,8 +14,8 @@ import (
 	"moniker/transport/memnet"
 )
 
-// A follower applies a commit index to its whole log. After the entries that it has confirmed, that
-// log may have entries of an earlier leader that were never committed.
+// A follower applies a commit index to its whole log, which may end with uncommitted entries from an earlier leader.
+// A notification must therefore cover only the entries that the follower has acknowledged.
 func TestCommitNotificationCoversOnlyAcknowledgedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := make(chan raft.AppendEntriesRequest, 10)

@@ -32,7 +32,7 @@
 //	commitnotify.go   Followers learn of a commit only with the next entry or after CommitTimeout.
 //	readdressing.go   A follower's Server is read without a lock while an address change replaces it
 //	                  (updateLastAppended).
-//	campaign.go       No API starts an election, and TimeoutNow turns any node into a candidate (sendTimeoutNow).
+//	campaign.go       No API starts an election, and TimeoutNow turns any node into a candidate (timeoutNow).
 //	start.go          NewRaft panics on a full disk and on a gap in the log.
 //
 // The guards for how raft writes its log and its vote are in package store.

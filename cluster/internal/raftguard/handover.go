@@ -21,8 +21,8 @@ func (t *Transport) HasStored(follower id.Node, term, index uint64) bool {
 	return t.notifier.hasStored(raft.ServerID(follower), term, index)
 }
 
-// Nominate sends TimeoutNow to a follower, which stands for election at once. After an error the message may
-// still arrive.
+// Nominate sends TimeoutNow to a follower, which makes the follower start an election immediately. The request may be
+// delivered even if Nominate returns an error.
 func (t *Transport) Nominate(ctx context.Context, follower id.Node) error {
 	ctx, cancel := t.timing.WithTimeout(ctx, nominateTimeout)
 	defer cancel()

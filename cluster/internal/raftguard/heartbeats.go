@@ -33,7 +33,7 @@ type heartbeatSender struct {
 // heartbeatState tracks the heartbeats to one follower. Only the goroutine that sends them uses it.
 type heartbeatState struct {
 	request  *raft.AppendEntriesRequest // raft reuses one request per follower and term
-	answered time.Time                  // when the newest answer came, or when the first heartbeat was sent
+	answered time.Time                  // time of the latest response, or of the first heartbeat if there has been no response
 	inFlight chan heartbeatResult       // receives the result of the in-flight heartbeat; nil if there is none
 }
 

@@ -17,7 +17,7 @@ type inbox struct {
 	network        <-chan raft.RPC
 	raft           chan raft.RPC
 	localWork      chan func()               // functions that must run while no network request is being delivered
-	applied        func() uint64             // the newest entry that raft has given to the state machine
+	applied        func() uint64             // returns the index of the last entry that raft has passed to the state machine
 	servers        func() []raft.Server      // raft's newest configuration
 	timedOutLeader func() raft.ServerAddress // see view.View.TimedOutLeader
 	halt           func(error)               // stops the node, which cancels run's context

@@ -14,7 +14,7 @@ var errSnapshotPending = errors.New("another snapshot waits to be installed")
 // node's last index drops below committed entries, which the node would overwrite as leader.
 type snapshotLock struct {
 	held    chan struct{}
-	waiting chan struct{} // only one install waits, because each has a whole snapshot in memory
+	waiting chan struct{} // limits waiting installs to one, because each holds a complete snapshot in memory
 }
 
 func newSnapshotLock() snapshotLock {
@@ -72,7 +72,7 @@ type lockedSnapshot struct {
 	snapshots snapshotLock
 }
 
-// Release implements raft.FSMSnapshot. Raft calls it last, after it has recorded the snapshot and cut the log.
+// Release implements raft.FSMSnapshot. Raft calls it last, after it has recorded the snapshot and compacted the log.
 func (s lockedSnapshot) Release() {
 	s.FSMSnapshot.Release()
 	s.snapshots.unlock()

@@ -78,7 +78,7 @@ func (in *inbox) installSnapshot(ctx context.Context, rpc raft.RPC) raft.RPCResp
 	answer := in.deliverAndWait(ctx, rpc)
 	if answer.Error != nil && ctx.Err() == nil {
 		in.halt(fmt.Errorf("this node failed to install the leader's snapshot: %w", answer.Error))
-		<-ctx.Done() // so that raft gets no further request
+		<-ctx.Done() // block until the node stops, so that raft gets no further request
 	}
 	if resp, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
 		req := rpc.Command.(*raft.InstallSnapshotRequest)

@@ -60,7 +60,7 @@ func Start(env *base.Env, s store.Store, machine *replica.Machine, trans *Transp
 	return r, nil
 }
 
-// bootstrap writes a configuration with this node alone, unless the store has data.
+// bootstrap writes a raft configuration with this node as the only voter, unless the store already has data.
 func bootstrap(c *raft.Config, s store.Store, trans raft.Transport, addr string) error {
 	switch has, err := raft.HasExistingState(s.Log, s.Stable, s.Snapshots); {
 	case err != nil:
@@ -99,8 +99,8 @@ func NewTimeoutTuner(r *raft.Raft, t *timing.Timing, log hclog.Logger) *TimeoutT
 	return &TimeoutTuner{raft: r, initial: r.ReloadableConfig(), timing: t, log: log}
 }
 
-// Update gives raft the time-outs that suit the cluster. A leader continues to send heartbeats as often
-// as in a fast cluster, because some followers may still have short time-outs.
+// Update adjusts raft's timeouts to the measured latency. A leader continues to send heartbeats as often as in a fast
+// cluster, because some followers may still have short timeouts.
 func (t *TimeoutTuner) Update() {
 	old := t.raft.ReloadableConfig()
 	c := old

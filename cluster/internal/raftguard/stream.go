@@ -12,8 +12,8 @@ import (
 	"moniker/transport"
 )
 
-// addressProvider gives raft server addresses of the form "id@address". Raft pools idle connections by that string,
-// so it never reuses a connection to a server's old address.
+// addressProvider supplies raft with server addresses of the form "id@address". Raft pools idle connections by that
+// string, so it never reuses a connection to a server's old address.
 type addressProvider struct{ address func(id.Node) string }
 
 // ServerAddr implements raft.ServerAddressProvider.

@@ -11,7 +11,7 @@ import (
 	"moniker/cluster/internal/base"
 )
 
-func TestRaftConfig(t *testing.T) {
+func TestRaftConfigIsValidAndHasRequiredSettings(t *testing.T) {
 	c := raftConfig("me", hclog.NewNullLogger())
 	if err := raft.ValidateConfig(c); err != nil {
 		t.Error(err)

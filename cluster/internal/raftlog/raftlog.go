@@ -103,7 +103,7 @@ func classifyLine(l *base.LogLine) messageClass {
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):
 		return classNoise // a snapshot of the leader is being installed
 	case l.Text == "failed to install snapshot" && argValue(l, "peer") != nil:
-		return classRPCFailure // the same text without a peer is about this node
+		return classRPCFailure // the same message without a peer argument reports a local failure
 	}
 	for _, row := range classByPrefix {
 		if strings.HasPrefix(l.Text, row.begins) {

@@ -47,7 +47,7 @@ func nextIdentity(b []byte) (at int, found bool) {
 // dedupEncoder replaces repeated identities in a byte stream with back references.
 type dedupEncoder struct {
 	w              *bufio.Writer
-	splitLongParts bool               // allowed from feature level 2 on
+	splitLongParts bool               // whether long parts may be split, which requires feature level 2
 	last           map[identity]int64 // input offset of each identity's latest occurrence
 	part           []byte             // the current part, which has not been written yet
 	searched       int                // number of bytes of the current part that have been scanned for identities

@@ -26,8 +26,8 @@ type Feed struct {
 	ring       [feedSize/pageSize + 1][]turn.Event // the extra page is the one being written
 	first      uint64                              // the cursor after the last restored snapshot
 	head       uint64                              // number of events published so far, which is the newest cursor
-	atomicHead atomic.Uint64                       // a copy of head that Head reads without a lock, because each reader calls it for each event
-	lost       atomic.Int64                        // events that readers have skipped
+	atomicHead atomic.Uint64                       // lock-free copy of the head field, because every reader checks the head for every event
+	lost       atomic.Int64                        // total number of events that readers have missed
 
 	published base.Signal
 	watchMu   sync.Mutex
@@ -63,7 +63,7 @@ func (f *Feed) pageLocked(at uint64) *[]turn.Event {
 	return &f.ring[at/pageSize%uint64(len(f.ring))]
 }
 
-// oldestLocked returns the cursor before the oldest event that is kept.
+// oldestLocked returns the cursor just before the oldest retained event.
 func (f *Feed) oldestLocked() uint64 {
 	return max(f.first, f.head-min(f.head, feedSize))
 }

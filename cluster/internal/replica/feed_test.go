@@ -95,7 +95,7 @@ func TestSinceReturnsCursorAfterEvent(t *testing.T) {
 func TestEventsReturnedToReaderAreNeverOverwritten(t *testing.T) {
 	f := newFeed()
 	f.publish(makeEvents(1, pageSize-3))
-	near, _, _ := f.Next(uint64(pageSize-10), 100)         // ends where the page is not full yet
+	near, _, _ := f.Next(uint64(pageSize-10), 100)         // ends in a partially filled page
 	f.publish(makeEvents(pageSize-2, 2*pageSize))          // fills the page
 	whole, _, _ := f.Next(0, pageSize)                     // one page
 	over, _, _ := f.Next(uint64(pageSize-5), 10)           // parts of two pages

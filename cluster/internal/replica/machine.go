@@ -24,7 +24,7 @@ import (
 // Hooks are called by the goroutine that applies entries, without the machine's lock. They must not
 // block. Each may be nil.
 type Hooks struct {
-	Committed      func([]*raft.Log) // called after each batch of entries of any type, before Applied
+	Committed      func([]*raft.Log) // called after each batch of entries of any type, before the Applied hook
 	Applied        func(fsm.Outcome) // called for each entry with commands
 	ServersChanged func()            // called after a batch that changed raft's configuration
 	Restored       func()            // called after a snapshot has replaced the state
@@ -52,17 +52,17 @@ type Machine struct {
 
 	env      *base.Env
 	feed     *Feed
-	sum      atomic.Pointer[Summary]
+	summary  atomic.Pointer[Summary]
 	mismatch base.Signal
 
 	mu        sync.RWMutex
 	state     *fsm.State
 	failed    error // the error that stopped the replica; once it is set, no more entries are applied
 	lastSeen  lastSeen
-	lastStamp time.Duration // boot clock when cluster time last moved here
+	lastStamp time.Duration // when cluster time last advanced on this node, on the boot clock
 	growth    logGrowth
 
-	restoreError error // read while raft starts
+	restoreError error // error of the last failed snapshot restore; read during raft startup
 
 	entries, messages, snapshots atomic.Int64 // counters returned by Counts
 
@@ -78,12 +78,12 @@ type Summary struct {
 	Level           uint64
 	Time            id.Time
 	Check           fsm.Check
-	Due             id.Time // the next deadline in the state, such as a lease expiry; valid only if HasDue
-	HasDue          bool
-	NeedsTimestamps bool // see fsm.State.Restless
+	NextDeadline    id.Time // the next deadline in the state, such as a lease expiry; valid only if HasDeadline is true
+	HasDeadline     bool
+	NeedsTimestamps bool // the leader must commit timestamps even when idle; see fsm.State.Restless
 
-	Erased      id.Index      // see fsm.State.Erased
-	EraseWithin time.Duration // the erase.within setting; zero below feature level 3
+	LastErasureIndex id.Index      // index of the latest entry that erased or replaced text; zero if there is none
+	EraseWithin      time.Duration // the erase.within setting; zero below feature level 3
 }
 
 // Result is the response of raft's future for an applied entry. It has the term in which
@@ -93,7 +93,7 @@ type Result struct{ Term uint64 }
 // New returns a machine with an empty state.
 func New(env *base.Env) *Machine {
 	m := &Machine{env: env, state: fsm.New(), lastSeen: newLastSeen(), feed: newFeed(), mismatch: base.NewSignal(), waiters: make(chan struct{})}
-	m.sum.Store(&Summary{Level: m.state.Level()})
+	m.summary.Store(&Summary{Level: m.state.Level()})
 	return m
 }
 
@@ -125,7 +125,7 @@ func (m *Machine) ImageWithIndex() (*fsm.Image, id.Index) {
 }
 
 // Summary returns the newest summary. It takes no lock.
-func (m *Machine) Summary() Summary { return *m.sum.Load() }
+func (m *Machine) Summary() Summary { return *m.summary.Load() }
 
 // HashMismatch returns a channel that is signaled when the hash stamped into an entry does not match this node's
 // state.
@@ -232,9 +232,9 @@ func (m *Machine) updateSummaryLocked() {
 		m.lastStamp = m.env.Clock.Boot()
 	}
 	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), NeedsTimestamps: s.Restless()}
-	sum.Due, sum.HasDue = s.Due()
-	sum.Erased, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
-	m.sum.Store(&sum)
+	sum.NextDeadline, sum.HasDeadline = s.Due()
+	sum.LastErasureIndex, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
+	m.summary.Store(&sum)
 }
 
 // WakeWaiters closes the channel returned by Changed. Call it when waiters also depend on a condition outside the

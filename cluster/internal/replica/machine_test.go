@@ -161,7 +161,7 @@ func TestSnapshotCarriesItsIndex(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Apply(0, fsm.Exit{Incarnation: inc}) // after the snapshot was taken, before it is written
+	n.Apply(0, fsm.Exit{Incarnation: inc}) // changes the state between taking the snapshot and writing it
 	var s fakeSnapshotSink
 	if err := im.Persist(&s); err != nil || !s.closed {
 		t.Fatalf("%v, closed %v", err, s.closed)

@@ -42,7 +42,7 @@ func TestSnapshotPausesOnlyUnderLoadAndWithinBudget(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTestMachine(t).machine
-			m.sum.Store(&Summary{EraseWithin: c.eraseWithin})
+			m.summary.Store(&Summary{EraseWithin: c.eraseWithin})
 			if got := measureSnapshotPauses(t, m, c.pieces, c.messages); got != c.want {
 				t.Errorf("%s: it pauses for %v, and not %v", name, got, c.want)
 			}

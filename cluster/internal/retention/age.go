@@ -16,7 +16,7 @@ const (
 )
 
 // forEachRow calls visit for the rows in span, oldest first, until visit returns false. An empty span.Place selects
-// all places. If before is not zero, it is an exclusive upper bound.
+// all places. The before argument is an exclusive upper bound, or zero for no bound.
 func forEachRow(ctx context.Context, a Archive, span archival.Span, before id.Event, visit func(*archival.Row) (more bool)) error {
 	q := archival.Query{Spans: []archival.Span{span}, Everywhere: span.Place == "", Before: before, Forward: true, Limit: firstPageRows, Bytes: pageBytes}
 	for {
@@ -38,7 +38,7 @@ func forEachRow(ctx context.Context, a Archive, span archival.Span, before id.Ev
 }
 
 // lowWatermarksByAge returns the low watermarks for the rooms' retention periods, and for the cluster-wide period if
-// age is not zero. The elements of rooms must have every field set except Through.
+// age is not zero. The elements of rooms must be filled in, except for their Through field.
 func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Floor) (floors []fsm.Floor, err error) {
 	if age > 0 {
 		rooms = append(rooms, fsm.Floor{})

@@ -46,7 +46,7 @@ func (c *ErasedCounter) Add(messages int64, at id.Wall) {
 	c.Merge(peer.ErasedBySize{Messages: c.Get().Messages + messages, Last: at})
 }
 
-// Merge replaces the count with other if other is higher. It does not block.
+// Merge adopts another node's count if it is higher than the local count. It does not block.
 func (c *ErasedCounter) Merge(other peer.ErasedBySize) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,7 +56,7 @@ func (c *ErasedCounter) Merge(other peer.ErasedBySize) {
 	}
 }
 
-// Run saves the count after each change, until ctx is done. The caller passes store.Store.Write as write.
+// Run saves the count after each change, until ctx is done. The write argument must be store.Store.Write.
 func (c *ErasedCounter) Run(ctx context.Context, write func(what string, write func() error) error) {
 	for {
 		select {

@@ -35,7 +35,7 @@ type ageScanner struct {
 
 	latest    id.Wall  // the latest trusted timestamp
 	confirmed id.Event // the newest message that has certainly expired
-	tentative id.Event // this message has expired too, unless the next timestamp steps backward
+	tentative id.Event // the newest message that has expired provided that the next timestamp does not step backward
 }
 
 // add processes the next message. It returns false once later messages cannot change the result.

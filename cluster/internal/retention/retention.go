@@ -18,9 +18,9 @@ import (
 
 const (
 	passInterval      = time.Minute
-	minPassInterval   = 2 * time.Second // applies however often the rules change
+	minPassInterval   = 2 * time.Second // min time between passes, even if the retention rules change more often
 	proposeTimeout    = 10 * time.Second
-	purgePollInterval = 250 * time.Millisecond // used while the counts still include erased rows
+	purgePollInterval = 250 * time.Millisecond // how often usage is polled while it still includes erased rows
 )
 
 // Archive provides read access to this node's archive. See archiver.Stored.

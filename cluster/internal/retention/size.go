@@ -46,14 +46,14 @@ func (o OpenRooms) closedRoomBoundary(place string) id.Event {
 type eviction struct {
 	usage    archival.Usage
 	through  id.Event
-	messages int64 // excludes messages that were already deleted
+	messages int64 // number of evicted messages, excluding those that were already deleted
 	bytes    int64
 }
 
 func (e *eviction) remainingBytes() int64 { return e.usage.Bytes - e.bytes }
 
-// extend adds the next oldest rows to the eviction until it has grown by the given number of bytes. If before is not
-// zero, it is an exclusive upper bound.
+// extend adds the next oldest rows to the eviction until it has grown by the given number of bytes. The before
+// argument is an exclusive upper bound, or zero for no bound.
 func (e *eviction) extend(ctx context.Context, a Archive, bytes int64, before id.Event) error {
 	if bytes <= 0 {
 		return nil

@@ -34,10 +34,10 @@ const (
 
 // Hooks holds the callbacks through which a Scrubber uses the rest of the node.
 type Hooks struct {
-	Snapshot func(ctx context.Context, apart time.Duration) error // see replica.SnapshotPacer.Take
-	Renew    func()                                               // causes a new log entry to be appended soon
-	Archive  func(context.Context) error                          // scrubs the text of all applied erasures from the archive
-	Write    func(what string, write func() error) error          // store.Store.Write, which halts the node on error
+	TakeSnapshot func(ctx context.Context, minInterval time.Duration) error // see replica.SnapshotPacer.Take
+	Renew        func()                                                     // causes a new log entry to be appended soon
+	ScrubArchive func(context.Context) error                                // scrubs the text of all applied erasures from the archive
+	Write        func(what string, write func() error) error                // store.Store.Write, which halts the node on error
 }
 
 // Scrubber schedules and runs the scrub rounds of a node.
@@ -61,7 +61,7 @@ type scrubTarget struct {
 // progress records how far a target has been scrubbed. Times are Unix milliseconds.
 type progress struct {
 	done  id.Index // text erased up to this index is gone from the files
-	since int64    // when this node first noticed an erasure after that index; zero if there is none
+	since int64    // when this node first noticed an erasure that has not been scrubbed; zero if there is none
 	goal  id.Index // index that the running round scrubs up to; zero if no round is running
 	began int64    // start time of the running round
 }
@@ -73,8 +73,9 @@ func (p *progress) code(x *wire.Coder) {
 	wire.Int(x, &p.began)
 }
 
-// scheduleRound returns p updated for the current time. It starts a round once erased text has waited for delay. It
-// also starts one if the wait appears to begin in the future, because the clock is then unreliable.
+// scheduleRound returns p updated for the current time. It starts a round once erased text has been waiting for the
+// given delay. It also starts a round if the wait appears to begin in the future, because the clock is then
+// unreliable.
 func (p progress) scheduleRound(erased id.Index, now int64, delay time.Duration) progress {
 	switch waited := now - p.since; {
 	case erased <= p.done || p.goal != 0:
@@ -100,7 +101,7 @@ func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scr
 	s := &Scrubber{env: env, machine: m, store: disk, hooks: hooks, booted: env.Clock.Now().Add(-env.Clock.Boot())}
 	s.targets = [2]scrubTarget{
 		{name: "raft.db and the snapshots", key: "moniker.scrubbed.log", round: s.scrubLog},
-		{name: "the archive", key: "moniker.scrubbed.archive", round: func(ctx context.Context, _ id.Index) error { return hooks.Archive(ctx) }},
+		{name: "the archive", key: "moniker.scrubbed.archive", round: func(ctx context.Context, _ id.Index) error { return hooks.ScrubArchive(ctx) }},
 	}
 	for i := range s.targets {
 		b, err := disk.Stable.Get([]byte(s.targets[i].key))
@@ -119,12 +120,12 @@ func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scr
 
 func (s *Scrubber) now() int64 { return s.booted.Add(s.env.Clock.Boot()).UnixMilli() }
 
-// Report returns since when this node's files may have contained erased text, and whether scrubbing is overdue. It
-// does not block.
+// Report returns the time since which this node's files may have contained erased text, and whether scrubbing is
+// overdue. It does not block.
 func (s *Scrubber) Report() (r peer.Unscrubbed) {
 	sum, now := s.machine.Summary(), s.now()
 	for i := range s.targets {
-		p := s.targets[i].progress.Load().scheduleRound(sum.Erased, now, sum.EraseWithin)
+		p := s.targets[i].progress.Load().scheduleRound(sum.LastErasureIndex, now, sum.EraseWithin)
 		if p.since != 0 && (r.Since == 0 || p.since < r.Since) {
 			r.Since = p.since
 		}
@@ -152,14 +153,14 @@ func (s *Scrubber) runRounds(ctx context.Context, target *scrubTarget) error {
 		if sum.EraseWithin != 0 {
 			pause = min(pause, sum.EraseWithin/pauseDivisor)
 		}
-		p := target.progress.Load().scheduleRound(sum.Erased, s.now(), time.Duration(fraction*float64(sum.EraseWithin)))
+		p := target.progress.Load().scheduleRound(sum.LastErasureIndex, s.now(), time.Duration(fraction*float64(sum.EraseWithin)))
 		if err := s.saveProgress(target, p); err != nil {
 			return err
 		}
 		if p.goal != 0 {
 			switch err := target.round(ctx, p.goal); {
 			case err == nil:
-				if err := s.saveProgress(target, p.finishRound(s.machine.Summary().Erased)); err != nil {
+				if err := s.saveProgress(target, p.finishRound(s.machine.Summary().LastErasureIndex)); err != nil {
 					return err
 				}
 				if warning.ShouldLogRecovery() {
@@ -209,7 +210,7 @@ func (s *Scrubber) scrubLog(ctx context.Context, goal id.Index) error {
 		case taken == 2:
 			return errors.New("raft has kept old entries after two snapshots")
 		}
-		if err := s.hooks.Snapshot(ctx, s.machine.Summary().EraseWithin/pauseDivisor); err != nil {
+		if err := s.hooks.TakeSnapshot(ctx, s.machine.Summary().EraseWithin/pauseDivisor); err != nil {
 			return err
 		}
 	}

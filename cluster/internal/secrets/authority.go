@@ -17,10 +17,10 @@ import (
 // Grant holds the credentials that a node with the CA key issues to a member.
 type Grant struct {
 	CA, Cert  []byte // the certificates of the CA and of the node
-	Authority []byte // the CA with its key, for voters; empty for others
+	Authority []byte // the CA certificate and key; empty unless the member is a voter
 }
 
-// NewGrant returns the grant for a member, whose key is pub.
+// NewGrant issues credentials to the member with the public key pub.
 func NewGrant(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g Grant, err error) {
 	if len(pub) != ed25519.PublicKeySize || transport.NodeID(pub) != string(m.ID) {
 		return g, errors.New("the key is not that of the member")

@@ -81,7 +81,7 @@ func (sy *Syncer) HostKeys() HostKeys {
 	return host
 }
 
-// Wake makes Run fetch at once. It does not block.
+// Wake triggers an immediate fetch of newer secrets. It does not block.
 func (sy *Syncer) Wake() { sy.wake.Notify() }
 
 // request is the payload of peer.MsgSecrets. It describes the secrets that the caller already has.
@@ -266,7 +266,8 @@ func (sy *Syncer) propagateSecrets(ctx context.Context, isUpToDate func(survey.N
 	}
 }
 
-// FetchHostKeys fetches until no node that answers has newer keys. See cluster.Node.FetchHostKeys.
+// FetchHostKeys fetches SSH host keys from the other nodes until no responding node has a newer version. See
+// cluster.Node.FetchHostKeys.
 func (sy *Syncer) FetchHostKeys(ctx context.Context) error {
 	for ctx.Err() == nil {
 		status, have := sy.hooks.Status(ctx), sy.HostKeys().Version

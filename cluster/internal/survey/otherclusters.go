@@ -80,13 +80,13 @@ type Observer struct {
 	view    *view.View
 	address func(id.Node) string
 
-	mu       sync.Mutex
-	calls    int64
-	caller   transport.Caller
-	calledAt time.Duration // boot clock at the last connection attempt from another cluster
-	called   base.WarningLimiter
-	taken    map[id.Node]transport.OtherClusterError
-	logged   map[id.Node]*base.WarningLimiter
+	mu           sync.Mutex
+	calls        int64
+	caller       transport.Caller
+	calledAt     time.Duration // time of the last connection attempt from another cluster, on the boot clock
+	callWarnings base.WarningLimiter
+	taken        map[id.Node]transport.OtherClusterError
+	logged       map[id.Node]*base.WarningLimiter
 }
 
 // NewObserver returns an Observer. The address function looks up a member's current address.
@@ -102,7 +102,7 @@ func (o *Observer) Called(c transport.Caller) {
 	}
 	now := o.env.Clock.Boot()
 	o.mu.Lock()
-	log := o.called.ShouldWarn(now, now-o.calledAt > callWarningTTL)
+	log := o.callWarnings.ShouldWarn(now, now-o.calledAt > callWarningTTL)
 	o.calls = o.calls + 1
 	o.caller = c
 	o.calledAt = now

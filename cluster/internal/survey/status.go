@@ -24,7 +24,7 @@ type NodeStatus struct {
 	Voter     bool          // the node is a voter in raft's configuration
 	Leaving   bool          // the node was removed, but raft still counts its vote, so it must keep running
 	Reachable bool          // the node responded to this survey, or is the reporting node
-	Unheard   time.Duration // if not Reachable, the time since the node last responded or renewed its lease; negative if unknown
+	Unheard   time.Duration // for an unreachable node, the time since it last responded or renewed its lease; negative if unknown
 	Applied   id.Index      // the node's applied index; zero if unreachable
 	Lag       time.Duration // lower bound on how long the node has been missing an entry that another node has applied; zero if unreachable
 	Sessions  int           // number of sessions on the node; zero if unreachable
@@ -57,7 +57,7 @@ func (s NodeStatus) ArchiveIsUnwell() bool {
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
 func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.ClockSkewThreshold }
 
-// IsBehind reports whether the node answers, but lacks entries that others have had for a while.
+// IsBehind reports whether the node is reachable but lags behind the other nodes by at least lagThreshold.
 func (s NodeStatus) IsBehind() bool { return s.Lag >= lagThreshold }
 
 // Serves reports whether the node is reachable and accepts messages from its users.

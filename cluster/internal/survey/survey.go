@@ -135,7 +135,7 @@ func (s *Survey) Status(ctx context.Context) Status {
 }
 
 // buildNodeStatuses combines the known nodes with their reports. requestedAt is the boot clock time at which the
-// reports were requested. Ahead, Unheard and NotServing are left unset.
+// reports were requested. The Ahead, Unheard and NotServing fields are left unset.
 func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt time.Duration) []NodeStatus {
 	nodes := s.knownNodes()
 	for i := range nodes {

@@ -16,8 +16,8 @@ func (t *Timing) ClockOffsets(self id.Node) map[id.Node]time.Duration {
 	t.mu.Lock()
 	ahead := map[id.Node]time.Duration{self: 0}
 	for node, m := range t.nodes {
-		if m.clock.count > 0 {
-			ahead[node] = m.clock.median()
+		if m.clockOffset.count > 0 {
+			ahead[node] = m.clockOffset.median()
 		}
 	}
 	t.mu.Unlock()

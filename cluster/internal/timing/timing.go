@@ -18,7 +18,7 @@ const (
 
 	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms and two votes
 	maxElection        = 10 * time.Second
-	minHandoverSpeedup = 4 // how many times faster than the leader's disk a majority must be for a handover
+	minHandoverSpeedup = 4 // a leader hands over only if a majority is this many times faster than its own disk
 )
 
 // Timing holds one node's latency measurements and the timeouts derived from them. Its methods are safe for
@@ -34,8 +34,8 @@ type Timing struct {
 // peerStats holds the measured latency and clock offset of another node.
 type peerStats struct {
 	roundTrip    sampleWindow
-	clock        sampleWindow  // how far the peer's wall clock is ahead of this node's; empty if not reported
-	write        time.Duration // the peer's typical disk write latency; zero if not reported
+	clockOffset  sampleWindow  // how far the peer's wall clock is ahead of this node's; empty if not reported
+	writeLatency time.Duration // the peer's typical disk write latency; zero if not reported
 	unresponsive bool          // the peer did not respond in the last round
 	reportsWrite bool          // false for release 0.1.0, which does not report its write latency
 }
@@ -90,9 +90,9 @@ func (t *Timing) WriteLatency() time.Duration {
 // Sample holds the measurements taken from one response of another node.
 type Sample struct {
 	RoundTrip    time.Duration
-	Write        time.Duration // the peer's typical disk write latency; zero if not reported
+	WriteLatency time.Duration // the peer's typical disk write latency; zero if not reported
 	ReportsWrite bool          // false for release 0.1.0, which does not report its write latency
-	Ahead        time.Duration // how far the peer's wall clock is ahead of this node's; valid only if ReportsClock
+	ClockOffset  time.Duration // how far the peer's wall clock is ahead of this node's; valid only if ReportsClock is true
 	ReportsClock bool
 }
 
@@ -106,11 +106,11 @@ func (t *Timing) RecordSample(node id.Node, a Sample) {
 		t.nodes[node] = m
 	}
 	m.roundTrip.add(a.RoundTrip)
-	m.write = a.Write
+	m.writeLatency = a.WriteLatency
 	m.reportsWrite = a.ReportsWrite
 	m.unresponsive = false
 	if a.ReportsClock {
-		m.clock.add(a.Ahead)
+		m.clockOffset.add(a.ClockOffset)
 	}
 }
 
@@ -146,7 +146,7 @@ func (t *Timing) UpdateTimeouts(self id.Node, voters []id.Node) {
 
 // replicationLatency estimates how long it takes to send an entry to the peer and have it stored. It uses the minimum
 // round-trip time, because longer samples reflect connection setup, an outage or a busy process.
-func (s *peerStats) replicationLatency() time.Duration { return s.roundTrip.minimum() + s.write }
+func (s *peerStats) replicationLatency() time.Duration { return s.roundTrip.minimum() + s.writeLatency }
 
 // rankingLatency returns the latency by which peers are sorted. Unresponsive peers get a large penalty, so that they
 // sort last.
@@ -197,7 +197,7 @@ func (t *Timing) PeerLatency(node id.Node) (roundTrip, write time.Duration) {
 	if m == nil {
 		return 0, 0
 	}
-	return m.roundTrip.minimum(), m.write
+	return m.roundTrip.minimum(), m.writeLatency
 }
 
 // WithTimeout returns a child of ctx that times out after limit, or later if the cluster is slow.

@@ -29,7 +29,7 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 		p, nodes, answered := New(), []id.Node{"me"}, map[id.Node]bool{}
 		for i, o := range c.others {
 			node := id.Node(rune('a' + i))
-			p.RecordSample(node, Sample{RoundTrip: o.roundTrip, Write: o.write})
+			p.RecordSample(node, Sample{RoundTrip: o.roundTrip, WriteLatency: o.write})
 			nodes, answered[node] = append(nodes, node), !o.silent
 		}
 		p.RecordRound(answered)

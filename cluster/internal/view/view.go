@@ -76,7 +76,7 @@ func (v *View) Applied() id.Index { return v.machine.Summary().Applied }
 // Level returns the feature level of the state.
 func (v *View) Level() uint64 { return v.machine.Summary().Level }
 
-// Leader returns the leader that this node knows of. self is true if that is this node.
+// Leader returns the current leader as known to this node. self is true if this node is the leader.
 func (v *View) Leader() (node id.Node, self, ok bool) {
 	r := v.Raft()
 	if r == nil || v.TimedOutLeader() != "" {

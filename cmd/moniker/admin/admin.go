@@ -29,9 +29,11 @@ import (
 
 // Node is the node that runs a call.
 type Node interface {
-	// View runs f under a short read lock. f copies what it needs.
+	// View calls f with the state while holding a read lock. f must return quickly and copy any data that it needs
+	// later.
 	View(f func(*fsm.State))
-	// Read returns when View shows everything that was acknowledged before Read was called.
+	// Read is a read barrier. It blocks until the local state includes every write that was acknowledged before the
+	// call.
 	Read(ctx context.Context) error
 	// Propose replicates c and returns the state machine's answer, or an error from package cluster.
 	Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error)
@@ -94,9 +96,9 @@ type Config struct {
 	Age      func() time.Duration // time since this node's state was last known to be current
 	Feed     Feed
 	Archive  Archive               // nil if the node has no archive
-	Stored   Archive               // used for counts, and works while the disk is full; defaults to Archive
+	Stored   Archive               // archive used for counting messages, which works even while the disk is full; defaults to the Archive field
 	Secret   string                // fingerprint of this node's shared secret, if it has one
-	Backup   func(io.Writer) error // writes a backup of what this node has applied, without the archive
+	Backup   func(io.Writer) error // writes a backup of this node's applied state, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; may be nil
 	Logger   hclog.Logger          // logs each command that may have changed something; may be nil
 
@@ -117,8 +119,8 @@ type Config struct {
 	FetchHostKeys func(context.Context) error
 
 	Repairer  Repairer              // if nil, the `archive` commands fail
-	Spool     func() (Spool, error) // creates a temporary file; required with Repairer
-	Ancestors func() []string       // returns the audit lines of past restores and recoveries, which the state may have dropped; required with Repairer
+	Spool     func() (Spool, error) // creates a temporary file; required if Repairer is set
+	Ancestors func() []string       // returns the audit entries of past restores and recoveries, which the audit log may have dropped; required if Repairer is set
 }
 
 // Validate returns an error if a required field is missing.
@@ -166,7 +168,8 @@ func (c *Commands) Run(ctx context.Context, r Request) (exit int) {
 }
 
 // RunLocal runs a call that came through the local socket, which only the node's OS user can open. If a watch has to
-// end because this node is shutting down, RunLocal first calls stopping, and then reports the shutdown on Stderr.
+// end because this node is shutting down, RunLocal first invokes the stopping callback, and then reports the shutdown
+// on Stderr.
 func (c *Commands) RunLocal(ctx context.Context, r Request, stopping func(node string)) (exit int) {
 	return cli.Print(r.Stderr, (&call{Request: r, Commands: c, local: true, stopping: stopping}).run(ctx))
 }
@@ -182,8 +185,8 @@ type call struct {
 	Request
 	*Commands
 	local     bool
-	localHelp bool              // show the help of the local client, which unlike SSH has --dir
-	stopping  func(node string) // may be nil
+	localHelp bool              // the help text includes --dir, which only the local client supports
+	stopping  func(node string) // called if a watch ends because the node is shutting down; may be nil
 
 	output string
 	json   bool

@@ -52,9 +52,9 @@ func (c *call) allowCommand() *cobra.Command {
 
 func isAllowlistPerKey(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
-// allowWarnings returns the warnings that `allow add` or `allow remove` prints. named is the set of keys given to the
-// command, and s is the state before the changes.
-func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
+// allowWarnings returns the warnings that `allow add` or `allow remove` prints. givenKeys holds the keys passed to
+// the command, and s is the state before the changes.
+func allowWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
 	for _, ch := range changes {
 		who, _ := s.Keys().Who(ch.Key)
@@ -63,19 +63,19 @@ func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []change
 		}
 		seen[who] = true
 		if ch.Change == changeRemoved {
-			warnings = append(warnings, removalWarnings(s, who, named)...)
+			warnings = append(warnings, removalWarnings(s, who, givenKeys)...)
 			continue
 		}
-		for _, key := range implicitlyAllowedKeys(s, who, named) {
+		for _, key := range implicitlyAllowedKeys(s, who, givenKeys) {
 			warnings = append(warnings, fmt.Sprintf("%s can log in too, as a key of %s. To lock it out: moniker admin key remove NAME KEY", key, userLabel(s, who)))
 		}
 	}
 	return warnings
 }
 
-func removalWarnings(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (warnings []string) {
+func removalWarnings(s *fsm.State, who id.Identity, givenKeys map[id.Fingerprint]bool) (warnings []string) {
 	for _, key := range s.ListedKeysOf(who) {
-		if !named[key] {
+		if !givenKeys[key] {
 			warnings = append(warnings, fmt.Sprintf("%s is removed too, as a key of %s.", key, userLabel(s, who)))
 		}
 	}
@@ -86,13 +86,13 @@ func removalWarnings(s *fsm.State, who id.Identity, named map[id.Fingerprint]boo
 }
 
 // implicitlyAllowedKeys returns the keys of an allowlisted user that can log in without their own allowlist entry. It
-// omits the keys in the set named.
-func implicitlyAllowedKeys(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (keys []id.Fingerprint) {
+// omits the keys in givenKeys.
+func implicitlyAllowedKeys(s *fsm.State, who id.Identity, givenKeys map[id.Fingerprint]bool) (keys []id.Fingerprint) {
 	if isAllowlistPerKey(s) && !s.IsOperator(who) {
 		return nil
 	}
 	for _, k := range s.Keys().Of(who) {
-		if !named[k.Print] {
+		if !givenKeys[k.Print] {
 			keys = append(keys, k.Print)
 		}
 	}

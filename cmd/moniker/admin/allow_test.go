@@ -32,7 +32,7 @@ func TestAllowAddDoesNotSilentlyReadmitLostKey(t *testing.T) {
 	}
 }
 
-func TestSyncRemovesOneKeyOfSeveral(t *testing.T) {
+func TestAllowSyncRemovesSingleKeyOfMultiKeyUser(t *testing.T) {
 	f := newClusterWithTwoKeyUser(t, fsm.Newest)
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "removed  "+generateKey("lost").fingerprint+"  mallory", "1 unchanged")
 	if f.loginIdentity("lost") != "" || f.State.Unlisted(mallory) {

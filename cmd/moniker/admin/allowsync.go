@@ -81,8 +81,8 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	return cmp.Or(err, c.showAllowSyncResult(answer))
 }
 
-// planAllowSync returns the changes that make the allowlist equal to keys, with removals first. It also returns a
-// warning for each key whose ability to log in will differ from what the file suggests.
+// planAllowSync returns the changes that make the allowlist contain exactly the given keys, with removals first. It
+// also returns a warning for each key that will be admitted or blocked contrary to the file.
 func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
@@ -92,7 +92,7 @@ func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 		who, admitted := s.Keys().Who(k.Print)
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
-			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a user's first key identifies the user's entry even after it is removed
+			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a user's entry is stored under the user's first key, even if that key was removed
 				continue
 			}
 		}

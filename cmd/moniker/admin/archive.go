@@ -188,7 +188,8 @@ func (c *call) awaitArchiveBackfill(ctx context.Context, timeout time.Duration) 
 	}
 }
 
-// showRepairResult prints what a command has done, and what the archive still lacks.
+// showRepairResult prints the result of an `archive` command, and describes any ranges that are still missing from
+// the archive.
 func (c *call) showRepairResult(ctx context.Context, done repairResult, after cluster.ArchiveReport) error {
 	if c.json {
 		return c.showJSON(repairJSON{c.config.Self, nullString(done.damage), rangesToJSON(done.filled), rangesToJSON(done.accepted), archiveToJSON(after)})

@@ -113,7 +113,7 @@ func makeBackup(t *testing.T, s *fsm.State) []byte {
 	})
 }
 
-func TestFillImportsOnlyValidBackupOfSameCluster(t *testing.T) {
+func TestArchiveFillImportsOnlyValidBackupOfSameCluster(t *testing.T) {
 	r := newFakeRepairer(t)
 	r.report.Gaps = archival.Ranges{{Through: 9}}
 	r.report.Unfillable = r.report.Gaps
@@ -134,7 +134,7 @@ func TestFillImportsOnlyValidBackupOfSameCluster(t *testing.T) {
 	r.runAndExpect("audit", nil, cli.Done, "archive fill < backup of cluster c1")
 }
 
-func TestFillNeedsConfirmationIfLossIsNewerThanBackup(t *testing.T) {
+func TestArchiveFillNeedsConfirmationIfLossIsNewerThanBackup(t *testing.T) {
 	r := newFakeRepairer(t)
 	valid := makeBackup(t, r.State)
 	r.runAndExpect("archive fill", valid, cli.Done, "nothing to fill")

@@ -96,7 +96,7 @@ func TestAuditListsAndFiltersEntries(t *testing.T) {
 	expectExactOutput(t, f.run(0, "audit --last -1"), 2, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
 }
 
-func TestAuditNeedsUpgrade(t *testing.T) {
+func TestAuditCommandRequiresFeatureLevel2(t *testing.T) {
 	f := newEmptyCluster(t)
 	expectExactOutput(t, f.run(80, "motd set hello"), 0, "", "")
 	expectExactOutput(t, f.run(80, "audit"), 1, "",

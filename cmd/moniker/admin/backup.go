@@ -20,8 +20,8 @@ import (
 )
 
 // Confirm is a hidden flag that the local client adds to the backup command. It makes the node read an
-// acknowledgement from standard input after sending the backup. The backup succeeds only if the acknowledgement is
-// Saved. Any other text is the reason why the client could not save the file.
+// acknowledgement from standard input after sending the backup. The backup succeeds only if the acknowledgement
+// equals the constant Saved. Any other text is the reason why the client could not save the file.
 const (
 	Confirm = "--confirm-saved"
 	Saved   = "saved"
@@ -101,7 +101,7 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
 	out := &stdio.CheckedWriter{Writer: c.Stdout}
 	stop := func() {}
-	if !confirm { // otherwise the local client shows the progress
+	if !confirm { // a client that passes --confirm-saved shows the progress itself
 		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.FormatSize(out.Count()) + " written" })
 	}
 	var err error

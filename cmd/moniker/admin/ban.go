@@ -20,19 +20,19 @@ import (
 // banJSON is a ban or a mute that applies to the whole cluster or to one room.
 type banJSON struct {
 	Nick     nullString `json:"nick"`     // the user's nickname at the time of the ban; null for a network
-	Identity nullString `json:"identity"` // null for a network
-	Network  nullString `json:"network"`  // null for an identity
+	Identity nullString `json:"identity"` // the banned user; null for a network ban
+	Network  nullString `json:"network"`  // the banned network; null for a user ban
 	Reason   nullString `json:"reason"`
 	By       nullString `json:"by"`      // the operator; null for a local user
 	ByNick   nullString `json:"by_nick"` // the operator's nickname at the time of the ban
 	Since    timestamp  `json:"since"`
-	Expires  *int64     `json:"expires_in_ms"` // null for a permanent ban
+	Expires  *int64     `json:"expires_in_ms"` // milliseconds until the ban expires; null for a permanent ban
 }
 
 // banAddJSON is the output of `ban add` and `mute add`.
 type banAddJSON struct {
 	banJSON
-	Ended *int `json:"sessions_ended"` // null for a mute, and for a network ban, where each node ends its own sessions
+	SessionsEnded *int `json:"sessions_ended"` // number of sessions ended; null for a mute, and for a network ban, where each node ends its own sessions
 
 	Networks []networkJSON `json:"networks,omitempty"` // the networks that the user connects from, or the banned network
 	DryRun   bool          `json:"dry_run,omitempty"`  // if true, the other fields show what would happen
@@ -47,9 +47,9 @@ type banCommandSpec struct {
 	list            string
 	remove          string
 	participle      string // "banned" or "muted"
-	liftedFormat    string // takes %s
-	notFoundFormat  string // takes %s
-	ambiguousFormat string // takes the number of matches, then %s
+	liftedFormat    string // message for a lifted ban; %s is the target
+	notFoundFormat  string // error for a target that is not banned; %s is the target
+	ambiguousFormat string // error for a nickname that matches several bans; %d is their number and %s is the nickname
 }
 
 func (c *call) banCommand() *cobra.Command {
@@ -140,7 +140,7 @@ func (c *call) runBanAdd(cmd *cobra.Command, spec banCommandSpec, arg string, pr
 		result.Networks = c.targetNetworks(found)
 	}
 	if spec.kind == ban.Out && !found.isNetwork() {
-		result.Ended = &found.sessions
+		result.SessionsEnded = &found.sessions
 	}
 	var networks []networkJSON // networks to ban
 	if o.address || found.isNetwork() {
@@ -225,8 +225,8 @@ func (c *call) printBanResult(spec banCommandSpec, duration id.Duration, found r
 	if duration > 0 {
 		fmt.Fprintf(c.Stdout, " for %s", formatExactDuration(duration))
 	}
-	if result.Ended != nil && *result.Ended > 0 {
-		fmt.Fprintf(c.Stdout, ". %s %s", render.Plural(*result.Ended, "session"), ended)
+	if result.SessionsEnded != nil && *result.SessionsEnded > 0 {
+		fmt.Fprintf(c.Stdout, ". %s %s", render.Plural(*result.SessionsEnded, "session"), ended)
 	}
 	fmt.Fprintln(c.Stdout, ".")
 	if duration == 0 && !o.dry {

@@ -63,7 +63,7 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 	}
 }
 
-func TestBanAsJSON(t *testing.T) {
+func TestBanCommandsSupportJSONOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	expectExactOutput(t, f.run(80, "ban add alice --json"), 0, `{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
@@ -151,7 +151,7 @@ func TestBanRejectsInvalidRequests(t *testing.T) {
 	}
 }
 
-func TestBanDurationLimit(t *testing.T) {
+func TestBanRejectsDurationAboveLimit(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	expectExactOutput(t, f.run(80, "ban add alice --for 3650d"), 0, "alice (SHA256:JKd708Me) is banned for 3,650 d. 1 session ended.\n", "")
@@ -175,7 +175,7 @@ func TestParseNetworkReturnsCanonicalPrefix(t *testing.T) {
 	}
 }
 
-func TestNickRename(t *testing.T) {
+func TestNickRenameMovesSessionsToNewNick(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
@@ -195,7 +195,7 @@ func TestNickRename(t *testing.T) {
 	}
 }
 
-func TestAllowlist(t *testing.T) {
+func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+

@@ -45,7 +45,7 @@ func (c *call) parseBanArg(cmd *cobra.Command, arg string, kind ban.Kind) (targe
 // could be a nickname, ok is false and err is nil. A malformed network, or one that covers every address, is an
 // error.
 func parseNetwork(arg string) (p netip.Prefix, ok bool, err error) {
-	if a, err := netip.ParseAddr(arg); err == nil && !strings.Contains(arg, "/") { // a zone may contain a slash
+	if a, err := netip.ParseAddr(arg); err == nil && !strings.Contains(arg, "/") { // ParseAddr would accept a slash as part of an IPv6 zone
 		a = a.Unmap().WithZone("")
 		bits := 32
 		if a.Is6() {

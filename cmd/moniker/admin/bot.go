@@ -12,11 +12,11 @@ import (
 
 // botJSON is a bot.
 type botJSON struct {
-	Nick     nullString  `json:"nick"` // the bot's latest nickname
-	Identity id.Identity `json:"identity"`
-	Operator bool        `json:"marked_by_operator"` // false if the bot marked itself
-	Online   bool        `json:"online"`
-	Commands []string    `json:"commands"`
+	Nick             nullString  `json:"nick"` // the bot's latest nickname
+	Identity         id.Identity `json:"identity"`
+	MarkedByOperator bool        `json:"marked_by_operator"` // an operator marked the user as a bot; false if the bot marked itself
+	Online           bool        `json:"online"`
+	Commands         []string    `json:"commands"`
 }
 
 func (c *call) botCommand() *cobra.Command {

@@ -2,7 +2,7 @@ package admin
 
 import "testing"
 
-func TestOperatorMarksBots(t *testing.T) {
+func TestOperatorCanMarkUserAsBot(t *testing.T) {
 	f := newAuditedCluster(t)
 	expectExactOutput(t, f.run(0, "bot list --json"), 0, "[]\n", "")
 	expectExactOutput(t, f.run(0, "bot add mallory"), 0, "", "")

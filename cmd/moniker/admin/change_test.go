@@ -19,7 +19,7 @@ func nickWithKey(display, key string) lease.Nick {
 	return lease.Nick{Display: display, Key: key, Skeletons: [2]string{key, key}}
 }
 
-func TestKickKeepsNameForGracePeriod(t *testing.T) {
+func TestKickedUserRetainsNickForGracePeriod(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
@@ -36,7 +36,7 @@ func TestKickKeepsNameForGracePeriod(t *testing.T) {
 }
 
 // A registered nickname stays reserved after a kick, even if the grace period is 0.
-func TestKickKeepsRegisteredName(t *testing.T) {
+func TestKickedUserRetainsRegisteredNick(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.run(80, "nick register alice")
@@ -61,7 +61,7 @@ func TestKickRequiresFullSessionID(t *testing.T) {
 	}
 }
 
-func TestNickRelease(t *testing.T) {
+func TestNickReleaseFreesNickAndEndsSessions(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
@@ -76,7 +76,7 @@ func TestNickRelease(t *testing.T) {
 	}
 }
 
-func TestNodeLead(t *testing.T) {
+func TestNodeLeadRequestsLeadershipTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		expectExactOutput(t, f.run(80, "node lead n2"), 0, "", "")
@@ -100,7 +100,7 @@ func TestNodeLead(t *testing.T) {
 	})
 }
 
-func TestNickReserveAndRegister(t *testing.T) {
+func TestOperatorCanReserveAndRegisterNicks(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	carol := "SHA256:" + strings.Repeat("c", 42) + "A"
@@ -118,7 +118,7 @@ func TestNickReserveAndRegister(t *testing.T) {
 	expectExactOutput(t, f.run(80, "nick unregister alice"), 0, "alice is no longer registered. It is free 10 min after its owner leaves.\n", "")
 }
 
-func TestNickHistory(t *testing.T) {
+func TestNickHistoryListsOwnershipChanges(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.run(80, "nick register alice")
@@ -141,7 +141,7 @@ func TestNickHistory(t *testing.T) {
 	expectExactOutput(t, f.run(80, "nick history nobody --json"), 0, "[]\n", "")
 }
 
-func TestMotd(t *testing.T) {
+func TestMotdCanBeSetShownAndCleared(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})

@@ -99,9 +99,9 @@ func forEachCommand(t *testing.T, visit func(words []string)) {
 	walk((&call{}).rootCommand(), nil)
 }
 
-// Exactly the mutating commands reject --stale. The test runs every command with that flag and compares the outcome
-// with what Changes reports.
-func TestChangesIdentifiesEveryMutatingCommand(t *testing.T) {
+// A command rejects --stale if and only if it is mutating. The test runs every command with that flag and compares
+// the outcome with the result of the Changes function.
+func TestEveryMutatingCommandIsClassifiedAsMutating(t *testing.T) {
 	f := newPopulatedCluster(t)
 	forEachCommand(t, func(words []string) {
 		changes := strings.Contains(f.run(0, strings.Join(words, " ")+" --stale").err, "commands that only read")

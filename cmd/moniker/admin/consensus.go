@@ -24,8 +24,8 @@ const (
 	nickListHint = "To list all names: moniker admin nick list"
 )
 
-// readState authorizes the caller and runs gather on the latest state. With --stale it uses this node's local state
-// instead, and prints how old that state may be.
+// readState authorizes the caller and passes the latest state to the callback. With --stale it uses this node's local
+// state instead, and prints how old that state may be.
 func (c *call) readState(ctx context.Context, gather func(*fsm.State)) error {
 	if c.stale {
 		if err := c.authorize(); err != nil {
@@ -38,9 +38,9 @@ func (c *call) readState(ctx context.Context, gather func(*fsm.State)) error {
 	return c.readLinearizable(ctx, gather, "To read "+c.config.Self+"'s own copy, which may be out of date: add --stale")
 }
 
-// readStateInGroups reads a long list without holding the state lock for long. It passes gather to readState, and
-// then calls visit for every group of nicknames and sessions (see lease.Groups). It locks the state separately for
-// each group.
+// readStateInGroups reads a long list without holding the state lock for long. It first runs the gather callback
+// through readState. It then runs the visit callback for each group of nicknames and sessions (see lease.Groups), and
+// locks the state separately for each group.
 func (c *call) readStateInGroups(ctx context.Context, gather func(*fsm.State), visit func(s *fsm.State, group int)) error {
 	if err := c.readState(ctx, gather); err != nil {
 		return err
@@ -70,8 +70,8 @@ func (c *call) hasCaughtUp() bool {
 	}
 }
 
-// readLinearizable waits for a read barrier, authorizes the caller and runs gather on the latest state. If there is
-// no leader, the error includes hint.
+// readLinearizable waits for a read barrier, authorizes the caller and passes the latest state to the callback. If
+// there is no leader, the error includes the given hint.
 func (c *call) readLinearizable(ctx context.Context, gather func(*fsm.State), hint string) error {
 	if err := c.awaitReadBarrier(ctx, hint); err != nil {
 		return err
@@ -163,8 +163,8 @@ func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answ
 	}
 }
 
-// beginChange checks that the caller may change the cluster, begins the audit entry and runs gather on the latest
-// state. Every command that changes something must call it first. It rejects --stale.
+// beginChange checks that the caller may change the cluster, begins the audit entry and passes the latest state to
+// the callback. Every command that changes something must call it first. It rejects --stale.
 func (c *call) beginChange(ctx context.Context, gather func(*fsm.State)) error {
 	if err := c.checkCanChange(ctx); err != nil {
 		return err

@@ -157,7 +157,7 @@ func (c *call) countMessages(ctx context.Context, a Archive, q archival.Query) (
 // erasedJSON describes the erased messages in the output of `person forget` and `room delete`.
 type erasedJSON struct {
 	Messages   int       `json:"messages"`
-	AtLeast    bool      `json:"at_least"`     // Messages is a lower bound because the count is incomplete
+	AtLeast    bool      `json:"at_least"`     // the count is incomplete, so the Messages field is a lower bound
 	OffDisksBy timestamp `json:"off_disks_by"` // time by which running nodes remove the text from disk
 }
 
@@ -340,7 +340,7 @@ func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error
 	if closed && open {
 		q.Before = r.Made
 	}
-	if !closed || !open || !r.Made.IsZero() { // skip --closed if the open room predates the archive
+	if !closed || !open || !r.Made.IsZero() { // with --closed, there is nothing to count if the open room predates the archive
 		out.erasedJSON = c.countMessagesWithTimeout(ctx, q)
 	}
 	var what string

@@ -18,30 +18,30 @@ import (
 // eventJSON is one event in the output of `watch` or `nick history`. Fields that do not apply to the event's kind are
 // null.
 type eventJSON struct {
-	Time    timestamp  `json:"time"`
-	Index   id.Index   `json:"index"` // Raft log index, shared by all events of one log entry
-	Event   string     `json:"event"`
-	Nick    nullString `json:"nick"`
-	Old     nullString `json:"old"` // the previous nickname, for "renamed"
-	Token   nullString `json:"token"`
-	Owner   nullString `json:"owner"`
-	Node    nullString `json:"node"`
-	Session nullString `json:"session"`
-	Setting nullString `json:"setting"`
-	Value   nullString `json:"value"` // the new value for "set"; the key for "key added" and "key removed"; the note for "allowed"; the feature level for "upgraded"
-	By      nullString `json:"by"`    // the key that made the change, if it is not the owner's; null for a local user
-	Why     nullString `json:"why"`
-	Room    nullString `json:"room"`    // room of a moderation event; null if it is cluster-wide
-	Network nullString `json:"network"` // for "banned" and "unbanned" of a network
-	For     *int64     `json:"for_ms"`  // duration of a ban or mute; null if permanent
-	Reason  nullString `json:"reason"`
-	Key     nullString `json:"key,omitempty"` // for "allowed" and "not allowed", from feature level 4 on
+	Time           timestamp  `json:"time"`
+	Index          id.Index   `json:"index"` // Raft log index, shared by all events of one log entry
+	Event          string     `json:"event"`
+	Nick           nullString `json:"nick"`
+	Old            nullString `json:"old"` // the previous nickname in a "renamed" event
+	Token          nullString `json:"token"`
+	Owner          nullString `json:"owner"`
+	Node           nullString `json:"node"`
+	Session        nullString `json:"session"`
+	Setting        nullString `json:"setting"`
+	Value          nullString `json:"value"` // depends on the event: the new value ("set"), the key ("key added", "key removed"), the note ("allowed") or the feature level ("upgraded")
+	By             nullString `json:"by"`    // the key that made the change, if it is not the owner's; null for a local user
+	Why            nullString `json:"why"`
+	Room           nullString `json:"room"`    // room of a moderation event; null if it is cluster-wide
+	Network        nullString `json:"network"` // the network in a "banned" or "unbanned" event
+	DurationMillis *int64     `json:"for_ms"`  // duration of a ban or mute; null if permanent
+	Reason         nullString `json:"reason"`
+	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event; set since feature level 4
 }
 
 // skippedJSON is printed in place of events that the watch missed.
 type skippedJSON struct {
-	Event  string `json:"event"`  // "skipped"
-	Events *int   `json:"events"` // null if the number is not known
+	Event  string `json:"event"`  // always "skipped"
+	Events *int   `json:"events"` // number of missed events; null if unknown
 }
 
 // eventCategory classifies events for `watch`. The category determines which fields an event has and which nickname
@@ -52,7 +52,7 @@ const (
 	categoryHidden     eventCategory = iota
 	categoryNick                     // a change to the nickname in Event.Key
 	categoryUserKey                  // a change to the keys of the user in Event.Identity
-	categoryModeration               // a change to who may enter, post in or operate a place
+	categoryModeration               // a change to who may join, post in or moderate a place
 	categoryCluster
 )
 
@@ -335,6 +335,6 @@ func (w *watcher) setModerationFields(j *eventJSON, e *turn.Event) {
 	}
 	j.Reason = nullString(e.Text)
 	if e.For > 0 {
-		j.For = new(e.For.Milliseconds())
+		j.DurationMillis = new(e.For.Milliseconds())
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestWatchShowsKeysAndUpgrades(t *testing.T) {
+func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.restartNode1()

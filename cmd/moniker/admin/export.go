@@ -53,8 +53,8 @@ func (c *call) exportCommand(use, short string, run func(*cobra.Command, string,
 	return cmd
 }
 
-// readStateAudited runs gather on the state and audits the command. It is for read-only commands that expose users'
-// messages. Without a quorum, the command is recorded only in the node's log.
+// readStateAudited passes the state to the callback and records the command in the audit log. It is for read-only
+// commands that expose users' messages. Without a quorum, the command is recorded only in the node's log.
 func (c *call) readStateAudited(ctx context.Context, gather func(*fsm.State)) error {
 	if !c.stale {
 		return c.beginChange(ctx, gather)

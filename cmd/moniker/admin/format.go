@@ -44,8 +44,8 @@ func (s timestamp) MarshalJSON() ([]byte, error) {
 
 func (s timestamp) time() time.Time { return fsmtime.ToTime(id.Wall(s)).UTC() }
 
-// format formats the time of day to the second. It adds the date and the year only where they differ from the current
-// time, now.
+// format formats the time of day to the second. It adds the date if that is not today, and the year if that is not
+// the current year.
 func (s timestamp) format(now timestamp) string {
 	if s == 0 {
 		return "-"
@@ -91,7 +91,7 @@ func formatTimeLeft(ms int64) string { return render.Exact(time.Duration(ms) * t
 // formatMillis formats a number of milliseconds as an approximate duration.
 func formatMillis(ms int64) string { return render.Ago(time.Duration(ms) * time.Millisecond) }
 
-// millisUntil returns the cluster time from now to end in milliseconds, at least 0.
+// millisUntil returns the milliseconds of cluster time left until a deadline, or 0 if the deadline has passed.
 func millisUntil(end, now id.Time) int64 { return max(end.Sub(now).Milliseconds(), 0) }
 
 // formatDuration formats a duration of cluster time.

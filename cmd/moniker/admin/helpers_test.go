@@ -38,11 +38,11 @@ type fakeCluster struct {
 	hang             bool     // Propose blocks until its context ends
 	status           cluster.Status
 	self             id.Incarnation
-	leadCalls        []id.Node // arguments of Lead
+	leadCalls        []id.Node // target node of each call to the Lead method
 	leadErr          error
-	awaitNoVoteCalls []id.Node // arguments of AwaitNoVote
+	awaitNoVoteCalls []id.Node // node passed to each call to AwaitNoVote
 	voteStillCounts  bool      // makes AwaitNoVote fail
-	raiseLevelCalls  []uint64  // arguments of RaiseLevel
+	raiseLevelCalls  []uint64  // level passed to each call to RaiseLevel
 	raiseErr         error
 	hostKeys         cluster.HostKeys
 	newerKeys        *cluster.HostKeys // host keys that FetchHostKeys gets from the other nodes

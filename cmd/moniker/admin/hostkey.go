@@ -23,14 +23,14 @@ import (
 
 // hostKeysJSON describes the SSH host keys.
 type hostKeysJSON struct {
-	Now        string     `json:"fingerprint"`
-	Next       nullString `json:"next_fingerprint"` // null if there is none
-	KnownHosts []string   `json:"known_hosts"`      // a line for each key and each address of a node
+	Current    string     `json:"fingerprint"`
+	Next       nullString `json:"next_fingerprint"` // fingerprint of the next host key; null if there is none
+	KnownHosts []string   `json:"known_hosts"`      // one known_hosts line for each combination of host key and node address
 
-	// Recent and Pending count users with respect to the next host key, or the key that --finish has just activated.
-	// Both are null if there is no such key. Pending is also null below feature level 3.
-	Recent  *int `json:"recent_users"`
-	Pending *int `json:"pending_users"` // recent users whose clients have not learned the key
+	// RecentUsers is the number of recently active users. It and PendingUsers are null unless there is a next host
+	// key or --finish has just activated one. PendingUsers is also null below feature level 3.
+	RecentUsers  *int `json:"recent_users"`
+	PendingUsers *int `json:"pending_users"` // number of recent users whose clients have not learned the new host key
 
 	// LockedOut lists the login keys of the pending users. Only --finish sets it, because `hostkey pending` cannot
 	// list them after the rotation.
@@ -74,7 +74,7 @@ func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
 		return c.showJSON(keys)
 	}
 	type row struct{ label, fingerprint string }
-	rows := []row{{"now", keys.Now}}
+	rows := []row{{"now", keys.Current}}
 	if keys.Next != "" {
 		rows = append(rows, row{"next", string(keys.Next)})
 	}
@@ -129,7 +129,7 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 			return out, cli.Failf("", "the SSH host key cannot be read: %s.", err)
 		}
 		if print := ssh.FingerprintSHA256(signer.PublicKey()); i == 0 {
-			out.Now = print
+			out.Current = print
 		} else {
 			out.Next = nullString(print)
 		}
@@ -141,9 +141,9 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 }
 
 func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {
-	k.Recent = &l.recentUsers
+	k.RecentUsers = &l.recentUsers
 	if l.tracked {
-		k.Pending = &l.pendingUsers
+		k.PendingUsers = &l.pendingUsers
 	}
 }
 
@@ -250,7 +250,7 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	if err != nil {
 		return err
 	}
-	l := measureHostKeyAdoption(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Now)))
+	l := measureHostKeyAdoption(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Current)))
 	if finish && l.tracked {
 		now.LockedOut = l.pending
 	}
@@ -262,7 +262,7 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 		if len(now.LockedOut) > 0 {
 			fmt.Fprintln(c.Stdout, newTable(l.pending, l.columns()).Text(c.Width, c.Color))
 		}
-		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.capitalizedSummary())
+		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Current, l.capitalizedSummary())
 		if l.pendingUsers > 0 {
 			fmt.Fprintln(c.Stdout, lockedOutWarning, "For lines to hand out: moniker admin hostkey show")
 		}

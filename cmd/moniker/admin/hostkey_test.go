@@ -91,7 +91,7 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
 	f.mustApply(inc2, fsm.AssignKey{Who: alice, Key: laptop})
-	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // the new laptop key counts, because it may have logged in as another user
+	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // the newly added laptop key is pending, because it may have logged in earlier as another user
 	f.mustApply(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: testNick("alice")})
 	f.runAndExpectOutput("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
 
@@ -123,7 +123,7 @@ func TestRotateFinishPromptsIfUsersMayLackHostKey(t *testing.T) {
 	for _, c := range []struct {
 		level       uint64
 		learned     []id.Identity
-		flag, about string // about is a substring of the expected prompt, or "" for no prompt
+		flag, about string // the "about" field is a substring of the expected prompt, or "" for no prompt
 	}{
 		{3, []id.Identity{alice}, "", "1 has not learned"},
 		{3, []id.Identity{alice}, " --yes", ""},

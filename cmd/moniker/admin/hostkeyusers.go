@@ -14,7 +14,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// recentDays is the number of days after their last session for which a user counts as recent.
+// recentDays is how many days a user counts as recently active after the user's last session.
 const recentDays = 30
 
 // pendingKeyJSON is a login key whose client has not learned the next host key.
@@ -23,7 +23,7 @@ type pendingKeyJSON struct {
 	Identity id.Identity    `json:"identity"`
 	Key      id.Fingerprint `json:"key"`
 	Online   bool           `json:"online"` // the key has a session
-	Seen     timestamp      `json:"last_seen"`
+	LastSeen timestamp      `json:"last_seen"`
 	Bot      bool           `json:"bot"`
 }
 
@@ -126,7 +126,7 @@ func (h hostKeyAdoption) columns() []column[pendingKeyJSON] {
 			if p.Online {
 				return "online"
 			}
-			return p.Seen.format(h.now)
+			return p.LastSeen.format(h.now)
 		}},
 		{title: "BOT", cell: func(p pendingKeyJSON) string { return yesNo(p.Bot) }},
 	}

@@ -33,7 +33,8 @@ func ReadText(r io.Reader) (string, error) {
 	return text, nil
 }
 
-// readInput calls read with standard input, after checking that the caller is authorized and that there is a leader.
+// readInput passes standard input to the callback, after checking that the caller is authorized and that there is a
+// leader.
 func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 	ctx := cmd.Context()
 	if err := c.checkBeforeInput(ctx); err != nil {

@@ -17,17 +17,17 @@ import (
 type keyJSON struct {
 	Key      id.Fingerprint `json:"key"`
 	First    bool           `json:"first"` // the user's identity is derived from this key
-	Added    timestamp      `json:"added"` // null for the first key
-	Used     timestamp      `json:"used"`  // the last login; null if the cluster does not know it
+	Added    timestamp      `json:"added"` // when the key was added; null for the user's first key
+	Used     timestamp      `json:"used"`  // time of the key's last login; null if unknown
 	Sessions int            `json:"sessions"`
 }
 
 // changedKeyJSON is the output of `key add` and `key remove`.
 type changedKeyJSON struct {
-	Nick     nullString     `json:"nick"`
-	Identity id.Identity    `json:"identity"`
-	Key      id.Fingerprint `json:"key"`
-	Ended    int            `json:"sessions_ended"`
+	Nick          nullString     `json:"nick"`
+	Identity      id.Identity    `json:"identity"`
+	Key           id.Fingerprint `json:"key"`
+	SessionsEnded int            `json:"sessions_ended"`
 }
 
 const userArgHelp = "\n\nNAME is a name or a key of the person. A name that is not in use means its last owner."
@@ -117,7 +117,7 @@ func (c *call) runKeyRemove(cmd *cobra.Command, args []string) error {
 }
 
 // changeKey implements `key add` and `key remove`. It proposes the command that newProposal builds. It then prints
-// the message and the number of ended sessions that summarize returns.
+// the result, using the message and the number of ended sessions from the summarize callback.
 func (c *call) changeKey(
 	cmd *cobra.Command, args []string, newProposal func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command, summarize func(resolvedTarget, id.Fingerprint) (string, int),
 ) error {

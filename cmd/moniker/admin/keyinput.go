@@ -39,8 +39,7 @@ func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
 	return text, err
 }
 
-// readList reads r and returns its text and the items that parse finds in it. It returns an error if there are no
-// items.
+// readList reads r and returns its text and the parsed items. It returns an error if there are no items.
 func readList[T any](r io.Reader, name string, parse func(string) ([]T, error)) (string, []T, error) {
 	text, err := plain.ReadList(r, pubkey.MaxInput)
 	if err != nil {

@@ -30,7 +30,7 @@ type keyList struct {
 
 	// warnings returns warnings about changes that affect keys other than those the operator named, or that do not
 	// have the expected effect.
-	warnings func(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) []string
+	warnings func(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) []string
 }
 
 // entryForKey returns the identity under which a key is or would be listed.
@@ -96,7 +96,7 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON,
 	for _, k := range keys {
 		key := k.In(s)
 		who, valid := s.Keys().Who(key)
-		if !valid && (who != key.Own() || l.isPerKey(s)) { // a user's first key identifies the user even after it is removed
+		if !valid && (who != key.Own() || l.isPerKey(s)) { // a user's first key still identifies the user after that key is removed
 			return nil, answerToError(fsm.Answer{Code: fsm.KeyDenied}, shortKey(key))
 		}
 		ch, shared := first[l.entryForKey(s, key)]
@@ -204,19 +204,19 @@ func (c *call) removeKeysCommand(l keyList, short string) *cobra.Command {
 	return cmd
 }
 
-// updateKeyList applies and prints the changes that plan returns. If a single key was given as an argument, the
-// change is printed only at a terminal, because scripts expect no output in that case.
+// updateKeyList applies and prints the changes that the plan callback returns. If a single key was given as an
+// argument, the change is printed only at a terminal, because scripts expect no output in that case.
 func (c *call) updateKeyList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
 	var changes []changeJSON
 	var warnings []string
 	var refused error
 	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		changes, refused = plan(s, keys)
-		named := map[id.Fingerprint]bool{}
+		givenKeys := map[id.Fingerprint]bool{}
 		for _, k := range keys {
-			named[k.In(s)] = true
+			givenKeys[k.In(s)] = true
 		}
-		warnings = l.warnings(s, named, changes)
+		warnings = l.warnings(s, givenKeys, changes)
 	}); err != nil {
 		return err
 	}

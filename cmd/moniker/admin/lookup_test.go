@@ -66,7 +66,7 @@ func TestBanOfUnusedNickTargetsLastOwner(t *testing.T) {
 	expectExactOutput(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
 }
 
-func TestWatchWarnsAboutLookAlikeName(t *testing.T) {
+func TestWatchWarnsOfLookalikeNick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.restartNode1()

@@ -43,7 +43,7 @@ func TestBanWithAddressFlagBansUserAndAddresses(t *testing.T) {
 	expectExactOutput(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n", "This is a ban without an end.\nNo address of SHA256:nnnnnnnn is known.\n")
 }
 
-func TestNickRefuseAndPermit(t *testing.T) {
+func TestOperatorCanBlockAndUnblockNicks(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
 	expectExactOutput(t, f.run(0, "nick refuse a1ice"), 0, "Nobody can take the name a1ice.\n", "")
 	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "Nobody can take the name carol.\n", "carol has an owner, who keeps it.\n  To change that: moniker admin nick rename carol NEW\n")

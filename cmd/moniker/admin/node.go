@@ -22,15 +22,15 @@ import (
 
 // memberJSON is a node of the cluster.
 type memberJSON struct {
-	Name    string     `json:"name"`
-	ID      id.Node    `json:"id"`
-	Role    string     `json:"role"`
-	Version uint64     `json:"version"` // highest feature level that the node supports
-	SSH     nullString `json:"ssh"`
-	Peer    string     `json:"peer"`
-	Since   timestamp  `json:"since"`
-	Release nullString `json:"release"`    // null if it is not known
-	Behind  bool       `json:"holds_back"` // another node supports a higher feature level
+	Name          string     `json:"name"`
+	ID            id.Node    `json:"id"`
+	Role          string     `json:"role"`
+	Version       uint64     `json:"version"` // highest feature level that the node supports
+	SSH           nullString `json:"ssh"`
+	Peer          string     `json:"peer"`
+	Since         timestamp  `json:"since"`
+	Release       nullString `json:"release"`    // the node's release version; null if unknown
+	BlocksUpgrade bool       `json:"holds_back"` // this node supports a lower feature level than some other node
 }
 
 func (c *call) nodeCommand() *cobra.Command {
@@ -76,7 +76,7 @@ func (c *call) runNodeList(cmd *cobra.Command, _ []string) error {
 	for i := range nodes {
 		for _, n := range s.Nodes {
 			if n.ID == nodes[i].ID {
-				nodes[i].Release, nodes[i].Behind = nullString(n.Release), n.Knows < newest
+				nodes[i].Release, nodes[i].BlocksUpgrade = nullString(n.Release), n.Knows < newest
 			}
 		}
 	}
@@ -160,7 +160,7 @@ func (c *call) wouldHoldLastArchive(s cluster.Status, removed id.Node) bool {
 }
 
 // checkCanRemoveNode returns an error if the node is the leader, is needed for a quorum, or is the only one with the
-// CA key. Unless runArchiveAcceptLoss is set, it also fails if the node may have the only copy of some messages.
+// CA key. Unless --accept-loss is set, it also fails if the node may have the only copy of some messages.
 func (c *call) checkCanRemoveNode(s cluster.Status, node id.Node, name string, acceptLoss bool) error {
 	err := cmp.Or(c.checkNotLeader(s, string(node)), checkQuorumRemains(s, node, "removing "+name), checkCAKeyRemains(s, node))
 	if err != nil || acceptLoss || len(s.OnlyOn(node)) == 0 {

@@ -45,10 +45,10 @@ func (c *call) operatorCommand() *cobra.Command {
 
 // operatorWarnings returns a warning for each additional key of a new operator that the allowlist was blocking, such
 // as a lost key. Those keys can log in once their user is an operator.
-func operatorWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
+func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
 		for _, k := range s.Keys().Of(ch.Identity) {
-			if !ch.shared && !named[k.Print] && s.UnlistedKey(k.Print) {
+			if !ch.shared && !givenKeys[k.Print] && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
 					"To lock it out: moniker admin key remove NAME KEY", k.Print, userLabel(s, ch.Identity)))
 			}

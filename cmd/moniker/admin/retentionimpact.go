@@ -77,8 +77,8 @@ func (c *call) sizeLimitImpact(ctx context.Context, limit int64) retentionImpact
 	return retentionImpact{int(n), ", first those of closed rooms, then the oldest of the largest places", cmp.Or(gap, err)}
 }
 
-// countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history.
-// erases is false if the setting is not such a limit, or if the archive retains the messages.
+// countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history. The
+// boolean result is false if the setting is not such a limit, or if the archive retains the messages.
 func countOverMemoryLimit(s *fsm.State, name setting.Name, limit int64) (n int64, erases bool) {
 	perPlace := name == setting.LimitRoomMessages || name == setting.LimitRoomBytes
 	inBytes := name == setting.LimitRoomBytes || name == setting.LimitAllBytes

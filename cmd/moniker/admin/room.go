@@ -28,17 +28,17 @@ import (
 
 // roomJSON is a room.
 type roomJSON struct {
-	Room     string     `json:"room"`
-	Members  int        `json:"members"`
-	Messages int        `json:"messages"`
-	Since    timestamp  `json:"since"`
-	Private  bool       `json:"private"`
-	ReadOnly bool       `json:"read_only"` // only room operators can post
-	Slow     *int64     `json:"slow_ms"`   // minimum interval between a user's messages; null if unlimited
-	Topic    nullString `json:"topic"`
+	Room           string     `json:"room"`
+	Members        int        `json:"members"`
+	Messages       int        `json:"messages"`
+	Since          timestamp  `json:"since"`
+	Private        bool       `json:"private"`
+	ReadOnly       bool       `json:"read_only"` // only room operators can post
+	SlowModeMillis *int64     `json:"slow_ms"`   // minimum interval between a user's messages; null if unlimited
+	Topic          nullString `json:"topic"`
 
-	Keeps  *int64 `json:"keeps_ms"` // retention period; 0 retains nothing, and null uses the cluster's
-	Closed bool   `json:"closed"`   // the room exists only in the archive
+	RetentionMillis *int64 `json:"keeps_ms"` // retention period; 0 retains no messages, and null means that the cluster's period applies
+	Closed          bool   `json:"closed"`   // the room exists only in the archive
 	// Archived is the number of archived messages, including those of closed rooms with the same name. It is null if
 	// the archive is missing or incomplete.
 	Archived      *int64 `json:"archived"`
@@ -47,10 +47,10 @@ type roomJSON struct {
 
 // retentionPeriod returns the room's retention period in the encoding that room.Room uses.
 func (r roomJSON) retentionPeriod() id.Duration {
-	if r.Keeps == nil {
+	if r.RetentionMillis == nil {
 		return 0
 	}
-	return cmp.Or(id.Duration(*r.Keeps)*id.Millisecond, room.KeepsNothing)
+	return cmp.Or(id.Duration(*r.RetentionMillis)*id.Millisecond, room.KeepsNothing)
 }
 
 func (r *roomJSON) setArchiveUsage(u archival.Usage) {
@@ -123,10 +123,10 @@ func roomColumns(closed, archived bool) []column[roomJSON] {
 		{title: "MESSAGES", right: true, hidden: closed, cell: func(r roomJSON) string { return render.Thousands(int64(r.Messages)) }},
 		{title: "PRIVATE", hidden: closed, cell: func(r roomJSON) string { return yesNo(r.Private) }},
 		{title: "SLOW", hidden: closed, cell: func(r roomJSON) string {
-			if r.Slow == nil {
+			if r.SlowModeMillis == nil {
 				return "-"
 			}
-			return formatTimeLeft(*r.Slow)
+			return formatTimeLeft(*r.SlowModeMillis)
 		}},
 		{title: "ARCHIVED", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.Archived) }},
 		{title: "BYTES", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.ArchivedBytes) }},
@@ -138,10 +138,10 @@ func roomToJSON(s *fsm.State, r room.Room) roomJSON {
 	r.Keeps = min(r.Keeps, s.Retention().Longest())
 	j := roomJSON{
 		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)),
-		Since: timestamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: nullString(r.Topic.Text), Keeps: record.KeepsOf(r),
+		Since: timestamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: nullString(r.Topic.Text), RetentionMillis: record.KeepsOf(r),
 	}
 	if r.Slow > 0 {
-		j.Slow = new(r.Slow.Milliseconds())
+		j.SlowModeMillis = new(r.Slow.Milliseconds())
 	}
 	return j
 }
@@ -241,10 +241,10 @@ func describeRoom(r roomDetailsJSON, now timestamp, width int) string {
 	if r.ReadOnly {
 		out += "; read-only"
 	}
-	if r.Slow != nil {
-		out += "; slow: " + formatTimeLeft(*r.Slow) + " between two messages of a user"
+	if r.SlowModeMillis != nil {
+		out += "; slow: " + formatTimeLeft(*r.SlowModeMillis) + " between two messages of a user"
 	}
-	if r.Keeps != nil {
+	if r.RetentionMillis != nil {
 		out += "; " + describeRoomRetention(r.retentionPeriod())
 	}
 	out += "\n"

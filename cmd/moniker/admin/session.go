@@ -18,16 +18,16 @@ import (
 
 // sessionJSON is a session.
 type sessionJSON struct {
-	ID       string         `json:"id"`
-	Nick     string         `json:"nick"`
-	Identity id.Identity    `json:"identity"`
-	Key      id.Fingerprint `json:"key"` // the identity's key that this session logged in with
-	Node     string         `json:"node"`
-	Since    timestamp      `json:"since"`
-	Heard    int64          `json:"last_heard_ms"`
-	Away     *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
-	Address  nullString     `json:"address"` // the client's remote address; null if unknown
-	Purpose  nullString     `json:"purpose"` // terminal, pipe, command or bot; null if the session began below feature level 3
+	ID              string         `json:"id"`
+	Nick            string         `json:"nick"`
+	Identity        id.Identity    `json:"identity"`
+	Key             id.Fingerprint `json:"key"` // the identity's key that this session logged in with
+	Node            string         `json:"node"`
+	Since           timestamp      `json:"since"`
+	LastHeardMillis int64          `json:"last_heard_ms"`
+	Away            *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
+	Address         nullString     `json:"address"` // the client's remote address; null if unknown
+	Purpose         nullString     `json:"purpose"` // terminal, pipe, command or bot; null if the session began below feature level 3
 }
 
 func (c *call) sessionCommand() *cobra.Command {
@@ -57,7 +57,7 @@ func (c *call) runSessionList(cmd *cobra.Command, _ []string) error {
 		{title: "NAME", cell: func(s sessionJSON) string { return s.Nick }},
 		{title: "NODE", cell: func(s sessionJSON) string { return s.Node }},
 		{title: "SINCE (UTC)", cell: func(s sessionJSON) string { return s.Since.format(now) }},
-		{title: "LAST HEARD", cell: func(s sessionJSON) string { return formatMillis(s.Heard) + " ago" }},
+		{title: "LAST HEARD", cell: func(s sessionJSON) string { return formatMillis(s.LastHeardMillis) + " ago" }},
 		{title: "ADDRESS", cell: func(s sessionJSON) string { return s.Address.orDash() }},
 		{title: "KEY", cell: func(s sessionJSON) string { return shortKey(s.Key) }},
 		{title: "AWAY", cell: func(s sessionJSON) string {
@@ -80,7 +80,7 @@ func sessionToJSON(s *fsm.State, row lease.Session) sessionJSON {
 	}
 	return sessionJSON{
 		ID: sessionID(s, row.ID), Nick: s.Lease().Name(row.Nick).Display, Identity: row.Identity, Key: row.Print(),
-		Node: nodeName(s, row.ID.Incarnation), Since: timestamp(row.Wall), Heard: millisUntil(s.Time(), heard), Away: away,
+		Node: nodeName(s, row.ID.Incarnation), Since: timestamp(row.Wall), LastHeardMillis: millisUntil(s.Time(), heard), Away: away,
 		Address: nullString(s.Origins().Of(row.Identity).Address(row.ID)), Purpose: nullString(row.For.String()),
 	}
 }

@@ -206,8 +206,8 @@ func describeSetting(d setting.Definition, value int64) string {
 	return render.Thousands(value)
 }
 
-// findSetting returns the definition of a setting. If there is no such setting, the error suggests those that end in
-// "." + name.
+// findSetting returns the definition of a setting. If there is no such setting, the error suggests settings whose
+// dotted names end with the given name.
 func findSetting(name string) (setting.Definition, error) {
 	if d, ok := setting.Define(setting.Name(name)); ok {
 		return d, nil

@@ -23,32 +23,32 @@ import (
 
 // statusJSON is the output of `status`.
 type statusJSON struct {
-	Leader string           `json:"leader"`
-	Term   uint64           `json:"term"`
-	Quorum bool             `json:"quorum"`
-	Time   int64            `json:"cluster_time_ms"`
-	Nodes  []nodeStatusJSON `json:"nodes"`
-	Level  uint64           `json:"feature_level"`
-	Next   uint64           `json:"possible_feature_level"` // highest feature level that all nodes support
-	Behind []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
-	Slow   *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
+	Leader          string           `json:"leader"`
+	Term            uint64           `json:"term"`
+	Quorum          bool             `json:"quorum"`
+	Time            int64            `json:"cluster_time_ms"`
+	Nodes           []nodeStatusJSON `json:"nodes"`
+	Level           uint64           `json:"feature_level"`
+	SupportedLevel  uint64           `json:"possible_feature_level"` // highest feature level that all nodes support
+	UpgradeBlockers []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
+	Bottleneck      *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // quorum is lost, or a voter is not serving, lags, has an incomplete or failing archive, or is low on disk
+	Degraded bool `json:"degraded"` // true if quorum is lost or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
 
-	Refuses bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
+	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 
-	Waits   string               `json:"waits_for_leader,omitempty"` // why the queried node has no leader
-	Awaits  string               `json:"admits_no_users,omitempty"`  // why the queried node does not admit users yet
-	Cluster string               `json:"cluster_id,omitempty"`
-	Caller  *foreignCallerJSON   `json:"other_cluster_calls,omitempty"`     // a node of another cluster that recently dialled this node
-	Taken   []foreignAddressJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
+	NoLeaderReason     string               `json:"waits_for_leader,omitempty"` // why the queried node has no leader
+	NotAdmittingReason string               `json:"admits_no_users,omitempty"`  // why the queried node does not admit users yet
+	Cluster            string               `json:"cluster_id,omitempty"`
+	ForeignCaller      *foreignCallerJSON   `json:"other_cluster_calls,omitempty"`     // a node of another cluster that recently dialled this node
+	ForeignAddresses   []foreignAddressJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
 
 	ErasedBySize erasedBySizeJSON `json:"erased_by_size,omitzero"`
 }
 
 type foreignCallerJSON struct {
 	From    string     `json:"from"`
-	Cluster nullString `json:"cluster_id"` // null if it is not known
+	Cluster nullString `json:"cluster_id"` // ID of the caller's cluster; null if unknown
 }
 
 type foreignAddressJSON struct {
@@ -58,48 +58,48 @@ type foreignAddressJSON struct {
 }
 
 type bottleneckJSON struct {
-	Node string `json:"node"`
-	What string `json:"what"` // disk or link
-	Took int64  `json:"ms"`
+	Node     string `json:"node"`
+	Resource string `json:"what"` // the slow resource, either "disk" or "link"
+	Took     int64  `json:"ms"`
 }
 
 type nodeStatusJSON struct {
-	Name      string     `json:"name"`
-	ID        id.Node    `json:"id"`
-	Leader    bool       `json:"leader"`
-	Voter     bool       `json:"voter"`
-	Leaving   bool       `json:"leaving,omitempty"`
-	Reachable bool       `json:"reachable"`
-	Applied   *uint64    `json:"applied_index"`
-	Sessions  *int       `json:"sessions"`
-	SSH       string     `json:"ssh"`
-	Peer      string     `json:"peer"`
-	Release   nullString `json:"release"`             // null if it is not known
-	Knows     uint64     `json:"known_feature_level"` // highest feature level that the node supports; 0 if it has never run
-	Ahead     int64      `json:"clock_ahead_ms"`      // clock offset from the other nodes; 0 if unknown
-	Lag       int64      `json:"lag_ms"`              // 0 if it is not known
-	Stale     bool       `json:"stale_configuration,omitempty"`
+	Name             string     `json:"name"`
+	ID               id.Node    `json:"id"`
+	Leader           bool       `json:"leader"`
+	Voter            bool       `json:"voter"`
+	Leaving          bool       `json:"leaving,omitempty"`
+	Reachable        bool       `json:"reachable"`
+	Applied          *uint64    `json:"applied_index"`
+	Sessions         *int       `json:"sessions"`
+	SSH              string     `json:"ssh"`
+	Peer             string     `json:"peer"`
+	Release          nullString `json:"release"`             // the node's release version; null if unknown
+	SupportedLevel   uint64     `json:"known_feature_level"` // highest feature level that the node supports; 0 if it has never run
+	ClockAheadMillis int64      `json:"clock_ahead_ms"`      // clock offset from the other nodes; 0 if unknown
+	Lag              int64      `json:"lag_ms"`              // replication lag in milliseconds; 0 if unknown
+	Stale            bool       `json:"stale_configuration,omitempty"`
 
 	NotServing string `json:"not_serving,omitempty"` // why a reachable node does not accept messages
 
-	Disk *diskJSON `json:"disk,omitempty"` // omitted if unknown
+	Disk *diskJSON `json:"disk,omitempty"` // the node's disk usage; omitted if unknown
 
-	ErasedSince   timestamp `json:"erased_text_since"` // null if the node is unreachable or has no erased text on disk
+	ErasedSince   timestamp `json:"erased_text_since"` // time since which erased text may remain on disk; null if there is none or the node is unreachable
 	ErasedOverdue bool      `json:"erased_text_overdue,omitempty"`
 
 	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable, and below feature level 3
 }
 
 type archiveJSON struct {
-	Messages  int64       `json:"messages"`
-	Bytes     int64       `json:"file_bytes"`
-	Unindexed int64       `json:"unindexed"`
-	Queued    uint64      `json:"queue_percent"`
-	Complete  bool        `json:"complete"` // the archive has neither gaps nor holes
-	Gaps      []rangeJSON `json:"gaps"`     // missing ranges that may contain erasures, so older messages are hidden
-	Lost      []rangeJSON `json:"lost"`     // ranges whose loss an operator accepted
-	Waits     nullString  `json:"waits"`    // why backfilling is blocked; null if it is not
-	Trouble   nullString  `json:"trouble"`  // the error that prevents writing the archive; null if none
+	Messages           int64       `json:"messages"`
+	Bytes              int64       `json:"file_bytes"`
+	Unindexed          int64       `json:"unindexed"`
+	Queued             uint64      `json:"queue_percent"`
+	Complete           bool        `json:"complete"` // the archive has neither gaps nor holes
+	Gaps               []rangeJSON `json:"gaps"`     // missing log ranges; messages older than a gap are hidden, because the gap may contain their erasure
+	Lost               []rangeJSON `json:"lost"`     // ranges whose loss an operator accepted
+	BackfillWaitReason nullString  `json:"waits"`    // why backfilling is blocked; null if it is not
+	WriteError         nullString  `json:"trouble"`  // the error that prevents writing the archive; null if none
 
 	Holes      []rangeJSON `json:"holes"`      // ranges with damaged messages; unlike gaps, they do not hide older messages
 	Unfillable []rangeJSON `json:"unfillable"` // the part of the gaps and holes that no member has
@@ -107,7 +107,7 @@ type archiveJSON struct {
 
 func archiveToJSON(a cluster.ArchiveReport) *archiveJSON {
 	return &archiveJSON{
-		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), Waits: nullString(a.Waits), Trouble: nullString(a.Trouble),
+		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), BackfillWaitReason: nullString(a.Waits), WriteError: nullString(a.Trouble),
 		Gaps: rangesToJSON(a.Gaps), Lost: rangesToJSON(a.Lost), Holes: rangesToJSON(a.Holes), Unfillable: rangesToJSON(a.Unfillable),
 	}
 }
@@ -250,29 +250,29 @@ func statusToJSON(s cluster.Status) statusJSON {
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
-		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits, Awaits: s.Awaits,
-		Degraded: !s.Quorum || len(s.Degraded()) > 0, Refuses: s.RefusesMessages,
+		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
+		Degraded: !s.Quorum || len(s.Degraded()) > 0, RejectsMessages: s.RefusesMessages,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {
-		out.Caller = &foreignCallerJSON{c.Host, nullString(c.Cluster)}
+		out.ForeignCaller = &foreignCallerJSON{c.Host, nullString(c.Cluster)}
 	}
 	for _, t := range s.Others.Taken {
-		out.Taken = append(out.Taken, foreignAddressJSON{t.Node, t.Addr, t.Cluster})
+		out.ForeignAddresses = append(out.ForeignAddresses, foreignAddressJSON{t.Node, t.Addr, t.Cluster})
 	}
 	if s.Slow != nil {
-		out.Slow = &bottleneckJSON{Node: s.Slow.Node, What: "disk", Took: s.Slow.Took.Milliseconds()}
+		out.Bottleneck = &bottleneckJSON{Node: s.Slow.Node, Resource: "disk", Took: s.Slow.Took.Milliseconds()}
 		if s.Slow.Link {
-			out.Slow.What = "link"
+			out.Bottleneck.Resource = "link"
 		}
 	}
 	for _, n := range behind {
-		out.Behind = append(out.Behind, n.Name)
+		out.UpgradeBlockers = append(out.UpgradeBlockers, n.Name)
 	}
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: nullString(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
+			Release: nullString(n.Release), SupportedLevel: n.Knows, ClockAheadMillis: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 			Disk: diskToJSON(n.Disk),
 		}
 		if !n.ErasedSince.IsZero() {

@@ -15,7 +15,7 @@ type diskJSON struct {
 	Free    int64 `json:"free_bytes"`
 	Reserve int64 `json:"reserve_bytes"`
 	Low     bool  `json:"low"`
-	Full    bool  `json:"full"` // only the reserve is left
+	Full    bool  `json:"full"` // only the reserved space is still free
 }
 
 // diskToJSON converts disk usage to its JSON form. It returns nil if the usage is unknown.

@@ -123,7 +123,7 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User) (plan team.
 			refused = answerToError(answer, "")
 			return
 		}
-		plan, refused = team.NewPlan(s, users, team.Caller{Who: c.Who, Key: c.Key, Yes: c.yes})
+		plan, refused = team.NewPlan(s, users, team.Caller{Identity: c.Who, Key: c.Key, Yes: c.yes})
 	})
 	return plan, cmp.Or(err, withNothingChangedHint(refused))
 }

@@ -24,7 +24,7 @@ type tokenJSON struct {
 	Expires int64      `json:"expires_in_ms"`
 	By      nullString `json:"by"`
 	Since   timestamp  `json:"since"`
-	Used    nullString `json:"used_by"`
+	UsedBy  nullString `json:"used_by"`
 }
 
 // tokenCreateJSON is the output of `token create`. It is the only output that includes the token's secret.
@@ -105,7 +105,7 @@ func (c *call) runTokenList(cmd *cobra.Command, _ []string) error {
 				used = nullString(m.Name)
 			}
 			tokens = append(tokens, tokenJSON{
-				ID: k.ID, Role: roleName(k.Role), Expires: millisUntil(k.Expires, s.Time()), By: nullString(k.By), Since: timestamp(k.Wall), Used: used,
+				ID: k.ID, Role: roleName(k.Role), Expires: millisUntil(k.Expires, s.Time()), By: nullString(k.By), Since: timestamp(k.Wall), UsedBy: used,
 			})
 		}
 	})
@@ -116,18 +116,18 @@ func (c *call) runTokenList(cmd *cobra.Command, _ []string) error {
 		{title: "TOKEN", cell: func(k tokenJSON) string { return k.ID }},
 		{title: "ROLE", cell: func(k tokenJSON) string { return k.Role }},
 		{title: "LEFT", cell: func(k tokenJSON) string { return formatTimeLeft(k.Expires) }},
-		{title: "USED BY", cell: func(k tokenJSON) string { return k.Used.orDash() }},
+		{title: "USED BY", cell: func(k tokenJSON) string { return k.UsedBy.orDash() }},
 		{title: "BY", cell: func(k tokenJSON) string { return formatActor(k.By) }},
 	})
 }
 
 // secretJSON describes the secret that the nodes share.
 type secretJSON struct {
-	State       string     `json:"state"`            // registered, revoked or none
-	Fingerprint nullString `json:"fingerprint"`      // null unless State is registered
-	Since       *timestamp `json:"since"`            // null if State is none
-	OfNode      nullString `json:"node_fingerprint"` // fingerprint of the queried node's own secret; null if it has none
-	Barred      []string   `json:"barred_nodes"`
+	State           string     `json:"state"`            // "registered", "revoked" or "none"
+	Fingerprint     nullString `json:"fingerprint"`      // fingerprint of the cluster's secret; null unless the state is "registered"
+	Since           *timestamp `json:"since"`            // when the secret was registered or revoked; null if the state is "none"
+	NodeFingerprint nullString `json:"node_fingerprint"` // fingerprint of the queried node's own secret; null if it has none
+	BannedNodes     []string   `json:"barred_nodes"`
 }
 
 func (c *call) secretCommand() *cobra.Command {
@@ -166,13 +166,13 @@ func (c *call) changeJoinSecret(cmd *cobra.Command, change fsm.Command, subject,
 }
 
 func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
-	j := secretJSON{State: "none", OfNode: nullString(c.config.Secret), Barred: []string{}}
+	j := secretJSON{State: "none", NodeFingerprint: nullString(c.config.Secret), BannedNodes: []string{}}
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		if secret, had := s.Members().Secret(); had {
 			j.State = "registered"
 			j.Fingerprint = nullString(secret.Fingerprint)
 			j.Since = new(timestamp(secret.Wall))
-			j.Barred = append(j.Barred, secret.Barred...)
+			j.BannedNodes = append(j.BannedNodes, secret.Barred...)
 			if secret.Fingerprint == "" {
 				j.State = "revoked"
 			}
@@ -182,7 +182,7 @@ func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	own := "another secret"
-	switch j.OfNode {
+	switch j.NodeFingerprint {
 	case "":
 		own = "no secret"
 	case j.Fingerprint:
@@ -195,7 +195,7 @@ func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
 	return showTable(c, j, []secretJSON{j}, []column[secretJSON]{
 		{title: "SECRET", cell: func(s secretJSON) string { return s.State }},
 		{title: "THIS NODE HAS", cell: func(secretJSON) string { return own }},
-		{title: "REMOVED NAMES", cell: func(s secretJSON) string { return cmp.Or(strings.Join(s.Barred, ", "), "-") }},
+		{title: "REMOVED NAMES", cell: func(s secretJSON) string { return cmp.Or(strings.Join(s.BannedNodes, ", "), "-") }},
 		{title: "FINGERPRINT", cell: func(s secretJSON) string { return s.Fingerprint.orDash() }},
 	})
 }

@@ -20,8 +20,8 @@ import (
 
 // upgradeJSON is the output of `upgrade`. The two levels are equal if there was nothing to do.
 type upgradeJSON struct {
-	Was uint64 `json:"was_feature_level"`
-	Is  uint64 `json:"feature_level"`
+	OldLevel uint64 `json:"was_feature_level"`
+	NewLevel uint64 `json:"feature_level"`
 }
 
 // upgradeCommand returns the command that finalizes an upgrade by raising the feature level. Older releases cannot
@@ -46,7 +46,7 @@ func (c *call) upgradeCommand() *cobra.Command {
 		defer c.warnIfSizeLimitInherited()
 		switch {
 		case c.json:
-			return c.showJSON(upgradeJSON{Was: s.Level, Is: possible})
+			return c.showJSON(upgradeJSON{OldLevel: s.Level, NewLevel: possible})
 		case possible > s.Level:
 			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
 		default:

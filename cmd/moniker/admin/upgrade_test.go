@@ -81,7 +81,7 @@ func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if j := statusToJSON(f.status); j.Level != 1 || j.Next != 1 || len(j.Behind) != 1 || j.Behind[0] != "n3" {
+	if j := statusToJSON(f.status); j.Level != 1 || j.SupportedLevel != 1 || len(j.UpgradeBlockers) != 1 || j.UpgradeBlockers[0] != "n3" {
 		t.Errorf("as JSON it is %+v", j)
 	}
 }

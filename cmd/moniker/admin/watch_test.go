@@ -138,7 +138,7 @@ func publishSampleEvents(f *fakeCluster) {
 	synctest.Wait()
 }
 
-func TestWatchShowsOwnership(t *testing.T) {
+func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
@@ -263,7 +263,7 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 		objects := f.startWatch(f.commands(), Request{}, "bob --json")
 		f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: carol, Nick: testNick("bob")})
 		alices, bobs := id.Session{Incarnation: inc2, Number: 0xc1}, id.Session{Incarnation: inc3, Number: 1}
-		f.mustApply(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}}) // alice is its operator
+		f.mustApply(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}}) // alice becomes the room's operator
 		f.mustApply(inc3, fsm.Join{Session: bobs, Token: 3, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 		f.mustApply(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "one"})
 		f.mustApply(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "two"})
@@ -301,7 +301,7 @@ func TestWatchFiltersByNick(t *testing.T) {
 	})
 }
 
-func TestWatchAsJSON(t *testing.T) {
+func TestWatchPrintsEventsAsJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)

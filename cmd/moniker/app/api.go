@@ -7,7 +7,7 @@ import (
 	"moniker/transport"
 )
 
-// Streams are the standard streams of the process: In, Out and Err.
+// Streams holds the standard input, output and error streams of the process.
 type Streams = stdio.Streams
 
 // PaceCollector tunes the garbage collector's target percentage to the memory in use, immediately and after each
@@ -21,9 +21,9 @@ type Config config.Config
 // Validate returns an error if an option is invalid. It has no side effects.
 func (c Config) Validate() error { return config.Config(c).Validate() }
 
-// Token returns a function that reads the join token. The value argument comes from --token and is @FILE, or - for
-// standard input. If it is empty, Token uses the environment argument, which is the token itself or @FILE. Token
-// returns nil if both are empty.
+// Token returns a function that reads the join token. The first argument is the value of --token, which is @FILE or
+// "-" for standard input. If it is empty, Token falls back to the value from the environment, which is the token
+// itself or @FILE. Token returns nil if both are empty.
 func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
 	return config.NewTokenLoader(value, environment, read)
 }

@@ -114,7 +114,7 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLoss(t *testing.T) {
 	first, _ := startNodeWithMessages(t)
 	all := newPeerConfigs(t, 3)
 	n1, n2, n3 := all[0], all[1], all[2]
-	old, _ := restoreBackup(t, mustRunAdmin(t, first, "backup")) // after a restore, the messages are in no Raft log
+	old, _ := restoreBackup(t, mustRunAdmin(t, first, "backup")) // after a restore, the messages cannot be replayed from any Raft log
 	n1.Dir, n1.Name = old.Dir, old.Name
 	stops := startAllAndWait(t, n1, n2, n3)
 	stopAndWipeNode(t, n3, stops[2])

@@ -55,7 +55,7 @@ func writeTempFile(t *testing.T, data string) string {
 	return path
 }
 
-func TestAncestorClusterBackupFillsArchiveGapOnJoinedNode(t *testing.T) {
+func TestJoinedNodeFillsArchiveGapFromAncestorClusterBackup(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	fullBackup := mustRunAdmin(t, first, "backup")
@@ -87,7 +87,7 @@ func TestCorruptMessageIsRepairedFromBackupOverSSH(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	runOverSSH(t, first, "alice", "", "zebrafish\n"+strings.Repeat("a line\n", 29))
-	c, _ := restoreBackup(t, mustRunAdmin(t, first, "backup")) // after a restore, the message is in no Raft log
+	c, _ := restoreBackup(t, mustRunAdmin(t, first, "backup")) // after a restore, the message cannot be replayed from any Raft log
 	_, stop := startAndWait(t, c)
 	mustRunAdmin(t, c, "operator", "add", ssh.FingerprintSHA256(rig.Key("alice").PublicKey()))
 	fullBackup := mustRunAdmin(t, c, "backup")
@@ -111,7 +111,7 @@ func replaceInArchive(t *testing.T, c Config, old, with string) {
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(data), old, with)), 0o600))
 }
 
-func TestEarlierBackupBackfillsClusterRestoredWithoutArchive(t *testing.T) {
+func TestClusterRestoredWithoutArchiveCanBackfillFromEarlierBackup(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	fullBackup := writeTempFile(t, mustRunAdmin(t, first, "backup"))

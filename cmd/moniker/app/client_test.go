@@ -18,7 +18,7 @@ type diskFullWriter struct{}
 
 func (diskFullWriter) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
-func TestExitStatusWhenStdoutWriteFails(t *testing.T) {
+func TestStdoutWriteFailureIsReported(t *testing.T) {
 	dir := t.TempDir()
 	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 		io.WriteString(r.Stdout, "the answer\n")

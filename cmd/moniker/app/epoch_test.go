@@ -115,7 +115,7 @@ func TestRestoreRejectsInvalidBackupOrDataDir(t *testing.T) {
 	wantUsageError(t, "--dir is missing.\n", "restore", "--from", good)
 }
 
-func TestBackupToStdoutRestoresFromStdin(t *testing.T) {
+func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
@@ -126,7 +126,7 @@ func TestBackupToStdoutRestoresFromStdin(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 { // as with 2>&1
+	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 { // stdout and stderr share one file, as with 2>&1
 		t.Fatalf("exit status %d", exit)
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {

@@ -25,7 +25,7 @@ type stateOnlyNode struct {
 func (n stateOnlyNode) View(f func(*fsm.State)) { f(n.s) }
 
 // A demo's ssh_config selects keys by SSH login name, which may differ from the user's current nickname.
-func TestSSHCommandsForOtherNodes(t *testing.T) {
+func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 	log := memlog.New(time.UnixMicro(0))
 	apply := func(from id.Incarnation, c fsm.Command) {
 		t.Helper()

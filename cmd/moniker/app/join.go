@@ -22,7 +22,7 @@ import (
 type enroller struct {
 	config     config.Config
 	dir        *folder.Folder
-	prevRecord folder.Record // the record from the previous start
+	prevRecord folder.Record // the node record (node.json) saved by the previous start
 	network    *boundNetwork
 	secret     config.SharedSecret
 	standby    *standbyNode

@@ -16,7 +16,7 @@ import (
 func logStyleFromConfig(c config.Config) nodelog.Style {
 	var prev folder.Record
 	if c.Dir != "" {
-		prev, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
+		prev, _, _ = folder.ReadRecord(c.Dir) // a read error is reported later, when the node starts
 	}
 	return nodelog.StyleFromRecord(c.EffectiveRecord(prev))
 }

@@ -103,7 +103,7 @@ func randomUint64() uint64 {
 }
 
 // saveAncestorClusters waits until the node is ready, and then records the clusters from which this cluster was
-// restored. Their backups can be used to backfill the archive.
+// restored. Backups of those clusters can be used to backfill the archive.
 func saveAncestorClusters(ctx context.Context, node *cluster.Node, p nodeDeps) {
 	if !waitForClose(ctx, node.Ready()) {
 		return

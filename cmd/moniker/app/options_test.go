@@ -280,7 +280,7 @@ func TestEmptyDirOptionDoesNotFallBackToDefaultDir(t *testing.T) {
 	dir := filepath.Join(data, "moniker", "node")
 	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
 	cmdtest.StartFakeNode(t, filepath.Dir(dir), "node", nil)
-	const wrong = "--ssh=?" // so that no node starts if the test fails
+	const wrong = "--ssh=?" // an invalid option, so that no node starts if the test fails
 	wantUsageError(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)

@@ -36,14 +36,14 @@ type nodeDeps struct {
 	folder          *folder.Folder
 	record          folder.Record
 	keys            folder.Keys
-	network         transport.Network // its Listen returns the listener for --peer
+	network         transport.Network // network between nodes; its Listen method returns the already open --peer listener
 	clock           cluster.Clock
-	ssh             net.Listener        // if nil, the listener is opened once the node admits users
+	ssh             net.Listener        // SSH listener; if nil, it is opened once the node admits users
 	secret          transport.JoinToken // the cluster's shared secret; may be zero
 	metrics         *metrics.Exporter
 	metricsListener net.Listener // nil unless --metrics is set
 	out             *nodelog.Reporter
-	log             hclog.Logger // same as out.Log
+	log             hclog.Logger // the node's logger; shorthand for out.Log
 	hints           []string     // addresses at which to look for other members
 
 	hostKeys *nodekeys.HostKeys
@@ -194,7 +194,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
-	backups := nodebackup.New(node, nodebackup.Config{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
+	backups := nodebackup.New(node, nodebackup.Config{DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
 	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().Stored(),
@@ -317,8 +317,8 @@ func waitForShutdown(wg *sync.WaitGroup) error {
 	}
 }
 
-// closeUnstartedNode closes the ports and stores of a node that never ran. It returns cause joined with any error
-// from closing.
+// closeUnstartedNode closes the ports and stores of a node that never ran. It returns the given error joined with any
+// error from closing.
 func closeUnstartedNode(node *cluster.Node, cause error) error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()

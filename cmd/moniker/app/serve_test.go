@@ -21,7 +21,7 @@ import (
 	"moniker/transport"
 )
 
-func TestServeInitJoinAndRestart(t *testing.T) {
+func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}

@@ -75,7 +75,7 @@ func initRefusedError(f *folder.Folder, r folder.Record, reason string) error {
 // created the node's cluster and no second member ever joined, because the operator evidently wants the node to join
 // the other cluster.
 type joinTargetCheck struct {
-	addrs      []string // empty if there is nothing left to check
+	addrs      []string // the --join addresses to query; empty once the check is complete
 	deps       nodeDeps
 	standalone bool // --init created the cluster, and it never had a second member
 }
@@ -90,7 +90,7 @@ func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joi
 	j.standalone = !p.record.Initialised
 	if p.record.Initialised {
 		stored, err := recovery.ReadStoppedNode(ctx, p.folder.Dir(), p.record, io.Discard)
-		j.standalone = err == nil && stored.NeverJoined // newNode reports the error
+		j.standalone = err == nil && stored.NeverJoined // a read error is reported later by newNode
 	}
 	if !j.standalone {
 		return j, nil

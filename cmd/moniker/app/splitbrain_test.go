@@ -157,7 +157,7 @@ func TestBothClustersWarnOfSplitBrain(t *testing.T) {
 	rig.Eventually(t, time.Minute, "the warning ends", func() bool { return !strings.Contains(mustRunAdmin(t, n2, "status"), "Warning") })
 }
 
-func TestStandaloneNodeExitsWhenJoinTargetsAnotherCluster(t *testing.T) {
+func TestStandaloneNodeExitsIfJoinAddressIsInAnotherCluster(t *testing.T) {
 	t.Parallel()
 	lone, other := newBootstrapConfig(t, "n1"), newBootstrapConfig(t, "n2")
 	_, stop := startAndWait(t, lone)
@@ -181,7 +181,7 @@ func TestStandaloneNodeExitsWhenJoinTargetsAnotherCluster(t *testing.T) {
 	}
 }
 
-func TestClusterMemberOnlyWarnsWhenJoinTargetsAnotherCluster(t *testing.T) {
+func TestClusterMemberOnlyWarnsIfJoinAddressIsInAnotherCluster(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	other := newBootstrapConfig(t, "x")

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	announceDelay = time.Second // suppresses messages about the brief waits of a normal start
+	announceDelay = time.Second // delay before the wait reason is announced, so that the brief waits of a normal start are not reported
 	warnInterval  = time.Minute
 )
 
@@ -29,7 +29,7 @@ const (
 type standbyNode struct {
 	name       string
 	out        *nodelog.Reporter
-	waitReason atomic.Value // holds a string
+	waitReason atomic.Value // a string that describes what the node is waiting for
 
 	// These fields are accessed only by the goroutine that calls setWaitReason.
 	nextReport time.Time
@@ -55,16 +55,16 @@ func (s *standbyNode) setWaitReason(reason string) {
 // View implements monitor.Node. It does nothing, because the node has no state yet.
 func (*standbyNode) View(func(*fsm.State)) {}
 
-// Ready implements monitor.Node. The channel is never ready.
+// Ready implements monitor.Node. It returns a nil channel, because a standby node never becomes ready.
 func (*standbyNode) Ready() <-chan struct{} { return nil }
 
 // Health implements monitor.Node.
 func (*standbyNode) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
 
-// Copies implements monitor.Node.
+// Copies implements monitor.Node. It returns false, because a standby node is not copying a cluster's data.
 func (*standbyNode) Copies() bool { return false }
 
-// Awaits implements monitor.Node.
+// Awaits implements monitor.Node. It describes what the node is waiting for.
 func (s *standbyNode) Awaits() string {
 	if reason, ok := s.waitReason.Load().(string); ok {
 		return reason

@@ -112,8 +112,8 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 	return nil
 }
 
-// holesItem encodes and decodes the optional last item of the archive section, which records which of the coverage's
-// missing ranges are holes rather than lost.
+// holesItem encodes and decodes the optional last item of the archive section. The item records which of the missing
+// ranges are holes (damaged messages) rather than accepted losses.
 type holesItem struct{ coverage *archival.Coverage }
 
 // Code implements wire.Coded.

@@ -36,7 +36,7 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		srv := &irc.Server{Unsent: func(lines int) {
+		srv := &irc.Server{OnUnsentLines: func(lines int) {
 			fmt.Fprintf(errs, "An IRC session has ended before all its lines were sent. Lines that may be lost: %d\n", lines)
 		}}
 		if o.stdio {

@@ -16,8 +16,8 @@ type requester interface {
 	All(context.Context, client.Request) (client.Event, error)
 }
 
-// registerName registers the bot's nickname. It returns an error instead unless the key is known to be below its
-// nickname limit, because the webhook could otherwise not be restarted under a new nickname.
+// registerName registers the bot's nickname. It returns an error if the key may have reached its nickname limit,
+// because registering would then prevent the webhook from being restarted under a new nickname.
 func registerName(ctx context.Context, c requester, hello client.Event) error {
 	tooOld := &client.Error{Text: "The node runs release 0.3.0 or older. Restart the webhook after the upgrade."}
 	if !slices.Contains(hello.Requests, "whois") {

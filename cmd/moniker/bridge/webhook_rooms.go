@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	checkBurst       = 5           // checks allowed without delay, so that the first user to join becomes a room operator immediately
+	checkBurst       = 5           // number of room checks allowed without delay, so that the first user to join becomes a room operator immediately
 	minCheckInterval = time.Second // prevents frequent joins and leaves from exhausting the bot's rate limit
 	maxCheckInterval = time.Minute // polling is needed because a bot gets no event when a mute or the allowlist changes
 )
 
 // operatorPromoter gives each of the bot's rooms a human operator. When the bot is a room's only operator, it
-// promotes the heir, which is the longest-standing human member as reported by the node. The bot stays an operator,
-// because it may need that role to post.
+// promotes the longest-standing human member, as reported by the node. The bot stays an operator, because it may need
+// that role to post.
 type operatorPromoter struct {
 	cluster      requester
 	rooms        []string
@@ -78,7 +78,7 @@ func (o *operatorPromoter) checkRooms(ctx context.Context) {
 		if !slices.Contains(o.rooms, p.Room) {
 			continue
 		}
-		problem := o.promoteHeir(ctx, p)
+		problem := o.promoteOldestMember(ctx, p)
 		if problem != "" && problem != o.logged[p.Room] {
 			fmt.Fprintln(o.log, problem)
 		}
@@ -86,9 +86,9 @@ func (o *operatorPromoter) checkRooms(ctx context.Context) {
 	}
 }
 
-// promoteHeir makes the room's longest-standing human member (p.Heir) an operator. It returns the reason why the room
-// has no human operator, or "".
-func (o *operatorPromoter) promoteHeir(ctx context.Context, p client.Place) (problem string) {
+// promoteOldestMember makes the room's longest-standing human member (p.Heir) an operator. It returns the reason why
+// the room has no human operator, or "".
+func (o *operatorPromoter) promoteOldestMember(ctx context.Context, p client.Place) (problem string) {
 	if p.Private && p.Members == 1 {
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
 	}

@@ -50,7 +50,7 @@ func TestRoomWithBotAsOnlyMemberIsReported(t *testing.T) {
 		"#ops is private":            {Room: "#ops", Members: 1, Private: true},
 		"":                           {Room: "#lobby", Members: 1},
 	} {
-		if got, _, _ := strings.Cut(new(operatorPromoter).promoteHeir(t.Context(), p), ","); got != want {
+		if got, _, _ := strings.Cut(new(operatorPromoter).promoteOldestMember(t.Context(), p), ","); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-const sizePause = 500 * time.Millisecond // Windows has no signal for a window resize
+const sizePollInterval = 500 * time.Millisecond // interval for polling the window size, because Windows has no resize signal
 
 // termName returns the terminal type. It defaults to xterm-256color, because Windows consoles behave like xterm but
 // do not set TERM.
@@ -15,9 +15,9 @@ func termName(name string) string { return cmp.Or(name, "xterm-256color") }
 
 // watchSize returns a channel that receives a value periodically, so that the caller polls the window size.
 func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
-	out, over := make(chan struct{}, 1), make(chan struct{})
+	out, done := make(chan struct{}, 1), make(chan struct{})
 	go func() {
-		ticks := time.NewTicker(sizePause)
+		ticks := time.NewTicker(sizePollInterval)
 		defer ticks.Stop()
 		for {
 			select {
@@ -26,12 +26,12 @@ func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 				case out <- struct{}{}:
 				default:
 				}
-			case <-over:
+			case <-done:
 				return
 			}
 		}
 	}()
-	return out, func() { over <- struct{}{} }
+	return out, func() { done <- struct{}{} }
 }
 
 // enableEscapeSequences makes the console interpret escape sequences.

@@ -105,8 +105,9 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return UsageErrorf(cmd, "the options cannot be read. If a text begins with dashes, put -- before it.")
 }
 
-// WrapUsageError converts an error from executing root into an Error. It returns nil and Errors unchanged. Any other
-// error is assumed to be a usage error from cobra and gets exit status Usage.
+// WrapUsageError converts an error from executing the root command into an *Error. If err is nil or already an
+// *Error, it is returned unchanged. Any other error is assumed to be a usage error from cobra and gets exit status
+// Usage.
 func WrapUsageError(root *cobra.Command, err error) error {
 	var e *Error
 	if err == nil || errors.As(err, &e) {

@@ -28,7 +28,7 @@ const (
 // Error is a user-facing error with an exit status and an optional hint.
 type Error struct {
 	Exit int
-	What string // what happened, with its closing punctuation
+	What string // the error message, including its final punctuation
 	Do   string // hint on what the user can do; may be empty or have several lines
 }
 
@@ -40,8 +40,8 @@ func Failf(hint, format string, args ...any) *Error {
 }
 
 // Print writes err to w with the prefix "moniker: ", followed by the indented hint. It redacts join token secrets
-// anywhere in the text. It returns the error's exit status, which is Done for nil and Failed for an error that is not
-// an Error.
+// anywhere in the text. It returns the error's exit status, which is 0 (Done) if err is nil and 1 (Failed) if err is
+// not of type *Error.
 func Print(w io.Writer, err error) int {
 	if err == nil {
 		return Done

@@ -25,7 +25,7 @@ func TestPrintWritesMessageThenHint(t *testing.T) {
 	}
 }
 
-func TestPathAndQuoteArg(t *testing.T) {
+func TestPathsAreFormattedForDisplayAndShell(t *testing.T) {
 	for in, want := range map[string]string{"moniker-demo": "./moniker-demo", "./a/": "./a", "/a/b": "/a/b", "../a": "../a", ".": "."} {
 		if got := Path(in); got != want {
 			t.Errorf("Path(%q) is %q", in, got)

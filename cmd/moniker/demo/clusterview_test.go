@@ -62,7 +62,7 @@ func TestPromptShowsNodes(t *testing.T) {
 	}
 }
 
-func TestMajorityDependsOnLinks(t *testing.T) {
+func TestMajorityCheckConsidersCutLinks(t *testing.T) {
 	spare := healthyView(4, 0)
 	spare.nodes[3].voter = false
 	for _, c := range []struct {
@@ -96,7 +96,7 @@ func TestLinkCommandListsCutPeers(t *testing.T) {
 	}
 }
 
-func TestChaosFaultsOnlyMinorityOfNodes(t *testing.T) {
+func TestChaosNeverAffectsMajorityOfNodes(t *testing.T) {
 	for _, nodes := range []int{3, 4, 5, 9} {
 		for seed := range uint64(20) {
 			r, same := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 0))

@@ -143,7 +143,7 @@ func parseChaosArgs(o *invocation, args []string, nodes int) string {
 	if len(args) == 0 {
 		return ""
 	}
-	n := len(args) // the duration is args[:n], the longest prefix of args that parses
+	n := len(args) // number of arguments that form the duration; reduced until they parse
 	d, err := amount.Span(strings.Join(args, " "))
 	for ; err != nil && n > 1; n-- {
 		d, err = amount.Span(strings.Join(args[:n-1], " "))

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestParseCommands(t *testing.T) {
+func TestParseAcceptsValidCommands(t *testing.T) {
 	for _, c := range []struct {
 		line  string
 		nodes int
@@ -37,7 +37,7 @@ func TestParseCommands(t *testing.T) {
 	}
 }
 
-func TestParseErrors(t *testing.T) {
+func TestParseExplainsInvalidCommands(t *testing.T) {
 	for _, c := range []struct {
 		line  string
 		nodes int
@@ -80,7 +80,7 @@ func TestHelpFits80ColumnsAndExamplesParse(t *testing.T) {
 	}
 }
 
-func TestCompletion(t *testing.T) {
+func TestTabCompletionMatchesTypedPrefix(t *testing.T) {
 	for _, c := range []struct {
 		before, begun string
 		want          []string

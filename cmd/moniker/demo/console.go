@@ -14,7 +14,7 @@ import (
 
 const (
 	maxCommandBytes   = 200
-	maxQueuedCommands = 32 // commands are queued while another command is running
+	maxQueuedCommands = 32 // max commands that can wait while another command is running
 	escTimeout        = 50 * time.Millisecond
 	fatalSignalWait   = time.Second
 	ctrlDLabel        = "^D"
@@ -187,7 +187,7 @@ func (c *console) submitLines(text string) {
 		switch strings.ToLower(typed) {
 		case "":
 			c.requestPoll()
-			c.print(c.ed.AppendClear(nil)) // loop draws the prompt again
+			c.print(c.ed.AppendClear(nil)) // the console's main loop redraws the prompt
 			continue
 		case "quit", "exit":
 			c.quitInput = typed

@@ -33,7 +33,7 @@ type ptyProcess struct {
 	cmd    *exec.Cmd
 	keys   *os.File
 	output chan []byte // closed when the terminal is closed
-	text   []byte      // output that expect has not consumed yet
+	text   []byte      // output that the expect method has not consumed yet
 }
 
 // startInPTY starts a command in a new terminal.
@@ -129,8 +129,8 @@ func hasQuorum(t *testing.T, dir string) bool {
 	return strings.Contains(out.String(), `"quorum":true`)
 }
 
-// TestPromptCommands runs the prompt's commands against a demo with real nodes.
-func TestPromptCommands(t *testing.T) {
+// TestPromptCommandsControlRealNodes runs the prompt's commands against a demo with real nodes.
+func TestPromptCommandsControlRealNodes(t *testing.T) {
 	long.Only(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()

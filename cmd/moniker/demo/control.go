@@ -31,11 +31,11 @@ type controller struct {
 	width   func() int    // returns the terminal width
 	color   bool
 
-	mu       sync.Mutex // also guards the demo's nodes and their flags
+	mu       sync.Mutex // guards the fields below, and also demo.nodes and the flags of each node
 	cuts     cutSet
 	pollSeq  uint64 // number of status polls started
 	lastPoll pollResult
-	voters   map[string]bool // voters in the last status from a node with quorum; nil means all nodes
+	voters   map[string]bool // names of the voters, as last reported by a node with a quorum; nil means that all nodes are voters
 
 	cancelChaos context.CancelFunc // cancels the current chaos run; nil if no run is active
 }

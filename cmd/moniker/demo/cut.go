@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// linkCommand returns the command that makes node i cut its links that are in c and heal all its other links.
+// linkCommand returns the command that applies this set of cuts to node i. The command also heals the node's other
+// links.
 func (c cutSet) linkCommand(p plan, i int) string {
 	nodes := c.cutPeers(i, len(p.Nodes))
 	if len(nodes) == 0 {
@@ -80,7 +81,7 @@ func (c *controller) healAllLinks() {
 	c.setLinksCut(slices.Collect(maps.Keys(c.currentView().cuts)), false)
 }
 
-// linksBetween returns the links between node i and others.
+// linksBetween returns the links from node i to each of the given nodes.
 func linksBetween(i int, others []int) []link {
 	var links []link
 	for _, j := range others {

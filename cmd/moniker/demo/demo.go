@@ -41,7 +41,7 @@ type Config struct {
 	Agent   string    // socket of the user's SSH agent; may be empty
 	Stdin   io.Reader // may be nil; the demo shows a prompt if Stdin and Stdout are a terminal
 	Stdout  io.Writer
-	env     []string // additional environment of the nodes; for tests
+	env     []string // extra environment variables for the node processes; used by tests
 }
 
 const maxNodes = 9
@@ -130,7 +130,7 @@ func (d *demo) startWithProgress(ctx context.Context) error {
 		select {
 		case <-late.C:
 			d.printf("starting %s\n", strings.Join(names, ", "))
-		case o := <-done: // the result always arrives, because start returns when its context is done
+		case o := <-done: // the result always arrives, because demo.start returns when its context is done
 			if o.err == nil {
 				d.printf("%s", o.screen)
 			}

@@ -106,7 +106,7 @@ func agentKeys(socket string) []*agent.Key {
 	return keys
 }
 
-// truncateNote truncates a key comment so that it fits in the note of an operator.
+// truncateNote truncates a key comment so that it fits in the note field of the operator list.
 func truncateNote(note string) string {
 	const limit = 100
 	if len(note) > limit {

@@ -27,7 +27,7 @@ type process struct {
 	keepalivePipe *os.File      // the node exits when this pipe is closed
 	done          chan struct{} // closed when the process has exited
 	logs          []string      // files to search for the node's last error: standard error, then the log
-	logOffset     int64         // size of the log before this start
+	logOffset     int64         // size of the log file when the process was started
 
 	linkPipe  *os.File // carries commands that cut and heal links; nil if links cannot be cut
 	nodeFlags          // guarded by controller.mu

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// reportFault prints the action that a command took and which node is the leader afterwards. The before argument is
-// the cluster view from before the command, and usersText is the result of userCountText.
+// reportFault prints which fault a command injected and which node is the leader afterwards. It takes the cluster
+// view from before the fault, and usersText is the result of userCountText.
 func (c *controller) reportFault(ctx context.Context, action string, before clusterView, began time.Time, usersText string) {
 	if text := c.awaitLeaderMessage(ctx, before, began); text != "" { // text is empty if the demo is stopping
 		c.printf("%s %s%s\n", action, text, usersText)

@@ -113,8 +113,8 @@ func sshConfig(dir string, p plan) string {
 		"StrictHostKeyChecking yes",
 		"CheckHostIP no",
 		"UpdateHostKeys yes",
-		// The server never prompts in keyboard-interactive. It only uses the method to show a user without a key how
-		// to create one.
+		// The server offers keyboard-interactive authentication only to show key creation instructions to users who
+		// have no key. It never prompts for input.
 		"PreferredAuthentications publickey,keyboard-interactive",
 		"PasswordAuthentication no",
 		"ForwardAgent no",

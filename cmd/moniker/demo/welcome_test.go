@@ -21,7 +21,7 @@ func sampleWelcomeScreen() welcomeScreen {
 	}
 }
 
-func TestWelcomeScreen(t *testing.T) {
+func TestWelcomeScreenMatchesExpectedText(t *testing.T) {
 	v := sampleWelcomeScreen()
 	const rest = `  n1   ssh -p 2201 alice@127.0.0.1   pid 48211   leader
   n2   ssh -p 2202 alice@127.0.0.1   pid 48212

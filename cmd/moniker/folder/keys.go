@@ -24,8 +24,8 @@ const (
 	membersFile = "joined_members.json"
 	// HostKeyFile holds the SSH host key that all nodes of the cluster share.
 	HostKeyFile = "ssh_host_key"
-	// nextHostKeyFile holds the upcoming SSH host key during a rotation, and the version number that covers both the
-	// current and the upcoming key.
+	// nextHostKeyFile holds the upcoming SSH host key during a rotation. It also holds the version number of the host
+	// key set, which consists of the current and the upcoming key.
 	nextHostKeyFile = "ssh_next_host_key.json"
 )
 
@@ -44,18 +44,18 @@ type Keys struct {
 	CA        []byte               // the cluster's CA certificate, DER-encoded
 	Authority *transport.Authority // the CA with its private key, which only voters hold
 	Host      ssh.Signer           // the cluster's SSH host key
-	HostPEM   []byte               // Host in PEM encoding, to send to joining nodes
+	HostPEM   []byte               // the SSH host key in PEM encoding, which is sent to joining nodes
 	NextPEM   []byte               // upcoming SSH host key that is announced to clients; may be empty
 	Version   uint64               // version of the host keys; zero if they have never changed
-	Members   []id.Node            // the members when this node joined
+	Members   []id.Node            // IDs of the nodes that were members when this node joined
 }
 
-// Credentials returns the keys that transport needs.
+// Credentials returns the keys and certificates that package transport needs to authenticate peer connections.
 func (k Keys) Credentials(cluster string) transport.Credentials {
 	return transport.Credentials{Key: k.Node, Cert: k.Cert, CA: k.CA, ClusterID: cluster}
 }
 
-// Keys reads all keys that exist.
+// Keys reads the keys and certificates in the data directory. It skips files that do not exist.
 func (f *Folder) Keys() (Keys, error) {
 	var k Keys
 	steps := []struct {

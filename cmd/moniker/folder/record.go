@@ -37,18 +37,18 @@ type Record struct {
 	Name        string `json:"name"`
 	SSH         string `json:"ssh"`
 	Peer        string `json:"peer"`
-	Advertise   string `json:"advertise"`   // the address that other nodes dial; defaults to Peer
+	Advertise   string `json:"advertise"`   // the address that other nodes dial; defaults to the Peer field
 	Metrics     string `json:"metrics"`     // metrics listen address; empty if disabled
 	SSHConfig   string `json:"ssh_config"`  // ssh_config path for demo users without their own key; may be empty
 	Cluster     string `json:"cluster"`     // the cluster's id; empty until the node is a member
 	Node        string `json:"node"`        // the node's id; empty until it has a key
 	Founder     bool   `json:"founder"`     // this node bootstrapped the cluster
-	Initialised bool   `json:"initialised"` // the store exists; if it is missing later, the node must not start
+	Initialised bool   `json:"initialised"` // the node's store was created; if the store is missing later, the node must not start
 
 	// Level is the cluster's feature level as last seen by this node. Zero means level 1.
 	Level uint64 `json:"feature_level,omitempty"`
-	// ArchiveOwner is the owner ID stored in an archive that predates the current cluster, as is the case after
-	// restore or recover. It is empty below feature level 3.
+	// ArchiveOwner is the owner ID stored in the archive if the archive is older than the current cluster, as after
+	// `moniker restore` or `moniker recover`. It is empty below feature level 3.
 	ArchiveOwner string `json:"archive_owner,omitempty"`
 
 	Options `json:"-"`
@@ -65,13 +65,13 @@ type Options struct {
 // Further holds the options added after release 0.2.0. Unknown fields in their file are ignored, so that all later
 // releases can share the file.
 type Further struct {
-	BackupDir   string `json:"backup_dir,omitempty"`   // empty disables scheduled backups
-	BackupEvery string `json:"backup_every,omitempty"` // unparsed flag value; empty means the default
-	BackupKeep  string `json:"backup_keep,omitempty"`  // unparsed flag value; empty means the default
+	BackupDir   string `json:"backup_dir,omitempty"`   // directory for scheduled backups; empty disables them
+	BackupEvery string `json:"backup_every,omitempty"` // interval between backups, as given to --backup-every; empty means the default
+	BackupKeep  string `json:"backup_keep,omitempty"`  // number of backups to retain, as given to --backup-keep; empty means the default
 
-	Peers     string `json:"peers,omitempty"`     // comma-separated
-	Secret    string `json:"secret,omitempty"`    // a file reference (@FILE), never the secret itself
-	LogLevel  string `json:"log_level,omitempty"` // empty means info
+	Peers     string `json:"peers,omitempty"`     // comma-separated peer addresses from --peers
+	Secret    string `json:"secret,omitempty"`    // location of the shared secret in the form @FILE; never the secret itself
+	LogLevel  string `json:"log_level,omitempty"` // minimum log level; empty means "info"
 	ProxyFrom string `json:"proxy_from,omitempty"`
 }
 

@@ -106,7 +106,7 @@ func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 	}
 }
 
-func TestCheckEmpty(t *testing.T) {
+func TestCheckEmptyRejectsDirWithNodeFiles(t *testing.T) {
 	f := openTempDataDir(t)
 	if _, err := f.Replacement(); err != nil {
 		t.Fatal(err)

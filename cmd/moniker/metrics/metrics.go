@@ -47,7 +47,7 @@ type Metric struct {
 	Help   string
 	Kind   Kind
 	Value  int64
-	Milli  bool              // Value is in thousandths of the metric's unit
+	Milli  bool              // if true, the Value field is in thousandths of the metric's unit
 	Labels map[string]string // constant labels; may be nil
 }
 
@@ -183,7 +183,7 @@ func (r *bufferedResponse) Write(p []byte) (int, error) { return r.body.Write(p)
 type limitedListener struct {
 	net.Listener
 	ctx   context.Context
-	conns []*cancelingConn // oldest first; accessed only by Accept
+	conns []*cancelingConn // accepted connections, oldest first; accessed only by the Accept method
 }
 
 // Accept returns the next connection.
@@ -208,7 +208,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 // cancelingConn is a connection that cancels its request's context when it is closed.
 type cancelingConn struct {
 	net.Conn
-	request io.Reader // reads Conn, skipping any PROXY header; the request's read deadline also covers that header
+	request io.Reader // reads the connection and skips any PROXY header; the request's read deadline also applies to that header
 	ctx     context.Context
 	cancel  context.CancelFunc
 }

@@ -84,7 +84,7 @@ func TestOtherPathsAndMethodsAreRefused(t *testing.T) {
 		t.Errorf("POST: %d", status)
 	}
 	long, err := http.Get("http://" + addr + metricsPath + "?" + strings.Repeat("x", 4*maxHeaderBytes))
-	if err == nil { // otherwise the server closed the connection before the request was complete
+	if err == nil { // an error is acceptable too, because the server may close the connection before the request is complete
 		long.Body.Close()
 		if long.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
 			t.Errorf("a long request: %d", long.StatusCode)

@@ -29,7 +29,7 @@ type View struct {
 	Nodes       []Node
 	NamesHidden bool
 	Names       []Name
-	More        bool // Names was truncated
+	More        bool // there are more nicknames than the page lists
 }
 
 // Node is a row of the table of nodes.

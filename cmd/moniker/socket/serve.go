@@ -159,7 +159,7 @@ func (s Server) serveConn(ctx context.Context, conn clientConn) {
 type frameSender struct {
 	mu   sync.Mutex // held during the write, which is safe because it can only block this call
 	conn net.Conn
-	err  error // first write error; it is sticky, because no frame can follow a partial frame
+	err  error // first write error; later sends fail too, because no frame can follow a partial frame
 }
 
 func (s *frameSender) send(kind byte, payload []byte) error {

@@ -30,18 +30,18 @@ import (
 // Frame kinds. The comment on each kind names its sender. The values are part of the protocol, so new kinds must be
 // appended.
 const (
-	kindCall       byte = iota + 1 // client: the Call, sent once before any input
-	kindInput                      // client: a chunk of standard input; empty at EOF
-	kindOut                        // node: standard output
-	kindErr                        // node: standard error
-	kindWantInput                  // node: requests a chunk of standard input
-	kindExit                       // node: the exit status; always the last frame
-	kindAwaitReady                 // client: sent instead of a call, to wait until the node serves users
-	kindServing                    // node: the reply to kindAwaitReady
-	kindHello                      // node: the first frame; it proves liveness, because connect succeeds even if the process is suspended
-	kindStopping                   // node: it is shutting down; the payload is its name, and any later standard error output is about the shutdown
-	kindTerminal                   // client: announces before the call that it can prompt its user; node: acknowledges the announcement
-	kindAsk                        // node: a question for the user; the client replies with kindInput
+	kindCall       byte = iota + 1 // sent by the client once, before any input; carries the Call
+	kindInput                      // sent by the client; carries a chunk of standard input, which is empty at EOF
+	kindOut                        // sent by the node; carries standard output
+	kindErr                        // sent by the node; carries standard error
+	kindWantInput                  // sent by the node to request a chunk of standard input
+	kindExit                       // sent by the node as the last frame; carries the exit status
+	kindAwaitReady                 // sent by the client instead of a call, to wait until the node serves users
+	kindServing                    // sent by the node in reply to kindAwaitReady
+	kindHello                      // sent first by the node to prove that it is running, because connecting succeeds even if it is suspended
+	kindStopping                   // sent by the node at shutdown; carries its name, and any later standard error output is about the shutdown
+	kindTerminal                   // sent by the client before the call if it can prompt its user; the node sends it back as an acknowledgement
+	kindAsk                        // sent by the node; carries a question for the user, to which the client replies with kindInput
 )
 
 const (

@@ -312,7 +312,7 @@ func TestServeWaitsForListenerClose(t *testing.T) {
 	})
 }
 
-func TestAwaitReady(t *testing.T) {
+func TestAwaitReadyBlocksUntilNodeIsReady(t *testing.T) {
 	dir := t.TempDir()
 	ready := make(chan struct{})
 	startServer(t, dir, Server{Run: echoHandler, Ready: ready})

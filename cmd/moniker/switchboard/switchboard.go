@@ -23,7 +23,7 @@ type Board struct {
 
 	mu           sync.Mutex
 	cut          map[string]bool
-	changed      chan struct{}         // closed and replaced at every change
+	changed      chan struct{}         // closed and replaced whenever links are cut or healed
 	pendingClose map[string][]net.Conn // connections that were closed while their link was cut; the peer sees the close after the link heals
 }
 
@@ -98,8 +98,8 @@ func (b *Board) linkState(addr string) (cut bool, changed <-chan struct{}) {
 	return b.cut[addr], b.changed
 }
 
-// deferCloseIfCut arranges for raw to be closed when the link to addr heals. If addr is not cut, it does nothing and
-// returns false.
+// deferCloseIfCut arranges for the connection to be closed when the link to addr heals. If the link is not cut, it
+// does nothing and returns false.
 func (b *Board) deferCloseIfCut(addr string, raw net.Conn) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -62,7 +62,7 @@ func writeInBackground(conn net.Conn, text string) chan error {
 	return done
 }
 
-func TestCutStallsBothWaysAndLosesNothing(t *testing.T) {
+func TestCutLinkStallsBothDirectionsWithoutDataLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board, a, b := newConnPair(t)
 		atA, endA := readInBackground(a)
@@ -91,7 +91,7 @@ func TestCutStallsBothWaysAndLosesNothing(t *testing.T) {
 	})
 }
 
-func TestDialWaitsForDeadlineOrHeal(t *testing.T) {
+func TestDialBlocksUntilLinkHealsOrDeadlinePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board, _, _ := newConnPair(t)
 		board.Cut(remoteAddr)
@@ -120,7 +120,7 @@ func TestDialWaitsForDeadlineOrHeal(t *testing.T) {
 	})
 }
 
-func TestDeadlinesWorkWhileCut(t *testing.T) {
+func TestDeadlinesApplyWhileLinkIsCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board, a, b := newConnPair(t)
 		board.Cut(remoteAddr)
@@ -150,7 +150,7 @@ func TestDeadlinesWorkWhileCut(t *testing.T) {
 	})
 }
 
-func TestCloseWhileCutArrivesAfterHeal(t *testing.T) {
+func TestPeerSeesCloseOnlyAfterLinkHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board, a, b := newConnPair(t)
 		_, endA := readInBackground(a)
@@ -203,7 +203,7 @@ func TestFollowAppliesCommandsInOrder(t *testing.T) {
 }
 
 // The read is already blocked on the socket when the link is cut.
-func TestCutAndHealOverRealTCP(t *testing.T) {
+func TestRealTCPConnectionResumesAfterLinkHeals(t *testing.T) {
 	l, err := transport.TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

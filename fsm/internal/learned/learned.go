@@ -23,7 +23,7 @@ const RowBytes = 310
 // row records that the client with a given login key knows a host key.
 type row struct {
 	login, host id.Fingerprint
-	node        string   // the node that taught the host key; empty if the user added the key for all nodes
+	node        string   // the node that sent the host key; empty if the user added the key for all nodes
 	at          id.Index // the log entry that wrote the row
 }
 
@@ -41,7 +41,7 @@ func (r *row) Code(x *wire.Coder) {
 // Table holds a host key for each login key.
 type Table struct {
 	rows   rowMap
-	oldest ageQueue // derived from the rows
+	oldest ageQueue // an index of login keys, oldest row first
 }
 
 type (
@@ -100,7 +100,7 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.LearnedHostKeys, t.rows, t.updateAgeIndex)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil.
+// Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
 	if t.oldest.Len() != t.rows.Len() {
 		return fmt.Errorf("learned: there are %d rows, and %d are in order", t.rows.Len(), t.oldest.Len())

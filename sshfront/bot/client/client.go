@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxInFlight = 4   // requests in flight; a node remembers at least this many idempotency keys per user
-	maxEvents   = 256 // queued events at which the client stops reading
+	maxInFlight = 4   // maximum requests in flight; a node remembers at least this many idempotency keys per user
+	maxEvents   = 256 // the client stops reading when this many events are queued
 
 	maxRequest = 128 << 10 // longest request line that a node accepts, in bytes
 )
@@ -55,9 +55,9 @@ type Config struct {
 // Client is a bot session that fails over between nodes. Its methods are safe for concurrent use.
 type Client struct {
 	config     Config
-	ready      signal // there may be events, or Run has returned
-	send       signal // there may be requests to write
-	queueSpace signal // the event queue may have space
+	ready      signal // raised when there may be events, or when Run has returned
+	send       signal // raised when there may be requests to write
+	queueSpace signal // raised when the event queue may have space
 
 	mu      sync.Mutex
 	calls   []*pendingCall // unanswered requests, in order
@@ -72,7 +72,7 @@ type pendingCall struct {
 	done         func(Event, error)
 	needsConsent bool // may be sent only to a node that supports confirmation prompts
 	written      bool // already sent on the current connection
-	cancelled    bool // still counts as in flight, but is not resent
+	cancelled    bool // the caller cancelled the request, which still counts as in flight but is not resent
 }
 
 // signal wakes one goroutine.
@@ -122,7 +122,7 @@ func (c *Client) enqueueAndWait(ctx context.Context, pending *pendingCall) (Even
 	}
 }
 
-// All requests every page of a list of places or users and returns the combined result.
+// All fetches every page of a list of places or users and returns the combined result.
 func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	for {
 		page, err := c.Do(ctx, r)

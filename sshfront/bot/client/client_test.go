@@ -168,7 +168,7 @@ func TestCancelledRequestCountsAsInFlightUntilAnswered(t *testing.T) {
 	})
 }
 
-func TestAllConcatenatesPages(t *testing.T) {
+func TestAllMethodConcatenatesPages(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
 		go func() {

@@ -182,7 +182,7 @@ type connection struct {
 	name          string // node name from the hello response
 	cancel        context.CancelCauseFunc
 	greeted       chan struct{}
-	canAskConsent bool // the node asks for consent; set before greeted is closed
+	canAskConsent bool // the node supports confirmation prompts; set before the greeted channel is closed
 	served        bool
 	timer         *time.Timer
 }

@@ -36,7 +36,7 @@ type Account struct {
 	recent      int64 // bytes from the socket in the current period
 	periodStart time.Time
 	inputs      []*Input
-	excess      int64 // excess last reported to the node
+	excess      int64 // bytes over the allowance, as last reported to the node
 	closed      bool
 }
 

@@ -36,14 +36,14 @@ type Node struct {
 	mu      sync.Mutex
 	freed   sync.Cond
 	shares  map[*Account]share // only accounts that have an excess or are evicted
-	active  int64              // excess of the accounts that are not evicted
-	evicted int64              // excess of the evicted accounts
+	active  int64              // total bytes over the allowance in accounts that are not evicted
+	evicted int64              // total bytes over the allowance in evicted accounts
 }
 
 // share is the node's record of an account.
 type share struct {
 	excess  int64
-	ceiling int64 // excess up to which an evicted account may still read; zero if not evicted
+	ceiling int64 // an evicted account may read until its excess reaches this value; zero if not evicted
 }
 
 // eviction is a pending call of Account.evict. The call is made after all locks are released.

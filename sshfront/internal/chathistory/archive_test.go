@@ -40,14 +40,14 @@ func TestEmptyHistoryOfNewPlaceIsNotReportedAsExpired(t *testing.T) {
 	}, "terminal")
 }
 
-func TestMoreWithoutPreviousPageReportsError(t *testing.T) {
+func TestNextPageRequestWithoutPreviousPageReportsError(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/history more\n", "/mentions more\n")
 		p.AssertShown("no /history to continue", "no /mentions to continue")
 	}, "terminal")
 }
 
-func TestMentionsMoreOmitsAlreadyShownMentions(t *testing.T) {
+func TestNextMentionsPageOmitsAlreadyShownMentions(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAdmin(fronttest.SettingCommand(setting.LimitRoomMessages, 20))
 		p.Post("bob", "ops", "alice: long ago")
@@ -86,7 +86,7 @@ func TestHistoryCommandAcceptsIDAndDateBounds(t *testing.T) {
 		posted := s.PostNumberedLines(70)
 		s.Cluster.Advance(2 * id.Day)
 		s.Cluster.AdvanceAndRenew(0)
-		s.Others["bob"], _ = s.Attach("bob")
+		s.OtherSessions["bob"], _ = s.Attach("bob")
 		s.Post("bob", "ops", "line 70.")
 		s.RunCommand("history ops").AssertNumberedLines(0, 71)
 		s.RunCommand("history -n 60 ops").AssertNumberedLines(11, 71)

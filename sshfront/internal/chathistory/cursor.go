@@ -28,7 +28,7 @@ const (
 // Query selects messages from the history. A zero bound means no limit. Deleted messages are returned as tombstone
 // rows, unless Match or Filter rejects them.
 type Query struct {
-	Places        []archival.Span // each has its own start; places that the user may not read are skipped
+	Places        []archival.Span // places to read, each with its own lower bound; places that the user may not read are skipped
 	Conversations bool            // also select all of the user's direct conversations, from their beginning
 	Everywhere    bool            // select all of the user's rooms and conversations
 
@@ -39,7 +39,7 @@ type Query struct {
 	CaughtUp id.Event // a gap that affects all places is reported only if it ends after this event
 
 	// Match is a predicate that runs inside the archive, which makes it faster than Filter. It may be called twice
-	// for a row, and must not take the state's lock. Terms, Authors and Names are hints for the index, see
+	// for a row, and must not take the state's lock. The Terms, Authors and Names fields are hints for the index, see
 	// archival.Query.
 	Match   func(*archival.Row) bool
 	Terms   []string
@@ -50,7 +50,7 @@ type Query struct {
 	// may take the state's lock.
 	Filter func(*archival.Row) bool
 
-	ids []id.Event // see archival.Query.IDs
+	ids []id.Event // IDs of specific messages to select, see archival.Query.IDs
 }
 
 // From returns a copy of q that resumes at a position returned by Cursor.Position. A zero position leaves q
@@ -97,7 +97,7 @@ type Cursor struct {
 	time      id.Wall // time of the last scanned message
 	done      bool
 	reached   id.Event
-	skipped   bool       // the archive was unavailable for a page, so Reached no longer advances
+	skipped   bool       // the archive was unavailable for a page, so the reached field no longer advances
 	accepted  rowStats   // rows of the last page that passed the filter
 	rejected  rowStats   // rows of the last page that the filter rejected
 	gaps      *gapFilter // nil if gaps are not reported

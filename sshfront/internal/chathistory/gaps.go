@@ -56,8 +56,8 @@ func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Floor)
 	return gaps
 }
 
-// isCoveredByExpiry reports whether all messages that g hides from the query are below another low watermark, and so
-// have expired anyway.
+// isCoveredByExpiry reports whether the part of gap g that the query covers is below another low watermark, so that
+// its messages would have expired anyway.
 func isCoveredByExpiry(g Gap, q Query, floors []archival.Floor) bool {
 	onePlace := len(q.Places) == 1 && !q.Conversations && !q.Everywhere
 	if !onePlace && !g.Lost() {

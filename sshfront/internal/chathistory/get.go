@@ -69,9 +69,9 @@ func queryForRefs(refs []Ref) (q Query) {
 	return q
 }
 
-// After returns the reader to use after a read that reported m. If the archive was unavailable, the returned reader
-// does not wait for the archive again.
-func (r Reader) After(m Missing) Reader {
+// SkipArchiveIfUnavailable returns the reader to use after a read that reported m. If the archive was unavailable,
+// the returned reader does not wait for the archive again.
+func (r Reader) SkipArchiveIfUnavailable(m Missing) Reader {
 	if m.Unavailable != nil {
 		r.Archive = failedArchive{m.Unavailable}
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	archiveTimeout = 5 * time.Second // for reading one page
+	archiveTimeout = 5 * time.Second // timeout for reading one page from the archive
 	itemsPerLock   = 256             // places or rows to process before releasing the state's lock
 )
 
@@ -54,8 +54,8 @@ type Reader struct {
 type page struct {
 	archival.Page
 
-	// err is set if the page may have needed the archive but holds only in-memory messages. Floors then shows where
-	// older messages may have been evicted from memory.
+	// err is set if the page may have needed the archive but holds only in-memory messages. The Floors field then
+	// shows where older messages may have been evicted from memory.
 	err error
 }
 

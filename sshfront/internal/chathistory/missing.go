@@ -46,8 +46,9 @@ func (m Missing) Any() bool { return len(m.Gaps) > 0 || m.Unavailable != nil }
 // Expired reports whether messages may be missing permanently.
 func (m Missing) Expired() bool { return len(m.Gaps) > 0 && m.Unavailable == nil }
 
-// In returns a copy of m with only the gaps that affect the given spans. Each gap in the result has its Place set.
-func (m Missing) In(places ...archival.Span) Missing {
+// RestrictTo returns a copy of m with only the gaps that affect the given spans. Each gap in the result has its Place
+// set.
+func (m Missing) RestrictTo(places ...archival.Span) Missing {
 	all := m.Gaps
 	m.Gaps = nil
 	for _, s := range places {
@@ -79,8 +80,8 @@ func (m Missing) Flags() Flags {
 	return Flags{Missing: len(m.Gaps) > 0, Incomplete: m.Unavailable != nil}
 }
 
-// Note returns a sentence that explains why the archive is unavailable, or nil if it is available.
-func (m Missing) Note() *lang.Phrase {
+// ExplainUnavailable returns a sentence that explains why the archive is unavailable, or nil if it is available.
+func (m Missing) ExplainUnavailable() *lang.Phrase {
 	switch {
 	case m.Unavailable == nil:
 		return nil
@@ -101,7 +102,7 @@ func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
 	places = slices.Compact(places)
 	switch {
 	case !m.Expired():
-		return m.Note()
+		return m.ExplainUnavailable()
 	case slices.ContainsFunc(m.Gaps, Gap.Lost):
 		return lang.New("Some messages may be missing, because a part of the archive was lost.")
 	case places[0] == "":
@@ -129,9 +130,9 @@ func (m Missing) Marker() *lang.Phrase {
 	return lang.New("messages may be missing: the history does not reach back to here")
 }
 
-// ExplainAbsence returns a warning if messages that were posted since the user left have expired or were lost
+// ExplainGapSinceLogout returns a warning if messages that were posted since the user left have expired or were lost
 // cluster-wide. Otherwise it returns nil.
-func (r Reader) ExplainAbsence(left id.Wall, clock func(id.Wall) string) *lang.Phrase {
+func (r Reader) ExplainGapSinceLogout(left id.Wall, clock func(id.Wall) string) *lang.Phrase {
 	oldest, gaps := r.historyStart(id.Event{}, left)
 	switch {
 	case len(gaps) == 0:

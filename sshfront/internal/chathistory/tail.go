@@ -10,7 +10,7 @@ import (
 type Tail struct {
 	reader  Reader
 	query   Query
-	cursor  *Cursor           // moves backward while seek is positive, then forward
+	cursor  *Cursor           // moves backward until the starting row is found, then forward
 	seek    int               // rows that the backward search still has to find
 	deleted map[id.Event]bool // tombstones that the backward search accepted
 }

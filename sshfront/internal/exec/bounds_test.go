@@ -14,7 +14,7 @@ func TestCommandsAcceptUnquotedTimes(t *testing.T) {
 		s.PostNumberedLines(3)
 		s.Cluster.Advance(2 * id.Day)
 		s.Cluster.AdvanceAndRenew(0)
-		s.Others["bob"], _ = s.Attach("bob")
+		s.OtherSessions["bob"], _ = s.Attach("bob")
 		s.Post("bob", "ops", "line 3.")
 		for _, at := range []string{"2026-01-08T10:30:00Z", "2026-01-08 10:30:00", "Thu 8 Jan 10:30", "3 min ago"} {
 			s.RunCommand("history --since "+at+" ops").AssertNumberedLines(3, 4)
@@ -38,7 +38,7 @@ func TestMonthPassedAsEventIDPrintsHint(t *testing.T) {
 	})
 }
 
-func TestWhoPrintsOnlyTimeOfDayForOldSession(t *testing.T) {
+func TestWhoCommandPrintsOnlyTimeOfDayForOldSession(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Cluster.Advance(id.Day)
 		s.RunCommand("who").AssertExited(0, "bob 10:30:")

@@ -16,7 +16,7 @@ import (
 type commandSpec struct {
 	name    string
 	args    string // argument synopsis for the help
-	does    string // one-line description
+	summary string // one-line description
 	help    string // additional text for `ssh host NAME --help`
 	rawText bool   // the arguments end in free text, which is passed on verbatim
 	prose   bool   // the arguments may contain prose, see words.SplitProse
@@ -27,39 +27,39 @@ type commandSpec struct {
 func commandSpecs() []commandSpec {
 	return []commandSpec{
 		{
-			name: "send", args: "ROOM [TEXT]", does: "say TEXT, or what is piped in", rawText: true, run: command.send,
+			name: "send", args: "ROOM [TEXT]", summary: "say TEXT, or what is piped in", rawText: true, run: command.send,
 			help: `ROOM may be written without the #, which a shell takes for a comment. @NAME writes to one person.
 Options stand before ROOM, because all that follows it is text, with its quotes. Without TEXT, or with -,
 the text is piped in. That is sent in messages of whole lines, without colours, and drawn as it is.
 A room that is open to you is joined at the first message.`,
 		},
 		{
-			name: "tail", args: "[-f] [-n N] ROOM", does: "the last messages, and with -f all that follow",
+			name: "tail", args: "[-f] [-n N] ROOM", summary: "the last messages, and with -f all that follow",
 			help: readHelp, run: command.tail,
 		},
 		{
-			name: "history", args: "[-n N] ROOM", does: "all messages that are kept",
+			name: "history", args: "[-n N] ROOM", summary: "all messages that are kept",
 			help: readHelp, run: command.history,
 		},
 		{
-			name: "search", args: "[-n N] QUERY", does: "the last messages that match", rawText: true,
+			name: "search", args: "[-n N] QUERY", summary: "the last messages that match", rawText: true,
 			help: searchHelp, run: command.search,
 		},
 		{
-			name: "mentions", args: "[-f] [--json]", does: "unread messages for you, and with -f all that follow",
+			name: "mentions", args: "[-f] [--json]", summary: "unread messages for you, and with -f all that follow",
 			help: mentionsHelp, run: command.mentions,
 		},
-		{name: "join", args: "ROOM", does: "join a room, to read there", run: command.join},
-		{name: "part", args: "ROOM", does: "leave a room", run: command.part},
-		{name: "rooms", args: "[--json]", does: "the rooms", run: command.rooms},
+		{name: "join", args: "ROOM", summary: "join a room, to read there", run: command.join},
+		{name: "part", args: "ROOM", summary: "leave a room", run: command.part},
+		{name: "rooms", args: "[--json]", summary: "the rooms", run: command.rooms},
 		{
-			name: "who", args: "[--json]", does: "who is here", run: command.who,
+			name: "who", args: "[--json]", summary: "who is here", run: command.who,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
-		{name: "whois", args: "[--json] NAME", does: "who has a name", run: command.whois},
-		{name: "export", does: "all that is stored about you, as JSON lines", help: exportHelp, run: command.export},
-		{name: "admin", args: "...", does: "for operators", prose: true, run: command.admin},
-		{name: "help", args: "[COMMAND]", does: "explains a command", run: command.help},
+		{name: "whois", args: "[--json] NAME", summary: "who has a name", run: command.whois},
+		{name: "export", summary: "all that is stored about you, as JSON lines", help: exportHelp, run: command.export},
+		{name: "admin", args: "...", summary: "for operators", prose: true, run: command.admin},
+		{name: "help", args: "[COMMAND]", summary: "explains a command", run: command.help},
 	}
 }
 
@@ -88,7 +88,7 @@ func findCommand(name string) (commandSpec, bool) {
 
 // usage returns a line with the synopsis and the summary of a command.
 func (c command) usage(e commandSpec) string {
-	return fmt.Sprintf("  %-36s  %s\n", "ssh HOST "+e.name+" "+e.args, c.Client.Lang().Lookup(e.does))
+	return fmt.Sprintf("  %-36s  %s\n", "ssh HOST "+e.name+" "+e.args, c.Client.Lang().Lookup(e.summary))
 }
 
 // commandList returns the usage lines of all commands.

@@ -101,12 +101,12 @@ func (c command) rooms() int {
 	all := actor.Rooms()
 	if asJSON {
 		actor.Nick = c.Client.DefaultName()
-		counts := actor.Unread(nil, nil)
+		counts := actor.CountUnread(nil, nil)
 		return c.printJSONLines(len(all), func(i int) any {
 			r := all[i].Room
 			r.Unread = counts[r.Room].Unread
 			r.Mentions = counts[r.Room].ForUser
-			r.More = counts[r.Room].Cut
+			r.More = counts[r.Room].IsLowerBound
 			return r
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"moniker/sshfront/record"
 )
 
-// maxCutOff is how long mentions -f waits on a node without a majority. After that time the command exits, so that
-// the calling script can try another node.
-const maxCutOff = 20 * time.Second
+// noMajorityTimeout is how long mentions -f waits on a node without a majority. After that time the command exits, so
+// that the calling script can try another node.
+const noMajorityTimeout = 20 * time.Second
 
 const mentionsHelp = `Shows the unread private messages and mentions of all your rooms, and marks nothing as read. With --after it shows
 those after ID, read or not. A line has the ID, the time in UTC, the room or "private", the author and the text.

@@ -47,7 +47,7 @@ type readCommand struct {
 	raw    bool
 	outage host.Outage
 
-	mentions bool // show messages addressed to the user; place is then empty
+	mentions bool // show the messages addressed to the user instead of the messages of one place
 }
 
 // notice is an output event about the command itself. It has no ID, because a client cannot resume from it.
@@ -75,7 +75,7 @@ func (c command) history() int { return (&readCommand{c: c}).run(host.AllMessage
 
 func (c command) tail() int { return (&readCommand{c: c}).run(defaultTailCount, true) }
 
-// run parses the options and prints the messages. The last parameter is the default for -n.
+// run parses the options and prints the messages. Its first argument is the default for -n.
 func (r *readCommand) run(last int, mayFollow bool) int {
 	c := r.c
 	after := ""
@@ -145,7 +145,7 @@ func placeOrJoinHint(a ops.Actor, err error) (string, error) {
 // resolvePlace sets r.place from the first argument, if there is one.
 func (r *readCommand) resolvePlace(args []string) (err error) {
 	if len(args) > 0 {
-		r.place, err = placeOrJoinHint(r.c.Client.Actor().PlaceToRead(args[0]))
+		r.place, err = placeOrJoinHint(r.c.Client.Actor().ResolveReadablePlace(args[0]))
 	}
 	return err
 }
@@ -223,11 +223,11 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	case !more:
 		s.awaitWakeUp(r.outage.Next)
 		return nil
-	case u.Old:
+	case u.IsHistory:
 		return r.showPage(u.Page, u.Lost, follower.Live())
 	}
 	if r.mentions {
-		u.Events = r.c.Client.Meant(u.Events)
+		u.Events = r.c.Client.FilterMentions(u.Events)
 	}
 	var page []byte
 	for _, e := range u.Events {
@@ -252,7 +252,7 @@ func (r *readCommand) showHealth() (shown bool, err error) {
 		return true, r.printNotice(notice{Event: eventCutOff, phrase: lang.New("%s. New messages wait.", noMajorityText{node})})
 	case over:
 		return true, r.printNotice(notice{Event: eventServing, phrase: lang.New("%s has a majority again.", node.NodeName)})
-	case r.mentions && was > 0 && time.Since(r.outage.Began) >= maxCutOff:
+	case r.mentions && was > 0 && time.Since(r.outage.Began) >= noMajorityTimeout:
 		return true, &host.End{Cause: host.Unreachable, Text: r.c.Client.Lang().Text("%s has been cut off for too long. Connect to another node.", node.NodeName)}
 	}
 	return false, nil
@@ -306,7 +306,7 @@ func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
 	}
 	switch {
 	case p.Missing.Flags().Incomplete:
-		skipped.Incomplete, skipped.phrase = true, p.Missing.Note()
+		skipped.Incomplete, skipped.phrase = true, p.Missing.ExplainUnavailable()
 		all = []notice{skipped}
 	case r.mentions, lost == 0: // for mentions, the history replaces all lost events
 		return all
@@ -365,7 +365,7 @@ func (r *readCommand) appendEvent(page []byte, e record.Event) []byte {
 		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
 	}
 	r.quoter.Client = r.c.Client
-	e = r.quoter.Quoted(place, e)
+	e = r.quoter.AttachQuote(place, e)
 	switch {
 	case r.mentions && e.Deleted:
 	case r.json:

@@ -62,7 +62,7 @@ func (c command) search() int {
 	var noPlace error
 	typed, _ := search.CutAllKeyword(strings.Join(args, " "))
 	q, err := search.Parse(typed, c.Client.Now(), func(typed string) (place string, _ error) {
-		place, noPlace = placeOrJoinHint(c.Client.Actor().PlaceToRead(typed))
+		place, noPlace = placeOrJoinHint(c.Client.Actor().ResolveReadablePlace(typed))
 		return place, noPlace
 	})
 	switch {

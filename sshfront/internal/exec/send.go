@@ -134,7 +134,7 @@ func (c command) readInputChunks() <-chan []byte {
 // the room.
 func (s *sendCommand) resolveAndJoinPlace() (err error) {
 	c := s.session.c
-	s.place, err = placeOrJoinHint(c.Client.Actor().PlaceToWrite(s.place))
+	s.place, err = placeOrJoinHint(c.Client.Actor().ResolveDestination(s.place))
 	if !errors.As(err, new(notInRoomError)) {
 		return err
 	}
@@ -291,8 +291,8 @@ func (c command) join() int { return c.runRoomOperation(ops.Actor.Join, true) }
 
 func (c command) part() int { return c.runRoomOperation(ops.Actor.Leave, false) }
 
-// runRoomOperation applies an operation to the room named on the command line. If showSuccessNote is set, it prints
-// the operation's result text.
+// runRoomOperation applies an operation to the room named on the command line. If showNote is set, it prints the
+// operation's result text.
 func (c command) runRoomOperation(operation func(ops.Actor, string) (ops.Change, error), showNote bool) int {
 	args, exit, ok := c.parseOptions(nil, 1, 1)
 	if !ok {

@@ -14,10 +14,10 @@ import (
 // limit or for the client to read output, so that it notices a kick or a suspended client during the wait.
 type session struct {
 	*host.CommandSession
-	c         command // its output streams maintain the session while a write blocks
+	c         command // copy of the command whose output streams maintain the session while a write blocks
 	suspended bool
 	changed   <-chan struct{} // closed when the suspended field becomes stale
-	due       time.Time       // when to call maintain again; zero means at the next wake-up
+	due       time.Time       // when to call the maintain method again; zero means at the next wake-up
 }
 
 // withSession calls f with a new session that is not logged in yet, and ends the session afterwards.
@@ -70,8 +70,8 @@ func (s *session) ensureLoggedIn() error {
 	}
 }
 
-// receiveOrWake blocks until it receives from the channel, the deadline passes, or maintain needs to be called. A
-// zero deadline means no deadline.
+// receiveOrWake blocks until it receives from the channel, the deadline passes, or the session's maintain method
+// needs to be called. A zero deadline means no deadline.
 func receiveOrWake[T any](s *session, from <-chan T, deadline time.Time) (v T, received bool) {
 	if deadline.IsZero() || (!s.due.IsZero() && s.due.Before(deadline)) {
 		deadline = s.due

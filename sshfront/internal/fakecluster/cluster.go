@@ -22,17 +22,17 @@ import (
 // Cluster is a fake cluster whose nodes n1 and n2 share one replica of a real state machine. The nodes implement
 // host.Cluster. The replica applies every command immediately, unless it has fallen behind.
 type Cluster struct {
-	t      testing.TB
-	N1     *Node
-	N2     *Node
-	Mu     sync.RWMutex // guards the log and the list of seats
-	Log    *memlog.Log  // also holds the replica's state and archive
-	held   []func()     // proposals queued while commits are paused
-	pause  bool
-	Events fake.Feed
-	seats  []*Seat
+	t                testing.TB
+	N1               *Node
+	N2               *Node
+	Mu               sync.RWMutex // guards the log and the list of seats
+	Log              *memlog.Log  // also holds the replica's state and archive
+	pendingProposals []func()     // proposals queued while commits are paused
+	pause            bool
+	Events           fake.Feed
+	seats            []*Seat
 
-	clock sync.Mutex // Log.Now changes under this lock and Mu, so either is enough to read it
+	clockMu sync.Mutex // Log.Now is written while holding both this lock and Mu, so either lock is enough to read it
 
 	// SeatsFollowState makes each seat sync with the state after each batch, so that it also notices when its node
 	// loses its lease. Otherwise the test triggers this with Seat.ForceDetach.
@@ -56,7 +56,7 @@ type logEntry struct {
 	memlog.Entry
 	command fsm.Command
 	seat    *Seat            // the seat that proposed the entry; may be nil
-	done    func(fsm.Answer) // called when the replica has applied it; may be nil
+	done    func(fsm.Answer) // called when the replica has applied the entry; may be nil
 	outcome fsm.Outcome      // the result of applying the entry on the replica
 }
 
@@ -70,9 +70,9 @@ func (e logEntry) deliverResult() {
 type CatchUpMode byte
 
 const (
-	ByEntries  CatchUpMode = iota // all missed events appear in the feed
-	ByHalf                        // the first half of the missed events has been overwritten in the feed's ring buffer
-	BySnapshot                    // none of the missed events appear in the feed
+	CatchUpWithAllEvents    CatchUpMode = iota // all missed events appear in the feed
+	CatchUpWithHalfOfEvents                    // the first half of the missed events has been overwritten in the feed's ring buffer
+	CatchUpFromSnapshot                        // none of the missed events appear in the feed
 )
 
 // New returns a cluster at the newest feature level, whose replica applies every command immediately.
@@ -112,7 +112,7 @@ func Bootstrap(t testing.TB, leader *fsm.State) *Cluster {
 	return w
 }
 
-// Select implements the archive of the nodes.
+// Select returns a page from the nodes' shared archive. It runs the BeforeSelect hook first.
 func (w *Cluster) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
 	if w.BeforeSelect != nil {
 		w.BeforeSelect()
@@ -124,8 +124,8 @@ func (w *Cluster) Select(ctx context.Context, q archival.Query) (archival.Page, 
 
 // WallTime returns the cluster's fake wall clock time. Like a real clock, it may be read inside View.
 func (w *Cluster) WallTime() time.Time {
-	w.clock.Lock()
-	defer w.clock.Unlock()
+	w.clockMu.Lock()
+	defer w.clockMu.Unlock()
 	return w.Log.Wall()
 }
 
@@ -156,7 +156,7 @@ func (w *Cluster) commit(from id.Incarnation, e logEntry) (a fsm.Answer) {
 		w.Mu.Unlock()
 		return a
 	}
-	applied, seats := w.applyMissedLocked(ByEntries), slices.Clone(w.seats)
+	applied, seats := w.applyMissedLocked(CatchUpWithAllEvents), slices.Clone(w.seats)
 	w.Mu.Unlock()
 	w.notifyApplied(applied, seats)
 	return applied[0].outcome.Answers[0]
@@ -185,17 +185,17 @@ func (w *Cluster) applyMissedLocked(how CatchUpMode) (applied []logEntry) {
 	for i, e := range applied {
 		applied[i].outcome = w.Log.Apply(e.Entry)
 		events = append(events, applied[i].outcome.Events...)
-		if how == BySnapshot {
+		if how == CatchUpFromSnapshot {
 			applied[i].outcome.Answers[0].Refusal = nil // a snapshot does not preserve refusal details
 		}
 	}
 	switch how {
-	case ByEntries:
+	case CatchUpWithAllEvents:
 		w.Events.Publish(events)
-	case ByHalf:
+	case CatchUpWithHalfOfEvents:
 		w.Events.Skip(uint64(len(events) / 2))
 		w.Events.Publish(events[len(events)/2:])
-	case BySnapshot:
+	case CatchUpFromSnapshot:
 		w.Events.Skip(uint64(len(events) + 1))
 	}
 	if w.Observe != nil {
@@ -256,8 +256,8 @@ func (w *Cluster) PauseCommits() {
 func (w *Cluster) ResumeCommits() {
 	for {
 		w.Mu.Lock()
-		held := w.held
-		w.held = nil
+		held := w.pendingProposals
+		w.pendingProposals = nil
 		if len(held) == 0 {
 			w.pause = false
 			w.Mu.Unlock()
@@ -274,13 +274,13 @@ func (w *Cluster) ResumeCommits() {
 func (w *Cluster) PendingProposals() int {
 	w.Mu.RLock()
 	defer w.Mu.RUnlock()
-	return len(w.held)
+	return len(w.pendingProposals)
 }
 
 func (w *Cluster) propose(f func()) {
 	w.Mu.Lock()
 	if w.pause {
-		w.held = append(w.held, f)
+		w.pendingProposals = append(w.pendingProposals, f)
 		w.Mu.Unlock()
 		return
 	}
@@ -313,8 +313,8 @@ func (w *Cluster) ForgetSeats() { w.WithLock(func() { w.seats = nil }) }
 func (w *Cluster) Advance(d id.Duration) {
 	w.Mu.Lock()
 	defer w.Mu.Unlock()
-	w.clock.Lock()
-	defer w.clock.Unlock()
+	w.clockMu.Lock()
+	defer w.clockMu.Unlock()
 	w.Log.Now = w.Log.Now.Add(d)
 }
 

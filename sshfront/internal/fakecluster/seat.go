@@ -32,23 +32,23 @@ type Seat struct {
 // From records the client's address.
 func (s *Seat) From(address string) { s.from = address }
 
-// ForCommand marks the session as a command's.
+// ForCommand marks the session as belonging to an exec command.
 func (s *Seat) ForCommand() { s.purpose = fsm.ForCommand }
 
-// ForBot marks the session as a bot's.
+// ForBot marks the session as belonging to a bot.
 func (s *Seat) ForBot() { s.purpose = fsm.ForBot }
 
-// ForPipe marks the session as a pipe's.
+// ForPipe marks the session as belonging to a client with piped input.
 func (s *Seat) ForPipe() { s.purpose = fsm.ForPipe }
 
-// Holds returns the seat's session and name.
+// Holds returns the seat's session and nickname.
 func (s *Seat) Holds() host.Holding {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	return s.holding
 }
 
-// Take claims a name, and attaches the session if it is not attached.
+// Take claims a nickname, and attaches the session if it is not attached yet.
 func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	s.Mu.Lock()
 	h := s.holding
@@ -135,7 +135,8 @@ func (s *Seat) Read(place string, at id.Event) {
 	}
 }
 
-// commit commits a command of the seat. done gets the answer when the replica has applied it.
+// commit commits a command on behalf of the seat. The done callback receives the result once the replica has applied
+// the command.
 func (s *Seat) commit(c fsm.Command, done func(fsm.Answer)) {
 	s.Node.Cluster.commit(s.Node.Inc, logEntry{command: c, seat: s, done: done})
 }
@@ -217,7 +218,7 @@ func (s *Seat) ReattachInOneBatch(inc id.Incarnation) {
 	s.holding = host.Holding{Session: next}
 	s.Mu.Unlock()
 	w.Apply(inc, fsm.Attach{Session: next, Identity: s.Who, Nick: was.Nick, By: s.key})
-	w.CatchUp(ByEntries)
+	w.CatchUp(CatchUpWithAllEvents)
 }
 
 // ReadPositions returns how far the seat has read each place.

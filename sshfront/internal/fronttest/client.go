@@ -48,7 +48,7 @@ func (v *Client) ExpandTemplate(template, arg string) string {
 		to = `"to":"` + name + `"`
 	}
 	v.requests++
-	return strings.NewReplacer("{place}", v.place, "{named}", named, "{enter}", enter, "{to}", to, "{old}", record.ID(v.Old).String(),
+	return strings.NewReplacer("{place}", v.place, "{named}", named, "{enter}", enter, "{to}", to, "{old}", record.ID(v.EarlyEvent).String(),
 		"{arg}", arg, "{id}", fmt.Sprint("r", v.requests)).Replace(template)
 }
 

@@ -37,19 +37,19 @@ import (
 // are on n2. All three are in #ops and #spare, where bob is the room operator.
 type Fixture struct {
 	*testing.T
-	Interface Interface
-	Cluster   *fakecluster.Cluster
-	Srv       *sshfront.Server
-	log       fake.Tape
-	network   *fake.Listener
-	Old       id.Event                  // an event that precedes all activity in the rooms
-	Guest     bool                      // alice connects without a key
-	User      string                    // the user name that alice's clients send; "" means alice
-	Wrap      func(net.Conn) net.Conn   // wraps alice's connections; may be nil
-	cutOff    atomic.Pointer[time.Time] // when n1 lost the majority; nil while it serves
-	Starting  atomic.Bool               // n1 has not served yet
-	requests  int
-	Others    map[string]id.Session // bob's and carol's sessions, by nickname
+	Interface     Interface
+	Cluster       *fakecluster.Cluster
+	Srv           *sshfront.Server
+	log           fake.Tape
+	network       *fake.Listener
+	EarlyEvent    id.Event                  // an event that precedes all activity in the rooms
+	Guest         bool                      // alice connects without a key
+	User          string                    // the user name that alice's clients send; "" means alice
+	Wrap          func(net.Conn) net.Conn   // wraps alice's connections; may be nil
+	quorumLostAt  atomic.Pointer[time.Time] // when n1 lost its quorum; nil while it has one
+	Starting      atomic.Bool               // n1 is still starting and has not served clients yet
+	requests      int
+	OtherSessions map[string]id.Session // bob's and carol's sessions, by nickname
 }
 
 // AliceAddress is the source address of all connections in a Fixture.
@@ -61,7 +61,7 @@ func NewFixture(t *testing.T, iface Interface) *Fixture {
 	s.Cluster.AdvanceAndRenew(id.Second) // the state treats time zero as "never"
 	bob, _ := s.Attach("bob")
 	carol, old := s.Attach("carol")
-	s.Others, s.Old = map[string]id.Session{"bob": bob, "carol": carol}, old
+	s.OtherSessions, s.EarlyEvent = map[string]id.Session{"bob": bob, "carol": carol}, old
 	for _, name := range []string{"bob", "carol", "alice"} {
 		s.JoinRoom(name, "ops")
 		s.JoinRoom(name, "spare")
@@ -88,19 +88,19 @@ func (f *Fixture) health() session.Health {
 	if f.Starting.Load() {
 		return session.Health{Standing: session.Starting}
 	}
-	if since := f.cutOff.Load(); since != nil {
+	if since := f.quorumLostAt.Load(); since != nil {
 		return session.Health{Standing: session.Waiting, For: time.Since(*since), Away: time.Since(*since)}
 	}
 	return session.Health{Standing: session.Serving}
 }
 
-// SetMajority makes n1 lose or regain its quorum.
-func (f *Fixture) SetMajority(has bool) {
+// SetQuorum makes n1 lose or regain its quorum.
+func (f *Fixture) SetQuorum(has bool) {
 	if now := time.Now(); has {
-		f.cutOff.Store(nil)
+		f.quorumLostAt.Store(nil)
 		f.Cluster.ResumeCommits()
 	} else {
-		f.cutOff.Store(&now)
+		f.quorumLostAt.Store(&now)
 		f.Cluster.PauseCommits()
 	}
 	seats := f.Cluster.Seats()
@@ -141,7 +141,7 @@ func (f *Fixture) ApplyAsUser(name string, c interface {
 	By(id.Session, id.Token) fsm.Command
 }) id.Event {
 	f.Helper()
-	sid, here := f.Others[name]
+	sid, here := f.OtherSessions[name]
 	if !here {
 		sid, _ = f.Attach(name)
 		defer f.ApplyAdmin(fsm.Detach{Session: sid})
@@ -167,7 +167,7 @@ func (f *Fixture) AddMentionIfNeeded(c fsm.Command) fsm.Command {
 	return c
 }
 
-// JoinRoom lets a user join a room through n2.
+// JoinRoom makes a user join a room through n2.
 func (f *Fixture) JoinRoom(name, room string) {
 	f.Helper()
 	f.ApplyAsUser(name, fsm.Join{Room: "#" + room, Skeletons: fake.Name(room).Skeletons})
@@ -333,7 +333,7 @@ func (f *Fixture) IsArchived(text string) bool {
 	return n > 0
 }
 
-// WithFixture runs f in virtual time.
+// WithFixture runs f with a new Fixture, in virtual time.
 func WithFixture(t *testing.T, f func(*Fixture)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { f(NewFixture(t, InterfaceByName("terminal"))) })
@@ -408,7 +408,7 @@ func (f *Fixture) CreateVaultRoom() {
 const (
 	RateBurst    = 2
 	RateInterval = 20 * time.Second
-	ReadsPerLine = 5 // number of reads allowed for each line
+	ReadsPerLine = 5 // the read rate limit as a multiple of the line rate limit
 )
 
 // LimitRate sets a low rate limit, and waits until the token buckets are full.
@@ -425,6 +425,6 @@ func (f *Fixture) OverflowHistory() {
 	for n := range 30 {
 		f.Post("bob", "ops", fmt.Sprint("line ", n))
 	}
-	f.Cluster.CatchUp(fakecluster.BySnapshot)
+	f.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 	f.WaitIdle()
 }

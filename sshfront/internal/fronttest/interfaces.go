@@ -16,7 +16,7 @@ type Interface struct {
 	traits   Ability                    // abilities in addition to those implied by Requests
 	Connect  func(*Client, *ssh.Client) // nil for an exec command
 	First    string                     // the exec command, or the first input after connecting
-	Requests map[Ability]string         // input lines if the interface stays open, otherwise separate commands
+	Requests map[Ability]string         // request templates, sent as input lines if the interface stays open and as separate commands otherwise
 }
 
 // Ability is a bit set of the things that an Interface can do.
@@ -34,7 +34,7 @@ const (
 	ForOperators                     // is available only to operators
 	ShowsHistory                     // shows earlier messages when it opens
 	ShowsNew                         // shows new messages as they arrive
-	Resumes                          // resumes after the event {old}
+	Resumes                          // resumes after the event ID given by the {old} placeholder
 	OnlyMentions                     // shows only mentions, from all places, so losing access to one place does not end it
 	IsBotRequest                     // is a kind of moniker-json request; the "bot" entry covers the connection itself
 	HasHuman                         // has a human user, who is asked for consent

@@ -88,7 +88,7 @@ func (c *JSONClient) MustSucceed(r Req) client.Event {
 	return e
 }
 
-// AssertRefused makes a request that must be refused with the error want.
+// AssertRefused makes a request and checks that it is refused with the given error.
 func (c *JSONClient) AssertRefused(want string, r Req) {
 	c.Helper()
 	if e := c.RoundTrip(c.UncheckedInput, r); e.Event != "refused" || e.Error != want || e.Text == "" {

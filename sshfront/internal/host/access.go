@@ -26,7 +26,7 @@ type Access struct {
 
 	cursor   uint64 // feed cursor at which this access is valid
 	who      id.Identity
-	joinedAt []id.Event  // when the user joined each of Rooms
+	joinedAt []id.Event  // the user's join event for each room in the Rooms field
 	lastJoin id.Event    // latest entry in joinedAt
 	profile  profile.Row // provides the user's ignore list
 }

@@ -42,7 +42,7 @@ type Attachment struct {
 	onSeat     func()
 	subscriber subscriber
 	hasReader  bool   // a Reader exists, so messages wake the subscriber
-	place      string // see Reader.LookAt
+	place      string // place that the session is viewing or following, see Reader.LookAt
 	throttled  bool   // the pending request was already counted as throttled
 	rejected   bool   // the client was already counted as rejected
 	auditor    auditor
@@ -251,7 +251,7 @@ func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done f
 // Actor returns an ops.Actor for the session's user, with no place set.
 func (a *Attachment) Actor() ops.Actor {
 	actor := a.client.Actor()
-	actor.Nick, actor.Person = a.name, a.client.Person
+	actor.Nick, actor.IsHuman = a.name, a.client.IsHuman
 	return actor
 }
 
@@ -299,7 +299,7 @@ type End struct {
 
 	ByNode bool // this node ends the session, although it still exists in the state
 
-	logReason string // set by WhyEnded
+	logReason string // reason to write to the log; set by WhyEnded
 }
 
 func (e *End) Error() string { return e.Text }

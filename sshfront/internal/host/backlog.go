@@ -21,9 +21,9 @@ var ErrAccessDenied = errors.New("the place is closed to the user")
 type Selection struct {
 	Place string // empty selects all of the user's places
 
-	// Mentions selects the messages that are addressed to the user, across all places. If After is zero, only unread
-	// messages are selected. Read, which may be nil, returns a read position that may be newer than the position in
-	// the state.
+	// Mentions selects the messages that are addressed to the user, across all places. If the After field is zero,
+	// only unread messages are selected. The optional Read callback returns a read position that may be newer than
+	// the position in the state.
 	Mentions bool
 	Read     func(place string) id.Event
 
@@ -37,7 +37,7 @@ type Selection struct {
 type Page struct {
 	Messages []chathistory.Said
 	Missing  chathistory.Missing // gaps that no earlier page has reported
-	After    id.Event            // set by Backlog: the last message of the earlier pages, or Selection.After
+	After    id.Event            // last message before this page, or else the selection's lower bound; set only by Backlog
 }
 
 // buildQuery converts a selection into a history query that stops at the end event. openEnded is true if the
@@ -73,7 +73,7 @@ func (c *Client) authorizedPage(place string, rows []archival.Row, missing chath
 		return Page{}, ErrAccessDenied
 	}
 	if place != "" {
-		missing = missing.In(archival.Span{Place: place})
+		missing = missing.RestrictTo(archival.Span{Place: place})
 	}
 	return Page{Messages: chathistory.MessagesWithPlaces(rows), Missing: missing}, nil
 }
@@ -106,7 +106,7 @@ type Backlog struct {
 		Next(chathistory.Budget) ([]archival.Row, chathistory.Missing)
 		Done() bool
 	}
-	after       id.Event // Page.After of the next page
+	after       id.Event // value for the After field of the next page
 	openEnded   bool     // expired messages are not reported as missing; cleared at the first message
 	unavailable bool     // a page has reported that the archive is unavailable
 }

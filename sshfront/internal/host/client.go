@@ -37,7 +37,7 @@ type Client struct {
 	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
 	Bare id.Fingerprint
 
-	Person bool // the interface has declared that a human is using it
+	IsHuman bool // a human is using the client, rather than a program
 }
 
 // NewClient returns a client that authenticated with the given key and SSH user name.
@@ -45,7 +45,7 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
 
-// Key returns the key that authenticated. A guest has a placeholder.
+// Key returns the fingerprint of the key that the client authenticated with. For a guest it returns a placeholder.
 func (c *Client) Key() id.Fingerprint { return c.key }
 
 // User returns the SSH user name exactly as the client sent it.
@@ -94,7 +94,7 @@ func (c *Client) Identify() (admitted bool) {
 type admissionResult struct {
 	who     id.Identity // owner of the key
 	removed bool        // the key was removed
-	banned  bool        // the ban field has the details
+	banned  bool        // the client is banned; the ban field has the details
 	ban     ban.Ban
 	now     id.Time
 

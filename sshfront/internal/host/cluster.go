@@ -23,8 +23,8 @@ var (
 // Cluster is the node that sessions run on. Its methods are safe for concurrent use.
 type Cluster interface {
 	// Open returns a seat without a nickname for an identity that logged in with the given key. The wake callback is
-	// called when the result of Holds or Config.Health changes, and when the user's read position advances at another
-	// terminal. It must not block.
+	// called when the result of Seat.Holds or Config.Health changes, and when the user's read position advances at
+	// another terminal. It must not block.
 	Open(who id.Identity, key id.Fingerprint, wake func()) Seat
 	// Propose proposes a command that belongs to no seat, and waits for its answer until ctx
 	// ends.
@@ -53,9 +53,9 @@ const (
 // Health describes the current health of a node.
 type Health struct {
 	Standing Standing
-	For      time.Duration // time since Standing last changed
-	Away     time.Duration // time since the node stopped Serving
-	Removed  bool          // an operator removed the node from the cluster; implies Lost
+	For      time.Duration // time since the health level last changed
+	Away     time.Duration // time since the node stopped serving
+	Removed  bool          // an operator removed the node from the cluster; the health level is then Lost
 	Leader   string        // the name of the leader, or ""
 }
 
@@ -99,7 +99,8 @@ type Seat interface {
 }
 
 // Holding describes the session and nickname of a seat. A node that has lost its incarnation reattaches its seats,
-// each with a new session ID. If reattaching is refused, Refused holds the answer until a Take succeeds.
+// each with a new session ID. If reattaching is refused, the Refused field holds the answer until a later claim
+// succeeds.
 type Holding struct {
 	Session  id.Session
 	Token    id.Token

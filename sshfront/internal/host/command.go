@@ -23,7 +23,7 @@ const loginRetryInterval = time.Second
 // concurrent use.
 type CommandSession struct {
 	*Attachment
-	Wake Signal // raised when Keep should be called or there may be new events
+	Wake Signal // raised when the Keep method should be called or there may be new events
 
 	passive bool       // the command only reads
 	idle    id.Session // the session that was marked as idle

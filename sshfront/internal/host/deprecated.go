@@ -39,22 +39,22 @@ func (c *Client) Backlog(place string, r Range) *Backlog {
 
 // Turnstile is the type of Host.Input and Host.Logins.
 //
-// Deprecated: The scheduler needs no call.
+// Deprecated: Scheduling is automatic, so this type has no effect.
 type Turnstile struct{}
 
 // Pass does nothing.
 //
-// Deprecated: The scheduler needs no call.
+// Deprecated: Scheduling is automatic, so the call can be removed.
 func (*Turnstile) Pass() {}
 
 // Await does nothing.
 //
-// Deprecated: The scheduler needs no call.
+// Deprecated: Scheduling is automatic, so the call can be removed.
 func (*Attachment) Await() {}
 
 // Yield does nothing.
 //
-// Deprecated: The scheduler needs no call.
+// Deprecated: Scheduling is automatic, so the call can be removed.
 func (*Attachment) Yield() {}
 
 // ScanTurn returns the time at which a long history scan may take its next step.

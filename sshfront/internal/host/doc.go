@@ -13,13 +13,13 @@
 //
 // # Lifecycle of an exec command or bot
 //
-//	reason := client.NotAdmitted()         check admission
-//	user := client.Attach(way, wake, wake) open a local seat; nothing is proposed yet
-//	defer user.Close(how)
-//	user.Login(ctx, name)                  claim a nickname, which starts the session
-//	user.Wait(cost, now), user.Propose     or user.Do, which retries until there is an answer
-//	reader := user.NewReader()             reader.Next returns events; a Follower adds history
-//	user.Check()                           after each wake-up, check whether the session has ended
+//	reason := client.NotAdmitted()                 check admission
+//	user := client.NewAttachment(way, wake, wake)  open a local seat; nothing is proposed yet
+//	defer user.Close(how, reason, timeout)
+//	user.Login(ctx, name)                          claim a nickname, which starts the session
+//	user.Wait(cost, now), user.Propose             or user.Do, which retries until there is an answer
+//	reader := user.NewReader()                     reader.Next returns events; a Follower adds history
+//	user.Check()                                   after each wake-up, check whether the session has ended
 //
 // A terminal performs the same steps asynchronously, because it must stay responsive while it waits.
 //

@@ -17,8 +17,8 @@ type Follower struct {
 // Update is either a page of history or a batch of live events.
 type Update struct {
 	Page
-	Old    bool          // the update is a page of history
-	Events []*turn.Event // live events, see Batch.Events
+	IsHistory bool          // the update is a page of history
+	Events    []*turn.Event // live events, see Batch.Events
 
 	Skipped bool // this page and the following ones replace events that the feed has lost
 	Lost    int  // number of lost events, if known
@@ -62,7 +62,7 @@ func (f *Follower) Next() (u Update, more bool, err error) {
 		u.Lost, f.skipped = batch.Lost, true
 		f.catchUp(batch.After, AllMessages)
 	}
-	u.Old, u.Skipped = true, f.skipped
+	u.IsHistory, u.Skipped = true, f.skipped
 	f.skipped = false
 	u.Page, err = f.backlog.Next()
 	if f.backlog.Done() {

@@ -21,7 +21,7 @@ type Config struct {
 	Archive  Archive                          // if nil, only in-memory messages are available
 	Health   func() Health                    // must be cheap; if nil, the node is always Serving
 	Others   func(name, user string) []string // returns commands for connecting to other nodes, given a nickname and SSH user; may be nil
-	Logger   hclog.Logger                     // nil: nothing is logged
+	Logger   hclog.Logger                     // if nil, nothing is logged
 	Now      func() time.Time                 // wall clock for times shown to users; defaults to time.Now
 	Limits   Limits
 }
@@ -36,8 +36,8 @@ type Limits struct {
 	Stall     time.Duration // timeout after which a blocked write closes the connection; default 30 s
 	Goodbye   time.Duration // timeout for notifying and detaching users at shutdown; default 3 s
 	Gather    time.Duration // window in which joins and leaves are merged into one line; default 1 min
-	Return    time.Duration // how long the status row shows a reconnect from a lost node; default 10 s
-	Glance    time.Duration // text typed this soon after a line returns to the prompt does not continue it; default 500 ms
+	Return    time.Duration // how long the status row reports that the user reconnected after a node failure; default 10 s
+	Glance    time.Duration // time that a user needs to notice a change on screen, such as a line restored to the prompt; default 500 ms
 	Paste     time.Duration // pause after which input no longer counts as part of a paste; default 1 s
 }
 

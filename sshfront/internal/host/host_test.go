@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/gate"
 )
 
-func TestCountsHasEveryCounter(t *testing.T) {
+func TestCountsMethodReportsEveryCounter(t *testing.T) {
 	h := New(Config{})
 	c := &h.counts
 	for i, a := range []interface{ Store(int64) }{

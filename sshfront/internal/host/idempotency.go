@@ -33,7 +33,7 @@ var ErrIdempotencyKeyReused = lang.New("This id was used for another long text w
 // keys of each user. From the newest key, a retried command learns the number and the digest of the messages that
 // were already sent. It skips those messages only if its own text begins with exactly the same messages.
 type idempotencyKeys struct {
-	prefix string // shared by all generated keys
+	prefix string // common prefix of all generated keys
 	number int    // sequence number of the last message
 	chain  string // digest of the messages so far
 

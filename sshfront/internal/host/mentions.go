@@ -15,7 +15,7 @@ import (
 func (c *Client) mentionRule() mention.Rule {
 	name := c.DefaultName().Display
 	r := fsm.Query(c.host.View, func(st *fsm.State) mention.Rule { return mention.NewRule(c.host.View, st, c.who, name) })
-	if !c.Person {
+	if !c.IsHuman {
 		r.IgnoreOwn()
 	}
 	return r
@@ -35,8 +35,8 @@ func (c *Client) mentionsQuery(s Selection) (q chathistory.Query) {
 	return q
 }
 
-// Meant filters events down to the new messages that are addressed to the user.
-func (c *Client) Meant(events []*turn.Event) []*turn.Event {
+// FilterMentions filters events down to the new messages that are addressed to the user.
+func (c *Client) FilterMentions(events []*turn.Event) []*turn.Event {
 	w := MentionClassifier{Client: c}
 	return slices.DeleteFunc(slices.Clone(events), func(e *turn.Event) bool { return e.Kind != turn.Said || !w.IsEventForUser(e) })
 }

@@ -23,9 +23,9 @@ const (
 	RetryInterval = 200 * time.Millisecond
 	// answerTimeout is the total time that Do waits for an answer, including leader changes.
 	answerTimeout = time.Minute
-	// purposeLevel is the first feature level at which the state machine prevents exec commands and bots from
+	// sessionPurposeLevel is the first feature level at which the state machine prevents exec commands and bots from
 	// evicting terminal sessions.
-	purposeLevel = 3
+	sessionPurposeLevel = 3
 )
 
 // Refusal is an error that explains why the cluster refused the request of an exec command.
@@ -56,11 +56,11 @@ func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
 }
 
 // claimNickForProgram claims the first nickname of a non-terminal session, whose login must not evict a terminal
-// session. Below purposeLevel the node enforces this itself, by refusing the claim if the user is at the session
+// session. Below sessionPurposeLevel the node enforces this itself, by refusing the claim if the user is at the session
 // limit.
 func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
 	level := fsm.QueryLevel(h.View)
-	if level >= purposeLevel {
+	if level >= sessionPurposeLevel {
 		return seat.Take(ctx, n)
 	}
 	unlock, ok := h.logins.lock(ctx, who)

@@ -74,13 +74,13 @@ func (f *Quoter) findArchivedMessage(place string, replyTo id.Event) (m history.
 	return rows[0].Message, true
 }
 
-// Quoted returns e with its Quote field filled in if e is a reply.
-func (f *Quoter) Quoted(place string, e record.Event) record.Event {
+// AttachQuote returns e with its Quote field filled in if e is a reply.
+func (f *Quoter) AttachQuote(place string, e record.Event) record.Event {
 	e.Quote = f.Quote(place, id.Event(e.ReplyTo))
 	return e
 }
 
 // Quoted returns e with its Quote field filled in if e is a reply. Use a Quoter for a whole page of events.
 func (c *Client) Quoted(place string, e record.Event) record.Event {
-	return (&Quoter{Client: c}).Quoted(place, e)
+	return (&Quoter{Client: c}).AttachQuote(place, e)
 }

@@ -32,10 +32,10 @@ const readsPerWrite = 5
 // These constants limit attempts to use a /key add code. A code has 60 bits, so guessing is hopeless anyway. The
 // limits keep guesses out of the Raft log and let operators notice them.
 const (
-	guessInterval = time.Minute // per SSH key
+	guessInterval = time.Minute // sustained interval between attempts with one SSH key
 	guessBurst    = 3
 
-	wrongCodeInterval = time.Second // for codes that this node does not know, across all keys
+	wrongCodeInterval = time.Second // sustained interval between attempts with codes unknown to this node, across all keys
 	wrongCodeBurst    = 20
 )
 
@@ -116,7 +116,7 @@ func (s *rateLimiters) forceAcquireToken(b limiterKey, now time.Time) {
 
 // NextStep returns the step that follows an accepted change, and counts its command against the write rate limit.
 func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
-	next, err := accepted.Then()
+	next, err := accepted.NextStep()
 	if next.Command != nil {
 		a.client.host.limiters.forceAcquireToken(limiterKey{a.client.who, CostWrite, a.way != Terminal}, time.Now())
 	}

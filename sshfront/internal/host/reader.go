@@ -32,7 +32,7 @@ func (h *Host) currentPosition() Position {
 type Reader struct {
 	user      *Attachment
 	feed      Feed
-	at        Position // any events between at.Event and at.Cursor are irrelevant to the session
+	at        Position // current position; any events between its event ID and its cursor are irrelevant to the session
 	visible   []*turn.Event
 	revisions revisions
 }

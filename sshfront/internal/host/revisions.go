@@ -96,7 +96,7 @@ func withCurrentText(e *turn.Event, text string) *turn.Event {
 type revisions struct {
 	until   uint64                        // the cursor up to which the feed was scanned
 	texts   map[id.Event]string           // the last text of a message; "" if it was deleted
-	cleared map[room.Participant]id.Event // messages before this event are erased; an empty key field is a wildcard
+	cleared map[room.Participant]id.Event // by room and author, the event before which messages are erased; an empty room or author matches all
 }
 
 // scan records the revisions between two cursors. It reports false if the feed has lost some.

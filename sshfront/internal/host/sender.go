@@ -24,9 +24,9 @@ type Sender struct {
 	ReplyTo id.Event      // message that the first sent message replies to; may be zero
 
 	user           *CommandSession
-	pause          func(context.Context, time.Duration) error // waits in slow mode
+	pause          func(context.Context, time.Duration) error // called to wait out a room's slow mode
 	idempotencyKey string                                     // chosen by the user; may be empty
-	keys           *idempotencyKeys                           // nil before Begin
+	keys           *idempotencyKeys                           // nil until the Begin method has run
 }
 
 // NewSender returns a Sender that uses this session, which the caller must open and end. In a room in slow mode the
@@ -87,8 +87,8 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	if s.keys.number == 1 {
 		message.ReplyTo = s.ReplyTo
 	}
-	actor := s.user.Actor().In(place)
-	change, err := actor.Say(message)
+	actor := s.user.Actor().WithPlace(place)
+	change, err := actor.Post(message)
 	if err != nil {
 		return id.Event{}, Refusal(actor.Lang.Error(err))
 	}
@@ -120,7 +120,7 @@ func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, 
 	if err := change.Check(err); err != nil {
 		return Refusal(s.user.client.Lang().Error(err))
 	}
-	if change.Command == nil || change.Needless != nil {
+	if change.Command == nil || change.NoOpReason != nil {
 		return nil
 	}
 	a, err := s.user.Do(ctx, s.user.Wake, "", change)

@@ -11,9 +11,9 @@ import (
 
 // Count holds the number of unread messages in a place.
 type Count struct {
-	Unread  int
-	ForUser int  // unread messages that are addressed to the user
-	Cut     bool // the counts are lower bounds
+	Unread       int
+	ForUser      int  // unread messages that are addressed to the user
+	IsLowerBound bool // the counts are lower bounds
 }
 
 // String formats the count for the status row, such as "26>". It returns "" if nothing is unread.
@@ -22,7 +22,7 @@ func (c Count) String() string {
 		return ""
 	}
 	text := strconv.Itoa(c.Unread)
-	if c.Cut {
+	if c.IsLowerBound {
 		text += "+"
 	}
 	if c.ForUser > 0 {
@@ -47,7 +47,7 @@ func CountUnreadIn(r chathistory.Reader, name string, shown func(place string) i
 	LoadOlder(r, places)
 	all := map[string]Count{}
 	for _, p := range places {
-		c := Count{Cut: p.Missing.Expired() || p.HasMore()}
+		c := Count{IsLowerBound: p.Missing.Expired() || p.HasMore()}
 		for i := range p.Messages {
 			switch rule.Classify(p.Name, &p.Messages[i]) {
 			case ForUser:

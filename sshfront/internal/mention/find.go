@@ -30,7 +30,7 @@ type Place struct {
 	After    id.Event            // exclusive lower bound of the messages
 	Messages []history.Message   // oldest first; read-only, because it may share memory with the state
 	Cursor   id.Event            // messages before this event are not loaded yet; zero if all are loaded
-	Missing  chathistory.Missing // messages no longer retained; Unavailable is never set, HasMore stays true instead
+	Missing  chathistory.Missing // gaps in the retained messages; an unavailable archive is not reported here, and leaves HasMore true
 }
 
 // HasMore reports whether the place may have older messages that LoadOlder has not read yet.
@@ -115,7 +115,7 @@ func LoadOlder(r chathistory.Reader, places []Place) (missing chathistory.Missin
 		for _, p := range batches[0] {
 			p.Cursor = cursor.Position()
 			if len(p.Messages)+len(older[p]) > 0 { // a quiet place has an old read position even if the user has missed nothing
-				here := missed.In(p.span())
+				here := missed.RestrictTo(p.span())
 				p.Missing.Add(here)
 				missing.Add(here)
 			}
@@ -161,7 +161,7 @@ func (r *Rule) NotificationsEnabled(place string) bool {
 func (r *Rule) MissingUnread(places ...Place) (missing chathistory.Missing) {
 	for _, p := range places {
 		if r.NotificationsEnabled(p.Name) {
-			missing.Add(p.Missing.In(archival.Span{Place: p.Name, After: p.Read}))
+			missing.Add(p.Missing.RestrictTo(archival.Span{Place: p.Name, After: p.Read}))
 		}
 	}
 	return missing

@@ -29,7 +29,7 @@ func TestMentionsCommandListsUnreadMentionsOfAllPlaces(t *testing.T) {
 		s.RunCommand("mentions --after=").AssertMentions(unread...) // the earlier commands marked nothing as read
 		s.RunCommand("mentions -n 2").AssertMentions(unread[1:]...)
 		s.RunCommand("mentions --after " + record.ID(read).String()).AssertMentions(unread...)
-		s.RunCommand("mentions --after " + record.ID(s.Old).String()).AssertMentions(append([]string{"#ops bob: alice: old news"}, unread...)...)
+		s.RunCommand("mentions --after " + record.ID(s.EarlyEvent).String()).AssertMentions(append([]string{"#ops bob: alice: old news"}, unread...)...)
 		all := fronttest.ParseJSONLines[record.Event](s.T, s.RunCommand("mentions --json").Out.String())
 		if len(all) != 3 || all[0].Room != "#spare" || all[0].Text != "alice: two\nrows" || !all[1].Private {
 			s.Errorf("the objects are %+v", all)
@@ -53,7 +53,7 @@ func TestMentionsFollowPrintsEachNewMentionOnce(t *testing.T) {
 		s.WaitIdle()
 		s.Cluster.FallBehind()
 		s.ApplyAsUser("carol", fsm.Post{To: fake.Name("alice").Key, Text: "three"})
-		s.Cluster.CatchUp(fakecluster.BySnapshot)
+		s.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		s.WaitIdle()
 		terminal := s.Open(s.Interface, s.MustDial(), "ops")
 		terminal.Input("/nick alicia\n")

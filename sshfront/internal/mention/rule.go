@@ -30,7 +30,7 @@ type Priority byte
 
 // These are the priorities, from lowest to highest.
 const (
-	Silent  Priority = iota // never unread, or suppressed by the room's notification level
+	Silent  Priority = iota // not counted as unread, by its nature or because of the room's notification level
 	Counted                 // counted as unread in the status row
 	ForUser                 // a direct message or mention, shown whichever place the user is viewing
 )

@@ -11,10 +11,10 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// NewName parses and validates a nickname that the actor wants to claim.
-func (a Actor) NewName(typed string) (n lease.Nick, err error) {
+// ParseNickToClaim parses and validates a nickname that the actor wants to claim.
+func (a Actor) ParseNickToClaim(typed string) (n lease.Nick, err error) {
 	a.View(func(st *fsm.State) { n, err = ParseNickToClaim(st, a.Who, typed) })
-	return n, cmp.Or(err, a.CheckNoCode(typed))
+	return n, cmp.Or(err, a.CheckNoKeyCodeLeak(typed))
 }
 
 // SetRegistration registers or unregisters the nickname of the actor's session.
@@ -40,7 +40,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 	})
 	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.staticNote("%s", result)}
 	if n.Registered == on {
-		change.Needless = result
+		change.NoOpReason = result
 	}
 	return change, nil
 }
@@ -50,8 +50,8 @@ func (a Actor) HasTeamName() bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Row(a.Nick.Key).Team })
 }
 
-// Release releases one of the actor's nicknames. It refuses if a session is using the nickname.
-func (a Actor) Release(name string) (Change, error) {
+// ReleaseNick releases one of the actor's nicknames. It refuses if a session is using the nickname.
+func (a Actor) ReleaseNick(name string) (Change, error) {
 	typed, err := ParseUser(name)
 	if err != nil {
 		return Change{}, err
@@ -74,7 +74,7 @@ func (a Actor) Release(name string) (Change, error) {
 
 // Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.
 func (a Actor) Ignore(name string) (Change, error) {
-	owned, err := a.Owner(name)
+	owned, err := a.ResolveOwner(name)
 	if err != nil {
 		return Change{}, err
 	}
@@ -87,9 +87,9 @@ func (a Actor) Ignore(name string) (Change, error) {
 	case owned.Owner == a.Who:
 		return Change{}, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
 	case own.Ignoring(owned.Owner):
-		change.Needless = lang.New("You already ignore %s. /unignore %s ends it.", owned.Display, owned.Display)
+		change.NoOpReason = lang.New("You already ignore %s. /unignore %s ends it.", owned.Display, owned.Display)
 	case len(own.Ignores) >= limit:
-		change.Obstacle = newRefusal(fsm.TooMany, "You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
+		change.PredictedErr = newRefusal(fsm.TooMany, "You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
 	}
 	return change, nil
 }
@@ -99,12 +99,13 @@ func (a Actor) Unignore(who User) (Change, error) {
 	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.staticNote("You no longer ignore %s.", who.Name)}, nil
 }
 
-// Forget erases the actor's account. The code must match the confirmation code that ForgetQuestion has just issued.
-func (a Actor) Forget(code string) (Change, error) {
+// EraseAccount erases the actor's account. The code must match the confirmation code that EraseAccountPrompt has just
+// issued.
+func (a Actor) EraseAccount(code string) (Change, error) {
 	if _, err := a.identitiesToErase(); err != nil {
 		return Change{}, err
 	}
-	if a.Asked != "/forget "+code {
+	if a.PendingConfirmation != "/forget "+code {
 		return Change{}, newRefusal(fsm.BadValue, "Nothing was erased. /forget alone shows what it would erase of you, and a code for your next line.")
 	}
 	return Change{Command: fsm.ForgetSelf{}.By}, nil

@@ -27,41 +27,45 @@ type Actor struct {
 	Lang  lang.Lang
 	Clock func(id.Wall) string // formats a time for the user; nil means UTC
 
-	Place string // a room or a conversation; may be empty
-	Room  string // same as Place in a room; in a conversation, the room to return to
-	With  string // nickname of the conversation partner; empty in a room
+	Place       string // a room or a conversation; may be empty
+	Room        string // the current room or, in a conversation, the room to return to
+	PartnerNick string // nickname of the conversation partner; empty in a room
 
-	Person bool   // set by the interface if a human can answer confirmation prompts
-	Asked  string // pending confirmation from the previous action, see Refusal.Question
-	Screen        // zero without a terminal
+	IsHuman             bool   // set by the interface if a human can answer confirmation prompts
+	PendingConfirmation string // key of the prompt that this action may confirm, see Refusal.ConfirmationKey
+	Screen                     // zero without a terminal
 }
 
 // Change is an operation that is ready to be proposed.
 type Change struct {
 	Command func(id.Session, id.Token) fsm.Command
-	Repeat  bool          // propose Command repeatedly until it is refused because no work is left
+	Repeat  bool          // propose the command repeatedly until it is refused because no work is left
 	Note    func() string // returns the text to show after Command is accepted; may be nil
 
 	// Audit returns the text of the audit entry, or "" if the current state requires no entry. It may be nil.
 	Audit func() string
 
-	// Then returns the next step of a multi-step operation after Command is accepted. It may be nil. A step without a
-	// Command is the last step. Only slash commands have multiple steps.
-	Then   func() (Change, error)
-	Undone string // says which steps are left undone if Command is refused
+	// NextStep returns the next step of a multi-step operation after Command is accepted. It may be nil. A step
+	// without a Command is the last step. Only slash commands have multiple steps.
+	NextStep         func() (Change, error)
+	SkippedStepsText string // describes the steps that are skipped if the command is refused
 
-	// Obstacle and Needless are predictions based on this node's state, which may lag. Text interfaces show them and
-	// propose nothing. The JSON interface proposes the command anyway, so that a bot gets the state machine's answer.
-	Obstacle error        // why the command will fail
-	Needless *lang.Phrase // why the command will have no effect
+	// PredictedErr and NoOpReason are predictions based on this node's state, which may lag. Text interfaces show
+	// them and propose nothing. The JSON interface proposes the command anyway, so that a bot gets the state
+	// machine's answer.
+	PredictedErr error        // why the command will fail
+	NoOpReason   *lang.Phrase // why the command will have no effect
 }
 
 // Check returns the error that a text interface should show, or nil. err is the error that was returned with the
-// change. Obstacle takes precedence, so that the user is not asked to confirm an action that will fail.
-func (c Change) Check(err error) error { return cmp.Or(c.Obstacle, err) }
+// change. PredictedErr takes precedence, so that the user is not asked to confirm an action that will fail.
+func (c Change) Check(err error) error { return cmp.Or(c.PredictedErr, err) }
 
-// Explain returns the text to show when Command is refused: the reason, followed by the steps that were left undone.
-func (c Change) Explain(reason string) string { return strings.TrimSpace(reason + "\n" + c.Undone) }
+// ExplainRefusal returns the text to show when the command is refused: the reason, followed by the steps that were
+// skipped.
+func (c Change) ExplainRefusal(reason string) string {
+	return strings.TrimSpace(reason + "\n" + c.SkippedStepsText)
+}
 
 // Refusal is the error type of operations. The name parsers return other errors, which AsRefusal converts.
 type Refusal struct {
@@ -69,9 +73,9 @@ type Refusal struct {
 	Code         fsm.Code     // the corresponding state machine code
 	Hint         *lang.Phrase // suggests a slash command to use instead; may be nil
 
-	Question string // if set, repeating the action with this value in Actor.Asked confirms it
-	Doubt    bool   // the audience is ambiguous, so the text is returned to its author
-	Similar  string // an owned nickname that looks like the requested, unowned one
+	ConfirmationKey   string // set for a confirmation prompt; to confirm, repeat the action with this key in Actor.PendingConfirmation
+	AmbiguousAudience bool   // the audience is ambiguous, so the text is returned to its author
+	SimilarNick       string // an owned look-alike of the requested nickname, if the requested nickname has no owner
 }
 
 func newRefusal(code fsm.Code, format string, args ...any) *Refusal {

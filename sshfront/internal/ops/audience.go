@@ -18,15 +18,15 @@ import (
 // what the line refers to. With the zero Target, all messages count as seen.
 type Target struct {
 	Pick  id.Event // message that the user has selected; plain text replies to it
-	Whole bool     // the prompt was prefilled from Pick, so everything after /edit is the new text
+	Whole bool     // the prompt was prefilled with the selected message, so everything after /edit is the new text
 	Shown id.Event // last event that the terminal had shown
 
 	// These fields identify the bottommost message of each kind on the screen, which mixes messages from all places.
-	Own     id.Event // posted by the user
-	Other   id.Event // posted by another user
-	Private id.Event // direct message from another user
+	Own     id.Event // bottommost message that the user posted
+	Other   id.Event // bottommost message that another user posted
+	Private id.Event // bottommost direct message from another user
 
-	PrivateRoom id.Event // the user's join event for the prompt's room, if that room was private
+	PrivateRoom id.Event // event by which the user joined the current room; set only if that room was private
 }
 
 // Picked reports whether the user has selected a message.
@@ -37,10 +37,10 @@ func (t Target) isUnseen(e id.Event) bool { return !t.Shown.IsZero() && e.After(
 
 // Screen is the terminal state that is needed to interpret an input line.
 type Screen struct {
-	Target  Target
-	Sent    id.Event // the last message that this terminal has sent
-	Deleted id.Event // the last deletion in the place that another session has made
-	Wrote   Wrote    // the newest direct message that the terminal has shown
+	Target            Target
+	LastSent          id.Event // the last message that this terminal has sent
+	LastDeletion      id.Event // the last deletion in the place that another session has made
+	LastDirectMessage Wrote    // the newest direct message that the terminal has shown
 
 	Seen func(place string) id.Event // returns the newest message shown for a place; may be nil
 }
@@ -52,10 +52,10 @@ type Wrote struct {
 	At   id.Event
 }
 
-// ambiguousAudienceRefusal returns a Refusal with Doubt set, which hands the text back to its author.
+// ambiguousAudienceRefusal returns a Refusal with AmbiguousAudience set, which hands the text back to its author.
 func ambiguousAudienceRefusal(format string, args ...any) *Refusal {
 	r := newRefusal(fsm.NotTheirs, format, args...)
-	r.Doubt = true
+	r.AmbiguousAudience = true
 	return r
 }
 
@@ -94,7 +94,7 @@ func (a Actor) checkSameOwner(action string, current lease.Status) error {
 		return nil
 	}
 	r := ambiguousAudienceRefusal("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", current.Display, id.Short(current.Owner))
-	r.Question = question
+	r.ConfirmationKey = question
 	return r
 }
 
@@ -111,15 +111,15 @@ func (a Actor) mayMeanEarlierOwner(st *fsm.State, current lease.Status) bool {
 		}
 		earlier[entry.Identity] = true
 	}
-	if strings.EqualFold(a.Wrote.Nick, current.Display) && a.Wrote.From != current.Owner { // the owner log omits erased users
-		earlier[a.Wrote.From] = true
+	if strings.EqualFold(a.LastDirectMessage.Nick, current.Display) && a.LastDirectMessage.From != current.Owner { // the owner log omits erased users
+		earlier[a.LastDirectMessage.From] = true
 	}
 	if len(earlier) == 0 {
 		return false
 	}
 	withOwner := a.lastSeenDirectMessage(st, current.Owner, current.Display)
 	for who := range earlier {
-		known := who == a.Wrote.From || a.hasConversationWith(st, who)
+		known := who == a.LastDirectMessage.From || a.hasConversationWith(st, who)
 		if known && !withOwner.After(a.lastSeenDirectMessage(st, who, current.Display)) {
 			return true
 		}
@@ -144,12 +144,12 @@ func (a Actor) lastSeenDirectMessage(st *fsm.State, who id.Identity, name string
 
 // hasSeen reports whether a message arrived before the actor began typing, or was sent from this terminal.
 func (a Actor) hasSeen(m *history.Message) bool {
-	return !a.Target.isUnseen(m.ID) || (m.From == a.Who && !m.ID.After(a.Sent))
+	return !a.Target.isUnseen(m.ID) || (m.From == a.Who && !m.ID.After(a.LastSent))
 }
 
-// LastWriter returns a current nickname of the user who sent the last direct message that the actor received before
+// ReplyRecipient returns a current nickname of the user who sent the last direct message that the actor received before
 // they began typing.
-func (a Actor) LastWriter() (to lease.Status, err error) {
+func (a Actor) ReplyRecipient() (to lease.Status, err error) {
 	last, found := a.lastDirectMessageAuthor()
 	if !found {
 		return to, newRefusal(fsm.NotThere, "Nobody has written to you in private yet. To begin: /msg NAME TEXT")
@@ -168,12 +168,12 @@ func (a Actor) LastWriter() (to lease.Status, err error) {
 // skips ignored users. The author is zero if the message on the screen has been erased.
 func (a Actor) lastDirectMessageAuthor() (writer User, found bool) {
 	seen := a.Target.Private
-	if !a.Person {
-		seen = a.Wrote.At
+	if !a.IsHuman {
+		seen = a.LastDirectMessage.At
 	}
 	if !seen.IsZero() {
-		writer = User{a.Wrote.From, a.Wrote.Nick}
-		if seen != a.Wrote.At {
+		writer = User{a.LastDirectMessage.From, a.LastDirectMessage.Nick}
+		if seen != a.LastDirectMessage.At {
 			row, _ := a.findMessage(seen)
 			writer = User{row.From, row.Nick}
 		}
@@ -201,19 +201,19 @@ func (a Actor) findMessage(at id.Event) (archival.Row, bool) {
 	return reader.Find("", at)
 }
 
-// Choice selects a message in the actor's place by counting back from the newest message.
-type Choice struct {
-	N        int         // 1 selects the newest matching message
-	Author   id.Identity // empty: any user whom the actor does not ignore
-	NotOwn   bool        // skip the actor's own messages
-	Contains string      // substring that the text must contain
-	Harmless bool        // the caller only displays the message, so skip the ambiguity check
+// MessageSelector selects a message in the actor's place by counting back from the newest message.
+type MessageSelector struct {
+	N           int         // 1 selects the newest matching message
+	Author      id.Identity // if empty, any author whom the actor does not ignore matches
+	SkipOwn     bool        // skip the actor's own messages
+	Contains    string      // substring that the text must contain
+	DisplayOnly bool        // the caller only displays the message, so skip the ambiguity check
 
-	Fewer func(found int) *lang.Phrase // returns the error text if fewer than N messages match; may be nil
+	TooFewText func(found int) *lang.Phrase // returns the error text if fewer than N messages match; may be nil
 }
 
-// choiceFilter returns a function that reports whether a message meets the criteria of c.
-func (a Actor) choiceFilter(c Choice) func(*history.Message) bool {
+// selectorFilter returns a function that reports whether a message meets the criteria of c.
+func (a Actor) selectorFilter(c MessageSelector) func(*history.Message) bool {
 	own := a.Profile()
 	return func(m *history.Message) bool {
 		switch {
@@ -222,12 +222,12 @@ func (a Actor) choiceFilter(c Choice) func(*history.Message) bool {
 		case c.Author != "":
 			return m.From == c.Author
 		}
-		return !own.Ignoring(m.From) && !(c.NotOwn && m.From == a.Who)
+		return !own.Ignoring(m.From) && !(c.SkipOwn && m.From == a.Who)
 	}
 }
 
-// Picked returns the message that the actor has selected.
-func (a Actor) Picked() (m history.Message, err error) {
+// SelectedMessage returns the message that the actor has selected.
+func (a Actor) SelectedMessage() (m history.Message, err error) {
 	m = a.recentMessage(a.Target.Pick)
 	if m.Deleted() {
 		return m, newRefusal(fsm.NotThere, "The message that you picked is not here any more.")
@@ -235,21 +235,21 @@ func (a Actor) Picked() (m history.Message, err error) {
 	return m, nil
 }
 
-// Choose returns the message that c selects. It refuses if the actor may instead mean a message from another place
-// that is on their screen.
-func (a Actor) Choose(c Choice) (history.Message, error) {
+// ResolveMessage returns the message that c selects. It refuses if the actor may instead mean a message from another
+// place that is on their screen.
+func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 	m, err := a.nthLastMessage(c)
-	if c.Harmless {
+	if c.DisplayOnly {
 		return m, err
 	}
 	conflict, found := a.findConflictingMessage(c, m.ID)
-	switch there := a.In(conflict.Place); {
+	switch there := a.WithPlace(conflict.Place); {
 	case !found, err != nil && conflict.Place == "":
 		return m, err
-	case there.With != "" && conflict.From == a.Who:
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
-	case there.With != "":
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
+	case there.PartnerNick != "" && conflict.From == a.Who:
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or pick a message here with Alt-Up.", there.PartnerNick)
+	case there.PartnerNick != "":
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.PartnerNick)
 	case room.Valid(conflict.Place):
 		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.", conflict.Place)
 	}
@@ -258,22 +258,22 @@ func (a Actor) Choose(c Choice) (history.Message, error) {
 
 // findConflictingMessage returns a message from another place that also matches c and is below the chosen message on
 // the screen. The row is zero if the message on the screen can no longer be read.
-func (a Actor) findConflictingMessage(c Choice, chosen id.Event) (archival.Row, bool) {
+func (a Actor) findConflictingMessage(c MessageSelector, chosen id.Event) (archival.Row, bool) {
 	lowest := a.Target.Other
 	if c.Author == a.Who {
 		lowest = a.Target.Own
-		if a.Person && (a.Target.isUnseen(a.Sent) || lowest.IsZero()) { // the line was typed ahead
-			lowest = a.Sent
+		if a.IsHuman && (a.Target.isUnseen(a.LastSent) || lowest.IsZero()) { // the line was typed ahead
+			lowest = a.LastSent
 		}
 	}
 	if lowest.IsZero() || lowest == chosen {
 		return archival.Row{}, false
 	}
-	matches := a.choiceFilter(c)
+	matches := a.selectorFilter(c)
 	isConflict := func(r *archival.Row) bool { return r.Place != a.Place && !r.Deleted() && matches(&r.Message) }
 	row, kept := a.findMessage(lowest)
 	switch {
-	case !a.Person:
+	case !a.IsHuman:
 		return row, isConflict(&row)
 	case !kept || isConflict(&row):
 		return row, true
@@ -291,8 +291,8 @@ func (a Actor) findConflictingMessage(c Choice, chosen id.Event) (archival.Row, 
 }
 
 // nthLastMessage returns the Nth most recent message that matches c. It skips deleted messages.
-func (a Actor) nthLastMessage(c Choice) (history.Message, error) {
-	matches, found := a.choiceFilter(c), 0
+func (a Actor) nthLastMessage(c MessageSelector) (history.Message, error) {
+	matches, found := a.selectorFilter(c), 0
 	for _, m := range slices.Backward(a.recentMessages()) {
 		switch {
 		case !matches(&m):
@@ -301,14 +301,14 @@ func (a Actor) nthLastMessage(c Choice) (history.Message, error) {
 			if found == c.N {
 				return m, nil
 			}
-		case a.Target.isUnseen(a.Deleted): // the user may have meant the deleted message
+		case a.Target.isUnseen(a.LastDeletion): // the user may have meant the deleted message
 			return m, newRefusal(fsm.NotThere, "Not done, because a message was deleted while you typed. Alt-Up picks the one that you mean.")
 		}
 	}
-	if c.Fewer == nil {
-		return history.Message{}, newRefusal(fsm.NotThere, "Only %s in %s can be found.", lang.Count(found, "message"), a.Title())
+	if c.TooFewText == nil {
+		return history.Message{}, newRefusal(fsm.NotThere, "Only %s in %s can be found.", lang.Count(found, "message"), a.PlaceTitle())
 	}
-	return history.Message{}, &Refusal{Code: fsm.NotThere, Phrase: c.Fewer(found)}
+	return history.Message{}, &Refusal{Code: fsm.NotThere, Phrase: c.TooFewText(found)}
 }
 
 // recentMessages returns the messages of the actor's place that can still be changed, oldest first.

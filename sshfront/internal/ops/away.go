@@ -21,18 +21,18 @@ func (a Actor) SetAway(reason string) (Change, error) {
 	if reason != "" {
 		change.Note = a.staticNote("You are away: %s. /back ends it.", reason)
 	}
-	if now, is := a.Absence(a.Who); is && now.Marked && now.Text == reason {
-		change.Needless = lang.New("You are %s. /back ends it.", now.Full())
+	if now, is := a.CurrentAbsence(a.Who); is && now.Marked && now.Text == reason {
+		change.NoOpReason = lang.New("You are %s. /back ends it.", now.Full())
 	}
-	return change, a.CheckNoCode(reason)
+	return change, a.CheckNoKeyCodeLeak(reason)
 }
 
-// SetBack clears the actor's away status.
-func (a Actor) SetBack() (Change, error) {
+// ClearAway clears the actor's away status.
+func (a Actor) ClearAway() (Change, error) {
 	change := Change{Command: fsm.SetAway{}.By, Note: a.staticNote("You are back.")}
-	switch was, is := a.Absence(a.Who); {
+	switch was, is := a.CurrentAbsence(a.Who); {
 	case !is || !was.Marked:
-		change.Needless = lang.New("You are not away.")
+		change.NoOpReason = lang.New("You are not away.")
 	case was.Duration >= id.Second:
 		change.Note = a.staticNote("You are back after %s.", texts.RoundedDuration(was.Duration))
 	}
@@ -45,14 +45,14 @@ func AbsenceOf(st *fsm.State, who id.Identity) (away Absence, is bool) {
 	return Absence{mark, st.Time().Sub(mark.At)}, is
 }
 
-// Absence returns a user's current away status, omitting the reason if the actor may not see it.
-func (a Actor) Absence(who id.Identity) (away Absence, is bool) {
-	a.View(func(st *fsm.State) { away, is = a.AbsenceFor(st, who) })
+// CurrentAbsence returns a user's current away status, omitting the reason if the actor may not see it.
+func (a Actor) CurrentAbsence(who id.Identity) (away Absence, is bool) {
+	a.View(func(st *fsm.State) { away, is = a.VisibleAbsence(st, who) })
 	return away, is
 }
 
-// AbsenceFor returns a user's away status in st, omitting the reason if the actor may not see it.
-func (a Actor) AbsenceFor(st *fsm.State, who id.Identity) (away Absence, is bool) {
+// VisibleAbsence returns a user's away status in st, omitting the reason if the actor may not see it.
+func (a Actor) VisibleAbsence(st *fsm.State, who id.Identity) (away Absence, is bool) {
 	away, is = AbsenceOf(st, who)
 	if st.Hushed(a.Place, who, a.Who) {
 		away.Text = ""

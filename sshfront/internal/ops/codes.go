@@ -6,9 +6,9 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-// OpenCode searches text for a /key add code that is still valid. Anyone who reads such a code could log in as the
-// user who created it.
-func (a Actor) OpenCode(text string) (keycode.Code, bool) {
+// FindPendingKeyCode searches text for a /key add code that is still valid. Anyone who reads such a code could log in
+// as the user who created it.
+func (a Actor) FindPendingKeyCode(text string) (keycode.Code, bool) {
 	codes := keycode.In(text)
 	if len(codes) == 0 {
 		return "", false
@@ -36,19 +36,19 @@ func (a Actor) mayHavePendingKeyCodes() bool {
 	return open || a.Stale
 }
 
-// CheckNoCode returns an error if a text or name would reveal a valid /key add code to other users.
-func (a Actor) CheckNoCode(text string) error {
-	code, open := a.OpenCode(text)
+// CheckNoKeyCodeLeak returns an error if a text or name would reveal a valid /key add code to other users.
+func (a Actor) CheckNoKeyCodeLeak(text string) error {
+	code, open := a.FindPendingKeyCode(text)
 	if !open {
 		return nil
 	}
 	return newRefusal(fsm.BadValue, "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }
 
-// CheckMayUseCode returns an error if the allowlist rejects the actor's key, because using a code would add the key
-// to the list. The state machine does not enforce this, so that a node can add the key contained in an allowlisted
-// certificate.
-func (a Actor) CheckMayUseCode() error {
+// CheckMayRedeemKeyCode returns an error if the allowlist rejects the actor's key, because using a code would add the
+// key to the list. The state machine does not enforce this, so that a node can add the key contained in an
+// allowlisted certificate.
+func (a Actor) CheckMayRedeemKeyCode() error {
 	unlisted := false
 	a.View(func(st *fsm.State) {
 		_, valid := st.Keys().Who(a.Key)

@@ -19,12 +19,14 @@ import (
 )
 
 // needsConfirmation reports whether the actor is a human who has not just been asked this question.
-func (a Actor) needsConfirmation(question string) bool { return a.Person && a.Asked != question }
+func (a Actor) needsConfirmation(question string) bool {
+	return a.IsHuman && a.PendingConfirmation != question
+}
 
 // confirmationError returns a Refusal that asks the user to confirm an action by repeating it.
 func confirmationError(question, format string, args ...any) error {
 	r := newRefusal(fsm.InUse, format, args...)
-	r.Question = question
+	r.ConfirmationKey = question
 	return r
 }
 
@@ -58,8 +60,8 @@ func (a Actor) effectOfLeaving(name string, member id.Identity) (c roomCloseEffe
 	return c
 }
 
-// confirmLeave asks for confirmation before the last member leaves a room that has messages. Refusal.Question is set
-// to the room name.
+// confirmLeave asks for confirmation before the last member leaves a room that has messages. The confirmation key is
+// the room name.
 func (a Actor) confirmLeave(name string) error {
 	if !a.needsConfirmation(name) {
 		return nil
@@ -112,12 +114,12 @@ func (a Actor) confirmDeleteAll(who User, typed string, messages *lang.Phrase) e
 	return confirmationError(question, "This deletes %s of %s in %s, for good. To do that, type again: /delete %s all", messages, who.Name, a.Place, typed)
 }
 
-// ConsentToCode asks for confirmation before a /key add code ends the actor's account, if they would lose messages or
-// a registered nickname. The prompt does not depend on whether the code is valid, so it cannot be used to guess
-// codes.
-func (a Actor) ConsentToCode(code keycode.Code) error {
+// ConfirmRedeemKeyCode asks for confirmation before a /key add code ends the actor's account, if they would lose
+// messages or a registered nickname. The prompt does not depend on whether the code is valid, so it cannot be used to
+// guess codes.
+func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	question := "/key " + string(code)
-	if !a.needsConfirmation(question) || a.CheckMayUseCode() != nil { // a code that will be refused needs no confirmation
+	if !a.needsConfirmation(question) || a.CheckMayRedeemKeyCode() != nil { // a code that will be refused needs no confirmation
 		return nil
 	}
 	loses := false
@@ -136,10 +138,10 @@ func (a Actor) ConsentToCode(code keycode.Code) error {
 		"private conversations. That user can erase them, and reads all that you write from then on. If you made the code yourself, enter it again.")
 }
 
-// ForgetQuestion returns a description of what Forget would erase, and the command that confirms it. The command
-// contains a random code, so that a pasted, repeated or typed-ahead line cannot confirm the erasure. Programs need
-// the code too.
-func (a Actor) ForgetQuestion() (text, question string, err error) {
+// EraseAccountPrompt returns a description of what EraseAccount would erase, and the command that confirms it. The
+// command contains a random code, so that a pasted, repeated or typed-ahead line cannot confirm the erasure. Programs
+// need the code too.
+func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	all, err := a.identitiesToErase()
 	if err != nil {
 		return "", "", err

@@ -33,15 +33,16 @@ func hasLeftUnderNick(st *fsm.State, former User) bool {
 func (a Actor) explainUnownedNick(n lease.Nick) (reason *lang.Phrase) {
 	a.View(func(st *fsm.State) {
 		if former, ok := lastOwner(st, n.Key); ok && hasLeftUnderNick(st, former) { // an old nickname must not reveal the user's newer one
-			reason = a.UserGone(st, former)
+			reason = a.DescribeDepartedUser(st, former)
 		}
 	})
 	return reason
 }
 
-// UserGone describes what happened to a user who no longer owns a nickname, and suggests how to reach them. It
-// returns nil unless the actor shares a room or a conversation with that user, and so could have seen them leave.
-func (a Actor) UserGone(st *fsm.State, former User) *lang.Phrase {
+// DescribeDepartedUser describes what happened to a user who no longer owns a nickname, and suggests how to reach
+// them. It returns nil unless the actor shares a room or a conversation with that user, and so could have seen them
+// leave.
+func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	p, known := st.People().Get(former.ID)
 	shares, shared := a.sharedRoom(st, former.ID)
 	if !known || former.ID == a.Who || (!shares && !a.hasConversationWith(st, former.ID)) {
@@ -49,7 +50,7 @@ func (a Actor) UserGone(st *fsm.State, former User) *lang.Phrase {
 	}
 	n, _ := nick.Parse(p.Nick)
 	log := st.OwnerLog().Of(n.Key)
-	switch left := a.DayAndClock(p.Wall); {
+	switch left := a.FormatDayAndTime(p.Wall); {
 	case st.Lease().Name(n.Key).State != lease.Free:
 		return lang.New("%s left at %s, and another user has the name %s now.", former.Name, left, p.Nick)
 	case len(log) == 0 || log[len(log)-1].Why != turn.GraceOver:
@@ -79,8 +80,8 @@ func (a Actor) sharedRoom(st *fsm.State, other id.Identity) (shares bool, writab
 	return shares, writable
 }
 
-// DayAndClock formats a time that may be days ago.
-func (a Actor) DayAndClock(w id.Wall) string {
+// FormatDayAndTime formats a time that may be days ago.
+func (a Actor) FormatDayAndTime(w id.Wall) string {
 	if a.Clock == nil {
 		return fsmtime.ToTime(w).UTC().Format("2006-01-02 15:04 UTC")
 	}
@@ -88,8 +89,8 @@ func (a Actor) DayAndClock(w id.Wall) string {
 }
 
 // departedUserError returns the refusal for a message to a user who no longer owns a nickname. It uses the fallback
-// text if UserGone returns nil.
+// text if DescribeDepartedUser returns nil.
 func (a Actor) departedUserError(former User, fallback *lang.Phrase) error {
-	reason := fsm.Query(a.View, func(st *fsm.State) *lang.Phrase { return a.UserGone(st, former) })
+	reason := fsm.Query(a.View, func(st *fsm.State) *lang.Phrase { return a.DescribeDepartedUser(st, former) })
 	return &Refusal{Code: fsm.NoSuchName, Phrase: cmp.Or(reason, fallback)}
 }

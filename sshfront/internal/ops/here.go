@@ -24,7 +24,7 @@ const (
 // or an equivalent from other chat systems, such as "all". It returns "" if there is none. A word that is a member's
 // nickname mentions that member instead.
 func (a Actor) findRoomWideMention(text string, form fsm.Form) string {
-	if a.With != "" || !strings.ContainsAny(text, "@＠") {
+	if a.PartnerNick != "" || !strings.ContainsAny(text, "@＠") {
 		return ""
 	}
 	present := a.memberNickMatcher()
@@ -47,7 +47,7 @@ func (a Actor) atHereWarning(word, text string) (note string) {
 		return a.Lang.Text("@%s alerts nobody. @here alerts the members who are connected.", word)
 	}
 	a.Target = Target{} // the message was posted after Target was recorded
-	m, err := a.nthLastMessage(Choice{N: 1, Author: a.Who, Contains: text})
+	m, err := a.nthLastMessage(MessageSelector{N: 1, Author: a.Who, Contains: text})
 	if err != nil {
 		return ""
 	}

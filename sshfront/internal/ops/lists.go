@@ -28,12 +28,12 @@ func ViewInChunks[T any](view online.View, all []T, f func(st *fsm.State, chunk 
 // ListedUser is an entry in a list of connected users.
 type ListedUser struct {
 	record.User
-	Operator     bool        `json:"operator,omitempty"` // is an operator of the actor's room
+	Operator     bool        `json:"operator,omitempty"` // the user is an operator of the actor's room
 	ConnectedFor id.Duration `json:"-"`                  // age of the nickname's oldest session
 }
 
 // Users returns a record for each of the given nicknames that is still in use. Callers pass a page of the result of
-// online.Names or ConnectedTo.
+// online.Names or ConnectedMembers.
 func (a Actor) Users(names []online.Name) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
 	ViewInChunks(a.View, names, func(st *fsm.State, some []online.Name) {
@@ -56,7 +56,7 @@ func (a Actor) Users(names []online.Name) []ListedUser {
 
 // Whois returns the details that the actor may see about the owner of a nickname.
 func (a Actor) Whois(typed string) (p record.Person, err error) {
-	owned, err := a.Owner(typed)
+	owned, err := a.ResolveOwner(typed)
 	if err == nil {
 		a.View(func(st *fsm.State) { p = record.OfPerson(st, st.Lease().Name(owned.Key), a.Who) })
 	}
@@ -76,9 +76,9 @@ func (a Actor) WhoisOwner(who id.Identity) (p record.Person, err error) {
 	return p, err
 }
 
-// SpareNames returns how many more nicknames the actor may claim under limit.names. Nicknames that are in use or
-// registered count against the limit.
-func (a Actor) SpareNames() (spare int) {
+// RemainingNickQuota returns how many more nicknames the actor may claim under limit.names. Nicknames that are in use
+// or registered count against the limit.
+func (a Actor) RemainingNickQuota() (spare int) {
 	a.View(func(st *fsm.State) {
 		spare = int(st.Settings().Get(setting.LimitNames))
 		for _, key := range st.Lease().Owned(a.Who) {
@@ -158,18 +158,18 @@ func InvitedBy(st *fsm.State, name string, who id.Identity) (by string, invited 
 	return i.Nick, invited && !st.Profiles().Of(who).Ignoring(i.By)
 }
 
-// Unread counts the unread messages in the places for which wanted returns true, or in all places if wanted is nil.
-// The optional shown callback returns the last event that the caller has displayed in a place.
-func (a Actor) Unread(shown func(place string) id.Event, wanted func(place string) bool) map[string]mention.Count {
+// CountUnread counts the unread messages in the places for which wanted returns true, or in all places if wanted is
+// nil. The optional shown callback returns the last event that the caller has displayed in a place.
+func (a Actor) CountUnread(shown func(place string) id.Event, wanted func(place string) bool) map[string]mention.Count {
 	if wanted == nil {
 		return mention.CountUnread(a.historyReader(), a.Nick.Display, shown)
 	}
 	return mention.CountUnreadIn(a.historyReader(), a.Nick.Display, shown, wanted)
 }
 
-// ConnectedTo returns the nicknames of a room's connected members, sorted by key. For a large room it iterates over
-// sessions instead of members.
-func (a Actor) ConnectedTo(place string) (all []online.Name) {
+// ConnectedMembers returns the nicknames of a room's connected members, sorted by key. For a large room it iterates
+// over sessions instead of members.
+func (a Actor) ConnectedMembers(place string) (all []online.Name) {
 	large := false
 	a.View(func(st *fsm.State) {
 		large = st.Rooms().Size(place) > MembersPerLock

@@ -35,10 +35,10 @@ func (a Actor) buildPost(m Message) fsm.Post {
 	return fsm.Post{Text: m.Text, Emote: m.Emote, Form: m.Form, ReplyTo: m.ReplyTo}
 }
 
-// Say posts a message to the actor's place. In a conversation the message goes to the partner's identity, whatever
+// Post posts a message to the actor's place. In a conversation the message goes to the partner's identity, whatever
 // their current nickname is.
-func (a Actor) Say(m Message) (Change, error) {
-	if err := a.CheckNoCode(m.Text); err != nil {
+func (a Actor) Post(m Message) (Change, error) {
+	if err := a.CheckNoKeyCodeLeak(m.Text); err != nil {
 		return Change{}, err
 	}
 	if code, is := keycode.Said(m.Text); is && a.mayHavePendingKeyCodes() { // the text may be a valid code with a typo
@@ -48,18 +48,18 @@ func (a Actor) Say(m Message) (Change, error) {
 	if !private {
 		return a.postToRoom(m), a.checkStillPrivate()
 	}
-	to, named := a.PartnerName()
+	to, named := a.LookUpPartner()
 	if !named {
-		return Change{}, a.departedUserError(User{who, a.With}, lang.New("You cannot write to %s, who no longer has a name.", a.With))
+		return Change{}, a.departedUserError(User{who, a.PartnerNick}, lang.New("You cannot write to %s, who no longer has a name.", a.PartnerNick))
 	}
-	return a.Write(to, m)
+	return a.SendDirectMessage(to, m)
 }
 
-// PartnerName returns the current nickname of the other user in the actor's conversation. It returns false in a room,
+// LookUpPartner returns the current nickname of the other user in the actor's conversation. It returns false in a room,
 // or if the other user has no nickname.
-func (a Actor) PartnerName() (to lease.Status, named bool) {
+func (a Actor) LookUpPartner() (to lease.Status, named bool) {
 	if who, private := Partner(a.Place, a.Who); private {
-		a.View(func(st *fsm.State) { to, named = ReachableNick(st, who, a.With) })
+		a.View(func(st *fsm.State) { to, named = ReachableNick(st, who, a.PartnerNick) })
 	}
 	return to, named
 }
@@ -86,12 +86,12 @@ func (a Actor) recentMessage(at id.Event) (m history.Message) {
 	return m
 }
 
-// Write sends a direct message to the owner of a nickname. The state machine refuses it if the nickname has changed
-// owner in the meantime.
-func (a Actor) Write(to lease.Status, m Message) (Change, error) {
+// SendDirectMessage sends a direct message to the owner of a nickname. The state machine refuses it if the nickname
+// has changed owner in the meantime.
+func (a Actor) SendDirectMessage(to lease.Status, m Message) (Change, error) {
 	post := a.buildPost(m)
 	post.To, post.Owner = to.Key, to.Owner
-	return Change{Command: post.By, Note: func() string { return a.directMessageNote(to) }}, a.CheckNoCode(m.Text)
+	return Change{Command: post.By, Note: func() string { return a.directMessageNote(to) }}, a.CheckNoKeyCodeLeak(m.Text)
 }
 
 // CallBot sends a slash command to the bot that offers it. The bot may answer in the actor's place.
@@ -103,7 +103,7 @@ func (a Actor) CallBot(bot User, command, args string) (Change, error) {
 // Edit replaces the text of a message in the actor's place.
 func (a Actor) Edit(of id.Event, text string) (Change, error) {
 	change := Change{Command: fsm.Amend{Place: a.Place, Of: of, Text: text}.By}
-	if a.With == "" {
+	if a.PartnerNick == "" {
 		before := a.recentMessage(of)
 		edited := before
 		edited.Text = text
@@ -111,7 +111,7 @@ func (a Actor) Edit(of id.Event, text string) (Change, error) {
 			return strings.TrimSpace(a.atHereEditWarning(before, text) + "\n" + a.absentMentionNotes(edited, before))
 		}
 	}
-	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
+	return change, cmp.Or(a.CheckNoKeyCodeLeak(text), a.checkStillPrivate())
 }
 
 // DeleteRecent deletes one of the last messages of the actor's place.
@@ -123,7 +123,7 @@ func (a Actor) DeleteRecent(of id.Event) Change {
 func (a Actor) Delete(m chathistory.Said) Change {
 	archived := fsm.Query(a.View, (*fsm.State).HasArchive)
 	if !archived {
-		return a.In(m.Place).DeleteRecent(m.ID)
+		return a.WithPlace(m.Place).DeleteRecent(m.ID)
 	}
 	return Change{Command: fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By}
 }
@@ -133,7 +133,7 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 	if err := a.CheckOperator(); err != nil {
 		return Change{}, err
 	}
-	who, err := a.Member(name)
+	who, err := a.ResolveMember(name)
 	if err != nil {
 		return Change{}, err
 	}
@@ -145,7 +145,7 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 	})
 	n, exact := a.historyReader().Count(archival.Query{Spans: []archival.Span{span}}.From(who.ID))
 	if n == 0 && exact {
-		return Change{}, newRefusal(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.Title())
+		return Change{}, newRefusal(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.PlaceTitle())
 	}
 	command := fsm.RoomClear{Room: a.Place, Who: who.ID}
 	if archived {
@@ -156,7 +156,7 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 
 // React adds or removes a reaction to a message in the actor's place. The text must come from ParseReaction.
 func (a Actor) React(of id.Event, text string, on bool) (Change, error) {
-	return Change{Command: fsm.React{Place: a.Place, Of: of, Text: text, On: on}.By}, a.CheckNoCode(text)
+	return Change{Command: fsm.React{Place: a.Place, Of: of, Text: text, On: on}.By}, a.CheckNoKeyCodeLeak(text)
 }
 
 // ParseReaction parses an emoji, an emoji short code or a word. It rejects words with punctuation that could be

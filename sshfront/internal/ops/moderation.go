@@ -25,9 +25,9 @@ func (a Actor) validateModeration(who User, reason string, removes bool) error {
 	case len(reason) > ban.MaxReason:
 		return newRefusal(fsm.TooLong, "A reason can have at most %d bytes.", ban.MaxReason)
 	case removes:
-		return cmp.Or(a.CheckNoCode(reason), a.confirmRemoveLastMember(who))
+		return cmp.Or(a.CheckNoKeyCodeLeak(reason), a.confirmRemoveLastMember(who))
 	}
-	return a.CheckNoCode(reason)
+	return a.CheckNoKeyCodeLeak(reason)
 }
 
 // LobbyRemovalError returns the error for an attempt to kick or ban a user from the lobby.
@@ -49,7 +49,7 @@ func (a Actor) Kick(who User, reason string) (Change, error) {
 	case invited:
 		change.Note = a.staticNote("%s is no longer invited to %s.", who.Name, a.Place)
 	case !in:
-		change.Obstacle = a.notMemberError(who)
+		change.PredictedErr = a.notMemberError(who)
 	}
 	return change, nil
 }
@@ -60,10 +60,10 @@ func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Chang
 	if kind == ban.Mute {
 		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, formatBanDuration(d))
 	}
-	note += a.formerOwnerHint(who) + a.ReplacedNote(kind, who)
+	note += a.formerOwnerHint(who) + a.ReplacedBanNote(kind, who)
 	change := Change{Command: fsm.RoomBan{Room: a.Place, What: kind, Who: who.ID, For: d, Reason: reason}.By, Note: func() string { return note }}
 	if kind == ban.Out && who.ID.Guest() {
-		change.Obstacle = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
+		change.PredictedErr = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
 	}
 	return change, a.validateModeration(who, reason, kind == ban.Out)
 }
@@ -102,17 +102,17 @@ func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	in, _ := a.membershipStatus(who)
 	switch is := slices.Contains(operators, who.ID); {
 	case !in:
-		change.Obstacle = a.notMemberError(who)
+		change.PredictedErr = a.notMemberError(who)
 	case on && is:
-		change.Needless = lang.New("%s is already an operator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is already an operator of %s.", who.Name, a.Place)
 	case !on && !is && actsAsOperator:
-		change.Obstacle = newRefusal(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
 	case !on && !is:
-		change.Needless = lang.New("%s is not an operator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is not an operator of %s.", who.Name, a.Place)
 	case !on && len(operators) == 1:
-		change.Obstacle = newRefusal(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
 	case !on && actsAsOperator && !otherHasAccess:
-		change.Obstacle = newRefusal(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
 	}
 	return change, nil
 }
@@ -125,9 +125,9 @@ func formatBanDuration(d id.Duration) *lang.Phrase {
 	return lang.New("for %s", texts.DurationAsTyped(d))
 }
 
-// ReplacedNote returns a sentence, with a leading space, that says that the user's existing ban or mute in the
+// ReplacedBanNote returns a sentence, with a leading space, that says that the user's existing ban or mute in the
 // actor's room is being replaced. It returns "" if there is none.
-func (a Actor) ReplacedNote(kind ban.Kind, who User) (note string) {
+func (a Actor) ReplacedBanNote(kind ban.Kind, who User) (note string) {
 	a.View(func(st *fsm.State) {
 		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {
 			note = a.describeReplacedBan(old, kind, st.Time())

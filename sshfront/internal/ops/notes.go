@@ -24,11 +24,11 @@ import (
 // interface. Notes never depend on the other user's ignore list or notification settings.
 
 const (
-	maxNotes           = 3             // notes shown after one message
-	maxNotedUsers      = 10            // users per message for whom the history is searched
-	maxAddressed       = 64            // words per message that are looked up as nicknames
+	maxNotes           = 3             // maximum number of notes shown after one message
+	maxNotedUsers      = 10            // maximum number of mentioned users per message for whom the history is searched
+	maxAddressed       = 64            // maximum number of words per message that are looked up as nicknames
 	maxSearchCost      = 1 << 19       // limit on message length times the number of members to search for
-	noteLookback       = 200           // messages that are searched for an earlier mention
+	noteLookback       = 200           // number of recent messages that are searched for an earlier mention
 	noteRepeatInterval = id.Hour       // a note is repeated after this long without a mention
 	longAbsence        = 168 * id.Hour // after this long, a member without a nickname must be addressed explicitly
 )
@@ -175,9 +175,9 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
 	}
 	if !online.Connected(st, r.ID) {
-		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.DayAndClock(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
-	if away, is := a.AbsenceFor(st, r.ID); is {
+	if away, is := a.VisibleAbsence(st, r.ID); is {
 		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
 			away.Text = ""
 		}
@@ -215,12 +215,12 @@ func (a Actor) directMessageNote(to lease.Status) string {
 	if a.hasEarlierMention(recent, id.Event{}, func(*history.Message) bool { return true }) {
 		note = ""
 	}
-	return cmp.Or(a.IgnoredNote(to.Owner, to.Display), note)
+	return cmp.Or(a.IgnoredRecipientNote(to.Owner, to.Display), note)
 }
 
-// IgnoredNote returns a warning that the actor ignores the recipient of a direct message and will not see a reply. It
-// returns "" if the recipient is not ignored.
-func (a Actor) IgnoredNote(who id.Identity, name string) (text string) {
+// IgnoredRecipientNote returns a warning that the actor ignores the recipient of a direct message and will not see a
+// reply. It returns "" if the recipient is not ignored.
+func (a Actor) IgnoredRecipientNote(who id.Identity, name string) (text string) {
 	a.View(func(st *fsm.State) {
 		if st.Profiles().Of(a.Who).Ignoring(who) {
 			text = a.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)

@@ -10,57 +10,57 @@ import (
 	"moniker/fsm/room"
 )
 
-// In returns a copy of the actor with its place set to a room or conversation. It does not check access.
-func (a Actor) In(place string) Actor {
-	a.Place, a.With = place, ""
+// WithPlace returns a copy of the actor with its place set to a room or conversation. It does not check access.
+func (a Actor) WithPlace(place string) Actor {
+	a.Place, a.PartnerNick = place, ""
 	if _, private := Partner(place, a.Who); private {
-		a.View(func(st *fsm.State) { a.With = PartnerNick(st, place, a.Who) })
+		a.View(func(st *fsm.State) { a.PartnerNick = PartnerNick(st, place, a.Who) })
 	} else {
 		a.Room = place
 	}
 	return a
 }
 
-// PlaceToWrite resolves a typed destination and returns a copy of the actor with that place set. The destination is
-// one of the actor's rooms, with or without #, or @NAME for a conversation. If the error has the code NotInRoom, the
-// place is still set.
-func (a Actor) PlaceToWrite(typed string) (Actor, error) {
+// ResolveDestination resolves a typed destination and returns a copy of the actor with that place set. The
+// destination is one of the actor's rooms, with or without #, or @NAME for a conversation. If the error has the code
+// NotInRoom, the place is still set.
+func (a Actor) ResolveDestination(typed string) (Actor, error) {
 	if name, is := strings.CutPrefix(typed, "@"); is {
-		return a.Conversation(name)
+		return a.ResolveConversation(name)
 	}
-	return a.OwnRoom(typed)
+	return a.ResolveJoinedRoom(typed)
 }
 
-// OwnRoom parses a room name and returns a copy of the actor with that place set. It returns an error if the actor is
-// not a member.
-func (a Actor) OwnRoom(typed string) (Actor, error) {
+// ResolveJoinedRoom parses a room name and returns a copy of the actor with that place set. It returns an error if
+// the actor is not a member.
+func (a Actor) ResolveJoinedRoom(typed string) (Actor, error) {
 	name, err := ParseRoom(typed)
 	if err != nil {
 		return a, err
 	}
-	if !a.IsIn(name) {
-		return a.In(name), newRefusal(fsm.NotInRoom, "You are not in %s.", name).withHint("/rooms lists the rooms.")
+	if !a.IsMemberOf(name) {
+		return a.WithPlace(name), newRefusal(fsm.NotInRoom, "You are not in %s.", name).withHint("/rooms lists the rooms.")
 	}
-	return a.In(name), nil
+	return a.WithPlace(name), nil
 }
 
-// Conversation returns a copy of the actor whose place is the direct conversation with the owner of a nickname.
-func (a Actor) Conversation(name string) (Actor, error) {
-	other, err := a.Recipient(name)
+// ResolveConversation returns a copy of the actor whose place is the direct conversation with the owner of a nickname.
+func (a Actor) ResolveConversation(name string) (Actor, error) {
+	other, err := a.ResolveRecipient(name)
 	if err == nil {
-		a.Place, a.With = room.Conversation(a.Who, other.Owner), other.Display
+		a.Place, a.PartnerNick = room.Conversation(a.Who, other.Owner), other.Display
 	}
 	return a, err
 }
 
-// PlaceToRead resolves a typed room name or @NAME for an operation that posts no message, and returns a copy of the
-// actor with that place set. A nickname without an owner resolves to the conversation with its last owner.
-func (a Actor) PlaceToRead(typed string) (Actor, error) {
+// ResolveReadablePlace resolves a typed room name or @NAME for an operation that posts no message, and returns a copy
+// of the actor with that place set. A nickname without an owner resolves to the conversation with its last owner.
+func (a Actor) ResolveReadablePlace(typed string) (Actor, error) {
 	if place, is := a.FormerConversation(typed); is {
-		return a.In(place), nil
+		return a.WithPlace(place), nil
 	}
 	a.Screen = Screen{} // no text is sent, so skip the audience checks
-	return a.PlaceToWrite(typed)
+	return a.ResolveDestination(typed)
 }
 
 // FormerConversation returns the actor's conversation with the last owner of @NAME, if that nickname is now free.
@@ -83,10 +83,10 @@ func (a Actor) hasConversationWith(st *fsm.State, other id.Identity) bool {
 	return slices.Contains(st.Rooms().Reads(a.Who), room.Conversation(a.Who, other))
 }
 
-// Title returns the display name of the actor's place, such as "#ops" or "@bob".
-func (a Actor) Title() string {
-	if a.With != "" {
-		return "@" + a.With
+// PlaceTitle returns the display name of the actor's place, such as "#ops" or "@bob".
+func (a Actor) PlaceTitle() string {
+	if a.PartnerNick != "" {
+		return "@" + a.PartnerNick
 	}
 	return a.Place
 }
@@ -99,7 +99,7 @@ func (a Actor) RoomRow() (r room.Room) {
 
 // CheckInRoom returns an error if the actor's place is a direct conversation rather than a room.
 func (a Actor) CheckInRoom() error {
-	if a.With == "" {
+	if a.PartnerNick == "" {
 		return nil
 	}
 	return newRefusal(fsm.BadValue, "That works only in rooms, and this is a private conversation. /query goes back to %s.", a.Room)
@@ -111,7 +111,7 @@ func (a Actor) CheckOperator() error {
 	if err := a.CheckInRoom(); err != nil || operator {
 		return err
 	}
-	return newRefusal(fsm.NotOperator, "Only operators can do that. %s", a.Operators())
+	return newRefusal(fsm.NotOperator, "Only operators can do that. %s", a.DescribeOperators())
 }
 
 // Partner returns the other identity in a direct conversation. It returns false for a room.
@@ -141,9 +141,9 @@ func IsMemberOrOperator(st *fsm.State, room string, who id.Identity) bool {
 	return st.Rooms().In(room, who) || st.Runs(room, who)
 }
 
-// IsIn reports whether the actor is a member of a room. The screen may still show a room from which the actor was
+// IsMemberOf reports whether the actor is a member of a room. The screen may still show a room from which the actor was
 // removed.
-func (a Actor) IsIn(name string) bool {
+func (a Actor) IsMemberOf(name string) bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(name, a.Who) })
 }
 

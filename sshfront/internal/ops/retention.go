@@ -14,11 +14,11 @@ import (
 // SetRetention sets the retention period of the actor's room. The typed parameter is the period as the actor entered
 // it. A human must confirm the change if it may erase messages.
 func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error) {
-	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, Obstacle: a.CheckOperator()}
+	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, PredictedErr: a.CheckOperator()}
 	var now id.Wall
 	archived := false
 	a.View(func(st *fsm.State) { now, archived = st.Clock(), st.HasArchive() })
-	if retention == 0 || !archived || change.Obstacle != nil {
+	if retention == 0 || !archived || change.PredictedErr != nil {
 		return change, nil
 	}
 	n, exact := a.countRoomMessages(RetentionCutoff(now, retention), a.Place)

@@ -18,24 +18,24 @@ import (
 func (a Actor) Join(name string) (Change, error) {
 	join := JoinOrCreateCommand(a.View, name)
 	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.nonMemberAuditFunc(name, "join")}
-	a.View(func(st *fsm.State) { change.Obstacle = a.checkCanJoin(st, join) })
-	return change, a.CheckNoCode(strings.TrimPrefix(name, "#"))
+	a.View(func(st *fsm.State) { change.PredictedErr = a.checkCanJoin(st, join) })
+	return change, a.CheckNoKeyCodeLeak(strings.TrimPrefix(name, "#"))
 }
 
 // CreatePrivate creates a room and then makes it private. The room is public between the two steps, so the operation
 // fails if another user has joined it. It is safe to retry after either step.
 func (a Actor) CreatePrivate(name string) (Change, error) {
-	a = a.In(name)
+	a = a.WithPlace(name)
 	join, err := a.Join(name)
 	created := join.Note
 	join.Note = nil
-	join.Then = func() (Change, error) {
+	join.NextStep = func() (Change, error) {
 		if created() == "" && !a.IsAlone() {
 			return Change{}, newRefusal(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
 		}
 		hide, err := a.SetPrivate(true)
-		hide.Undone = a.Lang.Text("%s was created, but is not private.", name)
-		hide.Then = func() (Change, error) { return Change{Note: created}, a.checkAlone() }
+		hide.SkippedStepsText = a.Lang.Text("%s was created, but is not private.", name)
+		hide.NextStep = func() (Change, error) { return Change{Note: created}, a.checkAlone() }
 		return hide, err
 	}
 	return join, err
@@ -86,14 +86,14 @@ func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 		return nil
 	}
 	return func() string {
-		if !a.In(name).RoomRow().Private {
+		if !a.WithPlace(name).RoomRow().Private {
 			return ""
 		}
 		return fmt.Sprintf("%s %s (private room)", action, name)
 	}
 }
 
-// Leave removes the actor from a room, on all their sessions. If it is their only room, Change.Obstacle is set,
+// Leave removes the actor from a room, on all their sessions. If it is their only room, Change.PredictedErr is set,
 // because a terminal needs a place to show. Only the JSON interface can therefore leave the last room.
 func (a Actor) Leave(name string) (Change, error) {
 	var rooms []string
@@ -110,11 +110,11 @@ func (a Actor) Leave(name string) (Change, error) {
 	}
 	switch {
 	case len(rooms) == 0:
-		change.Obstacle = newRefusal(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
+		change.PredictedErr = newRefusal(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
 	case !slices.Contains(rooms, name):
-		change.Obstacle = newRefusal(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.TruncateList(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
+		change.PredictedErr = newRefusal(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.TruncateList(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
 	case len(rooms) == 1:
-		change.Obstacle = newRefusal(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
+		change.PredictedErr = newRefusal(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
 	}
 	return change, a.confirmLeave(name)
 }
@@ -129,14 +129,14 @@ func (a Actor) Invite(who User) (Change, error) {
 	in, invited := a.membershipStatus(who)
 	switch private := a.RoomRow().Private; {
 	case private && a.CheckOperator() != nil:
-		change.Obstacle = newRefusal(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.Operators())
+		change.PredictedErr = newRefusal(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.DescribeOperators())
 	case in:
-		change.Obstacle = newRefusal(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
 	case invited:
-		change.Obstacle = newRefusal(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
 	case a.NoAccessNote(who) != "":
 		change.Note = a.staticNote("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
-	case private && a.Person && a.mayHaveMessages(a.Place):
+	case private && a.IsHuman && a.mayHaveMessages(a.Place):
 		change.Note = a.staticNote("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
 	}
 	return change, nil
@@ -145,19 +145,19 @@ func (a Actor) Invite(who User) (Change, error) {
 // InviteAll invites the owners of several nicknames, one per step. It invites no one if any nickname is invalid or
 // ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure.
 func (a Actor) InviteAll(names []string) (Change, error) {
-	a.Asked = "" // a confirmation covers only one nickname
+	a.PendingConfirmation = "" // a confirmation covers only one nickname
 	var all []User
 	var skipped error
 	for _, name := range names {
-		who, err := a.Invitee(name)
-		if err != nil && AsRefusal(err).Doubt {
+		who, err := a.ResolveInvitee(name)
+		if err != nil && AsRefusal(err).AmbiguousAudience {
 			return Change{}, newRefusal(fsm.NotTheirs, "Nobody was invited, because the name %s has a new owner. Invite that user alone.", who.Name)
 		} else if err != nil {
 			return Change{}, newRefusal(AsRefusal(err).Code, "Nobody was invited. %s", err)
 		}
 		change, _ := a.Invite(who)
-		if change.Obstacle != nil {
-			skipped = change.Obstacle
+		if change.PredictedErr != nil {
+			skipped = change.PredictedErr
 		} else if !slices.ContainsFunc(all, func(u User) bool { return u.ID == who.ID }) {
 			all = append(all, who)
 		}
@@ -177,9 +177,9 @@ func (a Actor) inviteSequentially(all []User) (Change, error) {
 		names = append(names, who.Name)
 	}
 	change, err := a.Invite(all[0])
-	change.Undone = a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))
+	change.SkippedStepsText = a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))
 	if len(all) > 1 {
-		change.Then = func() (Change, error) { return a.inviteSequentially(all[1:]) }
+		change.NextStep = func() (Change, error) { return a.inviteSequentially(all[1:]) }
 	}
 	return change, err
 }
@@ -228,7 +228,7 @@ func (a Actor) newRoomNote(name string) func() string {
 		a.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
-			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // Made is set only from feature level 3 on
+			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // the Made field is set only since feature level 3
 		})
 		if !made || was || name == room.Lobby {
 			return ""
@@ -277,8 +277,8 @@ func (a Actor) leaveNote(name string, archived bool) string {
 	return ""
 }
 
-// Operators returns a sentence that lists the operators of the actor's room.
-func (a Actor) Operators() string {
+// DescribeOperators returns a sentence that lists the operators of the actor's room.
+func (a Actor) DescribeOperators() string {
 	var operators []string
 	awaited := ""
 	a.View(func(st *fsm.State) {

@@ -47,16 +47,16 @@ func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
 	return owned, newRefusal(fsm.NoSuchName, "Nobody has the name %s.", n.Display).withHint("/names shows who is here.")
 }
 
-// Owner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
+// ResolveOwner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
 // nothing reaches the wrong user.
-func (a Actor) Owner(typed string) (lease.Status, error) {
+func (a Actor) ResolveOwner(typed string) (lease.Status, error) {
 	owned, err := a.OwnerOrSimilar(typed)
 	n, _ := ParseUser(typed)
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
 	r := newRefusal(fsm.NoSuchName, "Nobody has the name %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
-	r.Similar = owned.Display
+	r.SimilarNick = owned.Display
 	return owned, r
 }
 
@@ -65,9 +65,9 @@ type nickDifference struct{ typed, other string }
 
 func (d nickDifference) In(l lang.Lang) string { return texts.LookAlikeHint(l, d.typed, d.other) }
 
-// Recipient resolves a typed nickname to the recipient of a direct message, who must be another user.
-func (a Actor) Recipient(typed string) (lease.Status, error) {
-	owned, err := a.Owner(typed)
+// ResolveRecipient resolves a typed nickname to the recipient of a direct message, who must be another user.
+func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
+	owned, err := a.ResolveOwner(typed)
 	switch {
 	case owned.Owner == a.Who: // includes look-alikes of the actor's own nickname
 		return owned, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
@@ -77,10 +77,10 @@ func (a Actor) Recipient(typed string) (lease.Status, error) {
 	return owned, a.checkSameOwner("/msg", owned)
 }
 
-// Member resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. If it has
-// no owner, it resolves to the member who last had it, or else to the last user who posted under it in the room. A
-// key prefix also identifies a member.
-func (a Actor) Member(typed string) (User, error) {
+// ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. If
+// it has no owner, it resolves to the member who last had it, or else to the last user who posted under it in the
+// room. A key prefix also identifies a member.
+func (a Actor) ResolveMember(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
 		if len(all) == 0 {
@@ -92,7 +92,7 @@ func (a Actor) Member(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	owned, noOwner := a.Owner(typed)
+	owned, noOwner := a.ResolveOwner(typed)
 	if noOwner == nil {
 		return User{owned.Owner, owned.Display}, nil
 	}
@@ -100,7 +100,7 @@ func (a Actor) Member(typed string) (User, error) {
 		return a.requireSingleMatch(had, lang.New("%s had the name %s.", lang.Count(len(had), "member"), n.Display))
 	}
 	for _, m := range slices.Backward(a.recentMessages()) {
-		if a.With == "" && strings.EqualFold(m.Nick, n.Display) {
+		if a.PartnerNick == "" && strings.EqualFold(m.Nick, n.Display) {
 			return User{m.From, m.Nick}, nil
 		}
 	}
@@ -117,29 +117,29 @@ func (a Actor) requireSingleMatch(all []User, description *lang.Phrase) (User, e
 	return User{}, newRefusal(fsm.NoSuchName, "%s Type the key of the one you mean: %s", description, keys)
 }
 
-// Invitee resolves a typed nickname to the user to invite. It never returns a former owner of the nickname.
-func (a Actor) Invitee(typed string) (User, error) {
-	owned, err := a.Owner(typed)
+// ResolveInvitee resolves a typed nickname to the user to invite. It never returns a former owner of the nickname.
+func (a Actor) ResolveInvitee(typed string) (User, error) {
+	owned, err := a.ResolveOwner(typed)
 	if err != nil {
 		return User{}, err
 	}
 	return User{owned.Owner, owned.Display}, a.checkSameOwner("/invite", owned)
 }
 
-// Banned resolves a typed nickname to a user who is banned or muted in the actor's room.
-func (a Actor) Banned(kind ban.Kind, typed string) (User, bool) {
+// ResolveBannedUser resolves a typed nickname to a user who is banned or muted in the actor's room.
+func (a Actor) ResolveBannedUser(kind ban.Kind, typed string) (User, bool) {
 	return a.findBanned(kind, typed, bansOfRoom)
 }
 
-// MutedEverywhere resolves a typed nickname to a room member who is muted cluster-wide.
-func (a Actor) MutedEverywhere(typed string) (User, bool) {
+// ResolveGloballyMutedUser resolves a typed nickname to a room member who is muted cluster-wide.
+func (a Actor) ResolveGloballyMutedUser(typed string) (User, bool) {
 	return a.findBanned(ban.Mute, typed, clusterWideMutes)
 }
 
 // findBanned returns the owner of a nickname if one of the bans applies to them, or else the user who was most
 // recently banned under that nickname. It also accepts a key prefix.
 func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, string) []ban.Ban) (who User, found bool) {
-	now, unknown := a.Member(typed)
+	now, unknown := a.ResolveMember(typed)
 	typed = strings.TrimPrefix(typed, "@")
 	a.View(func(st *fsm.State) {
 		var since id.Wall

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// MaxChunk is the number of bytes that may be passed to Add while the packer is not Full. Converting them to
-	// UTF-8 less than doubles their size.
+	// MaxChunk is the number of bytes that may be passed to Add while the packer is not full. Converted to UTF-8, a
+	// chunk is less than twice as large.
 	MaxChunk = 16 << 10
 
 	// maxReadAhead is the size of the buffer for text that has been read but not sent. A line that the decoder has
@@ -46,11 +46,11 @@ type Packer struct {
 	ended       bool   // no more text is added
 	err         error  // why the text has ended early
 	encodingErr error  // describes the first line with an invalid encoding
-	taken       int    // lines that were taken from buf
-	blank       int    // bytes that were taken from buf since the last message
+	taken       int    // number of lines consumed from the buffer
+	blank       int    // number of bytes consumed from the buffer since the last message
 
-	line    string // taken from buf but not yet added to a message
-	chars   int    // number of characters in line
+	line    string // line consumed from the buffer but not yet added to a message
+	chars   int    // number of characters in the line field
 	hasLine bool
 
 	current    []byte // message being built, with \n after each line

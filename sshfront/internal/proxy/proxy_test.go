@@ -36,7 +36,7 @@ func TestHeaderSetsClientAddress(t *testing.T) {
 			{"::ffff:" + fronttest.Balancer, "192.0.2.4", []string{fronttest.ProxyHeader(2, "::ffff:192.0.2.4")}},
 			{fronttest.Balancer, "192.0.2.5", strings.Split(fronttest.ProxyHeader(1, "192.0.2.5"), "")},
 			{fronttest.Balancer, "192.0.2.6", strings.Split(fronttest.ProxyHeader(2, "192.0.2.6"), "")},
-			{fronttest.Balancer, "192.0.2.9", []string{"PROXY TCP6 192.0.2.9 2001:db8::2 1 2\r\n"}}, // as nginx writes it
+			{fronttest.Balancer, "192.0.2.9", []string{"PROXY TCP6 192.0.2.9 2001:db8::2 1 2\r\n"}}, // nginx sends headers with mixed address families
 			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.LocalV2}},
 			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.UnknownV1}},
 			{fronttest.Balancer, "192.0.2.7", []string{fronttest.ProxyHeader(1, "192.0.2.7") + "a line before the version\r\n"}},

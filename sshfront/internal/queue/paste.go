@@ -54,7 +54,7 @@ func (q *Queue) prefixPastedDraft(draft string) {
 func (q *Queue) holdBackPastedLine(l chat.Line) bool {
 	p, s := &q.paste, q.screen
 	text, isText := l.Typed, l.Plain() || (!l.BuiltIn() && l.NeedsPlace())
-	if rest, has := strings.CutPrefix(text, p.address); has && p.window.draftStarted { // see prefixPastedDraft
+	if rest, has := strings.CutPrefix(text, p.address); has && p.window.draftStarted { // remove the prefix that prefixPastedDraft added
 		text, isText = rest, true
 	}
 	if !p.window.finishLine() || (!isText && !p.isText) {

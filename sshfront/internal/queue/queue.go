@@ -51,8 +51,8 @@ type Queue struct {
 	lostPlace     lostPlace
 	placeGuard    placeGuard
 	paste         pasteGuard
-	contextChange typeAheadWindow // see RecordContextChange
-	blindReply    bool            // a /reply was expanded to /msg during the contextChange window
+	contextChange typeAheadWindow // open until the client has received output that changes the meaning of a command
+	blindReply    bool            // a /reply was expanded to /msg before the user could see its recipient
 	wrongPlace    bool            // a program failed to switch to the place that its next lines are for
 	moveFailed    bool            // a terminal user failed to switch places and may not know it yet
 }
@@ -75,7 +75,7 @@ func New(s *screen.Screen, reactionTime time.Duration) *Queue {
 // Push adds a line that was entered.
 func (q *Queue) Push(l chat.Line) { q.waiting = append(q.waiting, l) }
 
-// PushFront puts back a line that was in flight.
+// PushFront puts a line that was in flight back at the front of the queue.
 func (q *Queue) PushFront(l chat.Line) { q.waiting = slices.Insert(q.waiting, 0, l) }
 
 // Waiting returns the waiting lines, oldest first. The caller must not modify them.

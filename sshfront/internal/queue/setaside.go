@@ -28,7 +28,7 @@ type interruptedLine struct {
 // during that time arrives late, and is still intended for the lost place.
 type lostPlace struct {
 	title string    // title of the place; empty if no place was lost
-	until time.Time // when the user is assumed to know; zero until the client has received the notice
+	until time.Time // when the user is assumed to have seen the notice; zero until the client has received it
 }
 
 // isUnnoticed reports whether a place was lost and the user cannot have seen the notice yet.

@@ -39,8 +39,8 @@ func (q *Queue) windows() []*typeAheadWindow {
 	return []*typeAheadWindow{&q.placeGuard.window, &q.paste.window, &q.contextChange}
 }
 
-// RequestReceipts asks the client to acknowledge its output if a type-ahead window is waiting for that.
-// afterOutputReceived must call its argument once the client has received all output so far.
+// RequestReceipts asks the client to acknowledge the output so far, if any type-ahead window is waiting for a
+// receipt. whenReceived must call its argument once the client has received that output.
 func (q *Queue) RequestReceipts(whenReceived func(func())) {
 	var asking []*typeAheadWindow
 	for _, w := range q.windows() {

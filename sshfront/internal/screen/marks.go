@@ -8,7 +8,7 @@ type Mark struct {
 	At    id.Event
 }
 
-// Marks has one mark for each place.
+// Marks is a list of read positions, with one Mark per place.
 type Marks []Mark
 
 // With returns the list with the mark of a place advanced to the given event. A newer existing mark is left

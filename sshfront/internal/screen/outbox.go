@@ -20,11 +20,11 @@ type Outbox struct {
 	batch    batch // the batch that is being written
 
 	mu         sync.Mutex
-	waiting    [2][]byte     // pending bytes for out and err
-	marks      Marks         // marks of the pending bytes
-	written    Marks         // marks of the bytes written since the last TakeWrittenMarks
+	waiting    [2][]byte     // pending bytes for stdout and stderr
+	marks      Marks         // read positions that apply once the pending bytes are written
+	written    Marks         // read positions whose output has been written since the last TakeWrittenMarks
 	busy       bool          // a goroutine is acting as the writer
-	wakeWanted bool          // call wake when the writer takes the pending bytes
+	wakeWanted bool          // the session must be woken when the writer takes the pending bytes
 	drainedCh  chan struct{} // closed when the writer finishes; nil if there is no waiter
 	broken     bool
 }
@@ -37,7 +37,7 @@ func newOutbox(shared *Shared, out, err io.Writer, wake, evict func()) *Outbox {
 	return o
 }
 
-// put queues bytes for stdout and stderr. The outbox takes ownership of out and err, but not of marks.
+// put queues bytes for stdout and stderr. The outbox takes ownership of both byte slices, but not of the marks slice.
 func (o *Outbox) put(out, err []byte, marks Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -86,7 +86,7 @@ func (o *Outbox) AddMarks(marks Marks) {
 	}
 }
 
-// dropMarks forgets all marks, written or not.
+// dropMarks discards all read marks, whether or not their output has been written.
 func (o *Outbox) dropMarks() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -231,7 +231,7 @@ type stallDetector struct {
 	evict      func()
 	timer      *time.Timer
 	created    time.Time
-	writeStart atomic.Int64 // start of the current write, relative to created; zero if no write is in flight
+	writeStart atomic.Int64 // start of the current write, relative to the detector's creation; zero if no write is in flight
 	armed      atomic.Bool  // the timer will fire
 }
 

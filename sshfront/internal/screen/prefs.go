@@ -19,7 +19,7 @@ type Prefs struct {
 	Row     profile.Row // the complete profile, including the ignore list
 	HasZone bool        // the user's time zone is known
 
-	bell    string // when the bell rings: profile.On, Mentions or Off
+	bell    string // when the bell rings: profile.On, profile.Mentions or profile.Off
 	joins   bool   // joins and leaves are shown
 	desktop string // the notification protocol; "" if notifications are off
 	title   bool   // the window title shows a message count
@@ -56,7 +56,7 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	style.Lang = p.Lang
 	s.Editor.SetLang(p.Lang)
 	name := term.Env["TZ"]   // Few clients send TZ.
-	if zone.IsOffset(name) { // TZ inverts the sign, so its UTC-8 is commonly called UTC+8.
+	if zone.IsOffset(name) { // The TZ variable inverts the sign, so TZ=UTC-8 means the zone commonly called UTC+8.
 		name = ""
 	}
 	if own, set := row.Own(profile.Zone); set {

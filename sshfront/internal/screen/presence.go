@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	maxUsersPerLine = 100 // further users start a new line
+	maxUsersPerLine = 100 // maximum number of users in one line of joins and leaves
 	maxListedNicks  = 8   // nicknames listed per group before the list is cut with "and N more"
 )
 
 // presenceLine lists the users who joined or left within a minute. It is the last line on the screen and is updated
 // in place, until another line is printed or the minute is over.
 type presenceLine struct {
-	users   []userPresence // in the order in which they first joined or left
+	users   []userPresence // the users, ordered by their first join or leave
 	clock   string         // formatted time of the first join or leave
 	until   time.Time      // when the line becomes final; zero if there is no line
 	changed bool           // the line has changed since it was last drawn

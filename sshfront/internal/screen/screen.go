@@ -61,13 +61,13 @@ type Screen struct {
 	presence  presenceLine
 	reactions reactionGroup
 	desktop   notifyThrottle
-	unread    int       // unread messages in other places; the title adds Title.Shown
+	unread    int       // unread messages in other places; the window title shows this number plus Title.Shown
 	lastTitle string    // the window title that was set most recently
 	lastBell  time.Time // when the bell last rang
 	refused   bool      // a request from a client without a terminal was refused
 }
 
-// Output is where a screen writes.
+// Output holds the writers and callbacks for a screen's output.
 type Output struct {
 	Out, Err io.Writer
 	Drained  func() // called when the outbox has space again; must not block
@@ -208,7 +208,7 @@ func (s *Screen) RingBell(addressed bool) {
 // MarkRead records that a place is read up to the given event once the buffered lines have been written.
 func (s *Screen) MarkRead(place string, at id.Event) { s.marks = s.marks.With(place, at) }
 
-// DropMarks forgets the read positions that wait for the client's confirmation.
+// DropMarks discards the read positions that the client has not acknowledged yet.
 func (s *Screen) DropMarks() {
 	s.marks = nil
 	s.Out.dropMarks()
@@ -249,7 +249,8 @@ func (s *Screen) Flush() {
 	s.stderrLines, s.marks = nil, s.marks[:0]
 }
 
-// Close removes the prompt, writes the last lines and then trailer, and waits for the writer.
+// Close removes the prompt, writes the remaining lines followed by the trailer bytes, and waits for the writes to
+// finish.
 func (s *Screen) Close(trailer []byte) {
 	s.flushCoalescedLines()
 	last := append(s.Editor.AppendClear(s.shared.buffers.get()), s.above...)
@@ -263,7 +264,8 @@ func (s *Screen) Close(trailer []byte) {
 	s.Out.close()
 }
 
-// CloseWithoutFlush writes trailer and waits for the writer. Output buffered since the last Flush is discarded.
+// CloseWithoutFlush writes only the trailer bytes and waits for the writes to finish. Output buffered since the last
+// Flush is discarded.
 func (s *Screen) CloseWithoutFlush(trailer []byte) {
 	s.Out.put(trailer, nil, nil)
 	s.Out.close()

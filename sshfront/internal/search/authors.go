@@ -15,9 +15,9 @@ import (
 // authorFilter matches messages against the from: filters of a query.
 type authorFilter struct {
 	owners []id.Identity // current owners of the nicknames
-	folded []string      // all nicknames, folded
-	exact  []nick.Name   // nicknames with a current or former owner; here Jose does not match José
-	loose  []string      // the other nicknames, folded so that they match any spelling
+	folded []string      // folded form of every nickname in the filters
+	exact  []nick.Name   // nicknames that have or had an owner, which match exactly (Jose does not match José)
+	loose  []string      // nicknames without a known owner, folded so that they match any spelling
 }
 
 func (f Finder) newAuthorFilter(names []nick.Name) (a authorFilter) {

@@ -52,7 +52,7 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	}
 	q := &queries[0]
 	if q.Places != nil {
-		page.Missing = page.Missing.In(chathistory.SpansOf(q.Places...)...)
+		page.Missing = page.Missing.RestrictTo(chathistory.SpansOf(q.Places...)...)
 	}
 	if page.More() {
 		page.Missing = page.Missing.WithoutExpired()
@@ -151,7 +151,7 @@ func (f Finder) Around(at id.Event, n int) (all []chathistory.Said, missing chat
 	}
 	before.Add(chathistory.Missing{Gaps: after.WithoutExpired().Gaps})
 	slices.Reverse(earlier)
-	return chathistory.MessagesWithPlaces(append(earlier, later...)), before.In(place...)
+	return chathistory.MessagesWithPlaces(append(earlier, later...)), before.RestrictTo(place...)
 }
 
 // Title returns the display name of a place, such as "#ops" or "@bob".

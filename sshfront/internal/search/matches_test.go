@@ -21,7 +21,7 @@ func TestMarkupIsNotParsedWhenTermIsAbsent(t *testing.T) {
 	}
 }
 
-func TestEachIndexedWordMatches(t *testing.T) {
+func TestMessageMatchesEachOfItsIndexedWords(t *testing.T) {
 	const parts = "*|**|_|`|```|\n| | |a|É|会|:x:|:tm:|:secret:|:white_check_mark:|:|[|](http://b)|[http://b](http://b)|(|)|> |- |\t|（|＊"
 	searchable := render.NewSearchable()
 	rapid.Check(t, func(t *rapid.T) {

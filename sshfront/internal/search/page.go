@@ -17,8 +17,8 @@ const (
 	PageHits = 50
 	// PageBytes is the maximum total text size of the messages in a page.
 	PageBytes = 256 << 10
-	// MaxRecalled is the maximum number of hits that a Recall remembers.
-	MaxRecalled = 4 * PageHits
+	// MaxCursorHits is the maximum number of hits that a search cursor (a Recall) remembers.
+	MaxCursorHits = 4 * PageHits
 
 	maxListedPlaces = 5 // maximum number of places listed in one sentence
 )
@@ -39,7 +39,7 @@ func (p Page) More() bool { return !p.Next.IsZero() }
 // User holds the settings that are needed to describe search results to a user.
 type User struct {
 	Lang  lang.Lang
-	Now   time.Time            // in the user's time zone
+	Now   time.Time            // current time in the user's time zone
 	Clock func(id.Wall) string // formats a recent time
 	Title func(place string) string
 }
@@ -96,7 +96,7 @@ func (r Recall) With(p Page, shown []chathistory.Said) *Recall {
 		r.Hits = append(r.Hits, m.ID)
 	}
 	slices.SortFunc(r.Hits, func(a, b id.Event) int { return b.Compare(a) })
-	over := max(0, len(r.Hits)-MaxRecalled)
+	over := max(0, len(r.Hits)-MaxCursorHits)
 	r.Hits, r.Forgotten = r.Hits[over:], r.Forgotten+over
 	return &r
 }

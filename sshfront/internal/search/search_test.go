@@ -125,7 +125,7 @@ func TestSearchContinuesOnAnotherNode(t *testing.T) {
 	alice.WaitForText("line 35.")
 }
 
-func TestSearchExecCommand(t *testing.T) {
+func TestSearchExecCommandPrintsHitsAndSearchedRange(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

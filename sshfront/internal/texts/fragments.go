@@ -58,9 +58,9 @@ func BanTimeLeft(l lang.Lang, b ban.Ban, now id.Time) string {
 	return lang.Span(render.Left(fsmtime.ToDuration(b.Until.Sub(now)))).In(l)
 }
 
-// FormatMotd formats the message of the day. The author, by, is empty if the message was set through a node's local
-// socket. Multi-line text starts on a new row, so that ASCII art stays aligned. Its lines are indented, because only
-// the server's own output may start in the first column.
+// FormatMotd formats the message of the day. The by parameter is its author, and is empty if the message was set
+// through a node's local socket. Multi-line text starts on a new row, so that ASCII art stays aligned. Its lines are
+// indented, because only the server's own output may start in the first column.
 func FormatMotd(l lang.Lang, by, text string) string {
 	gap := " "
 	if strings.Contains(text, "\n") {

@@ -51,9 +51,9 @@ type arrivalInfo struct {
 	notices         []string // invitations, and what happened to the user while they were away
 	others          []otherTerminal
 	grace           id.Duration
-	registrationTTL id.Duration // zero unless the nickname is registered
+	registrationTTL id.Duration // how long the nickname's registration lasts; zero if it is not registered
 	backlog         backlog
-	at              host.Position // the feed position that matches the other fields
+	at              host.Position // the feed position at which the other fields were read
 }
 
 // otherTerminal is another session that uses the same nickname.
@@ -121,7 +121,7 @@ func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, 
 		a.notices = append(a.notices, texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	if left != 0 {
-		if note := t.user.Client().Past().ExplainAbsence(left, t.screen.FormatTime); note != nil {
+		if note := t.user.Client().Past().ExplainGapSinceLogout(left, t.screen.FormatTime); note != nil {
 			a.notices = append(a.notices, note.In(t.screen.Prefs.Lang))
 		}
 	}
@@ -269,11 +269,11 @@ func (t *Timeline) CommandContext() chat.Call {
 	c.Room = t.Room
 	c.With = t.With
 	c.Focus = t.Focus
-	c.Wrote = t.Wrote
+	c.Wrote = t.LastDirectSender
 	c.Seen = t.lastPrintedEvent
 	c.Read = t.localReadPosition
-	c.Now, c.Searched = t.screen.Now(), t.Searched
-	c.Deleted, c.Bookmark = t.Deleted, t.bookmark
+	c.Now, c.Searched = t.screen.Now(), t.LastSearch
+	c.Deleted, c.Bookmark = t.LastDeletion, t.historyCursor
 	c.Lang = t.screen.Prefs.Lang
 	c.Width = t.screen.Columns()
 	c.Clock = t.screen.FormatTime

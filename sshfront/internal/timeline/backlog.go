@@ -16,7 +16,7 @@ import (
 type backlog struct {
 	kind        arrivalKind
 	unread      []mention.Place   // all of the user's places; after a switch, only the new place
-	inView      int               // number of leading places in unread whose messages may be shown
+	inView      int               // messages may be shown for this many places at the start of the unread list
 	newMessages []mention.Place   // the places that may be shown, with the messages that are new to this terminal
 	before      []history.Message // older messages of the place, shown as context
 	resumeAfter id.Event          // the last event that a resuming terminal has processed; otherwise zero
@@ -28,11 +28,11 @@ type backlog struct {
 // place is "" if the user cannot read their current place.
 func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) backlog {
 	read := t.localReadPosition
-	if kind == arrivalAfterAbsence { // only the state knows what the client had confirmed when it went silent
+	if kind == arrivalAfterAbsence { // Use the state's read positions, because they record what the client acknowledged before it stopped responding.
 		read = nil
 	}
 	here := mention.UnreadIn(st, t.identity(), place, read)
-	if here.Read.IsZero() { // the user has never been there
+	if here.Read.IsZero() { // The user has never visited this place.
 		here = mention.Place{Name: place}
 	}
 	b := backlog{kind: kind, unread: []mention.Place{here}, inView: 1}
@@ -57,7 +57,7 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 // extendFromArchive adds the messages up to end that are no longer in memory. It does a bounded amount of work.
 func (b *backlog) extendFromArchive(r chathistory.Reader, end id.Event) {
 	b.missing = mention.LoadOlder(r, b.unread)
-	r = r.After(b.missing)
+	r = r.SkipArchiveIfUnavailable(b.missing)
 	place := b.unread[0].Name
 	if b.kind.isResume() {
 		b.missing.Add(mention.LoadOlder(r, b.newMessages))

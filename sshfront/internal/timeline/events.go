@@ -16,7 +16,7 @@ import (
 // departure records which room the user left and how.
 type departure struct {
 	place  string
-	kicked bool // the user was removed and has been shown by whom
+	kicked bool // the user was kicked, and has already been shown who did it
 }
 
 // joinKey identifies a join so that it is shown only once. A single log entry can produce one event for the login and
@@ -45,7 +45,7 @@ func (t *Timeline) showEvents(events []*turn.Event) {
 			t.handleErasure(e)
 			t.showNotice(e, session)
 		case turn.RoomOpened:
-			t.changes.Opened = t.changes.Opened || e.Place == t.Place
+			t.changes.RoomBecamePublic = t.changes.RoomBecamePublic || e.Place == t.Place
 			t.showNotice(e, session)
 		case turn.Reacted:
 			t.handleReaction(e)
@@ -96,7 +96,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 			t.showPresence(e, screen.Left)
 		}
 		if mine {
-			t.left = departure{e.Place, e.Why != 0}
+			t.lastDeparture = departure{e.Place, e.Why != 0}
 		}
 	case turn.Renamed:
 		switch {
@@ -127,7 +127,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		case t.terminals.programs[e.Session]:
 			delete(t.terminals.programs, e.Session)
 		case slices.Contains(t.OwnSessions, e.Session):
-			t.changes.EarlierEnded = true
+			t.changes.PreviousSessionEnded = true
 		case e.Why == turn.NodeExpired:
 			t.screen.ShowSystem(t.terminals.terminalLostNotice(t.screen.Prefs.Lang, e, session), false)
 		}
@@ -157,10 +157,10 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
 	if m == screen.Joined {
 		now := joinKey{e.ID.Index, e.Identity}
-		if t.joined == now {
+		if t.lastJoin == now {
 			return
 		}
-		t.joined = now
+		t.lastJoin = now
 	}
 	if e.Identity != t.identity() {
 		t.screen.ShowPresence(e.Identity, e.Nick, e.Wall, m)
@@ -169,10 +169,10 @@ func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
 
 // ExplainLostAccess explains why the user is no longer in a room. It returns "" if the reason has already been shown.
 func (t *Timeline) ExplainLostAccess(place string) string {
-	if t.left == (departure{place, true}) {
+	if t.lastDeparture == (departure{place, true}) {
 		return ""
 	}
-	return t.user.Texts().RoomClosed(place, t.left.place == place)
+	return t.user.Texts().RoomClosed(place, t.lastDeparture.place == place)
 }
 
 // isPartOfRename reports whether the Attached event e was caused by /nick. events must start with e.

@@ -10,7 +10,7 @@ import (
 )
 
 // feedGap holds the messages that a terminal missed because its feed reader fell behind, even if the user has read
-// them on another terminal. It may also hold messages after Timeline.lost, the end of the gap.
+// them on another terminal. It may also hold messages after the end of the gap (Timeline.gapEnd).
 type feedGap struct {
 	t           *Timeline
 	after       id.Event
@@ -27,8 +27,8 @@ func (g *feedGap) findMessages(st *fsm.State) {
 		if shown := t.lastPrintedEvent(p.Name); shown.After(p.After) {
 			p = p.WithMessagesAfter(st, shown)
 		}
-		if p.Cursor.After(t.lost) { // The search has a limited budget, which must not be spent on messages after the gap.
-			p.Cursor = t.lost.Next()
+		if p.Cursor.After(t.gapEnd) { // The search has a limited budget, which must not be spent on messages after the gap.
+			p.Cursor = t.gapEnd.Next()
 		}
 		g.places = append(g.places, p)
 	}
@@ -49,7 +49,7 @@ func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 		open = open || (p.HasMore() && searched)
 		missing.Add(p.Missing)
 		for _, m := range p.Messages {
-			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
+			if !m.ID.After(t.gapEnd) && !t.screen.Prefs.Row.Ignoring(m.From) {
 				missed++
 			}
 		}

@@ -35,7 +35,7 @@ type displayMessage struct {
 
 	// The following fields are set when the message is printed.
 	forUser bool
-	row     screen.Row // valid only if forUser is true
+	row     screen.Row // the screen row of the message; valid only if the message is addressed to the user
 }
 
 // setFromEvent fills p with the message in e.
@@ -83,8 +83,8 @@ func (t *Timeline) handleNewMessage(e *turn.Event) {
 // ShowResults shows the messages that a command has found. On a terminal, search results are numbered.
 func (t *Timeline) ShowResults(out chat.Outcome) {
 	before := t.target
-	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
-	t.Searched = cmp.Or(out.Search, t.Searched)
+	t.historyCursor = cmp.Or(out.Bookmark, t.historyCursor)
+	t.LastSearch = cmp.Or(out.Search, t.LastSearch)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
 	all := make([]displayMessage, len(out.Shown))
 	for i, m := range out.Shown {
@@ -145,9 +145,9 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
-	if private && !own && p.ID.After(t.Wrote.At) {
-		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.Wrote.From
-		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
+	if private && !own && p.ID.After(t.LastDirectSender.At) {
+		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
+		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	if m.Mentioned || private {
 		rule := t.mentionRule()
@@ -180,8 +180,8 @@ func (t *Timeline) recordLastShown(p *displayMessage) {
 	}
 }
 
-// restoreLastShown resets the record of the bottommost messages to its earlier value if a listing ended with messages
-// from the current place. A listing can therefore make the target of a command ambiguous, but never resolves an
+// restoreLastShown undoes the effect of a listing on the implicit target of commands, if the listing ended with
+// messages from the current place. Listing messages can therefore make the target ambiguous, but never resolves an
 // ambiguity.
 func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage) {
 	for _, m := range listed {
@@ -245,7 +245,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 		return // findChanges reports the change when the user returns to the place.
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
-		t.Deleted = e.ID
+		t.LastDeletion = e.ID
 	}
 	switch at := t.screen.FormatTime(m.Wall); {
 	case e.Text != "":
@@ -305,7 +305,7 @@ func (t *Timeline) handleBulkDelete(e *turn.Event) {
 	text := t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick)
 	switch {
 	case e.Place == t.Place:
-		t.Deleted = e.ID
+		t.LastDeletion = e.ID
 		t.screen.ShowSystemAt(e.Wall, text, false)
 	case !t.Focus && t.dropErasedMentions():
 		t.screen.ShowSystemAt(e.Wall, e.Place+": "+text, false)
@@ -317,7 +317,7 @@ func (t *Timeline) handleErasure(e *turn.Event) {
 	t.LoadPrefs()
 	t.unread.invalidateAfterErasure(e.Place)
 	if e.Place == "" || e.Place == t.Place {
-		t.Deleted = e.ID
+		t.LastDeletion = e.ID
 	}
 }
 

@@ -26,7 +26,7 @@ type missedChanges struct {
 	rows        []archival.Row // edited or deleted messages, and the user's own messages with reactions
 	timeUnknown bool           // the time of some changes is unknown, so the user may have seen them already
 	topic       room.Topic     // the new topic; zero if the terminal has already shown it
-	shownUpTo   screen.Marks   // for each place, the event up to which these changes bring the terminal
+	shownUpTo   screen.Marks   // for each place, the last event that these changes cover
 }
 
 func (c *missedChanges) hasChanges() bool { return len(c.rows) > 0 || c.topic.Nick != "" }
@@ -67,7 +67,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 		here := cmp.Or(t.reading.viewed.LastShown(t.Place), t.Read.LastShown(t.Place), r.unread[0].Read)
 		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).With(t.Place, here)
 	}
-	c := t.findChanges(t.user.Client().Past().After(r.missing), q, t.LastShownEvent())
+	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
 	if topic := t.takeChangedTopic(); r.kind.isResume() { // On other arrivals the heading shows the topic.
 		c.topic = topic
 	}
@@ -76,14 +76,14 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 
 // showChangesInGap shows the changes that the feed reader missed in the gap that follows the given event.
 func (t *Timeline) showChangesInGap(reader chathistory.Reader, after id.Event) {
-	c := t.findChanges(reader, changeQuery{knownUpTo: t.otherPlacesToCatchUp(after).With(t.Place, after)}, t.lost)
+	c := t.findChanges(reader, changeQuery{knownUpTo: t.otherPlacesToCatchUp(after).With(t.Place, after)}, t.gapEnd)
 	c.topic = t.takeChangedTopic()
 	t.showChanges(&c, Unsolicited)
 }
 
-// findChanges returns the changes that match q, at least up to the event end. The state records whether a message has
-// ever changed, but only the archive records when. If the archive cannot supply the time, every changed message is
-// included.
+// findChanges returns the changes that match q, at least up to the given end event. The state records whether a
+// message has ever changed, but only the archive records when. If the archive cannot supply the time, every changed
+// message is included.
 func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.Event) (c missedChanges) {
 	end = end.Previous() // Stop one event early, so that preserveLoginRoom can use a later one.
 	var here, elsewhere []chathistory.Ref
@@ -136,8 +136,8 @@ func (t *Timeline) changeCandidates(reader chathistory.Reader, known screen.Mark
 	return append(chathistory.Messages(rows), last[len(last)-newer:]...)
 }
 
-// changedMessageIDs returns the messages in last that have ever changed in a way that concerns the user. If login is
-// true, the user's own messages are excluded.
+// changedMessageIDs returns the IDs of the given messages that have ever changed in a way that concerns the user. If
+// login is true, the user's own messages are excluded.
 func (t *Timeline) changedMessageIDs(place string, last []history.Message, login bool) (all []id.Event) {
 	who := t.identity()
 	for i := range last {
@@ -172,7 +172,7 @@ func (t *Timeline) showChanges(c *missedChanges, cause PrintCause) {
 		case p.Deleted():
 			deleted = append(deleted, p)
 			if p.place == t.Place {
-				t.Deleted = t.lastConsumedEvent()
+				t.LastDeletion = t.lastConsumedEvent()
 			}
 		case !p.Edited:
 			t.showReactions(&p)

@@ -32,8 +32,8 @@ func checkPrinted(o fronttest.TwoNodeFixture, out *fake.Tape, times int, step fu
 	}
 }
 
-// passMinute lets a minute of virtual time pass.
-func passMinute() {
+// sleepOneMinute lets a minute of virtual time pass.
+func sleepOneMinute() {
 	time.Sleep(time.Minute)
 	synctest.Wait()
 }
@@ -50,7 +50,7 @@ func checkPrintedAtLogin(o fronttest.TwoNodeFixture, times int, texts ...string)
 	var out fake.Tape
 	checkPrinted(o, &out, times, func() {
 		alice := o.H1.LogInToLobby("alice")
-		passMinute() // Let the client acknowledge the output.
+		sleepOneMinute() // Let the client acknowledge the output.
 		_, _ = out.Write([]byte(alice.Out.String()))
 		alice.Session.Close()
 		o.Press(o.Bob, "")
@@ -64,7 +64,7 @@ func failoverStep(o fronttest.TwoNodeFixture, alice *fronttest.ChatClient, keys 
 		alice.Kill("n1")
 		o.Press(o.Bob, keys...)
 		alice.Revive("n2")
-		passMinute()
+		sleepOneMinute()
 	}
 }
 
@@ -153,7 +153,7 @@ func TestMessageChangesStayUnreadUntilKeypress(t *testing.T) {
 				o.Press(desk, "\r")
 				o.Press(o.Bob, change)
 				o.Press(desk, key)
-				passMinute() // Let the client acknowledge the output.
+				sleepOneMinute() // Let the client acknowledge the output.
 				desk.Session.Close()
 				o.Press(o.Bob, "")
 				checkPrintedAtLogin(o, times, changedMarker)

@@ -19,7 +19,7 @@ const MaxMentions = 50
 
 // ScrollbackState records facts about a terminal's earlier output that cannot be derived from the replicated state.
 type ScrollbackState struct {
-	Mentions []id.Event // the latest room mentions printed, even if since edited; copied on write
+	Mentions []id.Event // IDs of the most recently printed room mentions, even if edited later; the slice is copy-on-write
 	Hidden   id.Event   // focus mode may have hidden changes after this event; zero if it hid none
 	Topic    uint32     // CRC-32 of the topic of the user's place
 }
@@ -60,8 +60,8 @@ func (t *Timeline) recordChangeVisibility(e *turn.Event) bool {
 }
 
 // otherPlacesToCatchUp returns the other places that must be checked for missed changes, each with the event to start
-// from. after is the last event before the terminal missed any, or zero if it missed none. In focus mode the check is
-// deferred and the result is nil.
+// from. The after parameter is the last event before the gap, or zero if the terminal missed no events. In focus mode
+// the check is deferred and the result is nil.
 func (t *Timeline) otherPlacesToCatchUp(after id.Event) (followed screen.Marks) {
 	after = cmp.Or(t.Printed.Hidden, after)
 	if t.Focus || after.IsZero() {

@@ -56,9 +56,9 @@ func (t *Timeline) markCurrentPlaceRead(upTo id.Event) {
 	t.markRead(t.Place, t.reading.maxReadPosition(t.Place))
 }
 
-// markOtherPlaceRead advances the read position of another place towards upTo. It stops before the first unread
-// message that is not in seen. A message that is not addressed to the user does not stop it if the user was viewing
-// the place at the time.
+// markOtherPlaceRead advances the read position of another place towards upTo. The position stops before the first
+// unread message that is not in the seen set. However, it passes messages that are not addressed to the user if the
+// user was viewing the place when they arrived.
 func (t *Timeline) markOtherPlaceRead(place string, upTo id.Event, seen map[id.Event]bool) {
 	rule := t.mentionRule()
 	unread := messageRange{place, t.readPosition(place), t.reading.clampBeforeUnseen(place, upTo)}
@@ -117,8 +117,8 @@ func (t *Timeline) markSeen(all []displayMessage) {
 	})
 }
 
-// advancePastSeenMessages advances the read positions of the other places selected by wanted past the messages that
-// the user has seen. Seen messages that follow unread ones are remembered, because another terminal may read the
+// advancePastSeenMessages advances read positions past the messages that the user has seen, in the other places that
+// match the given filter. Seen messages that follow unread ones are remembered, because another terminal may read the
 // earlier messages.
 func (t *Timeline) advancePastSeenMessages(wanted func(place string) bool) {
 	seen := map[id.Event]bool{}
@@ -137,8 +137,8 @@ func (t *Timeline) advancePastSeenMessages(wanted func(place string) bool) {
 	t.reading.seenAhead = append([]chathistory.Ref(nil), unread[max(0, len(unread)-maxPrinted):]...)
 }
 
-// KeyPressed marks as read the mentions and direct messages that were printed without a request. It prints them again
-// if they have scrolled off the screen.
+// KeyPressed handles a keypress by marking unsolicited mentions and direct messages as read. It prints them again if
+// they have scrolled off the screen.
 func (t *Timeline) KeyPressed() {
 	t.screen.KeyPressed()
 	if !t.live {

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	minRecap           = 20  // messages shown on entering a place, even if fewer are new
-	minContext         = 3   // old messages shown above the new ones, such as a mention already read from another place
-	busyPlaceThreshold = 5   // a place with more messages in the mention list counts as busy
+	minRecap           = 20  // minimum number of messages shown on entering a place, even if fewer are new
+	minContext         = 3   // minimum number of already read messages shown above the new ones as context
+	busyPlaceThreshold = 5   // a place counts as busy if it has more than this many messages in the mention list
 	maxPrinted         = 200 // limit on the new messages printed for a place, and on the mention list
 	maxListedPlaces    = 5   // limit on the places named in one sentence
 )
@@ -27,8 +27,8 @@ const (
 type recap struct {
 	backlog
 
-	lines   []displayMessage // old messages, then new ones; each oldest first
-	old     int              // number of old messages at the start of lines
+	lines   []displayMessage // the old messages followed by the new ones, each group oldest first
+	old     int              // number of old messages at the start of the lines slice
 	missed  int              // number of new messages from other users, including those not printed
 	skipped int              // number of new messages omitted before the first printed one
 
@@ -191,8 +191,8 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 	return t.showMentionHits(list, rest, r.resumeAfter)
 }
 
-// showMentionHits prints the messages in list and leaves those in rest unread. If ringAfter is not zero, later
-// messages may ring the bell. It returns the printed messages.
+// showMentionHits prints the messages in the first slice and leaves those in the second unread. If ringAfter is not
+// zero, later messages may ring the bell. It returns the printed messages.
 func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event) (listed []displayMessage) {
 	for _, hit := range list {
 		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})
@@ -257,7 +257,7 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if len(expired) > 0 {
 		all = append(all, missing.ExplainUnread(formatPlaceList(expired)))
 	}
-	if note := r.missing.Note(); note != nil {
+	if note := r.missing.ExplainUnavailable(); note != nil {
 		all = append(all, note)
 	}
 	if len(open) > 0 {

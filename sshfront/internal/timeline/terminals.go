@@ -27,7 +27,7 @@ type terminalTracker struct {
 	host             *host.Host
 	reconnectedUntil time.Time                  // the status row shows "reconnected" until this time
 	lostNodes        map[id.Node]bool           // nodes whose loss was shown
-	down             map[id.Incarnation]id.Node // recently ended incarnations, which the state drops before their events are shown
+	down             map[id.Incarnation]id.Node // the node of each recently ended incarnation; needed because the state drops it before its events are shown
 
 	programs map[id.Session]bool // the user's exec commands and bots, whose loss is not shown
 }

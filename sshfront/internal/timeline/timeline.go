@@ -48,7 +48,7 @@ const (
 // Location describes the place that a user is viewing.
 type Location struct {
 	Place string // a room or a direct conversation
-	Room  string // equal to Place in a room; in a conversation, the room to return to
+	Room  string // the current room or, in a direct conversation, the room to return to
 	With  string // the conversation partner's nickname as the prompt shows it; empty in a room
 	Focus bool   // focus mode is on, which hides messages from other places
 }
@@ -66,23 +66,23 @@ func (l Location) Title() string {
 
 // Changes lists the effects of recent events that the session must react to.
 type Changes struct {
-	Presence     bool // the user's away status or the idle timeout may have changed
-	EarlierEnded bool // a session that this terminal had on another node has ended
-	ReplyTarget  bool // the recipient of /reply has changed
-	Opened       bool // the current room is no longer private
+	Presence             bool // the user's away status or the idle timeout may have changed
+	PreviousSessionEnded bool // a session that this terminal had on another node has ended
+	ReplyTarget          bool // the recipient of /reply has changed
+	RoomBecamePublic     bool // the current room is no longer private
 }
 
 // Timeline shows cluster events on one terminal. Only the goroutine that runs the session may use it.
 type Timeline struct {
 	Location
-	Read           screen.Marks // how far each place was read at this terminal
-	EventAtLastKey id.Event     // the last event shown before the user's latest keypress
-	OwnSessions    []id.Session // the sessions that this terminal has had, on any node
-	Deleted        id.Event     // the latest deletion in the current place by another session
-	Wrote          chat.Wrote   // the sender of the latest direct message to the user
-	Printed        ScrollbackState
+	Read             screen.Marks // how far each place was read at this terminal
+	EventAtLastKey   id.Event     // the last event shown before the user's latest keypress
+	OwnSessions      []id.Session // the sessions that this terminal has had, on any node
+	LastDeletion     id.Event     // the latest deletion in the current place by another session
+	LastDirectSender chat.Wrote   // the sender of the latest direct message to the user
+	Printed          ScrollbackState
 
-	Searched *search.Recall // the last search; nil if there was none
+	LastSearch *search.Recall // the last search; nil if there was none
 
 	host   *host.Host
 	user   *host.Attachment
@@ -91,17 +91,17 @@ type Timeline struct {
 	live   bool // events are shown as they come
 
 	reading        readTracker
-	target         chat.Target // see DefaultTarget
+	target         chat.Target // the messages that a command refers to if none is selected; see DefaultTarget
 	cachedRule     mention.Rule
 	cachedRuleNick string // the nickname that cachedRule was built for; "" if the rule is stale
 	unread         unreadCounts
-	bookmark       *chat.Bookmark // cursor of the last /history or /mentions; may be nil
+	historyCursor  *chat.Bookmark // cursor of the last /history or /mentions; may be nil
 	alerter        alerter
 	terminals      terminalTracker
 	changes        Changes
-	lost           id.Event        // the last event that the feed reader skipped in a gap
-	left           departure       // the room that the user left most recently
-	joined         joinKey         // the join that was shown most recently
+	gapEnd         id.Event        // the last event that the feed reader skipped in a gap
+	lastDeparture  departure       // the room that the user left most recently
+	lastJoin       joinKey         // the join that was shown most recently
 	bannedRooms    map[string]bool // rooms that the user knows they are banned from
 }
 
@@ -121,8 +121,8 @@ func (t *Timeline) LastShownEvent() id.Event { return t.reader.Position().Event 
 // SetLastShownEvent sets the feed position of a resumed terminal to the last event that its previous node showed.
 func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
 
-// DefaultTarget returns the target for a line that the user starts typing now, based on what the terminal has shown
-// so far.
+// DefaultTarget returns the messages that a command such as /edit would refer to if the user started typing it now.
+// The result depends on what the terminal has shown so far.
 func (t *Timeline) DefaultTarget() chat.Target {
 	if t.live {
 		t.host.View(func(st *fsm.State) { t.target.PrivateRoom = ops.PrivateRoomJoinEvent(st, t.Place, t.identity()) })
@@ -238,11 +238,11 @@ func (t *Timeline) showNextBatch(head uint64) bool {
 // The messages are counted in the history, because most of the lost events are not messages.
 func (t *Timeline) handleFeedGap(after, until id.Event) {
 	var places []mention.Place
-	g := feedGap{t: t, after: after.Max(t.lost)}
+	g := feedGap{t: t, after: after.Max(t.gapEnd)}
 	t.host.View(func(st *fsm.State) {
-		t.lost = t.host.PositionOf(st).Event
+		t.gapEnd = t.host.PositionOf(st).Event
 		if !until.IsZero() {
-			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
+			t.gapEnd = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
 		places = mention.UnreadPlaces(st, t.identity(), t.localReadPosition)
 		g.findMessages(st)
@@ -250,32 +250,32 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 	t.LoadPrefs()
 	history := t.user.Client().Past()
 	missing := mention.LoadOlder(history, places)
-	history = history.After(missing)
+	history = history.SkipArchiveIfUnavailable(missing)
 	missing.Add(mention.LoadOlder(history, g.places))
 	rule := t.mentionRule()
 	hits := rule.Find(places)
-	t.initUnreadCounts(places, hits, t.lost)
+	t.initUnreadCounts(places, hits, t.gapEnd)
 	if t.Focus {
 		places = slices.DeleteFunc(places, func(p mention.Place) bool { return p.Name != t.Place })
 	}
 	t.scheduleMentionSearch(places, g.after)
 	hits = slices.DeleteFunc(hits, func(h mention.Hit) bool {
-		return !h.ID.After(after) || h.ID.After(t.lost) || (t.Focus && h.Place != t.Place)
+		return !h.ID.After(after) || h.ID.After(t.gapEnd) || (t.Focus && h.Place != t.Place)
 	})
 	g.showMarker(history, missing.Unavailable == nil)
 	t.showChangesInGap(history, g.after)
 	list, rest := mention.SelectOldest(hits, maxPrinted)
 	t.recordPrinted(t.showMentionHits(list, rest, after), Unsolicited)
-	t.markCurrentPlaceRead(t.lost)
-	if note := missing.Note(); note != nil {
+	t.markCurrentPlaceRead(t.gapEnd)
+	if note := missing.ExplainUnavailable(); note != nil {
 		t.screen.ShowResponse(note.In(t.screen.Prefs.Lang))
 	}
 }
 
 // lastConsumedEvent returns the newest event that the feed reader has either returned or skipped in a gap.
 func (t *Timeline) lastConsumedEvent() id.Event {
-	if t.lost.After(t.LastShownEvent()) {
-		return t.lost
+	if t.gapEnd.After(t.LastShownEvent()) {
+		return t.gapEnd
 	}
 	return t.LastShownEvent()
 }

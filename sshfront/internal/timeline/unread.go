@@ -28,7 +28,7 @@ type unreadCounts struct {
 	someStale     bool // at least one place must be recounted
 	hasLocalReads bool // this terminal has read messages that may still be in the counts
 
-	// The following fields are derived from places by updateSummary.
+	// updateSummary derives the following fields from the places map.
 	text    string // the list of unread places for the status row
 	first   string // the first place in that list
 	forUser int    // total number of unread mentions and direct messages
@@ -36,7 +36,7 @@ type unreadCounts struct {
 
 type unreadPlace struct {
 	n         int
-	forUser   int      // number of unread mentions and direct messages, included in n
+	forUser   int      // how many of the unread messages are mentions or direct messages
 	truncated bool     // there may be older unread messages that are not counted
 	stale     bool     // the place must be recounted after the current batch of events
 	read      id.Event // the read position where the count starts
@@ -51,7 +51,7 @@ type unreadPlace struct {
 
 // newUnreadPlace returns an empty count for a place that mention.LoadOlder has loaded.
 func newUnreadPlace(loaded mention.Place) unreadPlace {
-	missing := loaded.Missing.In(archival.Span{Place: loaded.Name, After: loaded.Read})
+	missing := loaded.Missing.RestrictTo(archival.Span{Place: loaded.Name, After: loaded.Read})
 	return unreadPlace{read: loaded.Read, truncated: loaded.Cursor.After(loaded.Read.Next()) || missing.Expired()}
 }
 
@@ -91,8 +91,8 @@ func isUnreadAndEvicted(m id.Event, loaded mention.Place) bool {
 	return m.After(loaded.Read) && loaded.Cursor.After(m)
 }
 
-// carryOverEvicted carries over from the previous count that the place has unread messages that are no longer in
-// memory, so that a recount does not need the archive.
+// carryOverEvicted copies from the previous count what is known about unread messages that are no longer in memory,
+// so that a recount does not need the archive.
 func (p *unreadPlace) carryOverEvicted(prev unreadPlace, loaded mention.Place) {
 	p.truncated = prev.truncated && prev.read == loaded.Read
 	if !isUnreadAndEvicted(prev.first, loaded) {

@@ -125,7 +125,7 @@ func historyOfAllRooms(state *fsm.State) []record.Line {
 	lines := []record.Line{}
 	for _, room := range state.Rooms().Rooms() {
 		for _, m := range state.History().Last(room.Name, math.MaxInt) {
-			lines = append(lines, record.Line{Place: room.Name, From: m.Nick, Text: m.Text, Old: true})
+			lines = append(lines, record.Line{Place: room.Name, From: m.Nick, Text: m.Text, IsHistory: true})
 		}
 	}
 	return lines

@@ -21,7 +21,7 @@ const (
 	textDelimiter     = "qzq"    // begins and ends each text, so that no text is a substring of another
 	permanentRoom     = "#" + archiveNamePrefix
 
-	initialMessages       = 30 // messages that each of two users posts at the start; most end up only in the archives
+	initialMessages       = 30 // number of messages that each of two users posts at the start; most of them are then evicted from memory
 	archiveActionInterval = 40 * time.Millisecond
 )
 
@@ -40,7 +40,7 @@ type ArchiveWorkload struct {
 	counter   int // makes nicknames, room names and texts unique
 
 	operator, reader, writer *commandConn
-	room                     string   // a second room besides permanentRoom, which is deleted from time to time
+	room                     string   // the current temporary room, which the workload deletes from time to time
 	rooms                    []string // all rooms that the workload has used
 
 	stop context.CancelFunc
@@ -53,7 +53,7 @@ func startArchiveWorkload(c *Generator) (*ArchiveWorkload, error) {
 	s := &ArchiveWorkload{generator: c, rng: rand.New(rand.NewPCG(uint64(c.cfg.Seed), 3)), operator: c.operatorConn(), rooms: []string{permanentRoom}, done: make(chan struct{})}
 	s.reader, s.writer = s.newUser(), s.newUser()
 	s.nextRoom()
-	const limit = "limit.history.messages" // lowered only temporarily, because the other invariants need the whole history in memory
+	const limit = "limit.history.messages" // This limit is lowered only temporarily, because the other invariants need the whole history in memory.
 	err := c.changeSettings(map[string]string{limit: "20"})
 	if err == nil && !(s.postInitialMessages(c.ctx, s.reader) && s.postInitialMessages(c.ctx, s.writer)) {
 		err = errors.New("load: a post of the scribe was not accepted before the first fault")

@@ -26,7 +26,7 @@ type client struct {
 	key          clientKey
 	ownName      string
 	openSSH      bool         // whether the client uses OpenSSH instead of the Go client
-	messages     atomic.Int64 // number of messages, so that each text is unique
+	messages     atomic.Int64 // message counter that makes each text unique
 	sessionCount atomic.Int64 // number of sessions
 
 	mu       sync.Mutex
@@ -147,7 +147,7 @@ func (s *session) leave(how sessionEnd) {
 	s.pending = nil
 	s.mu.Unlock()
 	if pending != nil && how == endedByRelease {
-		how = endedByClose // /release would wait for the pending command
+		how = endedByClose // Close the connection instead, because /release would wait for the pending command.
 	}
 	if pending != nil {
 		b.countFailure(pending)

@@ -49,7 +49,7 @@ func TestInvariantsHoldWhenNodeIsKilled(t *testing.T) {
 			}
 			return all
 		},
-		Clients: envInt("CHAOS_CLIENTS", 10), Seed: run.Seed, Operator: operator, Began: run.Began, Lasts: time.Minute,
+		Clients: envInt("CHAOS_CLIENTS", 10), Seed: run.Seed, Operator: operator, Began: run.Began, RunLength: time.Minute,
 		Settings: map[string]string{"lease.ttl": "4s", "lease.grace": "3s", "keepalive.interval": "1s", "keepalive.misses": "3"},
 	})
 	if err != nil {
@@ -177,7 +177,7 @@ func saveRecord(t *testing.T, run *record.Run) {
 	}
 }
 
-// createOperatorKey creates a key where the demo finds it, so that it becomes an operator's key.
+// createOperatorKey creates an SSH key in the given home directory. The demo registers that key as an operator's key.
 func createOperatorKey(t *testing.T, home string) ssh.Signer {
 	signer := rig.Key("operator")
 	if err := os.MkdirAll(filepath.Join(home, ".ssh"), 0o700); err != nil {

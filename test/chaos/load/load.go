@@ -47,11 +47,11 @@ type Config struct {
 	Seed            int64
 	Rooms           []string          // must include the lobby; defaults to the lobby and two other rooms
 	HostKey         ssh.PublicKey     // if nil, any key is accepted
-	Operator        ssh.Signer        // if nil, no settings are changed and no owners are read
+	Operator        ssh.Signer        // the operator's key; if nil, the generator neither changes settings nor reads the owners of nicknames
 	Settings        map[string]string // cluster settings to apply before the start, in addition to the raised limits
-	ArchiveWorkload bool              // whether to run an ArchiveWorkload, which requires Operator
+	ArchiveWorkload bool              // whether to run the archive workload; requires the Operator field
 	Began           time.Time         // start of the run; all times are relative to it
-	Lasts           time.Duration     // approximate length of the run, which limits the rate of posts
+	RunLength       time.Duration     // approximate length of the run, which limits the rate of posts
 }
 
 // Validate returns an error if a required field is missing.
@@ -63,7 +63,7 @@ func (c Config) Validate() error {
 		return errors.New("load: Clients must be at least 1")
 	case c.Began.IsZero():
 		return errors.New("load: Began is missing")
-	case c.Lasts <= 0:
+	case c.RunLength <= 0:
 		return errors.New("load: Lasts must be positive")
 	}
 	return nil
@@ -71,7 +71,7 @@ func (c Config) Validate() error {
 
 const (
 	clientsPerName  = 4  // number of clients per contested nickname
-	openSSHOneIn    = 10 // one client in this many uses OpenSSH
+	openSSHOneIn    = 10 // one in every openSSHOneIn clients uses OpenSSH
 	settingsTimeout = 60 * time.Second
 	contestedNames  = "nova orion lyra vega rigel altair deneb mira atlas electra maia merope"
 )
@@ -110,7 +110,7 @@ func Start(ctx context.Context, cfg Config) (*Generator, error) {
 	if len(cfg.Rooms) == 0 {
 		cfg.Rooms = []string{lobby, "#ops", "#dev"}
 	}
-	c := &Generator{cfg: cfg, recorder: newRecorder(cfg.Began, cfg.Lasts), rng: rand.New(rand.NewPCG(uint64(cfg.Seed), 1))}
+	c := &Generator{cfg: cfg, recorder: newRecorder(cfg.Began, cfg.RunLength), rng: rand.New(rand.NewPCG(uint64(cfg.Seed), 1))}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	if err := c.prepare(); err != nil {
 		c.cancel()

@@ -9,16 +9,16 @@ import (
 
 // screenEvent is one row on a client's screen.
 type screenEvent struct {
-	kind        eventKind
-	place       string // the entered room, "@nickname" for a direct message, or "" for a message in the current room
-	from        string // the nickname of the message's author
-	text        string // the message text for messageShown, otherwise the whole row
-	count       int    // the number of skipped or unread messages
-	old         bool   // the message is part of the history shown on entering a room
-	belowMarker bool   // the message is history and appears below the unread marker
-	listed      bool   // the message appears in the user's list of mentions
-	direct      bool   // the message is a direct message
-	own         bool   // the message is a direct message that this client sent
+	kind          eventKind
+	place         string // the entered room, "@nickname" for a direct message, or "" for a message in the current room
+	from          string // the nickname of the message's author
+	text          string // the message text for messageShown, otherwise the whole row
+	count         int    // the number of skipped or unread messages
+	isHistory     bool   // the message is part of the history shown on entering a room
+	belowMarker   bool   // the message is history and appears below the unread marker
+	inMentionList bool   // the message appears in the user's list of mentions
+	direct        bool   // the message is a direct message
+	own           bool   // the message is a direct message that this client sent
 }
 
 type eventKind int
@@ -88,7 +88,7 @@ func (s *screenParser) parseRow(row string) screenEvent {
 		return screenEvent{kind: unreadMarker, count: parseCount(m[1]), text: row}
 	}
 	if m := s.patterns.message.FindStringSubmatch(row); m != nil {
-		e := screenEvent{kind: messageShown, from: m[1], text: m[2], old: s.inReplay || s.inMentionList, belowMarker: s.inReplay && s.belowMarker, listed: s.inMentionList}
+		e := screenEvent{kind: messageShown, from: m[1], text: m[2], isHistory: s.inReplay || s.inMentionList, belowMarker: s.inReplay && s.belowMarker, inMentionList: s.inMentionList}
 		switch {
 		case e.from == "--":
 			return screenEvent{kind: systemNotice, text: row}

@@ -22,10 +22,10 @@ func TestScreenRowsAreParsed(t *testing.T) {
 	got = append(got, s.feed([]byte("-- 1 message for you; /mentions ---\n11:47    [bob]  c2-3-0006\n-- at least 7 messages skipped, /history\n"))...)
 	want := []screenEvent{
 		{kind: roomEntered, place: "#lobby"},
-		{kind: messageShown, from: "carol", text: "c3-1-0001", old: true},
+		{kind: messageShown, from: "carol", text: "c3-1-0001", isHistory: true},
 		{kind: unreadMarker, count: 1212},
-		{kind: messageShown, from: "bob", text: "c2-1-0002", old: true, belowMarker: true},
-		{kind: messageShown, from: "*", text: "alice pours coffee", old: true, belowMarker: true},
+		{kind: messageShown, from: "bob", text: "c2-1-0002", isHistory: true, belowMarker: true},
+		{kind: messageShown, from: "*", text: "alice pours coffee", isHistory: true, belowMarker: true},
 		{kind: systemNotice},
 		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true},
 		{kind: messageShown, place: "@bob", text: "c1-1-0004", direct: true, own: true},
@@ -33,7 +33,7 @@ func TestScreenRowsAreParsed(t *testing.T) {
 		{kind: messageShown, from: "averylongname", text: "c9-9-0005"},
 		{kind: roomEntered, place: "#ops"},
 		{kind: otherRow},
-		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true, old: true, listed: true},
+		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true, isHistory: true, inMentionList: true},
 		{kind: otherRow},
 		{kind: messageShown, from: "bob", place: "@bob", text: "c2-3-0006", direct: true},
 		{kind: messagesSkipped, count: 7},

@@ -28,7 +28,7 @@ type session struct {
 	shell         *shell
 	rng           *rand.Rand
 	closed        chan struct{} // closed when both readers have ended
-	abandoned     chan struct{} // closed when the client gives up a dead connection
+	abandoned     chan struct{} // closed when the client abandons a dead connection
 	abandonOnce   sync.Once
 	answerTimeout time.Duration
 
@@ -38,7 +38,7 @@ type session struct {
 	roomEntries  int
 	pending      *record.Op    // the operation that awaits its answer, or nil
 	changingRoom bool          // a room change awaits its answer
-	marker       string        // a deliberately unknown command whose error shows that all earlier commands are done
+	marker       string        // an invalid command that is sent as a barrier; the server's error for it proves that all earlier commands are done
 	refusal      string        // the first error that arrived before the error for the marker command
 	changed      chan struct{} // closed and replaced when one of these fields changes
 }
@@ -145,7 +145,7 @@ func (s *session) handleStdoutEvent(e screenEvent) {
 		place, name, pending := s.place, s.name, s.pending
 		l := record.Line{
 			Client: s.c.number, Session: s.number, At: b.now(), Place: place, From: e.from, Text: e.text,
-			Old: e.old, BelowMarker: e.belowMarker, Listed: e.listed, Arrival: s.roomEntries,
+			IsHistory: e.isHistory, BelowMarker: e.belowMarker, InMentionList: e.inMentionList, RoomEntries: s.roomEntries,
 		}
 		s.mu.Unlock()
 		if e.direct {
@@ -213,7 +213,7 @@ func (s *session) handleStderrLine(row string) {
 	case marker != "":
 		if contains(marker) {
 			if strings.HasPrefix(row, "Not sent: ") && s.hasNoRefusal() {
-				return // the session ends, and the command before the marker has no answer
+				return // The session is ending, so the outcome of the command before the marker remains unknown.
 			}
 			s.handleMarkerError()
 		}

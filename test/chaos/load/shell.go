@@ -33,7 +33,7 @@ type shell struct {
 	done         chan struct{} // closed after the client has exited and the exit field is set
 	exit         int           // exit status, or -1 if there is none
 	begun        time.Duration // when the client began to connect
-	lastAcked    atomic.Int64  // send time of the last data that the server answered, relative to the start of the run
+	lastAcked    atomic.Int64  // when the client sent the most recently acknowledged data, relative to the start of the run
 	lastReceived atomic.Int64  // when the last data was received
 	end          func()        // closes the connection and frees its resources
 }
@@ -87,7 +87,7 @@ func startGoShell(w *faultyConn, client *ssh.Client, b *recorder, begun time.Dur
 	var wg sync.WaitGroup
 	wg.Go(func() { l.keepalive(client, b) })
 	l.end = func() { w.Close(); client.Close(); wg.Wait() }
-	go func() { // returns when l.end closes the connection
+	go func() { // This goroutine exits when the connection is closed.
 		var status *ssh.ExitError
 		switch err := s.Wait(); {
 		case err == nil:
@@ -174,7 +174,7 @@ func startOpenSSHShell(w *faultyConn, name string, key clientKey, begun time.Dur
 		<-l.done
 		wg.Wait()
 	}
-	go func() { // returns when l.end kills the process
+	go func() { // This goroutine exits when the ssh process is killed.
 		<-client.Done()
 		if exit := client.ExitCode(); exit != 255 { // 255 means that ssh itself failed
 			l.exit = exit

@@ -14,8 +14,8 @@ import (
 // Outcome is the result of an operation as its client knows it.
 type Outcome string
 
-// Outcomes. OK, Refused and Unsent are definite. After Unknown, the operation may have happened or
-// may still happen.
+// These are the possible outcomes. All but Unknown are definite. An operation with an unknown outcome may have taken
+// effect, or may still take effect later.
 const (
 	OK      Outcome = "ok"      // the client saw that the operation was accepted
 	Refused Outcome = "refused" // definitely refused
@@ -25,16 +25,16 @@ const (
 
 // Kinds of operations.
 const (
-	Claim  = "claim"  // claim the nickname Name, by logging in with it or with /nick
-	Quit   = "quit"   // release Name with /release
-	Drop   = "drop"   // the connection ended without /release, which starts the grace period of Name
-	Post   = "post"   // post Text in Place
-	Direct = "direct" // send Text to Name as a direct message
-	Read   = "read"   // a linearizable read of the owner of Name
+	Claim  = "claim"  // claims the nickname in Op.Name, by logging in with it or with /nick
+	Quit   = "quit"   // releases the nickname in Op.Name with /release
+	Drop   = "drop"   // the connection ended without /release, which starts the nickname's grace period
+	Post   = "post"   // posts Op.Text in the room Op.Place
+	Direct = "direct" // sends Op.Text as a direct message to the nickname in Op.Name
+	Read   = "read"   // a linearizable read of who owns the nickname in Op.Name
 )
 
-// Op is one operation of a client. Call and Return are times since the start of the run. Return is
-// zero if there was no answer.
+// Op is one operation of a client. The Call and Return fields are its start and end times, relative to the start of
+// the run. The Return field is zero if there was no answer.
 type Op struct {
 	ID       int           `json:"id"`
 	Client   int           `json:"client"`
@@ -48,36 +48,36 @@ type Op struct {
 	Call     time.Duration `json:"call"`
 	Return   time.Duration `json:"return"`
 	Outcome  Outcome       `json:"outcome"`
-	Token    string        `json:"token,omitempty"` // fencing token seen by a Read
-	Owner    string        `json:"owner,omitempty"` // for Read, the owner's identity; empty if the nickname is free
-	State    string        `json:"state,omitempty"` // for Read, "held", "grace" or "reserved"; empty if the nickname is free
+	Token    string        `json:"token,omitempty"` // the fencing token that a read operation returned
+	Owner    string        `json:"owner,omitempty"` // the owner's identity that a read operation returned; empty if the nickname is free
+	State    string        `json:"state,omitempty"` // the state that a read operation returned ("held", "grace" or "reserved"); empty if the nickname is free
 
-	Began        time.Duration `json:"began,omitempty"` // for a Claim by login, when the client began to connect
-	PreviousName string        `json:"left,omitempty"`  // for a Claim by /nick, the previous nickname
-	Reason       string        `json:"why,omitempty"`   // for Drop, how the connection ended; otherwise the error shown to the client
-	LastAcked    time.Duration `json:"proof,omitempty"` // for Drop, the send time of the last data that the server answered
+	Began        time.Duration `json:"began,omitempty"` // when the client began to connect; set only for a login
+	PreviousName string        `json:"left,omitempty"`  // the nickname before the rename; set only for /nick
+	Reason       string        `json:"why,omitempty"`   // the error shown to the client or, in a Drop operation, how the connection ended
+	LastAcked    time.Duration `json:"proof,omitempty"` // when the client sent the most recently acknowledged data; set only in a Drop operation
 }
 
 // Values of Op.Reason for a Drop operation.
 const (
 	Closed = "closed" // the client closed the connection, and the server was notified
 	Silent = "silent" // the client stopped sending at Op.Call, but did not close the connection
-	Ended  = "ended"  // the server or network ended the connection; Op.Call is when data last arrived (zero if never), Op.Return is when the client noticed
+	Ended  = "ended"  // The server or the network ended the connection. Op.Call is when data last arrived, or zero if none did. Op.Return is when the client noticed.
 )
 
 // Line is a message on a client's screen.
 type Line struct {
-	Client  int           `json:"client"`
-	Session int           `json:"session"`
-	At      time.Duration `json:"at"`
-	Place   string        `json:"place"`
-	From    string        `json:"from"` // the author's nickname as shown
-	Text    string        `json:"text"`
-	Old     bool          `json:"old"` // part of the history shown when entering a room
+	Client    int           `json:"client"`
+	Session   int           `json:"session"`
+	At        time.Duration `json:"at"`
+	Place     string        `json:"place"`
+	From      string        `json:"from"` // the author's nickname as shown
+	Text      string        `json:"text"`
+	IsHistory bool          `json:"old"` // part of the history shown when entering a room
 	// BelowMarker is set if the message is history and appears below the unread marker.
-	BelowMarker bool `json:"below"`
-	Listed      bool `json:"listed,omitempty"` // the message appears in the list of unread mentions, which may repeat messages
-	Arrival     int  `json:"arrival"`          // how many times the session had entered a room
+	BelowMarker   bool `json:"below"`
+	InMentionList bool `json:"listed,omitempty"` // the message appears in the list of unread mentions, which may repeat messages
+	RoomEntries   int  `json:"arrival"`          // how many times the session had entered a room
 }
 
 // SkipNotice records the server's notice that a session missed messages because it read too slowly.
@@ -88,7 +88,7 @@ type SkipNotice struct {
 	Count   int           `json:"count"`
 }
 
-// Fault is a fault that was in effect from From until To.
+// Fault records an injected fault and the interval in which it was in effect.
 type Fault struct {
 	Kind string        `json:"kind"` // kill, pause, cut, slow, clock, disk, ...
 	What string        `json:"what"` // description, for example "n2 is killed"
@@ -96,7 +96,7 @@ type Fault struct {
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
 
-	Effect Effect       `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
+	Effect Effect       `json:"effect,omitempty"` // whether the harness confirmed the fault's effect; empty if the effect must be inferred from client operations
 	Impact CrowdImpact  `json:"harm,omitzero"`    // set only for the faults of the "crowd" family
 	Steady SteadyPeriod `json:"steady,omitzero"`
 }
@@ -165,8 +165,8 @@ type NodeView struct {
 	Voters  []string `json:"voters"` // sorted node names in a Sample, sorted node IDs in FinalState
 }
 
-// Configuration is a raft configuration in a node's log or snapshot. According to that node, it is in effect from
-// index From through at least index To.
+// Configuration is a raft configuration in a node's log or snapshot. The From and To fields are the first and the
+// last log index at which that node knows it to be in effect.
 type Configuration struct {
 	From    uint64   `json:"from"`
 	To      uint64   `json:"to"`
@@ -185,10 +185,10 @@ type ProcessLifetime struct {
 	Node string        `json:"node"`
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"` // zero if the process had not exited
-	// StopRequested is when the process was asked to stop, which is up to a few seconds before To. It is zero if no
+	// StopRequested is when the process was asked to stop, up to a few seconds before it exited. It is zero if no
 	// stop was requested or if the time was not recorded.
 	StopRequested time.Duration `json:"asked,omitempty"`
-	End           string        `json:"end"` // "killed", "stopped" (gracefully, so clients are notified and grace periods begin immediately) or "itself"
+	End           string        `json:"end"` // how the process ended: "killed", "stopped" or "itself"; a graceful stop notifies clients and starts grace periods immediately
 }
 
 // Sample is the state of the cluster at one moment.
@@ -202,8 +202,8 @@ type Sample struct {
 	Files    map[string]int   `json:"files"`   // open files, by node
 
 	Goroutines map[string]int         `json:"goroutines,omitempty"`
-	Views      map[string]NodeView    `json:"views,omitempty"`   // by node; includes only nodes that answered recently
-	Indexes    map[string]RaftIndexes `json:"indexes,omitempty"` // by node; includes only nodes that reported their indexes recently
+	Views      map[string]NodeView    `json:"views,omitempty"`   // keyed by node name; includes only nodes that answered recently
+	Indexes    map[string]RaftIndexes `json:"indexes,omitempty"` // keyed by node name; includes only nodes that reported their indexes recently
 }
 
 // FinalState is the data read from every node at the end of a run, after all faults were repaired.
@@ -245,7 +245,7 @@ type Run struct {
 	Lines            []Line            `json:"lines"`
 	Skips            []SkipNotice      `json:"skips"`
 	Faults           []Fault           `json:"faults"`
-	Nodes            int               `json:"nodes,omitempty"` // size of the cluster, without nodes that join for a while
+	Nodes            int               `json:"nodes,omitempty"` // size of the cluster, excluding temporary spare nodes
 	ProgressChecks   []ProgressCheck   `json:"demands,omitempty"`
 	Probes           []StatusProbe     `json:"probes,omitempty"`
 	Lifetimes        []ProcessLifetime `json:"lives,omitempty"`
@@ -262,7 +262,7 @@ func (r *Run) Write(w io.Writer) error {
 	return nil
 }
 
-// Parse reads a run that Write wrote.
+// Parse decodes the JSON record of a run, as written by Run.Write.
 func Parse(r io.Reader) (*Run, error) {
 	var run Run
 	d := json.NewDecoder(r)

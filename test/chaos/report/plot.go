@@ -117,7 +117,7 @@ func (b *svgBuilder) drawFaults(faults []record.Fault) {
 	slices.Sort(order)
 	for _, name := range order {
 		b.drawLabel(b.y+12, name)
-		var rows []time.Duration // when each row is free again
+		var rows []time.Duration // end time of the last fault drawn in each row
 		for _, f := range families[name] {
 			at := slices.IndexFunc(rows, func(free time.Duration) bool { return free <= f.From })
 			if at < 0 {

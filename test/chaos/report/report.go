@@ -13,7 +13,7 @@ import (
 	"moniker/test/chaos/verdict"
 )
 
-// Finding is the verdict for one invariant. Its Picture is a path relative to the page.
+// Finding is the verdict for one invariant. Its Picture field is a path relative to the page.
 type Finding = verdict.Finding
 
 // Page is the content of a report.

@@ -56,7 +56,7 @@ func All() []Bug {
 			Faults: "power-all", Duration: 15 * time.Second, Invariants: []string{"Acknowledged is kept", "It comes back"},
 			replacements: []replacement{
 				{file: "cluster/store/file.go", old: "\t\tMsgpackUseNewTimeFormat: true,\n", new: "\t\tMsgpackUseNewTimeFormat: true, NoSync: true,\n"},
-				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.write(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
+				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.withWriteLock(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
 			},
 		},
 		archiveBug("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),

@@ -20,7 +20,7 @@ import (
 // Bug is a planted bug and how to detect it.
 type Bug struct {
 	Name       string
-	Summary    string        // what is wrong
+	Summary    string        // short description of the bug
 	Faults     string        // the faults that expose the bug, as an argument of -faults
 	Duration   time.Duration // length of a run that detects the bug
 	Invariants []string      // at least one of these invariants must be reported as violated

@@ -66,7 +66,7 @@ func (s *scenario) holdSnapshot(ctx context.Context, to *node, halfway bool) (se
 // delaySnapshot delivers a stale snapshot to a follower that has already caught up. The snapshot predates the last
 // membership change.
 func (s *scenario) delaySnapshot(ctx context.Context) error {
-	const observe = 7 * time.Second // long enough for the samples to show whether the configurations differ
+	const observationTime = 7 * time.Second // long enough for the samples to show whether the configurations differ
 	lagging, err := s.makeFollowerNeedSnapshot(ctx)
 	if err != nil {
 		return err
@@ -82,6 +82,6 @@ func (s *scenario) delaySnapshot(ctx context.Context) error {
 	s.logStep("the snapshot from %s to %s is late by %s", sender.name, lagging.name, delay.Round(time.Second))
 	sleep(ctx, delay)
 	relay.Release(s.holdRequestFile())
-	sleep(ctx, observe)
+	sleep(ctx, observationTime)
 	return s.checkProgress(ctx)
 }

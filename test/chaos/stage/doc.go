@@ -9,10 +9,10 @@
 // listen on loopback and a proxy connects each pair of them. Stage.Environment tells which is the
 // case.
 //
-// Each family of faults is a file, and Kinds lists all faults. A fault locks the nodes that it
-// affects, so that no two faults affect one node at a time. Stage.Repair undoes one fault and
-// Stage.RepairAll undoes all. Some repairs need a majority, for example replacing a node that lost
-// its data. They are retried until they succeed.
+// Each family of faults has its own file, and FaultKinds lists all faults. A fault locks the nodes that it affects,
+// so that no two faults affect one node at a time. Stage.Repair undoes one fault and Stage.RepairAll undoes all of
+// them. Some repairs need a majority, for example replacing a node that lost its data. These repairs are retried
+// until they succeed.
 //
 // A scenario (scenario.go) is a multi-step fault that runs with no other fault active. It may check that the nodes it
 // left running still accept commands, and records how long they took.

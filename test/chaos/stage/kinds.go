@@ -39,7 +39,7 @@ func (s *Stage) UnavailableReason(k FaultKind) string {
 	return k.unavailable(s)
 }
 
-// requireNodes returns a check for faults that require a number of nodes.
+// requireNodes returns an availability check for a fault that needs at least the given number of nodes.
 func requireNodes(nodes int) func(*Stage) string {
 	return func(s *Stage) string {
 		if s.cfg.Nodes < nodes {

@@ -13,7 +13,7 @@ type directedLink struct{ from, to string }
 type linkState struct {
 	cut           bool
 	delay, jitter time.Duration
-	tail          time.Duration // extra delay for one in tailPackets packets
+	tailLatency   time.Duration // extra delay that is added to one in every tailPackets packets
 	loss          int           // percentage of lost packets; ignored by the loopback proxies
 	rate          int           // bytes per second; 0 means unlimited
 }
@@ -22,7 +22,7 @@ func (l linkState) combine(m linkState) linkState {
 	l.cut = l.cut || m.cut
 	l.delay += m.delay
 	l.jitter += m.jitter
-	l.tail += m.tail
+	l.tailLatency += m.tailLatency
 	l.loss = max(l.loss, m.loss)
 	if l.rate == 0 || (m.rate > 0 && m.rate < l.rate) {
 		l.rate = m.rate
@@ -79,8 +79,8 @@ func (s *deliverySchedule) deliveryTime(now time.Time, l linkState, size int) ti
 	if l.jitter > 0 {
 		at = at.Add(rand.N(l.jitter))
 	}
-	if l.tail > 0 && rand.IntN(tailPackets) == 0 {
-		at = at.Add(l.tail)
+	if l.tailLatency > 0 && rand.IntN(tailPackets) == 0 {
+		at = at.Add(l.tailLatency)
 	}
 	if at.Before(s.last) {
 		at = s.last

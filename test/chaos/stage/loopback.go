@@ -33,7 +33,7 @@ type loopbackMachine struct {
 	network           *loopbackNetwork
 	name              string
 	sshAddr, peerAddr string
-	proxies           map[string]string // address of a node -> address of the proxy
+	proxies           map[string]string // maps each peer's address to the address of the proxy that forwards to it
 }
 
 func newLoopbackNetwork(w *linkTable) *loopbackNetwork {
@@ -101,7 +101,7 @@ func (l *loopbackNetwork) serve(listener net.Listener, w directedLink, addr stri
 			}
 			far, err := net.Dial("tcp", addr)
 			if err != nil {
-				near.(*net.TCPConn).SetLinger(0) // resets the connection, which is the closest to refusing it
+				near.(*net.TCPConn).SetLinger(0) // Reset the connection, to approximate a refused connection.
 				return
 			}
 			defer far.Close()

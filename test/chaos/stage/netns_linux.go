@@ -197,7 +197,7 @@ func (p *nsMachine) send(to *nsMachine, l linkState, data []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	link := p.slowLinks[to.name]
-	if l.delay == 0 && l.jitter == 0 && l.tail == 0 && l.rate == 0 && (link == nil || len(link.queue) == 0) {
+	if l.delay == 0 && l.jitter == 0 && l.tailLatency == 0 && l.rate == 0 && (link == nil || len(link.queue) == 0) {
 		to.tun.Write(data)
 		return
 	}

@@ -32,7 +32,7 @@ type node struct {
 	mu        sync.Mutex
 	current   *process
 	processes []*process
-	lockedBy  string // the fault that affects the node; if empty, the node is restarted when it exits
+	lockedBy  string // the fault that has locked the node; the supervisor restarts the node only while this is empty
 	member    bool   // the node belongs to the cluster
 	spare     bool   // the node joins and leaves during the run; written only by the goroutine that injects faults
 }
@@ -42,13 +42,13 @@ type process struct {
 	*rig.Process
 	began        time.Time
 	outputOffset int64     // where the process's output begins in node.outputFile
-	exitExpected bool      // an exit is not reported as an error; node.mu guards this field and those below
+	exitExpected bool      // If set, the process's exit is not reported as an error. node.mu guards this field and the fields below.
 	endedBy      string    // "killed" or "stopped"; empty if the process exited by itself
 	termSent     time.Time // when SIGTERM was first sent
 }
 
-// start starts the node's process unless it is already running. args are extra flags, such as those for a new data
-// directory.
+// start starts the node's process unless it is already running. The arguments are extra flags, such as the flags that
+// initialize a new data directory.
 func (n *node) start(args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

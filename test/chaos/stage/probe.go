@@ -14,7 +14,7 @@ import (
 const (
 	probeUser = "probe" // the user who posts the probe messages
 
-	// ProbeRoom is the room for probe messages, which are not recorded as client operations.
+	// ProbeRoom is the room in which probe messages are posted. These messages are not recorded as client operations.
 	ProbeRoom = "#" + probeUser
 
 	probeTimeout = 6 * time.Second // applies separately to the status command and to the probe message

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestFaultsOnTheSameLinkAddUp(t *testing.T) {
+func TestFaultsOnSameLinkAreCombined(t *testing.T) {
 	w := newLinkTable()
 	ab := directedLink{"a", "b"}
 	undoCut := w.add(map[directedLink]linkState{ab: {cut: true}})
@@ -50,7 +50,7 @@ func TestDelayedDataKeepsOrderAndRate(t *testing.T) {
 
 func TestTailLatencyDelaysSmallFractionOfPackets(t *testing.T) {
 	now := time.Unix(100, 0)
-	uneven := linkState{}.combine(linkState{tail: time.Second})
+	uneven := linkState{}.combine(linkState{tailLatency: time.Second})
 	late := 0
 	for range 1000 * tailPackets {
 		if new(deliverySchedule).deliveryTime(now, uneven, 1).After(now) {

@@ -10,8 +10,8 @@ import (
 // adapt to the median latency do not account for them.
 const (
 	tailDelay            = 400 * time.Millisecond
-	tailFsyncs           = 20  // one in this many fsync calls is slow
-	tailPackets          = 100 // one in this many packets is delayed, and later packets queue behind it
+	tailFsyncs           = 20  // one in every tailFsyncs fsync calls is slow
+	tailPackets          = 100 // one in every tailPackets packets is delayed, and later packets queue behind it
 	tailScenarioDuration = 20 * time.Second
 )
 
@@ -23,8 +23,8 @@ func fsyncTailLatencySpec() string {
 
 func injectTailLatency(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n, who, nodes := s.selectOneOrAllNodes(d)
-	l := linkState{tail: d.durationBetween(tailDelay/2, 2*tailDelay)}
-	what := fmt.Sprintf("one packet in %d on the links of %s is %d ms late", tailPackets, who, l.tail.Milliseconds())
+	l := linkState{tailLatency: d.durationBetween(tailDelay/2, 2*tailDelay)}
+	what := fmt.Sprintf("one packet in %d on the links of %s is %d ms late", tailPackets, who, l.tailLatency.Milliseconds())
 	return s.injectLinkFault(what, nodes, s.nodeLinkLayer(n, l)), nil
 }
 
@@ -44,14 +44,14 @@ func (s *scenario) addDiskTailLatency(ctx context.Context) error {
 
 func (s *scenario) addLinkTailLatency(ctx context.Context) error {
 	return s.runDegradedMajority(ctx, func() error {
-		s.addUndo(s.links.add(s.nodeLinkLayer(nil, linkState{tail: tailDelay})))
+		s.addUndo(s.links.add(s.nodeLinkLayer(nil, linkState{tailLatency: tailDelay})))
 		s.logStep("one packet in %d between nodes is %s late", tailPackets, tailDelay)
 		return nil
 	})
 }
 
 // runDegradedMajority kills nodes until a bare majority remains, so that the leader depends on every follower. It
-// then calls injectDelay and counts the elections.
+// then calls slowDown and counts the elections.
 func (s *scenario) runDegradedMajority(ctx context.Context, slowDown func() error) error {
 	leader, _, err := s.leaderAndFollowers(ctx)
 	if err != nil {

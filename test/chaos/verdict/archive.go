@@ -21,11 +21,11 @@ func checkArchives(run *record.Run) (kept, erased Finding) {
 	}
 	v := l.Check()
 	kept = passingFinding(ledger.Kept, "every accepted message was in every complete archive with its newest text, and all archives became complete")
-	kept.Numbers = fmt.Sprintf("%d messages in %d whole answers", v.Kept, v.Whole)
+	kept.Numbers = fmt.Sprintf("%d messages in %d whole answers", v.RequiredMessages, v.CompleteObservations)
 	erased = passingFinding(ledger.Erased, "no history, search or export showed an erased text, and no file had one at the end")
-	erased.Numbers = fmt.Sprintf("%d erased texts, %d answers", v.Gone, len(l.Looks))
-	kept = withViolations(kept, slices.Concat(v.Breaches[ledger.Kept], run.Archives.Incomplete))
-	erased = withViolations(erased, slices.Concat(v.Breaches[ledger.Erased], run.Archives.Traces))
+	erased.Numbers = fmt.Sprintf("%d erased texts, %d answers", v.ForbiddenTexts, len(l.Looks))
+	kept = withViolations(kept, slices.Concat(v.Violations[ledger.Kept], run.Archives.Incomplete))
+	erased = withViolations(erased, slices.Concat(v.Violations[ledger.Erased], run.Archives.Traces))
 
 	reason := ""
 	if !run.Archives.ReadAtEnd {

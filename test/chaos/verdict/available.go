@@ -81,7 +81,7 @@ func quietPeriods(run *record.Run) []quietPeriod {
 		}
 	}
 	slices.Sort(edges)
-	edges = append(slices.Compact(edges), lastCommandTime(run)) // clients leave before the run ends
+	edges = append(slices.Compact(edges), lastCommandTime(run)) // The last period ends with the last command, because the clients leave before the run ends.
 	var all []quietPeriod
 	for i, from := range edges[:len(edges)-1] {
 		s := quietPeriod{from: from, to: edges[i+1], nodes: map[string]bool{}}
@@ -146,7 +146,7 @@ func allNodes(run *record.Run) map[string]bool {
 func checkClientIsolation(run *record.Run) Finding {
 	f := passingFinding("Nobody waits for anybody", "no post took longer than "+postMax.String()+" while only clients misbehaved")
 	c := newClusterClock(run)
-	bad := func(op record.Op) bool { // the client itself may have misbehaved
+	isFaultyClient := func(op record.Op) bool { // reports whether the operation's own session ended abnormally, so that its client may have misbehaved
 		return slices.ContainsFunc(run.Ops, func(o record.Op) bool {
 			return o.Kind == record.Drop && o.Client == op.Client && o.Session == op.Session && o.Reason != record.Closed
 		})
@@ -164,7 +164,7 @@ func checkClientIsolation(run *record.Run) Finding {
 		case c.overlapsClientStall(op):
 		default:
 			withoutFaults = append(withoutFaults, took)
-			if took > postMax && !bad(op) {
+			if took > postMax && !isFaultyClient(op) {
 				all = append(all, fmt.Sprintf("the post %s took %s, at %s", op.Text, formatDuration(took), formatDuration(op.Call)))
 			}
 		}

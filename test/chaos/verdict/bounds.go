@@ -14,7 +14,7 @@ const (
 	// recoveryMax is the maximum time until posts are accepted again. It counts from the start of a fault that leaves
 	// a majority, or from the repair of a fault that does not.
 	recoveryMax = 5 * time.Second
-	// postMax is the longest time for a post while only clients misbehave.
+	// postMax is the maximum latency of a post while only client faults are active.
 	postMax = 3 * time.Second
 	// reclaimMax is the maximum time for a reconnecting owner to get the nickname back while no node fault is active.
 	reclaimMax = 3 * time.Second

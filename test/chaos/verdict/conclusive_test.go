@@ -56,7 +56,8 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 func TestMaintenanceWithoutEffectIsInconclusive(t *testing.T) {
 	for _, kind := range []string{"join", "replace", "rotate", "move", "repair-replace", "late-snapshot", "crowd-rush"} {
 		r := largeRun()
-		// Clients notice the killed leader at the same time, which must not count.
+		// The leader is killed at the same time. The resulting client errors must not count as an effect of this
+		// fault.
 		f := record.Fault{Kind: kind, Node: []string{"n1"}, From: secs(29), To: secs(35), Effect: record.NoEffect}
 		r.Faults = append(r.Faults, f, record.Fault{Kind: "another", Node: f.Node, From: secs(55), To: secs(56), Effect: record.Confirmed})
 		if err := CheckConclusive(r); err == nil || !strings.Contains(err.Error(), kind) {

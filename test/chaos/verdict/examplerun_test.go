@@ -123,7 +123,7 @@ func exampleRun() *record.Run {
 			place = "@nova"
 		}
 		r.Lines = append(r.Lines, record.Line{
-			Client: client, Session: session, At: secs(seconds), Place: place, From: from, Text: text, Old: old, BelowMarker: below, Arrival: 1,
+			Client: client, Session: session, At: secs(seconds), Place: place, From: from, Text: text, IsHistory: old, BelowMarker: below, RoomEntries: 1,
 		})
 	}
 	line(1, 1, 3.1, "a1", false, false)

@@ -27,12 +27,12 @@ func checkFencing(w *messageIndex) Finding {
 	}
 	type showing struct {
 		at     time.Duration
-		second bool // at least two sessions saw the message live
+		second bool // whether a second session also saw the message live
 		seat   sessionID
 	}
 	live := map[string]showing{}
 	for _, l := range run.Lines {
-		if l.Old {
+		if l.IsHistory {
 			continue
 		}
 		s, ok := live[l.Text]
@@ -101,7 +101,7 @@ func ownershipIntervals(run *record.Run) map[string][]ownershipInterval {
 // no tolerance for slow clients, because both bounds on the commit time are certain. A message was committed after
 // all earlier messages in its room were sent, and before it appeared on any screen.
 func (w *messageIndex) findPostsByNonOwners() []string {
-	if w.cycle {
+	if w.hasCycle {
 		return nil // the order of the messages is not known
 	}
 	sentAt := map[string]time.Duration{} // for each text, the latest send time of that message and all earlier ones in its room
@@ -165,7 +165,7 @@ func checkTokensIncrease(run *record.Run) Finding {
 	type grant struct{ name, owner string }
 	grants := map[uint64]grant{}
 	last := map[string]observedToken{}
-	var top []observedToken // ordered by return time, each with the largest token so far
+	var top []observedToken // the running maximum of the observed tokens, ordered by the time at which each read returned
 	for _, s := range seen {
 		prev, before := last[s.op.Name]
 		if s.token == 0 {

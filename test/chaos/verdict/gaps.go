@@ -33,7 +33,7 @@ func (w *messageIndex) findGaps(s roomVisit) []string {
 	old := 0
 	for i := range s.lines {
 		l := &s.lines[i]
-		if l.Old {
+		if l.IsHistory {
 			old++
 		}
 	}
@@ -81,11 +81,11 @@ func (w *messageIndex) findRepeats() []string {
 		}
 		shown := map[string]bool{}
 		for _, l := range s.lines {
-			if shown[l.Text] || (!l.Old && live[s.session][l.Text]) {
+			if shown[l.Text] || (!l.IsHistory && live[s.session][l.Text]) {
 				all = append(all, fmt.Sprintf("%s was shown %s twice, at %s", s.session, l.Text, formatDuration(l.At)))
 			}
 			shown[l.Text] = true
-			if !l.Old {
+			if !l.IsHistory {
 				live[s.session][l.Text] = true
 			}
 		}
@@ -120,7 +120,7 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 				if marked[s.session] == nil {
 					marked[s.session] = map[int]bool{}
 				}
-				marked[s.session][s.arrival] = true
+				marked[s.session][s.roomEntries] = true
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 		if seen[identity] == nil {
 			seen[identity] = map[string]bool{}
 		}
-		above := l.Old && !l.BelowMarker && marked[sessionID{l.Client, l.Session}][l.Arrival]
+		above := l.IsHistory && !l.BelowMarker && marked[sessionID{l.Client, l.Session}][l.RoomEntries]
 		if above && !seen[identity][l.Text] && !skips[identity] && missed(l, identity) {
 			all = append(all, fmt.Sprintf("%s was shown %s above the marker for unread messages, but no session with that key had shown it before (at %s)",
 				sessionID{l.Client, l.Session}, l.Text, formatDuration(l.At)))
@@ -143,6 +143,6 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 // room is not shown those messages again.
 func (w *messageIndex) wasShownEarlier(s roomVisit, text string) bool {
 	return slices.ContainsFunc(w.visits, func(v roomVisit) bool {
-		return v.session == s.session && v.arrival < s.arrival && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })
+		return v.session == s.session && v.roomEntries < s.roomEntries && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })
 	})
 }

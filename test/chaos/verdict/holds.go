@@ -19,18 +19,18 @@ type nameHold struct {
 	session   sessionID
 	claim     record.Op
 	confirmed bool            // the claim was answered
-	posts     []time.Duration // pairs (call, return) of accepted posts, in order
+	posts     []time.Duration // start and end times of the session's accepted posts, alternating and in order
 	end       record.Op       // the operation that ended the hold; zero if there is none
 	// The session loses the nickname between endEarliest and endLatest. It may lose the nickname earlier if its node
 	// is partitioned (see earliestLoss).
 	endEarliest, endLatest time.Duration
-	freeLatest             time.Duration   // when the grace period after endLatest is over
+	freeLatest             time.Duration   // the latest time at which the nickname's grace period can end
 	minLife                time.Duration   // minimum time that the session survives after it was last known to be alive
 	livenessProofs         []livenessProof // sorted by knownBy
 }
 
-// livenessProof is evidence from an accepted post that a session was alive. It holds the time when the answer arrived
-// (knownBy) and the time when the session was alive (at).
+// livenessProof is evidence from an accepted post that a session was alive. It holds the time when the session was
+// alive, and the time when the answer that proves it arrived.
 type livenessProof struct{ knownBy, at time.Duration }
 
 type sessionID struct{ client, session int }
@@ -38,7 +38,7 @@ type sessionID struct{ client, session int }
 // holdsByName returns, for each nickname in the record, the intervals in which sessions held it.
 func holdsByName(run *record.Run, c clusterClock) map[string][]*nameHold {
 	all := map[string][]*nameHold{}
-	openHolds := map[sessionID][]*nameHold{} // open holds; a session has two while a /nick is unanswered
+	openHolds := map[sessionID][]*nameHold{} // the nicknames that each session currently holds; a session has two holds while a /nick is unanswered
 	n := 0
 	for _, op := range sortedOps(run.Ops) {
 		at := sessionID{op.Client, op.Session}

@@ -41,7 +41,7 @@ type step struct {
 	op            record.Op
 	hold          *nameHold // set for stepClaim, stepPost and stepRelease
 	start, end    time.Duration
-	mayActAsDrop  bool        // for stepRelease, the server may have seen a lost connection instead of the release
+	mayActAsDrop  bool        // whether the server may have seen a lost connection instead of this release; set only for stepRelease
 	possibleHolds []*nameHold // sessions that may have reclaimed the nickname before the step
 }
 

@@ -146,7 +146,7 @@ func violatingMutations() []runMutation {
 			o.Session, o.Call, o.Return, o.Text, o.Outcome = 2, secs(20.4), 0, "a7", record.Unknown
 			r.Ops = append(r.Ops, o)
 			for _, session := range []int{2, 5} {
-				r.Lines = append(r.Lines, record.Line{Client: 2, Session: session, At: secs(62), Place: "#lobby", From: "alice", Text: "a7", Arrival: 1})
+				r.Lines = append(r.Lines, record.Line{Client: 2, Session: session, At: secs(62), Place: "#lobby", From: "alice", Text: "a7", RoomEntries: 1})
 			}
 		}},
 		{"Fenced", "a ghost that speaks for a name that is another's", func(r *record.Run) { addDelayedPost(r, 1) }},
@@ -192,7 +192,7 @@ func violatingMutations() []runMutation {
 				r.Lines[findLineIndex(r, 1, session, "b2")].BelowMarker = false
 			}
 			for i := range r.Lines {
-				if l := &r.Lines[i]; l.Client == 1 && l.Session < 4 && l.Text == "b1" && !l.Old {
+				if l := &r.Lines[i]; l.Client == 1 && l.Session < 4 && l.Text == "b1" && !l.IsHistory {
 					r.Lines = slices.Delete(r.Lines, i, i+1)
 					break
 				}
@@ -290,12 +290,12 @@ func legalMutations() []runMutation {
 		}},
 		{"gaps", "a line again in the list of messages for the user", func(r *record.Run) {
 			l := r.Lines[findLineIndex(r, 2, 5, "a2")]
-			l.Old, l.Listed = true, true
+			l.IsHistory, l.InMentionList = true, true
 			r.Lines = append(r.Lines, l)
 		}},
 		{"gaps", "one's own line, accepted when its author was gone", func(r *record.Run) {
 			for i := range r.Lines {
-				if l := &r.Lines[i]; l.Client == 1 && l.Text == "a2" && !l.Old {
+				if l := &r.Lines[i]; l.Client == 1 && l.Text == "a2" && !l.IsHistory {
 					r.Lines = slices.Delete(r.Lines, i, i+1)
 					break
 				}
@@ -368,7 +368,7 @@ func legalMutations() []runMutation {
 			r.Lines = slices.Delete(r.Lines, i, i+1)
 		}},
 		{"gap", "a return to the lobby repeats nothing", func(r *record.Run) {
-			r.Lines[findLineIndex(r, 2, 2, "b5")].Arrival = 2
+			r.Lines[findLineIndex(r, 2, 2, "b5")].RoomEntries = 2
 		}},
 		{"progress", "no fault demands it", func(r *record.Run) { r.ProgressChecks = nil }},
 		{"configuration", "a change in flight", func(r *record.Run) { changeViews(r, "n3", 10, 14, setTwoVoters) }},

@@ -26,7 +26,7 @@ func checkTotalOrder(w *messageIndex) Finding {
 		}
 		last[l.Place] = l.Text
 	}
-	if w.cycle && len(all) == 0 {
+	if w.hasCycle && len(all) == 0 {
 		all = append(all, "the orders on the screens contradict each other: they form a cycle")
 	}
 	return withViolations(f, all)

@@ -18,7 +18,7 @@ type messageIndex struct {
 	rank       map[string]int      // position of each text in the total order
 	places     map[string][]string // texts of each room in the total order
 	index      map[string]int      // position of a text in its room
-	cycle      bool                // the screens contradict each other, so no total order exists
+	hasCycle   bool                // the screens contradict each other, so no total order exists
 	skips      map[sessionID][]record.SkipNotice
 	identities map[int]string // identity of each client
 }
@@ -27,9 +27,9 @@ type messageIndex struct {
 // order. It omits the user's list of mentions, because that list has its own order and repeats messages that the
 // client had not acknowledged when it went silent.
 type roomVisit struct {
-	session sessionID
-	arrival int
-	lines   []record.Line
+	session     sessionID
+	roomEntries int
+	lines       []record.Line
 }
 
 // sequences splits a visit into the message sequences whose order must match other screens. Direct messages that
@@ -41,7 +41,7 @@ func (v roomVisit) sequences() [][]record.Line {
 	all = append(all, nil)
 	for _, l := range v.lines {
 		key := ""
-		if l.Old && !strings.HasPrefix(l.Place, "#") {
+		if l.IsHistory && !strings.HasPrefix(l.Place, "#") {
 			key = l.Place
 		}
 		i, ok := at[key]
@@ -78,15 +78,15 @@ func newMessageIndex(run *record.Run) *messageIndex {
 	}
 	at := map[key]int{}
 	for _, l := range run.Lines {
-		if l.Listed {
+		if l.InMentionList {
 			continue
 		}
-		k := key{sessionID{l.Client, l.Session}, l.Arrival}
+		k := key{sessionID{l.Client, l.Session}, l.RoomEntries}
 		i, ok := at[k]
 		if !ok {
 			i = len(w.visits)
 			at[k] = i
-			w.visits = append(w.visits, roomVisit{session: k.sessionID, arrival: k.arrival})
+			w.visits = append(w.visits, roomVisit{session: k.sessionID, roomEntries: k.arrival})
 		}
 		w.visits[i].lines = append(w.visits[i].lines, l)
 	}
@@ -96,7 +96,7 @@ func newMessageIndex(run *record.Run) *messageIndex {
 
 // computeTotalOrder computes a total order of all messages. A message that precedes another on any screen or in the
 // final history precedes it in the total order. Otherwise, the message that was seen first comes first. If the
-// screens contradict each other, w.cycle is set.
+// screens contradict each other, w.hasCycle is set.
 func (w *messageIndex) computeTotalOrder() {
 	first := map[string]time.Duration{}
 	after := map[string]map[string]bool{}
@@ -187,7 +187,7 @@ func (w *messageIndex) sortTopologically(first map[string]time.Duration, after m
 	heap.Init(&ready)
 	for len(w.rank) < len(first) {
 		if len(ready) == 0 {
-			w.cycle = true
+			w.hasCycle = true
 			for _, done := w.rank[left[0].text]; done; _, done = w.rank[left[0].text] {
 				left = left[1:]
 			}

@@ -54,11 +54,11 @@ type stepEnd struct {
 	at            time.Duration
 	step          int
 	slot          int        // the step's position in a slotSet
-	open          []openStep // steps open at this time, including this one, earliest end first
+	open          []openStep // the steps in flight at this time, including the ending step, sorted by end time
 	optional      slotSet    // slots of operations that may never have happened
 	token         uint64     // the token that the next read returns; zero if there is none
 	visited       *candidateSet
-	outlivesCache map[[2]int]bool // caches the results of outlives, keyed by the ids of the two holds
+	outlivesCache map[[2]int]bool // caches the results of linearizationSearch.outlives, keyed by the IDs of the two holds
 }
 
 // openStep is an in-flight step and its position in a slotSet.
@@ -100,7 +100,7 @@ func (s *linearizationSearch) run() searchResult {
 	for s.partStart = furthest; s.partStart > 0 && len(s.stepEnds[s.partStart-1].open) > 1; s.partStart-- { // rewind to the last point at which no other step was in flight
 	}
 	for _, p := range s.stepEnds[s.partStart].visited.all {
-		if p.taken == (slotSet{}) {
+		if p.applied == (slotSet{}) {
 			s.partStates = append(s.partStates, p.state)
 		}
 	}
@@ -157,14 +157,14 @@ func (s *linearizationSearch) prepare() *step {
 func (s *linearizationSearch) expandBranch(f searchBranch) (next []searchBranch, done bool) {
 	m := &s.stepEnds[f.stepEnd]
 	advance := func(p candidate) {
-		p.taken.clear(m.slot)
+		p.applied.clear(m.slot)
 		if f.stepEnd+1 == len(s.stepEnds) {
 			done = true
 		} else if o := &s.stepEnds[f.stepEnd+1]; o.visited.addUnlessSubsumed(p, o.optional) {
 			next = append(next, searchBranch{f.stepEnd + 1, p, false})
 		}
 	}
-	if f.taken.has(m.slot) {
+	if f.applied.has(m.slot) {
 		advance(f.candidate)
 		return next, done
 	}
@@ -173,8 +173,8 @@ func (s *linearizationSearch) expandBranch(f searchBranch) (next []searchBranch,
 	}
 	next = append(next, searchBranch{f.stepEnd, f.candidate, true})
 	for _, h := range slices.Backward(m.sortByLikelihood(s.modelAtStepEnd(m).step(f.state, s.steps[m.step]))) {
-		p := candidate{s.dropRedundantHolds(m, h), f.taken}
-		p.taken.set(m.slot)
+		p := candidate{s.dropRedundantHolds(m, h), f.applied}
+		p.applied.set(m.slot)
 		advance(p)
 	}
 	return next, done
@@ -191,13 +191,13 @@ func (s *linearizationSearch) modelAtStepEnd(m *stepEnd) nameModel {
 // at m.
 func (s *linearizationSearch) applyOtherOpenSteps(m *stepEnd, f searchBranch) (next []searchBranch) {
 	for _, o := range slices.Backward(m.open) {
-		if f.taken.has(o.slot) || o.slot == m.slot {
+		if f.applied.has(o.slot) || o.slot == m.slot {
 			continue
 		}
 		t := s.steps[o.step]
 		for _, h := range slices.Backward(m.sortByLikelihood(s.modelAtStepEnd(m).step(f.state, t))) {
-			p := candidate{s.dropRedundantHolds(m, h), f.taken}
-			p.taken.set(o.slot)
+			p := candidate{s.dropRedundantHolds(m, h), f.applied}
+			p.applied.set(o.slot)
 			if t.mayNotHaveHappened() && p.state.equal(f.state) {
 				continue // an optional step that changes nothing need not be explored
 			}
@@ -273,8 +273,8 @@ func (s *linearizationSearch) dropRedundantHolds(m *stepEnd, h nameState) nameSt
 	return h
 }
 
-// outlives reports whether b loses the nickname no earlier than a, from the viewpoint of every operation that has yet
-// to take effect.
+// outlives reports whether hold b ends no earlier than hold a, from the viewpoint of every operation that has yet to
+// take effect.
 func (s *linearizationSearch) outlives(m *stepEnd, b, a *nameHold) (does bool) {
 	if a.endLatest > b.endLatest {
 		return false
@@ -325,8 +325,8 @@ func (p slotSet) isSubsetOf(o slotSet) bool { return p.without(o) == slotSet{} }
 
 // candidate is a possible state of the nickname, with the in-flight operations that have already taken effect.
 type candidate struct {
-	state nameState
-	taken slotSet
+	state   nameState
+	applied slotSet
 }
 
 // candidateSet is a set of candidates.
@@ -343,14 +343,14 @@ func (s *candidateSet) add(p candidate) bool { return s.addUnlessSubsumed(p, slo
 // subsumes p if it has the same state, and has applied the same required operations and a subset of p's optional
 // ones.
 func (s *candidateSet) addUnlessSubsumed(p candidate, optional slotSet) bool {
-	required := p.taken.without(optional)
+	required := p.applied.without(optional)
 	h := p.state.hash()
 	for _, m := range required {
 		h = h*1_000_003 ^ m
 	}
 	for _, i := range s.byHash[h] {
 		o := s.all[i]
-		if o.taken.without(optional) == required && o.taken.isSubsetOf(p.taken) && o.state.equal(p.state) {
+		if o.applied.without(optional) == required && o.applied.isSubsetOf(p.applied) && o.state.equal(p.state) {
 			return false
 		}
 	}

@@ -25,7 +25,7 @@ type fakeNickServer struct {
 	token     int
 	lastToken int
 	holders   map[sessionID]time.Duration // the sessions that hold the nickname, with their end times
-	grace     time.Duration               // end of the grace period, if no session is left
+	graceEnd  time.Duration               // end of the grace period, if no session is left
 	open      map[sessionID]string        // the identity of each open connection
 	count     int
 }
@@ -54,10 +54,10 @@ func (n *fakeNickServer) expire() {
 	for s, until := range n.holders {
 		if until <= n.now {
 			delete(n.holders, s)
-			n.grace = max(n.grace, until+n.run.Grace)
+			n.graceEnd = max(n.graceEnd, until+n.run.Grace)
 		}
 	}
-	if len(n.holders) == 0 && n.owner != "" && n.grace <= n.now {
+	if len(n.holders) == 0 && n.owner != "" && n.graceEnd <= n.now {
 		n.owner, n.token = "", 0
 	}
 }

@@ -38,7 +38,7 @@ type Writer struct {
 	rand     *rand.Rand
 	user
 	node   *cluster.Node
-	seat   *cluster.Seat // the session on the node above; may be nil
+	seat   *cluster.Seat // the writer's session on its current node; may be nil
 	posted []message
 	next   []ledger.Kind // upcoming kinds, shuffled in batches so that even a short run has every kind
 }
@@ -67,7 +67,7 @@ func (w *Writer) Leave() {
 }
 
 // DoRandom performs one random operation. It usually reuses the writer's current session, and otherwise connects to
-// fallback.
+// the fallback node.
 func (w *Writer) DoRandom(fallback *cluster.Node) {
 	if !w.ensureSession(fallback) {
 		return
@@ -84,8 +84,8 @@ func (w *Writer) DoRandom(fallback *cluster.Node) {
 	w.next = w.next[1:]
 }
 
-// Do performs one operation of the given kind, and connects to fallback if it needs a new session. It first posts a
-// message if the writer has none.
+// Do performs one operation of the given kind, and connects to the fallback node if it needs a new session. It first
+// posts a message if the writer has not posted any.
 func (w *Writer) Do(kind ledger.Kind, fallback *cluster.Node) {
 	if w.ensureSession(fallback) && len(w.posted) == 0 {
 		w.post()
@@ -95,8 +95,8 @@ func (w *Writer) Do(kind ledger.Kind, fallback *cluster.Node) {
 	}
 }
 
-// ensureSession logs in on fallback if the writer has no session, and occasionally even if it has one. It reports
-// whether the writer has a session afterwards.
+// ensureSession logs in on the fallback node if the writer has no session, and occasionally even if it has one. It
+// reports whether the writer has a session afterwards.
 func (w *Writer) ensureSession(fallback *cluster.Node) bool {
 	if w.seat != nil && w.seat.Holds().Attached && w.rand.IntN(10) > 0 {
 		return true

@@ -56,7 +56,7 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Strea
 
 // saveBackupToStdout requests a backup and writes it to standard output, which must not be a terminal.
 func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
-	if stdio.IsTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
+	if stdio.IsTerminal(s.Out) { // checked in the client, because the node mistakes a terminal without a width for a file
 		return 0, admin.BackupToTerminal()
 	}
 	info, commit := statWriter(s.Out), func() error { return nil }

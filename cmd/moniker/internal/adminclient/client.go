@@ -63,7 +63,7 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 				*exit, err = callNode(cmd.Context(), dir, call, s)
 				printHintIfKeysUnread(s, *exit)
 			}
-			return resolveUnknownIfReadOnly(args, err)
+			return markFailedIfReadOnly(args, err)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if n := len(args); n > 0 && args[n-1] == "--dir" {
@@ -130,9 +130,9 @@ func fetchCompletions(ctx context.Context, dir string, args []string, prefix str
 	return all
 }
 
-// resolveUnknownIfReadOnly changes the exit status of err from cli.Unknown to cli.Failed if the command is read-only,
+// markFailedIfReadOnly changes the exit status of err from cli.Unknown to cli.Failed if the command is read-only,
 // because such a command cannot have taken effect.
-func resolveUnknownIfReadOnly(args []string, err error) error {
+func markFailedIfReadOnly(args []string, err error) error {
 	var e *cli.Error
 	if errors.As(err, &e) && e.Exit == cli.Unknown && !admin.Changes(args) {
 		return cli.Failf("", "%s", e.What)
@@ -242,8 +242,8 @@ func wantsHelp(args []string) bool {
 	return len(args) == 0 || args[0] == "help" || slices.Contains(args, "--help") || slices.Contains(args, "-h")
 }
 
-// terminalCapabilities returns the terminal width of out and whether to use color. The width is 0 if out is not a
-// terminal.
+// terminalCapabilities returns the terminal width of an output stream and whether to use color. The width is 0 if the
+// stream is not a terminal.
 func terminalCapabilities(out any, env func(string) string) (width int, color bool) {
 	file, ok := out.(*os.File)
 	if !ok {

@@ -30,7 +30,7 @@ func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string,
 	if !slices.Equal(words, []string{"-"}) && !isFileOperand(kind, words) {
 		return args, s.In, nil
 	}
-	if kind == admin.Team && len(words) > 1 { // the node's errors give line numbers but no file names
+	if kind == admin.Team && len(words) > 1 { // only one team file is allowed, because the node's errors give line numbers but no file names
 		return nil, nil, &cli.Error{Exit: cli.Usage, What: "this command takes one file.", Do: "To use several: cat FILE... | moniker admin team sync -"}
 	}
 	s.In = admin.Announce(s.In, s.Err)

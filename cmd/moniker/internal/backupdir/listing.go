@@ -26,15 +26,15 @@ type backupFile struct {
 
 // listing holds the backup files of one cluster in a directory.
 type listing struct {
-	complete      []backupFile // oldest first, excluding future-dated backups
+	complete      []backupFile // finished backups, oldest first; excludes backups dated in the future
 	unfinished    []backupFile
-	futureDated   int // number of complete backups dated after the horizon passed to listBackups
+	futureDated   int // number of finished backups that are dated too far in the future
 	otherClusters int // number of complete backups of other clusters
 }
 
-// listBackups lists the scheduled backups in dir. Backups dated after horizon are counted but not listed, because
-// their real age is unknown.
-func listBackups(dir, cluster string, horizon time.Time) (l listing, err error) {
+// listBackups lists the scheduled backups in dir. Backups dated after the given cutoff time are counted but not
+// listed, because their real age is unknown.
+func listBackups(dir, cluster string, cutoff time.Time) (l listing, err error) {
 	files, err := os.ReadDir(dir)
 	for _, file := range files {
 		m := scheduledName.FindStringSubmatch(file.Name())
@@ -56,7 +56,7 @@ func listBackups(dir, cluster string, horizon time.Time) (l listing, err error) 
 		case hidden || numbered || e.size == 0:
 		case !ours:
 			l.otherClusters++
-		case made.After(horizon):
+		case made.After(cutoff):
 			l.futureDated++
 		default:
 			l.complete = append(l.complete, e)

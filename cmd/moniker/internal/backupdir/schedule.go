@@ -24,7 +24,7 @@ const (
 	maxRetryDelay      = 15 * time.Minute       // max backoff after a failed backup
 	backfillRetryDelay = 30 * time.Second       // retry delay while the archive is backfilling
 	abandonAfter       = 5 * time.Minute        // a temporary file that does not grow for this long is considered abandoned
-	maxJitter          = 5 * time.Second        // max random delay before a node that yielded to another writer checks again
+	maxJitter          = 5 * time.Second        // max random delay before retrying when another node is writing a backup
 	stopTimeout        = 500 * time.Millisecond // how long Run waits for an in-flight backup to delete its temporary file
 )
 
@@ -45,7 +45,7 @@ type Schedule struct {
 	Sync       func(context.Context) error                                 // waits until the node has applied all committed entries
 	Write      func(context.Context, io.Writer) (archival.Coverage, error) // writes a backup and returns its coverage
 	Read       func(context.Context, io.Reader) (archival.Coverage, error) // reads an entire backup and returns its coverage
-	CheckSpace func() error                                                // returns an error if no more may be written to Dir
+	CheckSpace func() error                                                // returns an error if there is too little disk space to continue the backup
 	Now        func() time.Time                                            // the wall clock
 	Stats      *Stats
 	Log        hclog.Logger
@@ -197,8 +197,8 @@ func (s *Schedule) checkDue(ctx context.Context, ownTempFile string) (l listing,
 	return l, 0, nil
 }
 
-// prune deletes the old backups and temporary files that a new backup has made obsolete. The listing must predate the
-// new backup, and newest is that backup's coverage.
+// prune deletes the old backups and temporary files that a new backup has made obsolete. It takes the directory
+// listing from before the new backup, and the archive coverage of the new backup.
 func (s *Schedule) prune(ctx context.Context, before listing, newest archival.Coverage) {
 	maps.DeleteFunc(s.coverages, func(e backupFile, _ archival.Coverage) bool { return !slices.Contains(before.complete, e) })
 	for _, e := range slices.Concat(s.obsoleteBackups(ctx, before.complete, newest), before.unfinished) {
@@ -218,7 +218,8 @@ func (s *Schedule) remove(e backupFile) {
 	}
 }
 
-// checkedWriter calls check before each write and fails if check returns an error. It also counts the bytes written.
+// checkedWriter is a writer that runs a check before each write and fails if the check fails. It also counts the
+// bytes written.
 type checkedWriter struct {
 	to      io.Writer
 	check   func() error

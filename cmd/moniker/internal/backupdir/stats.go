@@ -20,7 +20,7 @@ type Stats struct {
 	now      func() time.Time
 	last     atomic.Int64 // Unix time of the latest successful backup
 	failures atomic.Int64
-	writing  sync.Mutex // serializes writes of the file; Values does not acquire it
+	writing  sync.Mutex // serializes writes to the last-backup file; readers do not acquire it
 }
 
 // NewStats returns a Stats that is initialized with the last backup time stored in the data directory.

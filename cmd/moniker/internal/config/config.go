@@ -20,8 +20,8 @@ type Config struct {
 	Dir           string
 	Name          string
 	SSH, Peer     string        // addresses to listen on, for users and for other nodes
-	AdvertisePeer string        // address that other nodes dial instead of Peer; "off" reverts to Peer
-	AdvertiseSSH  string        // address that users dial instead of SSH; "off" reverts to SSH
+	AdvertisePeer string        // address that other nodes dial; "off" reverts to the peer listen address
+	AdvertiseSSH  string        // address that users dial; "off" reverts to the SSH listen address
 	ProxyFrom     string        // comma-separated addresses and networks of load balancers; "off" clears the list
 	Metrics       string        // listen address for metrics; "off" disables them
 	SSHConfig     string        // ssh_config that a demo's users need to reach other nodes; "off" clears it
@@ -32,7 +32,7 @@ type Config struct {
 	BackupKeep    string        // number of scheduled backups to retain
 	Peers         string        // comma-separated addresses of all voters; "off" clears the list. If set, saved options other than Name are ignored
 	Secret        string        // @FILE that contains the cluster's shared secret; "off" clears it
-	SecretText    string        // the shared secret itself, as an alternative to Secret; never saved
+	SecretText    string        // the shared secret as text instead of a file; never saved
 	Init          bool          // bootstrap a cluster if the data directory is new
 	InitWait      time.Duration // how long to listen for an existing cluster before bootstrapping; zero skips the check
 	Join          string        // comma-separated addresses of nodes in the cluster to join; an existing member uses them to find its peers

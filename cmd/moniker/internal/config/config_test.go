@@ -46,7 +46,7 @@ func TestPeersOptionDiscardsSavedOptions(t *testing.T) {
 	}
 }
 
-func TestConfigIsMergedWithRecord(t *testing.T) {
+func TestConfigIsMergedWithSavedOptions(t *testing.T) {
 	was := folder.Record{Name: "n2", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Cluster: "c", Node: "k", Initialised: true}
 	moved := was
 	moved.SSH = "127.0.0.1:9"
@@ -88,7 +88,7 @@ func TestConfigIsMergedWithRecord(t *testing.T) {
 	}
 }
 
-func TestReachableAddresses(t *testing.T) {
+func TestReachableAddressReplacesWildcardWithPeerHost(t *testing.T) {
 	for _, c := range [][3]string{
 		{"10.0.0.1:22", "10.9.9.9:7201", "10.0.0.1:22"},
 		{":22", "10.9.9.9:7201", "10.9.9.9:22"},

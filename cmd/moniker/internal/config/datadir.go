@@ -46,9 +46,9 @@ func DefaultDir() string {
 	return userDataDir(runtime.GOOS, os.Getenv)
 }
 
-// ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory if that already holds a node
-// or --init is given, and "" if not. Only --init may create a node there, because a member started without --dir by
-// mistake would assume that its disk was lost and replace itself.
+// ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory, provided that the directory
+// already holds a node or --init is given. In all other cases it returns "". Only --init may create a node there,
+// because a member started without --dir by mistake would assume that its disk was lost and replace itself.
 func (c Config) ResolveDataDir() string {
 	dir := DefaultDir()
 	if c.Dir != "" || dir == "" {

@@ -26,14 +26,14 @@ func envVarName(flag string) string {
 	return "MONIKER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// ReadEnvironment sets each flag that is absent or empty on the command line from its environment variable. It skips
-// the flags listed in except. It also skips --token and --secret, because their variables may hold the secret itself,
-// which the flags do not accept.
-func ReadEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
-	except = append(except, "help", "token", "secret")
+// ReadEnvironment sets flags from their environment variables if they are absent or empty on the command line. It
+// ignores the flags in skipFlags. It also ignores --token and --secret, because their variables may hold the secret
+// itself, which the flags do not accept.
+func ReadEnvironment(flags *pflag.FlagSet, skipFlags ...string) (err error) {
+	skipFlags = append(skipFlags, "help", "token", "secret")
 	flags.VisitAll(func(f *pflag.Flag) {
 		value := Getenv(envVarName(f.Name))
-		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(except, f.Name) {
+		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(skipFlags, f.Name) {
 			return
 		}
 		if setErr := setOption(f, value); setErr != nil {

@@ -25,7 +25,7 @@ type persistentOption struct {
 	given    *string // points to the Config field; an empty value keeps the saved one
 	saved    *string // points to the field in the saved record
 	usage    string
-	check    func(flag, value string) error // nil accepts any value
+	check    func(flag, value string) error // validates the value; if nil, any value is accepted
 	optional bool                           // the value "off" clears the option
 	path     bool                           // the value is a file or directory path
 	list     bool                           // the option is repeatable and takes comma-separated values

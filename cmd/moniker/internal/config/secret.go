@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	minSecretLen      = 32 // in characters
+	minSecretLen      = 32 // minimum length of the shared secret, in characters
 	maxSecretFileSize = 4 << 10
 
 	generateSecretHint = "To make one, once for all nodes: head -c 32 /dev/urandom | base64"
@@ -72,13 +72,13 @@ func (c Config) savedSecretOption() string {
 
 // SharedSecret is the secret that the nodes share.
 type SharedSecret struct {
-	Token        transport.JoinToken // zero if the secret is absent or invalid for any cluster
+	Token        transport.JoinToken // join token derived from the secret; zero if the secret is absent or no cluster would accept it
 	BootstrapErr error               // why the secret must not be used to bootstrap a cluster; nil if it is acceptable
 }
 
 // LoadSecret reads the shared secret at startup, and logs a warning if the secret is unfit for bootstrapping. A new
-// node fails on such a secret only if it is invalid for any cluster, because the node may be joining a cluster that
-// already uses it.
+// node may still use such a secret, because it may be joining a cluster that already has it. The new node fails only
+// if no cluster would accept the secret.
 func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, error) {
 	const unusable = "no node can join by the secret here: "
 	secret, err := c.readSecret(r)

@@ -67,7 +67,7 @@ func TestReadingTokenFromStdinStopsOnCancel(t *testing.T) {
 	}
 }
 
-func TestTokenFromFileOrEnvironment(t *testing.T) {
+func TestTokenIsReadFromFileOrEnvironment(t *testing.T) {
 	token, err := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	if err != nil {
 		t.Fatal(err)

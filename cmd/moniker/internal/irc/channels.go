@@ -194,8 +194,8 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 // partReasonNotSent is the prefix of the notice that a PART or QUIT reason was dropped.
 const partReasonNotSent = "Your parting words were not sent, because moniker shows none: "
 
-// handlePart handles PART. It warns only once per distinct reason that the reason was dropped, because many clients
-// add a default reason to every PART.
+// handlePart handles PART. It warns the user that the parting message is not forwarded. It warns only once per
+// distinct text, because many clients add a default message to every PART.
 func (s *session) handlePart(l line) {
 	before := len(s.roster.channels)
 	s.forEachChannel(l.param(0), func(channel string) { s.leaveChannel(l, channel) })

@@ -181,7 +181,7 @@ func TestNickAppendedByIrssiIsNotParsedAsModes(t *testing.T) {
 	bob.expect()
 }
 
-func TestHostOverridesNickInMask(t *testing.T) {
+func TestHostTakesPrecedenceOverNickInMask(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
 	carol := n.logIn("carol")

@@ -21,9 +21,9 @@ func (a action) isKickOrBan() bool { return a.do == "kick" || a.do == "ban" }
 
 // consentState tracks the confirmation prompts that were shown to the user.
 type consentState struct {
-	current, previous action          // the requests that caused a prompt during the user's current and previous action
+	current, previous action          // the request that needed confirmation in the user's current action, and the one in the previous action
 	leavePrompted     map[string]bool // rooms for which a prompt to confirm leaving may still be pending at the node
-	bounced           map[string]bool // the channels whose last PART was answered with PART and JOIN
+	bounced           map[string]bool // channels whose last PART was refused by echoing the PART and then sending a JOIN
 }
 
 func newConsentState() consentState {

@@ -67,7 +67,7 @@ func runWithAndWithoutNodePrompts(t *testing.T, f func(n *testNode, alice *ircCl
 	}
 }
 
-func TestPartByLastMemberNeverDestroysRoom(t *testing.T) {
+func TestPartCommandFromLastMemberNeverDestroysRoom(t *testing.T) {
 	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
 		back := []string{":alice PART #notes", ":alice JOIN #notes", "353 ...", "366 ...", "NOTICE #notes :You are still in ... /quote MONIKER #notes part"}
 		alice.sendAndExpect("PART #notes :closed", back...)
@@ -128,7 +128,7 @@ func TestBanDoesNotConfirmPromptForDifferentHost(t *testing.T) {
 	})
 }
 
-func TestInFlightPartStillNeedsConfirmationAfterFailoverToOldNode(t *testing.T) {
+func TestInFlightPartCommandNeedsConfirmationAfterFailoverToOlderRelease(t *testing.T) {
 	var failed atomic.Bool
 	alice := startNode(t).setUpPrivateRooms(func(line []byte) []byte {
 		switch {
@@ -195,7 +195,7 @@ func TestUnsentNoticeIsReported(t *testing.T) {
 func TestUnfinishedBatchIsReportedOnQuit(t *testing.T) {
 	n := startNode(t)
 	var unsent atomic.Int64
-	alice := n.dial(n.startBridge(&irc.Server{Cluster: n.clientConfig("alice"), Unsent: func(lines int) { unsent.Add(int64(lines)) }}))
+	alice := n.dial(n.startBridge(&irc.Server{Cluster: n.clientConfig("alice"), OnUnsentLines: func(lines int) { unsent.Add(int64(lines)) }}))
 	alice.send("NICK alice", "USER u 0 * :u", "BATCH +x draft/multiline #lobby", "@batch=x PRIVMSG #lobby :begun", "QUIT")
 	if all := strings.Join(alice.readUntil("ERROR"), "\n"); !strings.Contains(all, "Not sent to #lobby: begun") {
 		t.Error(all)

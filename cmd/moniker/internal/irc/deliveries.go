@@ -15,8 +15,8 @@ import (
 // These limits bound the bridge's memory use. A mention or direct message whose delivery record is evicted stays
 // unread.
 const (
-	maxDeliveries  = 5000   // delivery records retained per place
-	maxUnconfirmed = 20_000 // callbacks waiting for a PONG
+	maxDeliveries    = 5000   // max number of delivery records retained per place
+	maxPongCallbacks = 20_000 // max number of callbacks waiting for a PONG
 )
 
 // place identifies a room by its name, or a direct conversation by the partner's identity.
@@ -38,7 +38,7 @@ func (s *session) placeOfMessage(e client.Event) place {
 // delivery records that a message was sent to a client.
 type delivery struct {
 	id           id.Event
-	text         digest // digest of the text last sent, or of "" after a deletion
+	text         digest // hash of the message text that was last sent; a deleted message counts as empty text
 	forUser, own bool
 	ping         int // sequence number of the PING that follows the message
 }
@@ -134,7 +134,7 @@ const receiptPrefix = "received-"
 // receiptTracker uses numbered PINGs to determine which lines a client has received, because a write can succeed even
 // if the client is gone. A PONG proves that the client has received every line before the matching PING.
 type receiptTracker struct {
-	needed, sent, answered int // PING sequence numbers
+	needed, sent, answered int // sequence numbers of the latest PING that was scheduled, sent and answered
 	urgent                 bool
 	waiting                []pongCallback
 }
@@ -165,11 +165,11 @@ func (r *receiptTracker) nextPingToken() string {
 func (r *receiptTracker) isAllAcked() bool { return r.answered == r.needed }
 
 // runAfterAck calls f once the client has acknowledged all messages sent so far, or when flush is called. It drops f
-// if maxUnconfirmed callbacks are already waiting.
+// if maxPongCallbacks callbacks are already waiting.
 func (r *receiptTracker) runAfterAck(f func()) {
 	if r.isAllAcked() {
 		f()
-	} else if len(r.waiting) < maxUnconfirmed {
+	} else if len(r.waiting) < maxPongCallbacks {
 		r.waiting = append(r.waiting, pongCallback{r.needed, f})
 	}
 }

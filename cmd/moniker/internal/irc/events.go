@@ -74,9 +74,9 @@ func eventLine(e client.Event, source, command string, params ...string) ircmsg.
 	return m
 }
 
-// displayName returns the nickname under which the client sees another user. If the client knows that nickname as its
-// own or as a third user's, the start of the key fingerprint is appended. This applies in channels too, because a
-// client renames a query window on every NICK line from that window's nick.
+// displayName returns the nickname under which the client sees another user. If the client already associates that
+// nickname with its own user or a third user, the start of the key fingerprint is appended. This applies in channels
+// too, because a client renames a query window on every NICK line from that window's nick.
 func (s *session) displayName(name, owner string) string {
 	known := s.roster.resolveOwner(name)
 	if foldName(name) == foldName(s.name) || (known != "" && known != owner && known != s.owner) {
@@ -190,7 +190,7 @@ func (s *session) showQuit(e client.Event, owner, reason string) {
 }
 
 // showRename sends a NICK line for another user's rename. It always does so for a direct message partner. For other
-// users in the roster it does so only if announced is true.
+// users in the roster it does so only if the rename is announced.
 func (s *session) showRename(e client.Event, announced bool) {
 	listed, partner := s.roster.names[e.Owner], s.roster.partners[foldName(e.Old)] == e.Owner
 	if e.Owner == s.owner || listed == e.Nick || (!partner && (listed == "" || !announced)) {

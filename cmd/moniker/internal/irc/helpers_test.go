@@ -30,7 +30,7 @@ type testNode struct {
 	dir, address string
 
 	mu   sync.Mutex
-	open map[string][]io.Closer // the bridges' SSH connections, by user
+	open map[string][]io.Closer // maps each user to the SSH connections of that user's bridges
 }
 
 func startNode(t *testing.T) *testNode {

@@ -17,9 +17,9 @@ const (
 	maxPages   = 20   // max pages per query, because the session shows nothing else while it fetches them
 )
 
-// fetchMessages returns up to limit messages matching r, oldest first, and the response for the last page. It
-// continues after pages that long texts have shortened, because a client treats a short reply as the end of the
-// history.
+// fetchMessages returns up to limit messages matching r, oldest first, and the response for the last page. If a page
+// is short because its messages are long, it fetches further pages, because a client treats a short reply as the end
+// of the history.
 func (s *session) fetchMessages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
 	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
 		r.Limit = min(limit-len(all), pageSize)
@@ -179,7 +179,7 @@ func (s *session) selectMessages(subcommand string, r client.Request, a, b histo
 		add(withUpperBound(r, a), limit)
 	case "AFTER":
 		add(oldestFirst(withLowerBound(r, a)), limit)
-	case "BETWEEN": // one of the two ranges is empty
+	case "BETWEEN": // the bounds may be in either order, so query both ranges; one of them is empty
 		add(oldestFirst(withUpperBound(withLowerBound(r, a), b)), limit)
 		add(withUpperBound(withLowerBound(r, b), a), limit)
 	case "AROUND":

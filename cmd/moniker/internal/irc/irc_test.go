@@ -42,7 +42,7 @@ func TestLoginRequiresCorrectPassword(t *testing.T) {
 	}
 }
 
-func TestNickRefusalsAndRenames(t *testing.T) {
+func TestUnavailableNicksAreRefusedAndRenamesAreAnnounced(t *testing.T) {
 	n := startNode(t)
 	alice := n.logIn("alice")
 	bob := n.connect("bob", "a1ice")
@@ -65,7 +65,7 @@ func TestNickRefusalsAndRenames(t *testing.T) {
 	}
 }
 
-func TestChannels(t *testing.T) {
+func TestChannelCommandsReturnStandardReplies(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.logIn("alice"), n.logIn("bob")
 	alice.sendAndExpect("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
@@ -92,7 +92,7 @@ func TestChannels(t *testing.T) {
 	alice.expect(":bob PART #lobby", ":bob PART #ops")
 }
 
-func TestModeration(t *testing.T) {
+func TestRoomOperatorCanMuteKickInviteAndBan(t *testing.T) {
 	alice, bob := startNode(t).setUpOpsRoom()
 	bob.sendAndExpect("KICK #ops alice", "482 bob #ops ...")
 	bob.sendAndExpect("MODE #ops +i", "482 bob #ops ...")
@@ -160,7 +160,7 @@ func TestLongMessagesArriveIntactAndCannotInjectCommands(t *testing.T) {
 	bob.expect()
 }
 
-func TestRepliesReactionsAndDeletions(t *testing.T) {
+func TestRepliesReactionsAndDeletionsRespectClientCapabilities(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom("message-tags", "server-time", "echo-message", "draft/message-redaction", "draft/chathistory", "labeled-response", "batch")
 	carol := n.logIn("carol")
@@ -190,7 +190,7 @@ func TestRepliesReactionsAndDeletions(t *testing.T) {
 	alice.sendAndExpect("@label=three PONG x", "ACK")
 }
 
-func TestChatHistoryAndReadMarkers(t *testing.T) {
+func TestChatHistoryReturnsRequestedRangesAndReadMarkersSync(t *testing.T) {
 	n := startNode(t)
 	caps := []string{"message-tags", "server-time", "batch", "draft/chathistory", "draft/read-marker"}
 	alice, bob := n.setUpOpsRoom(caps...)

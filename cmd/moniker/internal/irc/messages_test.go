@@ -143,7 +143,7 @@ func TestConversationsWithOldAndNewNickOwnerStaySeparate(t *testing.T) {
 	alice.sendAndExpect("REDACT bob "+secret, ":alice REDACT bob "+secret)
 }
 
-func TestMarkReadRepliesWithActualPosition(t *testing.T) {
+func TestMarkReadCommandReturnsActualPosition(t *testing.T) {
 	r := newReadFixture(t)
 	post := func(text string) {
 		now := time.Now()

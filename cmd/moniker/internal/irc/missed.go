@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	maxReplayedUnread   = 100 // unread messages replayed per place at login, in addition to mentions
+	maxReplayedUnread   = 100 // max number of unread messages replayed per place at login, not counting mentions
 	maxReplayedMentions = 2000
-	maxComparedPlaces   = 50 // each place counts as one read against the rate limit
+	maxComparedPlaces   = 50 // max number of places checked for missed edits; each check counts against the read rate limit
 )
 
 // replayMissed sends unread messages, edits and deletions after a login. It skips messages that the bridge has

@@ -23,7 +23,7 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 	r := client.Request{Do: requestForMode(c.mode), Room: channel}
 	refuse := func(reason string) {
 		s.reply("696", channel, c.letter(), c.param, reason)
-		s.sendNotice(channel, c.String()+" was not done. "+reason) // clients show 696 in another window
+		s.sendNotice(channel, c.String()+" was not done. "+reason) // also send a notice, because clients show numeric 696 in another window
 	}
 	name, host, isSingleUser := parseBanMask(c.param)
 	if !isSingleUser {

@@ -37,7 +37,7 @@ func requestForMode(change string) string {
 
 // modeChange is a single change in a MODE line, such as "+o bob".
 type modeChange struct {
-	mode  string // the sign and the letter
+	mode  string // the sign and the mode letter, such as "+o"
 	param string
 }
 
@@ -54,8 +54,8 @@ func (c modeChange) isUnsupported() bool {
 	return slashCommandForMode(c.mode) == "" && requestForMode(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
 }
 
-// mayReplaceInviteOnly reports whether a user may expect the change to protect the room in place of +i, as +k in
-// -i+k.
+// mayReplaceInviteOnly reports whether a user might set this mode to protect the room instead of invite-only mode. An
+// example is the channel key in "-i+k".
 func (c modeChange) mayReplaceInviteOnly() bool {
 	return c.mode == "+s" || (c.isAdd() && c.isUnsupported())
 }

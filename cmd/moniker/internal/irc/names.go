@@ -73,7 +73,7 @@ func isChannel(target string) bool { return strings.HasPrefix(target, "#") }
 
 const (
 	keyPrefix = "SHA256:"
-	hostSize  = 12 // fingerprint characters in a host (72 bits)
+	hostSize  = 12 // number of key fingerprint characters in an IRC host name (72 bits)
 	userName  = "user"
 )
 

@@ -9,9 +9,9 @@ import (
 
 // readPosition is the read position in a place, as last reported by a node.
 type readPosition struct {
-	read     id.Event
-	timeUS   int64    // time of the last read message, in Unix microseconds
-	reported id.Event // the message that last caused a notice that the place stays unread
+	read         id.Event
+	timeUS       int64    // time of the last read message, in Unix microseconds
+	lastReported id.Event // the last undelivered message about which the user got a "stays unread" notice
 }
 
 // markReadOnPost marks a place as read when the user posts there, up to the last message that the client has
@@ -49,8 +49,8 @@ func (s *session) advancePosition(p place, last id.Event) {
 		if at.read.After(reached) { // the user has read further in another session
 			continue
 		}
-		if m := parseEventID(missing.ID); missing.ID != "" && m != at.reported && !m.After(s.lastEvent) && !s.hasShown(missing) {
-			at.reported = m
+		if m := parseEventID(missing.ID); missing.ID != "" && m != at.lastReported && !m.After(s.lastEvent) && !s.hasShown(missing) {
+			at.lastReported = m
 			s.reportUnshownMentions([]client.Event{missing})
 		}
 		return

@@ -50,7 +50,7 @@ func TestUnansweredQueryWindowKeepsPartnerAcrossConnections(t *testing.T) {
 	alice.expect(":tess[...] NICK :tess1")
 }
 
-func TestClaimingQueryWindowNickMovesWindowToAlias(t *testing.T) {
+func TestQueryWindowIsRenamedToAliasWhenUserClaimsItsNick(t *testing.T) {
 	alice, tess := startNode(t).setUpStaleQueryWindow()
 	nick := parseNewNick(alice.sendAndExpect("NICK tess", ":tess NICK :tess[...]", ":alice NICK :tess")[0])
 	tess.sync()

@@ -157,7 +157,7 @@ func TestZeroTimestampsAreNotTreatedAsUnbounded(t *testing.T) {
 	r.quitAndCheckUnread(alice, "#ops :alice: look")
 }
 
-func TestReadPositionPassesMentionReadInOtherSession(t *testing.T) {
+func TestReadPositionAdvancesPastMentionAlreadyReadInOtherSession(t *testing.T) {
 	r := newReadFixture(t)
 	r.bob.sync("PRIVMSG #ops :alice: urgent")
 	alice, _ := r.connectAlice(modernCaps)

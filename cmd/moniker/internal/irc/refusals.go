@@ -100,7 +100,7 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 		s.reply("482", target, text)
 	default:
 		s.reply("400", l.Command, text)
-		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // clients show 400 in another window
+		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // clients show numeric 400 in another window
 			s.sendNotice(channel, text)
 		}
 	}

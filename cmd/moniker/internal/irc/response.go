@@ -14,7 +14,7 @@ type response struct {
 	unsolicited   bool   // the lines being sent are not part of the reply to the command
 	batch         string // the ID of the open batch, or ""
 	batches       int
-	forUserAction bool // the command is a user action, not one that clients send automatically
+	forUserAction bool // the command is a deliberate user action, as opposed to one that clients send automatically
 
 	reactionTarget string // the command's target if the command is a reaction
 }

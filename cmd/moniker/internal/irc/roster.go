@@ -14,11 +14,11 @@ const maxFormerMembers = 1000
 // roster mirrors the client's view of channels and their members. IRC identifies a user by a single nick. moniker
 // identifies a user by an identity (the owner), which may have several nicknames.
 type roster struct {
-	channels map[string]map[string]bool // member identities of each joined channel; true marks an operator
-	names    map[string]string          // nickname by identity
-	owners   map[string]string          // identity by case-folded nickname
-	partners map[string]string          // identity that receives direct messages, by case-folded nickname
-	topics   map[string]string          // topic by channel
+	channels map[string]map[string]bool // maps each joined channel to its members' identities; the value is true for a room operator
+	names    map[string]string          // maps an identity to its nickname
+	owners   map[string]string          // maps a case-folded nickname to the identity that owns it
+	partners map[string]string          // maps a case-folded nickname to the identity that gets the direct messages sent to that nickname
+	topics   map[string]string          // maps a channel to its topic
 	former   []string                   // identities that have left all shared channels, most recent last
 }
 

@@ -19,14 +19,15 @@ const (
 
 // Server is a single-user IRC server that bridges its connections to the cluster.
 type Server struct {
-	// Cluster is the client configuration for each session. If its Nick is set, it overrides the IRC client's nick.
+	// Cluster is the client configuration for each session. If its Nick field is set, it overrides the IRC client's
+	// nick.
 	Cluster client.Config
 	// Password is the password that clients must send with PASS or SASL PLAIN. It is empty if the listener itself
 	// restricts access.
 	Password string
-	// Unsent, if not nil, is called when a session ends before all its lines were sent. It is needed because the IRC
+	// OnUnsentLines, if not nil, is called when a session ends before all its lines were sent. It is needed because the IRC
 	// client may have disconnected and missed the notices about those lines.
-	Unsent func(lines int)
+	OnUnsentLines func(lines int)
 
 	delivered sharedDeliveries
 }

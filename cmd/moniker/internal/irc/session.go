@@ -50,7 +50,7 @@ type session struct {
 	name, owner, node, motd string
 	roster                  roster
 	bot                     bool     // the user is marked as a bot
-	lastEvent               id.Event // ID of the last handled event, initially that of the login
+	lastEvent               id.Event // ID of the last handled event; starts as the ID of the login event
 	shown                   deliveries
 	receipts                receiptTracker
 	positions               map[place]*readPosition
@@ -144,8 +144,8 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, onAuthent
 	if s.registration.authenticated {
 		s.reportUnsentQueue(lines)
 	}
-	if s.unsent > 0 && srv.Unsent != nil {
-		srv.Unsent(s.unsent)
+	if s.unsent > 0 && srv.OnUnsentLines != nil {
+		srv.OnUnsentLines(s.unsent)
 	}
 
 	cause := context.Cause(s.ctx)
@@ -256,7 +256,7 @@ func (s *session) handleLine(table map[string]command, l line) {
 func (s *session) showPendingEvents(ownEvent id.Event) {
 	for n := s.cluster.Waiting(); s.ctx.Err() == nil; n-- {
 		if n == 0 && s.cluster.Waiting() > 0 {
-			return // yield, so that an event flood cannot starve the client's lines; Ready will fire again
+			return // yield, so that an event flood cannot starve the client's lines; the Ready channel will fire again
 		}
 		e, err := s.cluster.Poll()
 		if err == client.ErrClosed {

@@ -152,7 +152,7 @@ func TestErrorTextsHiddenByClientsAreRepeatedAsNotices(t *testing.T) {
 	bob.sendAndExpect("JOIN #more", "405 bob #more :...", "NOTICE bob :...limit...")
 }
 
-func TestUserQueriesAndUserModes(t *testing.T) {
+func TestUserQueriesAndUserModesReturnStandardReplies(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
 	alice.sendAndExpect("MODE alice +iw", "221 alice :+")
@@ -217,7 +217,7 @@ const answerDone = `"event":"done"`
 func sendAndHangUp(t *testing.T, cluster client.Config, lines string) (output string, lost int) {
 	synctest.Test(t, func(t *testing.T) {
 		var out rig.Output
-		srv := &irc.Server{Cluster: cluster, Unsent: func(n int) { lost = n }}
+		srv := &irc.Server{Cluster: cluster, OnUnsentLines: func(n int) { lost = n }}
 		_ = srv.ServeConn(t.Context(), struct { // the error also appears in the output
 			io.ReadCloser
 			io.Writer

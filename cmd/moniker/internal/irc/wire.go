@@ -23,8 +23,8 @@ const (
 type line struct {
 	ircmsg.Message
 	err       error       // the parse error, if any
-	rawParams string      // for MONIKER, the unparsed text after the command
-	pongTimer *time.Timer // for PING, sends the PONG unless it is stopped first
+	rawParams string      // the unparsed text after the command; set only for a MONIKER line
+	pongTimer *time.Timer // timer that answers a PING line if the session does not handle the line in time
 }
 
 // param returns parameter i, or "" if the line has no such parameter.

@@ -13,7 +13,7 @@ import (
 // than Go does by default, as long as this costs little memory.
 const (
 	gcHeadroomBytes = 256 << 20
-	minGCPercent    = 100 // percent of the memory in use; Go's default
+	minGCPercent    = 100 // lower bound on the GC target percentage; equals Go's default
 	maxGCPercent    = 400
 )
 
@@ -22,8 +22,8 @@ const (
 // collection would delay messages.
 const (
 	idleInterval    = 10 * time.Second
-	maxIdleMessages = 10 // per idleInterval
-	minTrimPercent  = 20 // percent of the memory in use
+	maxIdleMessages = 10 // max messages per idleInterval for a node to count as idle
+	minTrimPercent  = 20 // minimum spare memory worth returning to the OS, as a percentage of the memory in use
 	minTrimBytes    = 8 << 20
 )
 

@@ -133,8 +133,8 @@ func SSHMetrics(c sshfront.Counts) []metrics.Metric {
 	}
 }
 
-// BackupMetrics returns the metrics of a node's backups. The argument last is the Unix time of the last successful
-// backup.
+// BackupMetrics returns the metrics of a node's backups, given the Unix time of the last successful backup and the
+// number of failures.
 func BackupMetrics(last, failures int64) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),

@@ -8,7 +8,7 @@ import (
 	"moniker/cluster"
 )
 
-func TestProbes(t *testing.T) {
+func TestReadinessTracksNodeHealthWhileLivenessStaysOK(t *testing.T) {
 	n := newFakeNode(t)
 	stopping := make(chan struct{})
 	want := func(h http.Handler, status int, text string) {

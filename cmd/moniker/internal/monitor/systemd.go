@@ -24,8 +24,8 @@ type systemdNotifier struct {
 	watchdog time.Duration // systemd restarts the process after this long without a ping; zero if disabled
 }
 
-// NotifySystemd reports the node's status to systemd until ended is closed. It has no effect unless systemd
-// started this process.
+// NotifySystemd reports the node's status to systemd until the ended channel is closed. It has no effect unless
+// systemd started this process.
 func NotifySystemd(n Node, stopping, ended <-chan struct{}) {
 	watchdog, _ := daemon.SdWatchdogEnabled(false)
 	m := systemdNotifier{func(state string) { daemon.SdNotify(false, state) }, watchdog}

@@ -51,11 +51,11 @@ func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 // mutableHealthNode is a node whose health a test can change while other goroutines read it.
 type mutableHealthNode struct {
 	Node
-	standing atomic.Value
+	health atomic.Value
 }
 
 func (n *mutableHealthNode) Health() cluster.Health {
-	return cluster.Health{Standing: n.standing.Load().(cluster.Standing)}
+	return cluster.Health{Standing: n.health.Load().(cluster.Standing)}
 }
 
 func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
@@ -63,12 +63,12 @@ func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
 		state := newFakeNode(t)
 		close(state.ready)
 		n := &mutableHealthNode{Node: state}
-		n.standing.Store(cluster.Serving)
+		n.health.Store(cluster.Serving)
 		notifications := make(chan string)
 		go systemdNotifier{notify: func(state string) { notifications <- state }}.run(n, nil, t.Context().Done())
 		got := []string{<-notifications, <-notifications}
 		for _, standing := range []cluster.Standing{cluster.Waiting, cluster.ReadOnly, cluster.Serving} {
-			n.standing.Store(standing)
+			n.health.Store(standing)
 			got = append(got, <-notifications)
 		}
 		if want := []string{"STATUS=serving", "READY=1", "STATUS=waiting for the leader", "STATUS=read-only: no majority", "STATUS=serving"}; !slices.Equal(got, want) {

@@ -24,16 +24,16 @@ import (
 
 const ( // quorumTimeout is how long a scheduled backup waits for a quorum, so that an election does not make the backup fail.
 	quorumTimeout = 30 * time.Second
-	// maxSpread is the longest period over which nodes stagger their backups, so that their memory use does not peak
+	// maxStartJitter is the longest period over which nodes stagger their backups, so that their memory use does not peak
 	// at the same time.
-	maxSpread = 2 * time.Minute
+	maxStartJitter = 2 * time.Minute
 )
 
 // Config describes the node whose backups are made.
 type Config struct {
-	Folder  *folder.Folder
+	DataDir *folder.Folder
 	Record  folder.Record
-	Release string // written to the header of each backup
+	Release string // release version to write to the header of each backup
 	Now     func() time.Time
 	Logger  hclog.Logger
 }
@@ -47,7 +47,7 @@ type Service struct {
 
 // New returns the backup service of a node. It starts no goroutine.
 func New(node *cluster.Node, c Config) Service {
-	return Service{config: c, node: node, stats: backupdir.NewStats(c.Folder, c.Now)}
+	return Service{config: c, node: node, stats: backupdir.NewStats(c.DataDir, c.Now)}
 }
 
 // Counts returns the Unix time of the last successful backup and the number of failed backups.
@@ -70,7 +70,7 @@ func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
 
 // writeWithArchive writes a backup that includes the archive, and returns the log ranges that the archive covers.
 func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage archival.Coverage, err error) {
-	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is taken before the check, so its feature level cannot require an archive either
+	if image := b.node.Image(); !b.node.Archive().Report().Kept { // capture the state first, so that a concurrent upgrade cannot produce a state that needs an archive
 		return coverage, backup.Write(w, b.header(), image)
 	}
 	err = backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (image *fsm.Image, _ archival.Coverage, err error) {
@@ -115,10 +115,10 @@ func (b Service) RunSchedule(ctx context.Context) {
 		return
 	}
 	(&backupdir.Schedule{
-		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxSpread),
+		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
 		Sync: b.catchUp, Write: b.writeWithArchive, Read: readCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
 		CheckSpace: func() error {
-			return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
+			return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
 		},
 	}).Run(ctx)
 }

@@ -9,7 +9,7 @@ import (
 // CreateSpool creates a temporary file for an uploaded backup. Writes fail once free disk space drops below the
 // amount reserved for the node.
 func (b Service) CreateSpool() (admin.Spool, error) {
-	f := b.config.Folder
+	f := b.config.DataDir
 	return newGuardedSpool(f, func() error { return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), f.Dir()) })
 }
 

@@ -16,11 +16,11 @@ const (
 // or a disk. Lines are dropped if the destination is too slow or returns an error. Once writing works again, a notice
 // reports how many lines were lost.
 type AsyncWriter struct {
-	dst  lossyWriter   // used only by run
-	done chan struct{} // closed when run returns
+	dst  lossyWriter   // accessed only by the writer goroutine
+	done chan struct{} // closed when the writer goroutine exits
 
 	mu     sync.Mutex
-	lines  chan queuedLine // closed by Close; one slot is reserved for the final line passed to Close
+	lines  chan queuedLine // queue of lines to write; Close adds its final line in a reserved slot and closes the channel
 	closed bool
 	lost   int // lines dropped since the last one that was queued
 }
@@ -112,7 +112,7 @@ type lossyWriter struct {
 	torn  bool // the last line was written only in part
 }
 
-// write writes text, which may be empty, preceded by a notice if any lines are missing. The lost argument is the
+// write writes text, which may be empty, preceded by a notice if any lines are missing. The second argument is the
 // number of lines dropped since the previous call.
 func (w *lossyWriter) write(text []byte, lost int) {
 	w.lost += lost

@@ -68,10 +68,10 @@ func TestCloseQueuesFinalLineWhenQueueIsFull(t *testing.T) {
 func TestAsyncWriterContinuesAfterWriteErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got bytes.Buffer
-		takes := -1 // bytes until the disk is full; negative: no limit
+		bytesLeft := -1 // bytes until the disk is full; a negative value means no limit
 		o := NewAsyncWriter(writerFunc(func(p []byte) (int, error) {
-			if takes >= 0 && len(p) > takes {
-				n, _ := got.Write(p[:takes])
+			if bytesLeft >= 0 && len(p) > bytesLeft {
+				n, _ := got.Write(p[:bytesLeft])
 				return n, syscall.ENOSPC
 			}
 			return got.Write(p)
@@ -80,7 +80,7 @@ func TestAsyncWriterContinuesAfterWriteErrors(t *testing.T) {
 			takes int
 			line  string
 		}{{-1, "one\n"}, {2, "two\n"}, {0, "three\n"}, {-1, "four\n"}, {-1, "five\n"}} {
-			takes = c.takes
+			bytesLeft = c.takes
 			io.WriteString(o, c.line)
 			synctest.Wait()
 		}

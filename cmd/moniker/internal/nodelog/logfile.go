@@ -13,7 +13,7 @@ type logFile struct {
 	path        string
 	file        *os.File // if nil, the next write opens the file
 	size        int64
-	needsReopen atomic.Bool // Reopen was called
+	needsReopen atomic.Bool // set by the Reopen method to make the next write reopen the file
 }
 
 // openLog opens the log at path, so that a file that cannot be written is reported at once.

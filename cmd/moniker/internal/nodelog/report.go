@@ -60,7 +60,7 @@ func (r *Reporter) Announce(format string, args ...any) {
 	r.style.newLogger(r.queue).Info(text)
 }
 
-// reopenOnSignal reopens the log file at every signal from hangup, until Close is called.
+// reopenOnSignal reopens the log file whenever a signal arrives on the channel, until Close is called.
 func (r *Reporter) reopenOnSignal(hangup <-chan os.Signal) {
 	for {
 		select {
@@ -108,13 +108,13 @@ func (s Style) formatLogLine(level hclog.Level, text string, args ...any) []byte
 	return b.Bytes()
 }
 
-// formatMessage formats a message that bypasses the logger. In JSON format it returns the text argument as a log
-// entry. Otherwise it returns the plain argument followed by a newline.
-func (s Style) formatMessage(level hclog.Level, plain, text string) []byte {
+// formatMessage formats a message that bypasses the logger. In JSON format it returns a log entry with jsonText as
+// its message. Otherwise it returns plainText followed by a newline.
+func (s Style) formatMessage(level hclog.Level, plainText, jsonText string) []byte {
 	if s.json {
-		return s.formatLogLine(level, text)
+		return s.formatLogLine(level, jsonText)
 	}
-	return []byte(plain + "\n")
+	return []byte(plainText + "\n")
 }
 
 // FormatWarning formats a warning about command-line options for standard error.

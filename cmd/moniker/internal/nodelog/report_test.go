@@ -24,7 +24,7 @@ func TestLostLinesAreReportedInJSON(t *testing.T) {
 	cmdtest.WantJSONLog(t, string(Style{json: true}.formatLostLines(3)), "warn 3 lines lost here")
 }
 
-func TestClientsCannotForgeLinesOrFields(t *testing.T) {
+func TestClientsCannotForgeLogLinesOrFields(t *testing.T) {
 	const lines, fields = "a\n2030-01-01T00:00:00.000Z [ERROR] n1: \x1b[2J", `b\" from=192.0.2.9:1 x="`
 	write := func(style Style) string {
 		var out strings.Builder
@@ -43,7 +43,7 @@ func TestClientsCannotForgeLinesOrFields(t *testing.T) {
 	}
 }
 
-func TestLogCanBeJSON(t *testing.T) {
+func TestLogSupportsJSONFormat(t *testing.T) {
 	var out bytes.Buffer
 	Style{name: "n1", json: true}.newLogger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
 	var line map[string]any

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	minRetryInterval = 250 * time.Millisecond // the interval grows over time, up to maxRetryInterval
+	minRetryInterval = 250 * time.Millisecond // initial delay between discovery attempts; the delay grows up to maxRetryInterval
 	maxRetryInterval = 2 * time.Second
 	probeTimeout     = 3 * time.Second
-	inboundDialTTL   = 15 * time.Second // how long a dial from a cluster member blocks bootstrap; members redial every few seconds
+	inboundDialTTL   = 15 * time.Second // how long an incoming connection from a cluster member prevents bootstrapping; members redial every few seconds
 )
 
 // Normalize returns the addresses lowercased and sorted, so that nodes can compare their peer lists.
@@ -64,7 +64,7 @@ type discovery struct {
 	single singleEntryChecker
 
 	mu       sync.Mutex
-	ownAddr  string // Peer, or else the address where the latest probe reached this node; redetected because DNS may be temporarily wrong
+	ownAddr  string // this node's entry in the peer list; unless configured, it is detected again on each attempt, because DNS may be temporarily wrong
 	dialedBy string
 	dialedAt time.Time
 }
@@ -149,7 +149,7 @@ func (s *discovery) attempt(ctx context.Context, elapsed time.Duration) (result 
 	if result.Peer == "" {
 		return result, notListedReason(probes)
 	}
-	for i := range probes { // sequentially, so that two clusters cannot both admit the node
+	for i := range probes { // try the peers one at a time, so that two clusters cannot both admit the node
 		switch at := &probes[i]; {
 		case at.node == "" || at.node == s.Key.ID() || at.addr == result.Peer:
 		case at.cluster == "":

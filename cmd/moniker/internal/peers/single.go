@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// unreachedFactor multiplies the quiet period when a node cannot reach itself at the only address in its peer list.
-// The node may just be behind NAT. But the address may also still point to a machine that this node replaces, in
-// which case existing members are dialing the old machine.
-const unreachedFactor = 30
+// selfUnreachableWaitFactor multiplies the quiet period when a node cannot reach itself at the only address in its
+// peer list. The node may just be behind NAT. But the address may also still point to a machine that this node
+// replaces, in which case existing members are dialing the old machine.
+const selfUnreachableWaitFactor = 30
 
 // Resolver resolves host names. It is implemented by *net.Resolver.
 type Resolver interface {
@@ -56,10 +56,10 @@ func (e *singleEntryChecker) bootstrapBlocker(ctx context.Context, entryProbe pr
 		return fmt.Sprintf("no cluster is founded until %s resolves (%s). %s", entry, e.describeError(err), confirm)
 	case len(foreign) > 0 && len(foreign) < len(addrs):
 		return fmt.Sprintf("no cluster is founded, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
-	case !reached && e.Peer != "" && elapsed < unreachedFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.QuietPeriod, confirm)
-	case isLoopbackAlias(entry, addrs) && elapsed < unreachedFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.QuietPeriod, confirm)
+	case !reached && e.Peer != "" && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
+		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
+	case isLoopbackAlias(entry, addrs) && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
+		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	}
 	return ""
 }

@@ -32,7 +32,7 @@ import (
 
 // epochData holds the initial data of a new cluster.
 type epochData struct {
-	record   folder.Record // its ArchiveOwner must match the archive in the data directory or staging directory
+	record   folder.Record // the node record; its ArchiveOwner field must match the archive in the data directory or staging directory
 	state    *fsm.State
 	pending  cluster.Sequel // changes that bring the archive up to date with the state
 	hostKeys cluster.HostKeys

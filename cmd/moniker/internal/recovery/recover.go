@@ -181,7 +181,7 @@ func formatRecoveryPreview(r folder.Record, stored cluster.Remains, archived int
 	return out.String()
 }
 
-// lastMessage returns the author, the room and the time of the newest message in a room.
+// lastMessage returns the author, the room and the time of the newest message across all rooms.
 func lastMessage(s *fsm.State) (author, place string, at time.Time) {
 	var newest id.Event
 	for _, room := range s.Rooms().Rooms() {

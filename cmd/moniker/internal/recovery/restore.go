@@ -100,7 +100,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	if err := folder.CheckEmpty(c.Dir); err != nil {
 		return err
 	}
-	r.ArchiveOwner = "restored/" + rand.Text() // the cluster has no id yet
+	r.ArchiveOwner = "restored/" + rand.Text() // use a random owner, because the new cluster has no ID yet
 	target := &archiveRestorer{dir: c.Dir, record: r}
 	defer target.close()
 	b, err := readBackup(ctx, from, s, target.addBatch)
@@ -112,7 +112,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	}
 	warning := lossWarning(ctx, b)
 	var cleared retentionCommands
-	if err := beginEpoch(ctx, target.folder, epochData{
+	if err := beginEpoch(ctx, target.dataDir, epochData{
 		record: r, state: b.State, pending: cluster.SequelOf(b.State), hostKeys: hostKeysFromHeader(b.Header), staging: target.staging, cleared: &cleared,
 		command: lineage.RestoreAuditText(b),
 	}, s.Err); err != nil {
@@ -131,9 +131,9 @@ type archiveRestorer struct {
 	dir    string
 	record folder.Record
 
-	buffered        archival.Batch
-	folder, staging *folder.Folder // nil until the first write
-	db              *archive.DB
+	buffered         archival.Batch
+	dataDir, staging *folder.Folder // the data directory and its staging subdirectory; nil until the first write
+	db               *archive.DB
 }
 
 func (r *archiveRestorer) addBatch(b archival.Batch) error {
@@ -160,13 +160,13 @@ func (r *archiveRestorer) open() (err error) {
 	if r.db != nil {
 		return nil
 	}
-	if r.folder, err = folder.Open(r.dir, folder.Node); err != nil {
+	if r.dataDir, err = folder.Open(r.dir, folder.Node); err != nil {
 		return err
 	}
-	if err := folder.CheckEmpty(r.dir); err != nil { // a node may have run there while the backup was read
+	if err := folder.CheckEmpty(r.dir); err != nil { // check again, because a node may have used the directory while the backup was read
 		return err
 	}
-	if r.staging, err = r.folder.Replacement(); err != nil {
+	if r.staging, err = r.dataDir.Replacement(); err != nil {
 		return err
 	}
 	r.db, err = OpenArchive(r.staging, r.record, hclog.NewNullLogger())
@@ -212,8 +212,8 @@ func (r *archiveRestorer) close() {
 	if r.staging != nil {
 		os.RemoveAll(r.staging.Dir())
 	}
-	if r.folder != nil {
-		r.folder.Close()
+	if r.dataDir != nil {
+		r.dataDir.Close()
 	}
 }
 

@@ -112,7 +112,7 @@ func (d *Dialer) storeBanner(text string) error {
 	return nil
 }
 
-// hostByName returns the host for a name from Nodes.Names or Learned, or nil if there is none.
+// hostByName returns the host for a name returned by Nodes.Names or Dialer.Learned, or nil if there is none.
 func (d *Dialer) hostByName(name string) *host {
 	d.mu.Lock()
 	defer d.mu.Unlock()

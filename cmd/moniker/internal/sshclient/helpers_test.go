@@ -109,7 +109,7 @@ type fakeNode struct {
 	key           string   // name of the test key that is the node's host key
 	announce      [][]byte // host keys that the node announces
 	proofKey      string   // name of the test key that signs host key proofs
-	peers         []string // node addresses to report; if nil, the request is rejected as in release 0.2.0
+	peers         []string // node addresses to report; if nil, the node list request is rejected, as in release 0.2.0
 	rejectsLogins bool     // if set, every login is rejected
 
 	address, port string

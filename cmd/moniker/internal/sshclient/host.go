@@ -38,7 +38,7 @@ type host struct {
 	globalFiles []string // the system-wide known_hosts files
 
 	ignoredConfig string    // the path of the user's ssh_config if it is ignored because OpenSSH is not installed
-	referrer      *referrer // nil unless this host was learned from another node
+	referrer      *referrer // the node that reported this host's address; nil for a host given on the command line
 }
 
 // config is the parsed output of ssh -G. It maps each lower-case option name to its values.

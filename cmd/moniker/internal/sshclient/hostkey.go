@@ -55,8 +55,8 @@ func (k *hostKeyVerifier) verify(h *host, remote netip.Addr, key ssh.PublicKey) 
 	if err := k.checkHostIP(h, remote, withoutPort, key); err != nil {
 		return err
 	}
-	vouched := found.status == keyKnown || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.isKnownKey(key) })
-	if err := k.checkOtherHosts(h, key, found.status == keyKnown, vouched); err != nil || vouched {
+	knownForAnyHost := found.status == keyKnown || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.isKnownKey(key) })
+	if err := k.checkOtherHosts(h, key, found.status == keyKnown, knownForAnyHost); err != nil || knownForAnyHost {
 		return err
 	}
 	return k.acceptUnknownKey(key, func() error { return k.approveAndRecordKey(h, key) })
@@ -65,14 +65,14 @@ func (k *hostKeyVerifier) verify(h *host, remote netip.Addr, key ssh.PublicKey) 
 // checkOtherHosts returns an error if key is revoked for another command-line host or differs from that host's known
 // key, because all nodes share one key. It only warns if known_hosts lists the key for h itself, or if one host has a
 // different key but the presented key is known for a third host.
-func (k *hostKeyVerifier) checkOtherHosts(h *host, key ssh.PublicKey, listed, vouched bool) error {
+func (k *hostKeyVerifier) checkOtherHosts(h *host, key ssh.PublicKey, listed, knownForAnyHost bool) error {
 	for _, o := range k.hosts {
 		if o == h {
 			continue
 		}
 		found, _, err := o.findKey(key)
 		err = cmp.Or(o.checkRevoked(key), err)
-		warnOnly := err == nil && ((vouched && found.status == keyChanged) || (h.config.isOff("stricthostkeychecking") && o.config.isOff("stricthostkeychecking")))
+		warnOnly := err == nil && ((knownForAnyHost && found.status == keyChanged) || (h.config.isOff("stricthostkeychecking") && o.config.isOff("stricthostkeychecking")))
 		err = cmp.Or(err, found.conflictError(key))
 		switch {
 		case err == nil:

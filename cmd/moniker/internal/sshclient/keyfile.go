@@ -25,8 +25,8 @@ var errPassphrase error = lang.New("wrong passphrase")
 type keyFile struct {
 	path           string
 	public         ssh.PublicKey // nil if the public key is unknown
-	unusableErr    error         // set if OpenSSH would not sign with the file either
-	unsupportedErr error         // set if OpenSSH can sign with the file but this package cannot
+	unusableErr    error         // why the file cannot be used for signing, if OpenSSH could not use it either
+	unsupportedErr error         // why this package cannot sign with the file although OpenSSH can
 	prompter       *prompter
 
 	mu         sync.Mutex // held during the passphrase prompt

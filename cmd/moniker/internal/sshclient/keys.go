@@ -41,7 +41,7 @@ type login struct {
 type identity struct {
 	public ssh.PublicKey
 	signer ssh.Signer // nil if no private key is available
-	file   *keyFile   // nil unless it comes from a key file
+	file   *keyFile   // the key file that the identity comes from, or nil
 }
 
 func (k *keyring) loadFile(path string) *keyFile {

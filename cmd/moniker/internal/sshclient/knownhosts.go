@@ -45,7 +45,7 @@ type lookupResult struct {
 	status           keyStatus
 	location         string // FILE:LINE
 	inUserFile       bool   // the line is in one of the user's files and has no wildcard
-	hasMultipleNames bool   // the line has several names
+	hasMultipleNames bool   // the line lists several host names
 }
 
 // searchKnownHosts looks up key under the given name in the host's known_hosts files. If reason is not empty, it also

@@ -111,8 +111,8 @@ func (r *referrer) isAllowedIP(ip netip.Addr) bool {
 	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
 }
 
-// checkDialAddress is a net.Dialer.Control function that rejects a resolved address if a learned node may not have
-// it.
+// checkDialAddress is a net.Dialer.Control function that rejects resolved IP addresses that are not allowed for a
+// learned node.
 func (r *referrer) checkDialAddress(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !r.isAllowedIP(to.Addr()) {
 		return lang.New("is no address of a node")

@@ -22,7 +22,7 @@ func TestRecordingNextHostKeyRequiresProofAndKnownOldKey(t *testing.T) {
 	}
 }
 
-func TestNextHostKeySkipsNonNodesOnSharedKnownHostsLine(t *testing.T) {
+func TestNextHostKeyIsNotRecordedForHostsOutsideCluster(t *testing.T) {
 	dir, old, next := t.TempDir(), " "+formatKey(testPublicKey("host"))+"\n", " "+formatKey(testPublicKey("next"))+"\n"
 	n := fakeNode{
 		key: "host", proofKey: "next", announce: [][]byte{testPublicKey("next").Marshal()}, peers: []string{"chat2:22", "chat3:22", "unlisted:22"},

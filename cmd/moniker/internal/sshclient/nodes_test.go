@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestParseNodeList(t *testing.T) {
+func TestParseNodeListAcceptsSSHSyntaxAndRejectsInvalidLists(t *testing.T) {
 	for _, c := range []struct {
 		list string
 		o    Options

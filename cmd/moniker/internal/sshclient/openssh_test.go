@@ -45,7 +45,7 @@ type compatCase struct {
 	files       map[string]string // additional files, by name
 	script      string            // shell script to run in DIR after the files are written
 	answer      string            // answer to the first prompt; "" means yes
-	rotate      bool              // the node announces a key of an unknown type, and NEXT
+	rotate      bool              // if set, the node announces the next host key and a key of an unknown type
 	want        string            // expected substring of the outcome
 	wantMessage string            // expected substring of this package's error or warning
 }
@@ -276,7 +276,7 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 				"KEY", formatKey(testPublicKey("host")), "NEXT", formatKey(testPublicKey("next")), "OTHER", formatKey(testPublicKey("other")), "ECDSA", formatKey(otherType),
 			}}
 			theirs, log := f.runOpenSSH(t, askpass)
-			ours, messages := f.runOurs(t)
+			ours, messages := f.runDialer(t)
 			if ours != theirs {
 				t.Errorf("ssh: %s\n%s\nours: %s\n%s", theirs, log, ours, messages)
 			}
@@ -369,7 +369,7 @@ func (f *fixture) runOpenSSH(t *testing.T, askpass string) (outcome, log string)
 	return f.describeOutcome(t, fileExists(questions), login, before), r.Err
 }
 
-func (f *fixture) runOurs(t *testing.T) (outcome, messages string) {
+func (f *fixture) runDialer(t *testing.T) (outcome, messages string) {
 	config, before := f.prepare(t)
 	u, login := &fakePrompter{answers: []string{cmp.Or(f.answer, "yes")}}, ""
 	nodes, err := Resolve("chat", Options{Config: config})

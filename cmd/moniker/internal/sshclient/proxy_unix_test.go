@@ -37,7 +37,7 @@ func relayProxyCommand(t *testing.T, n *fakeNode) string {
 	return "ProxyCommand bash -c 'exec 3<>/dev/tcp/127.0.0.1/" + n.port + " 2>&-; cat <&3 & trap \"kill $!\" EXIT; cat >&3'"
 }
 
-func TestProxyJumpArguments(t *testing.T) {
+func TestProxyJumpIsConvertedToSSHArguments(t *testing.T) {
 	for options, want := range map[string]string{
 		"ProxyJump gate":                      "-- gate",
 		"ProxyJump 10.0.0.1":                  "-- 10.0.0.1",
@@ -96,7 +96,7 @@ func TestProxyReachesHostsThatDoNotResolveLocally(t *testing.T) {
 	}
 }
 
-func TestLocalhostExemptionDoesNotApplyThroughProxy(t *testing.T) {
+func TestLocalhostHostKeyIsVerifiedWhenDialedThroughProxy(t *testing.T) {
 	n := fakeNode{key: "host"}.start(t)
 	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, relayProxyCommand(t, n), "NoHostAuthenticationForLocalhost yes", "StrictHostKeyChecking yes")
 	if _, err := dialAndClose(t, d, n.address, n); !isRefusal(err) {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	startBurst    = 6 // below the default MaxStartups of sshd
+	startBurst    = 6 // max number of proxy starts in a burst; below sshd's default MaxStartups
 	startInterval = 2 * time.Second
 	minBackoff    = 15 * time.Second // initial delay after a failed bastion login; doubles with each failure
 	maxBackoff    = 10 * time.Minute

@@ -19,7 +19,7 @@ import (
 type account struct {
 	identity id.Identity
 	name     lease.Nick
-	keys     []pubkey.NamedKey // each Print is the fingerprint under which the cluster stores the key
+	keys     []pubkey.NamedKey // the user's keys from the file, with the fingerprints under which the cluster stores them
 }
 
 // findAccounts resolves each user to an account and validates it. It returns an error if two nicknames resolve to the

@@ -49,9 +49,9 @@ func (p Plan) Changes() []Change { return slices.Concat(p.Names, p.Additions, p.
 
 // Caller is the operator who runs the command.
 type Caller struct {
-	Who id.Identity    // empty if the command came through the node's local socket
-	Key id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes bool           // the --yes flag: readmit revoked keys, and remove operators who were never in the team
+	Identity id.Identity    // the operator's identity; empty if the command came through the node's local socket
+	Key      id.Fingerprint // the key that the operator logged in with; empty for the local socket
+	Yes      bool           // the --yes flag: readmit revoked keys, and remove operators who were never in the team
 }
 
 // NewPlan computes the changes that sync the cluster to the users of a team file. Any error is a *cli.Error. Key
@@ -86,8 +86,9 @@ type planner struct {
 	planned map[id.Identity]bool // users who are in the file or are leaving the team
 }
 
-// keysToAdmit returns the account's keys without the revoked ones, unless --yes is set or no key would remain. A
-// skipped key only causes a warning. If it required confirmation, any user could block every sync with /key remove.
+// keysToAdmit returns the account's keys that belong on the allowlist. It skips revoked keys, unless --yes is set or
+// no key would remain. A skipped key only causes a warning, because a required confirmation would let any user block
+// every sync with /key remove.
 func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 	var warnings []string
 	for _, k := range a.keys {
@@ -117,17 +118,17 @@ func (p *planner) addName(a account) {
 	if old, renamed := p.state.TeamName(a.identity); renamed {
 		change.Kind, change.Note = Renamed, "was "+old.Display
 	}
-	p.Names = append(p.Names, change.withCommands(fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Who}))
+	p.Names = append(p.Names, change.withCommands(fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Identity}))
 }
 
 func (p *planner) addKeys(a account) {
 	for _, k := range a.keys {
 		p.inFile[k.Print] = true
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}
-		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Who}
+		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
-			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Who}, allow))
+			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}, allow))
 			if p.state.IsOperator(a.identity) {
 				p.Warnings = append(p.Warnings, fmt.Sprintf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line))
 			}
@@ -149,7 +150,7 @@ func (p *planner) revokeKeysNotInFile(a account) {
 		}
 		entry, _ := p.state.Listing(k.Print)
 		change := Change{Kind: KeyRemoved, Nick: a.name.Display, Key: k.Print, Note: entry.Note}
-		p.Removals = append(p.Removals, change.withCommands(fsm.RevokeKey{Who: a.identity, Key: k.Print, By: p.caller.Who}))
+		p.Removals = append(p.Removals, change.withCommands(fsm.RevokeKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}))
 		if k.Print == p.caller.Key {
 			p.Confirmations = append(p.Confirmations, "Your own key is not in the file, and is locked out.")
 		}
@@ -166,8 +167,8 @@ func (p *planner) removeDepartedMembers() {
 		if p.state.IsOperator(name.Owner) {
 			change.Note = "was an operator"
 		}
-		p.Removals = append(p.Removals, change.withCommands(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Who}))
-		if name.Owner == p.caller.Who {
+		p.Removals = append(p.Removals, change.withCommands(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Identity}))
+		if name.Owner == p.caller.Identity {
 			p.Confirmations = append(p.Confirmations, "Your own name is not in the file, so you are locked out and are no operator any more.")
 		}
 	}
@@ -179,7 +180,7 @@ func (p *planner) removeNonMembers() {
 		key := entry.Who.First()
 		if who, outside := p.lookupNonMember(key); outside {
 			change := Change{Kind: KeyRemoved, Nick: lastNick(p.state, who), Key: key, Note: entry.Note}
-			p.Removals = append(p.Removals, change.withCommands(fsm.DisallowKey{Key: key, By: p.caller.Who}))
+			p.Removals = append(p.Removals, change.withCommands(fsm.DisallowKey{Key: key, By: p.caller.Identity}))
 		}
 	}
 	for _, o := range p.state.Members().Operators() {
@@ -202,7 +203,7 @@ func (p *planner) lookupNonMember(key id.Fingerprint) (id.Identity, bool) {
 func (p *planner) enableAllowlist() {
 	if p.state.Settings().Get(setting.Allowlist) == 0 {
 		change := Change{Kind: AllowlistOn, Note: "other sessions end"}
-		p.Removals = append(p.Removals, change.withCommands(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Who}))
+		p.Removals = append(p.Removals, change.withCommands(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Identity}))
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 
 const (
 	maxBody        = 4 << 20          // max body size, enough for a group of several thousand alerts
-	smallBody      = 64 << 10         // smaller bodies need no slot, because a connection uses about this much memory anyway
+	smallBody      = 64 << 10         // smaller bodies bypass the semaphore, because a connection uses about this much memory anyway
 	maxLargeBodies = 8                // max number of large bodies in memory at once
-	readTimeout    = 10 * time.Second // applies to the entire request, and restarts when a large body gets a slot
+	readTimeout    = 10 * time.Second // time allowed to read a request; restarts when a large body acquires the semaphore
 
 	charsetWarning = "\n[Some letters may be wrong. The sender should use UTF-8, or name its charset in Content-Type.]"
 )

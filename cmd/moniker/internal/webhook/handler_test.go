@@ -201,7 +201,7 @@ func TestRefusedRequestsAreLogged(t *testing.T) {
 	})
 }
 
-func TestUnreadResponseDoesNotBlockShutdown(t *testing.T) {
+func TestShutdownIsNotBlockedByUnreadHTTPResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		l, ended := make(echoServer), make(chan error, 1)
@@ -223,7 +223,7 @@ func TestUnreadResponseDoesNotBlockShutdown(t *testing.T) {
 	})
 }
 
-func TestSplitDoesNotCreateHereMention(t *testing.T) {
+func TestSplittingTextDoesNotCreateAtHereMention(t *testing.T) {
 	for n := 90; n < 105; n++ {
 		for _, part := range (limits{100, 2}).split(strings.Repeat("x", n) + "@herex") {
 			if strings.HasSuffix(part, "@here") || strings.HasPrefix(part, "@here") {

@@ -21,7 +21,7 @@ import (
 	"moniker/sshfront/charset"
 )
 
-const maxJSONValues = 200_000 // limit per post, because each decoded value can use several hundred bytes
+const maxJSONValues = 200_000 // max number of JSON values per post, because each decoded value can use several hundred bytes
 
 var (
 	errNoPayload = errors.New(`the body must be a JSON object such as {"text":"hello"}, or a form with one as payload`)

@@ -145,7 +145,7 @@ func delimitMention(name string) string { return mentionDelim + name + mentionDe
 func separateMentions(text string) string {
 	isLetter := func(r rune) bool { return unicode.In(r, unicode.L, unicode.N) || r == rune(hereMarker[0]) }
 	var out strings.Builder
-	inWord := false // whether out has a letter after its last space
+	inWord := false // whether the output has a letter after its last space
 	for part := range strings.SplitSeq(text, mentionDelim) {
 		first := strings.IndexFunc(part, isLetter)
 		if inWord && first >= 0 && !strings.ContainsFunc(part[:first], unicode.IsSpace) {

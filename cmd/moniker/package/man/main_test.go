@@ -30,7 +30,7 @@ func TestShippedDocsHaveNoBrokenLinks(t *testing.T) {
 	}
 }
 
-func TestRewriteLinks(t *testing.T) {
+func TestLinksAreRewrittenForPackagedDocs(t *testing.T) {
 	for text, want := range map[string]string{
 		"[a](../.github/SECURITY.md#keys)":      "[a](SECURITY.md#keys)",
 		"[a\nb](deploy.md)":                     "[a\nb](deploy.md)",
