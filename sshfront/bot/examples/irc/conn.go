@@ -76,6 +76,7 @@ func (c *ircConn) connect(ctx context.Context) error {
 		case "PING":
 			fmt.Fprintf(conn, "PONG :%s\r\n", args[len(args)-1])
 		case "001": // welcome
+			nick = args[0] // the server may have shortened it
 			fmt.Fprintf(conn, "JOIN %s\r\n", c.channel)
 		case "433": // nickname in use
 			nick += "_"
@@ -93,6 +94,10 @@ func (c *ircConn) connect(ctx context.Context) error {
 				if emote || !strings.HasPrefix(text, "\x01") { // ignore CTCP queries other than ACTION
 					c.onMessage(from, text, emote)
 				}
+			}
+		case "NICK":
+			if strings.EqualFold(from, nick) {
+				nick = args[0]
 			}
 		case "KICK":
 			if len(args) > 1 && strings.EqualFold(args[1], nick) {

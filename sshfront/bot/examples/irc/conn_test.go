@@ -20,11 +20,12 @@ func TestConnectionSurvivesRepeatedNamesAndKickOfOtherUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	const endOfNames = ":irc 366 gate #tea :End of names\r\n"
-	if _, err := io.WriteString(server, endOfNames+endOfNames+":op KICK #tea bob :bye\r\n:op KICK #tea Gate :bye\r\n"); err != nil {
+	const welcome = ":irc 001 gat :Welcome\r\n:gat!u@h NICK guest\r\n"
+	const endOfNames = ":irc 366 guest #tea :End of names\r\n"
+	if _, err := io.WriteString(server, welcome+endOfNames+endOfNames+":op KICK #tea bob :bye\r\n:op KICK #tea Guest :bye\r\nERROR :closed\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-ended; err == nil || err.Error() != "KICK #tea Gate bye" {
+	if err := <-ended; err == nil || err.Error() != "KICK #tea Guest bye" {
 		t.Errorf("the connection ended with %v, want the kick of the bot", err)
 	}
 }
