@@ -71,7 +71,7 @@ func clusterSyntaxRules() []syntaxRule {
 		}},
 		{`an operator sets (\S+) (\S+)`, func(w *storyRunner, m []string) []Proposal {
 			d, _ := setting.Define(setting.Name(m[1]))
-			//lint:ignore SA1019 package fsm may not import its replacement
+			// Parse is deprecated, but package fsm may not import its replacement.
 			v, err := setting.Parse(d.Unit, m[2])
 			if err != nil {
 				w.t.Fatal(err)

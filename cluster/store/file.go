@@ -103,7 +103,8 @@ func removeIfExists(path string) error {
 	return nil
 }
 
-// syncParentDir fsyncs the directory that contains path. It does nothing on Windows, which cannot sync directories.
+// syncParentDir fsyncs the directory that contains path, so that the file's name survives a crash. It does nothing on
+// Windows, which cannot sync directories.
 func syncParentDir(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil

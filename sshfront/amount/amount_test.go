@@ -127,7 +127,7 @@ func TestFormattedValuesRoundTrip(t *testing.T) {
 func TestDurationSyntaxIsBackwardCompatible(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		typed := rapid.StringMatching(`([0-9]{1,3}(d|h|m|s|ms|us)){1,4}`).Draw(t, "span")
-		//lint:ignore SA1019 the parser of earlier releases is the reference
+		// The deprecated parser is the reference.
 		want, _ := setting.Parse(setting.Span, typed)
 		if got, err := Span(typed); got.Microseconds() != want || err != nil {
 			t.Fatalf("%q: %v, %v, want %d us", typed, got, err, want)

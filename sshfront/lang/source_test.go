@@ -20,7 +20,7 @@ var textFields = map[string][]string{
 	"sshfront/chat":          {"Help", "HelpIfRegistering", "Usage"},
 	"sshfront/nick":          {"Format"},
 	"sshfront/pubkey":        {"What"},
-	"sshfront/internal/exec": {"does", "help"},
+	"sshfront/internal/exec": {"summary", "help"},
 }
 
 // sourcePackage holds the parsed non-test files of one package.

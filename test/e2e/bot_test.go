@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/sshfront/bot/examples/client" //lint:ignore SA1019 bots that use this package must keep working
+	"moniker/sshfront/bot/examples/client" // deprecated, but bots that use it must keep working
 	"moniker/test/rig"
 )
 

@@ -239,8 +239,8 @@ func (sy *Syncer) SetHostKeys(ctx context.Context, keys HostKeys) (missing []str
 	return sy.propagateSecrets(ctx, func(s survey.NodeStatus) bool { return s.HostKeys >= keys.Version }), nil
 }
 
-// propagateSecrets prompts the other nodes to fetch this node's secrets, until isUpToDate is true for all nodes or
-// ctx ends. It returns the names of the nodes that are still out of date.
+// propagateSecrets prompts the other nodes to fetch this node's secrets, until isUpToDate is true for all nodes that
+// are not leaving, or ctx ends. It returns the names of the nodes that are still out of date.
 func (sy *Syncer) propagateSecrets(ctx context.Context, isUpToDate func(survey.NodeStatus) bool) (missing []string) {
 	ticker := time.NewTicker(propagationPollInterval)
 	defer ticker.Stop()
