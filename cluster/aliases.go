@@ -85,7 +85,7 @@ type (
 	ArchiveReport = peer.Archive
 )
 
-// The health states. From Serving on, each is worse than the previous one.
+// The health states of a node. Serving, Waiting, ReadOnly and Lost are ordered from best to worst.
 const (
 	Starting = incarnation.Starting // the node's incarnation is not registered yet
 	Serving  = incarnation.Serving  // connected to a leader, with a valid lease
@@ -102,7 +102,8 @@ type (
 	NodeStatus = survey.NodeStatus
 	// Slow describes the disk or network latency that is slowing a cluster down.
 	Slow = survey.Slow
-	// OtherClusters describes foreign clusters that a node has seen using an address of its own cluster.
+	// OtherClusters describes the foreign clusters that this node has detected. Each of them uses an address that
+	// belongs to this node's cluster.
 	OtherClusters = survey.OtherClusters
 	// TakenAddress is the address of a member at which another cluster answers.
 	TakenAddress = survey.TakenAddress
@@ -137,8 +138,8 @@ func NewToken(role member.Role, ttl time.Duration, by id.Identity) (transport.Jo
 	return join.NewToken(role, ttl, by)
 }
 
-// Join asks the node at addr to admit this node, and follows the redirect if that node cannot. A retry with the same
-// key may reuse the token.
+// Join asks the node at addr to admit this node to the cluster. If the node at addr cannot admit nodes, Join follows
+// its redirect. A retry with the same key may reuse the token.
 func Join(ctx context.Context, network transport.Network, addr string, token transport.JoinToken, key transport.NodeKey, a Applicant) (Joined, error) {
 	return join.Join(ctx, network, addr, token, key, a)
 }

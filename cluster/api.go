@@ -20,7 +20,7 @@ func (n *Node) Ready() <-chan struct{} { return n.readiness.Ready().Done() }
 func (n *Node) Admits() <-chan struct{} { return n.readiness.AdmitsUsers().Done() }
 
 // Awaits returns the reason that the node is not yet ready or does not yet admit users. It returns "" if the node is
-// ready or only has to start serving.
+// ready, or if reaching the Serving state is the only remaining step.
 func (n *Node) Awaits() string { return n.readiness.WaitReason() }
 
 // Copies reports whether the node has joined and is still copying the cluster's data from the other nodes.

@@ -27,7 +27,7 @@ type Config struct {
 	Self      id.Node
 	Authority *transport.Authority // the cluster's CA with its key; nil on a node that cannot admit other nodes
 	HostKeys  HostKeys             // the SSH host keys, which a new node gets when it joins
-	Members   []id.Node            // the members listed in the join response, which a new node accepts as peers until the leader has sent it the member list
+	Members   []id.Node            // the members listed in the join response; a new node accepts them as peers until it has replicated the member list
 	// KeepHostKeys persists new host keys, so that they survive a restart. It may be nil.
 	KeepHostKeys func(HostKeys) error
 	// KeepCA atomically persists new certificates and the key of their CA. authority is nil if this node must not

@@ -33,7 +33,7 @@ type Counts struct {
 	ClockAhead     int64 // milliseconds by which this node's wall clock is ahead of the other nodes' clocks; zero if unknown
 	TakenAddresses int64 // addresses of members at which another cluster answers
 
-	ErasedTextSince   int64 // Unix time in seconds since which this node's files may still contain erased text; zero if they contain none
+	ErasedTextSince   int64 // Unix time in seconds at which this node's files began to hold erased text that may still be there; zero if they hold none
 	ErasedTextOverdue int64 // 1 while erased text has remained on disk for longer than erase.within, else 0
 
 	DiskReserve     int64 // bytes of disk space that new messages may not use; zero if unknown

@@ -15,7 +15,7 @@
 //   - Applying an entry does no I/O and never waits for a reader.
 //   - Each node decides locally whether it may act for its users (see Health), using a clock that keeps counting
 //     during system sleep. It wakes the users' seats when its health changes.
-//   - A removed node serves no users, and the others keep a majority without it.
+//   - A removed node serves no users, and the remaining nodes can still form a majority.
 //   - Commands are accepted as long as a majority of the voters is up and connected, whatever the other nodes do. A
 //     node whose raft configuration is stale does not lead.
 //   - A node stops if it cannot trust its store or if its state differs from the majority's. Run returns the reason.
@@ -28,9 +28,9 @@
 //
 // # Components
 //
-// Node (node.go) wires the internal packages together, and api.go holds its methods. Each package documents its
-// invariants and imports only packages listed above it. If a package needs one that is listed below it, Node passes
-// it a hook.
+// Node (node.go) wires the internal packages together, and api.go holds its methods. Each internal package documents
+// its invariants and imports only the packages that precede it in the list below. A package that needs a later
+// package gets a hook from Node instead.
 //
 //	base         node description, clock, logger, errors, concurrency helpers
 //	raftlog      adjusts the levels of raft's own log messages

@@ -23,8 +23,9 @@ import (
 type Remains struct {
 	State *fsm.State // the state after applying every entry in the log
 	Alone bool       // this node is the only voter, so it can continue without recovery
-	// Term and Index identify the last log entry. When two nodes are compared, the node with the higher term has all
-	// of the other's committed entries, even if its index is lower. The index breaks ties between equal terms.
+	// Term and Index identify the last log entry. They tell which of two nodes is more up to date. The node with the
+	// higher term has all of the other node's committed entries, even if its index is lower. If the terms are equal,
+	// the higher index wins.
 	Term  uint64
 	Index id.Index
 	// NeverJoined is true if the cluster began empty and certainly never had a second member.
@@ -80,8 +81,8 @@ func SequelOf(s *fsm.State) Sequel {
 	return Sequel{Entries: archival.Range{After: s.Applied(), Through: s.Applied()}}
 }
 
-// Extend appends the changes in b and extends the entry range to the last entry applied to s. This keeps the index
-// jump at the start of a new epoch from counting as a gap.
+// Extend appends the changes in b and extends the entry range to the last entry applied to s. A new epoch skips log
+// indexes, and the extended range keeps the archive from treating the skipped indexes as a gap.
 //
 // If q was returned by ReadStore, Extend also erases all messages in the skipped index range. Such messages exist if
 // the archive is newer than the log, and it is unknown who may read them. The erasure does not depend on the
@@ -165,16 +166,16 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 	for _, server := range servers {
 		remains.Alone = remains.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
 	}
-	// The state eventually forgets removed members. From then on, the only proof that no member was ever removed is
-	// that raft still has its initial configuration.
+	// The state eventually forgets removed members. A state that is old enough to have forgotten a member cannot
+	// prove that no member was removed. In that case, raft must still have its initial configuration.
 	noneForgotten := configured <= 1 || id.Duration(state.Time()) < member.KeepRemoved
 	remains.NeverJoined = state.Epoch() == 0 && state.Members().Len() <= 1 && noneForgotten
 	return remains, ctx.Err()
 }
 
 // restoreNewestSnapshot returns the state from the newest snapshot that can be restored, as raft does at startup.
-// Falling back is safe because the log reaches back to the oldest snapshot. If there is no snapshot, the state is
-// empty.
+// Falling back to an older snapshot is safe, because the log holds all entries since the oldest snapshot. If there is
+// no snapshot, the state is empty.
 func restoreNewestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error) {
 	all, err := s.Snapshots.List()
 	if err != nil {
@@ -199,9 +200,9 @@ func restoreNewestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error)
 	return fsm.New(), raft.SnapshotMeta{}, nil
 }
 
-// WriteStore creates the store of a new epoch in dir, which must not contain a store yet. The state must come from
-// fsm.State.NextEpoch, so it has a single member, which can then start from dir. WriteStore reads the store back and
-// returns an error if the state differs.
+// WriteStore creates the store of a new epoch in dir, which must not contain a store yet. s must come from
+// fsm.State.NextEpoch and therefore has a single member. That member can then start from dir. WriteStore reads the
+// store back and returns an error if the stored state differs from s.
 func WriteStore(dir string, s *fsm.State) error {
 	self := s.Members().Members()[0]
 	origin := store.Origin{Index: uint64(s.Applied()), Term: s.Term(), Server: string(self.ID), Addr: self.Peer}

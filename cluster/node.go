@@ -301,9 +301,10 @@ func (n *Node) exitAndHandOver() {
 	_ = n.handover.TransferToAnyVoter(ctx) // if the handover fails, the other nodes fail over
 }
 
-// waitAndClose waits for the loops to return and then closes the resources that they use. Raft must stop after the
-// loops that wait for its futures, because Shutdown never completes a future whose entry is committed but not yet
-// applied. The loops do not hang, because a leader steps down when the port closes, which completes all futures.
+// waitAndClose waits for the background loops to return and then closes the resources that they use. Raft must stop
+// last, because a loop may be waiting for a raft future, and Shutdown never completes a future whose entry is
+// committed but not yet applied. The loops cannot hang while raft runs. A leader steps down when the port closes, and
+// stepping down completes all futures.
 func (n *Node) waitAndClose(loops *sync.WaitGroup) error {
 	loops.Wait()
 	err := n.trans.Shutdown(n.view.Raft())
@@ -314,13 +315,13 @@ func (n *Node) waitAndClose(loops *sync.WaitGroup) error {
 // The methods below forward events from one component to the others. onCommitted, onApplied and onRestored run on the
 // goroutine that applies entries, so they must not wait for another goroutine. Only onRestored reads the disk.
 
-// onCommitted is called after each batch of entries.
+// onCommitted is called after each batch of committed log entries.
 func (n *Node) onCommitted(entries []*raft.Log) {
 	n.trans.OnCommitted()
 	n.configuration.OnApplied(entries)
 }
 
-// onApplied is called after each entry with commands.
+// onApplied is called after the node has applied a log entry that contains commands.
 func (n *Node) onApplied(out fsm.Outcome) {
 	n.renewer.OnApplied(out)
 	for _, e := range out.Events {

@@ -151,7 +151,7 @@ func (g *logGenerator) randomAccessCommand() Command {
 // Each random log starts below level 4. The upgrade must not change the allowlist or the set of keys that can log in.
 // After the upgrade, the model and the observer check every command. Only allowlisted keys and operators' keys may
 // log in.
-func TestAccessMatchesModelAfterUpgrade(t *testing.T) {
+func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	logs := uint64(30)

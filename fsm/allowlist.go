@@ -36,7 +36,7 @@ func (s *State) ListedKeys() (all []ban.Allowance) {
 	}
 	for _, a := range s.bans.Allowances() {
 		if owner, _ := s.keys.Who(a.Who.First()); owner != a.Who {
-			continue // the key was added to another user, so the entry has no effect
+			continue // the key now belongs to another user, so this allowlist entry has no effect
 		}
 		for _, k := range s.keys.Of(a.Who) {
 			a.Who = k.Print.Own()
@@ -89,7 +89,7 @@ type Allow struct {
 // Kind implements Command.
 func (Allow) Kind() Kind { return KindAllow }
 
-func (c Allow) codeFields(x *wire.Coder) Command {
+func (c Allow) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	wire.String(x, &c.Note, maxShortString)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -124,9 +124,9 @@ func (c Allow) run(t *tx) Answer {
 	return okWithEvent(t.bans.Allow(t.Turn, entry))
 }
 
-// allowlistAddedKey adds a user's new key to the allowlist if another of their keys is listed. It ignores
-// limit.allowed, because a full list must not prevent the replacement of a lost key. Entries over that limit count
-// towards PeopleBytes.
+// allowlistAddedKey adds a user's new key to the allowlist if another of their keys is listed. It ignores the
+// limit.allowed setting, because a full allowlist must not prevent the user from replacing a lost key. Entries over
+// that limit count towards PeopleBytes.
 func (t *tx) allowlistAddedKey(who id.Identity, key id.Fingerprint, by id.Identity) {
 	if t.hasPerKeyAllowlist() && !t.isAllowlisted(key) && len(t.ListedKeysOf(who)) > 0 {
 		t.bans.AllowKey(t.Turn, ban.Allowance{Who: key.Own(), By: by}, who)
@@ -140,7 +140,7 @@ type Disallow struct{ Identity, By id.Identity }
 // Kind implements Command.
 func (Disallow) Kind() Kind { return KindDisallow }
 
-func (c Disallow) codeFields(x *wire.Coder) Command {
+func (c Disallow) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -168,8 +168,8 @@ func (t *tx) disallowUserKeys(who, by id.Identity) Answer {
 	return a
 }
 
-// removeFromAllowlist removes the allowlist entry of a key. It also cancels the owner's pending code for adding a
-// key, because the code may have been created with a stolen key.
+// removeFromAllowlist removes the allowlist entry of a key. It also cancels the owner's pending one-time code for
+// adding another key. The removed key may have been stolen, and the thief may have created the code.
 func (t *tx) removeFromAllowlist(key id.Fingerprint, owner, by id.Identity) id.Event {
 	t.keys.Close(t.Turn, owner)
 	return t.bans.DisallowKey(t.Turn, key, owner, by)
@@ -185,7 +185,7 @@ type DisallowKey struct {
 // Kind implements Command.
 func (DisallowKey) Kind() Kind { return KindDisallowKey }
 
-func (c DisallowKey) codeFields(x *wire.Coder) Command {
+func (c DisallowKey) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c

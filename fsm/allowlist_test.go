@@ -71,7 +71,7 @@ func (st *harness) wantAllowedKeys(want ...id.Fingerprint) {
 	}
 }
 
-func TestAllowCommandAdmitsOnlyNamedKeySinceLevel4(t *testing.T) {
+func TestAllowCommandAdmitsSingleKeyAtLevel4(t *testing.T) {
 	for level, want := range map[uint64][]id.Fingerprint{3: {alice.First(), phone}, 4: {phone}} {
 		st, _ := newAllowlistHarness(t, level)
 		st.wantAllowedKeys(alice.First(), phone)
@@ -82,7 +82,7 @@ func TestAllowCommandAdmitsOnlyNamedKeySinceLevel4(t *testing.T) {
 	}
 }
 
-func TestDisallowKeyRemovesOnlyThatKey(t *testing.T) {
+func TestDisallowKeyCommandRemovesOneKeyFromAllowlist(t *testing.T) {
 	st, _ := newAllowlistHarness(t, 4)
 	st.mustApply(upgradedIncA, DisallowKey{phone, bob})
 	st.wantEvents(turn.NotAllowed)
@@ -124,8 +124,8 @@ func TestFullAllowlistAcceptsNewKeyOfListedUser(t *testing.T) {
 	st.wantAllowedKeys(alice.First(), phone, tablet)
 }
 
-// When a user is evicted, their keys stay on the allowlist and can each add more keys. The memory limit must still
-// bound the list.
+// When a user is evicted, their keys stay on the allowlist. Each of those keys can then log in and add more keys,
+// which are allowlisted too. The memory limit for user data must stop this growth.
 func TestUsersCannotGrowAllowlistWithoutBound(t *testing.T) {
 	const memory = 32 << 10
 	st := newHarnessAtLevel(t, 4)
@@ -136,7 +136,7 @@ func TestUsersCannotGrowAllowlistWithoutBound(t *testing.T) {
 	st.mustApply(upgradedIncA, Allow{Identity: alice})
 	for i := uint64(1); i < 1000; i++ {
 		s, who := sessionID(upgradedIncA, i), key(i).Own()
-		if i%12 == 0 { // alice has been evicted by other users since her last login
+		if i%12 == 0 { // since alice's last login, other users' logins have caused her eviction
 			who = alice
 		}
 		token := st.applyCommand(upgradedIncA, Attach{Session: s, Identity: who, Nick: nick("x")}).Token

@@ -26,9 +26,9 @@ const (
 	TooLong           // a text is over its limit (Refusal.Limit)
 	NotInRoom         // the identity is not in the room
 	NoSuchName        // the nickname has no owner
-	NoSuchNode        // there is no such member
+	NoSuchNode        // the node is not a member of the cluster
 	NoSuchToken       // the join token is unknown, used, or has expired
-	NotThere          // there is nothing to remove
+	NotThere          // the item that the command refers to does not exist
 	Exists            // a conflicting record already exists
 	BadValue          // the setting cannot have this value (Refusal.Why)
 	LastVoter         // the cluster would be left without a voter
@@ -104,7 +104,7 @@ func (c Code) String() string {
 type Refusal struct {
 	Rival lease.Status // the conflicting nickname, if the code is Taken
 	Limit int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
-	Why   string       // the reason for a BadValue or a rate-limited ForgetSelf; if the code is Unwelcome, the recipient's "private" preference
+	Why   string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Why holds the recipient's direct message preference ("private").
 	Ban   ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
 	Wait  id.Duration  // the minimum time to wait, if the code is TooSoon
 	Room  string       // the room with a look-alike name, if the code is Alike and the user can see that room
@@ -112,8 +112,8 @@ type Refusal struct {
 	Setting setting.Name
 }
 
-// Answer is the result of a proposal. The command was executed by this entry only if
-// Verdict is stream.Next.
+// Answer is the result of a proposal in a log entry. If Verdict is not stream.Next, that entry did not execute the
+// proposal's command.
 type Answer struct {
 	From    id.Incarnation
 	Number  uint64

@@ -19,8 +19,9 @@ type Outcome struct {
 	Answers []Answer // one per proposal, in order
 	Events  []turn.Event
 
-	// Overtaken lists the terminal sessions whose user has read further in another session. It exists because read
-	// positions emit no event. It is not part of the hash and may contain duplicates.
+	// Overtaken lists the terminal sessions whose user advanced a read position from another session. Nodes need this
+	// list because a change of read position emits no event. The list is not part of the rolling hash and may contain
+	// duplicates.
 	Overtaken []id.Session
 
 	// Archive holds the rows and erasures that the entry adds to the archive. It is not part of the hash.
@@ -175,8 +176,8 @@ func (s *State) checkDivergence(c Check) error {
 	return nil
 }
 
-// CheckAt returns the rolling hash at an entry, if it is one of the last 1024 that were
-// applied.
+// CheckAt returns the rolling hash as it was at the given log index. Only the hashes of the last 1024 applied entries
+// are available.
 func (s *State) CheckAt(index id.Index) (c Check, ok bool) {
 	i, ok := slices.BinarySearchFunc(s.meta.hashes, index, func(c Check, index id.Index) int { return cmp.Compare(c.Index, index) })
 	if !ok {

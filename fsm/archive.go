@@ -47,9 +47,9 @@ func (t *tx) isLastEventReaction() bool {
 	return kind == turn.Reacted || kind == turn.Unreacted
 }
 
-// Erased returns the index of the newest entry that erased or replaced text, or zero if there is none. Older
-// snapshots and the log up to that index still contain the text. Each node removes it from its files within the
-// duration set by erase.within.
+// Erased returns the index of the newest log entry that erased or replaced text, or zero if there is no such entry.
+// Older snapshots and the log up to that index still contain the erased text. Each node removes the text from its
+// files within the duration of the erase.within setting.
 func (s *State) Erased() id.Index { return s.meta.erased }
 
 // markTextErased records that the log up to this entry contains text that has been removed from the state.
@@ -57,13 +57,13 @@ func (s *State) Erased() id.Index { return s.meta.erased }
 func (t *tx) markTextErased() {
 	if t.HasArchive() && t.meta.erased != t.meta.applied {
 		t.meta.erased = t.meta.applied
-		t.meta.codeErased(t.Journal.Put(table.Erased))
+		t.meta.serializeErased(t.Journal.Put(table.Erased))
 	}
 }
 
-// markErasedOnRetry handles a retried command, given the event of its first execution. If any text was erased since
-// that event, it marks this entry as containing erased text, because the retry may have written the text to the log
-// again.
+// markErasedOnRetry marks the current log entry as containing erased text if any text was erased after a retried
+// command first ran. The retry may have written the erased text to the log again. first is the event of the command's
+// first execution.
 func (t *tx) markErasedOnRetry(first id.Event) {
 	if first.Index != 0 && first.Index <= t.meta.erased {
 		t.markTextErased()
@@ -74,15 +74,15 @@ func (t *tx) markErasedOnRetry(first id.Event) {
 // just before the first event.
 func (t *tx) lastEvent() id.Event { return id.Event{Index: t.Index, Sub: uint32(len(t.Events))} }
 
-// seedArchive seeds the archives with the in-memory history. It records a low watermark wherever the limits may have
-// evicted older messages.
+// seedArchive copies the in-memory history to the archives. For each place whose older messages may have been
+// evicted, it also records a low watermark.
 func (t *tx) seedArchive(at id.Event) {
 	t.changes.Begins, t.changes.Seed = true, t.Logs()
 	if oldest, full := t.HistoryBegins(); full {
 		t.archiveErasure(archival.Erasure{Version: at, Through: oldest.ID.Previous()})
 	}
 	for _, l := range t.changes.Seed {
-		if t.HistoryCut(l.Place, id.Event{}) { // each watermark gets a distinct version, so that an archive copy can page through them
+		if t.HistoryCut(l.Place, id.Event{}) { // each watermark gets a distinct version, because a node that copies the archive pages through it by version
 			watermark := l.Messages[0].ID.Previous()
 			t.archiveErasure(archival.Erasure{Version: watermark, Place: l.Place, Through: watermark})
 		}
@@ -97,8 +97,8 @@ func (s *State) Logs() (all []archival.Log) {
 	return all
 }
 
-// KnownErasures reconstructs erasures up to the given event, for an archive that has lost them. The state can only
-// reconstruct the erasures of recently erased users and of rooms that retain no messages.
+// KnownErasures rebuilds erasure records up to the given event, for an archive that has lost its own records. Only
+// two kinds of erasure can be rebuilt: those of recently erased users, and those of rooms that retain no messages.
 func (s *State) KnownErasures(through id.Event) (all []archival.Erasure) {
 	for _, key := range s.forgotten.Keys() {
 		who := id.Identity(key)
@@ -121,9 +121,9 @@ func (s *State) Readable(who id.Identity, place string) (archival.Span, bool) {
 	return archival.Span{Place: place, After: r.Made}, room.MayRead(who, place, s.rooms.In(place, who))
 }
 
-// MayForget is a dry run of ForgetPerson. It returns the identities that would be erased, and the answer. The first
-// identity is the user's own. The rest are the former identities of keys that were added to the user, because those
-// identities may have posted messages.
+// MayForget is a dry run of ForgetPerson. It returns the identities that the command would erase, and the command's
+// answer. The user's own identity comes first. The others are the identities that the user's additional keys had
+// before they were added, because messages may have been posted under those identities.
 func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 	who, admitted := s.keys.Who(named.First())
 	switch a, newer := RefuseNewer(ForgetPerson{}, s.meta.level); {
@@ -161,13 +161,13 @@ func (s *State) ForgottenSince(who id.Identity, at id.Event) bool {
 	return e.ID.After(at)
 }
 
-// Redact returns a feed event without the details of users who have since been erased. It is for readers that lag
-// behind. It returns nil if the event is about an erased user, except for the departure events that the erasure
-// itself emitted. Callers must check the text of a message against the history separately.
+// Redact returns a feed event without the details of users who were erased after the event. Readers that lag behind
+// the feed need it. It returns nil if the event is about an erased user, unless it is a departure event that the
+// erasure itself emitted. Redact does not check message text, which callers must compare with the history.
 func (s *State) Redact(e *turn.Event) *turn.Event {
 	since := e.ID
 	switch e.Kind {
-	case turn.SettingSet, turn.MotdSet: // the state retains operators' actions after an erasure
+	case turn.SettingSet, turn.MotdSet: // the state retains an operator's actions even after the operator is erased
 		return e
 	case turn.Detached, turn.Freed, turn.RoomParted, turn.NotAllowed:
 		since = archival.End(e.ID.Index)

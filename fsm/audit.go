@@ -23,7 +23,7 @@ type BeginAct struct {
 // Kind implements Command.
 func (BeginAct) Kind() Kind { return KindBeginAct }
 
-func (c BeginAct) codeFields(x *wire.Coder) Command {
+func (c BeginAct) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Address, audit.MaxAddress)
 	wire.Uint(x, &c.UID)
@@ -52,7 +52,7 @@ type EndAct struct {
 // Kind implements Command.
 func (EndAct) Kind() Kind { return KindEndAct }
 
-func (c EndAct) codeFields(x *wire.Coder) Command {
+func (c EndAct) serializeFields(x *wire.Coder) Command {
 	c.Act.Code(x)
 	c.Result.Code(x)
 	return c

@@ -27,8 +27,8 @@ type RoomKick struct {
 // Kind implements Command.
 func (RoomKick) Kind() Kind { return KindRoomKick }
 
-func (c RoomKick) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomKick) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Reason, ban.MaxReason)
@@ -80,8 +80,8 @@ func (t *tx) queueOfflineNotice(who id.Identity, p people.PutOut) {
 	}
 }
 
-// News returns the kicks and bans to show when a user logs in. It omits notices from a room whose name has since been
-// reused, because they would appear to be about the new room.
+// News returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
+// notice's room, News omits the notice, because it would appear to be about the new room.
 func (s *State) News(who id.Identity) []people.PutOut {
 	p, _ := s.people.Get(who)
 	return slices.DeleteFunc(slices.Clone(p.News), func(n people.PutOut) bool {
@@ -109,8 +109,8 @@ type RoomBan struct {
 // Kind implements Command.
 func (RoomBan) Kind() Kind { return KindRoomBan }
 
-func (c RoomBan) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomBan) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Who, lease.MaxIdentity)
@@ -140,7 +140,7 @@ func (c RoomBan) run(t *tx) Answer {
 	switch {
 	case c.Who == by.Who || ban.Network(string(c.Who)) || (c.Room == room.Lobby && c.What == ban.Out):
 		return refuse(BadName)
-	case c.Who.Guest() && c.What == ban.Out: // the next guest with this nickname is a different identity
+	case c.Who.Guest() && c.What == ban.Out: // a ban would be useless, because a guest gets a new identity on every connection
 		return refuse(NoKey)
 	case t.isClusterOperator(c.Who):
 		return refuse(IsOperator)
@@ -161,7 +161,8 @@ func (c RoomBan) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// putBan adds or replaces a ban or mute. It refuses a new one if the place has reached the given limit.
+// putBan adds or replaces a ban or mute. It refuses an addition if the number of bans and mutes in the place has
+// reached the given limit.
 func (t *tx) putBan(b ban.Ban, duration id.Duration, limit setting.Name) (id.Event, Answer, bool) {
 	if (b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute) || duration < 0 || duration > MaxBan {
 		return id.Event{}, refuse(BadName), false
@@ -191,8 +192,8 @@ type RoomUnban struct {
 // Kind implements Command.
 func (RoomUnban) Kind() Kind { return KindRoomUnban }
 
-func (c RoomUnban) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomUnban) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Who, lease.MaxIdentity)
@@ -231,7 +232,7 @@ type Ban struct {
 // Kind implements Command.
 func (Ban) Kind() Kind { return KindBan }
 
-func (c Ban) codeFields(x *wire.Coder) Command {
+func (c Ban) serializeFields(x *wire.Coder) Command {
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Subject, ban.MaxSubject)
 	wire.Int(x, &c.For)
@@ -299,7 +300,7 @@ type Unban struct {
 // Kind implements Command.
 func (Unban) Kind() Kind { return KindUnban }
 
-func (c Unban) codeFields(x *wire.Coder) Command {
+func (c Unban) serializeFields(x *wire.Coder) Command {
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Subject, ban.MaxSubject)
 	wire.String(x, &c.By, lease.MaxIdentity)

@@ -89,8 +89,8 @@ func BenchmarkOwnerLogAdd(b *testing.B) {
 	}
 }
 
-// BenchmarkOwnerLogOfOneBusyName measures adding changes for a single nickname whose ownership changes constantly.
-// This includes the occasional pause in which the log drops all stale positions.
+// BenchmarkOwnerLogOfOneBusyName measures appends to the ownership log for a single nickname whose owner changes
+// constantly. The time includes the occasional compaction, in which the log drops its references to evicted entries.
 func BenchmarkOwnerLogOfOneBusyName(b *testing.B) {
 	for _, others := range []int{20_000, 200_000, 1_000_000} {
 		b.Run(fmt.Sprint(others), func(b *testing.B) {

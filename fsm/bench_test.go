@@ -130,8 +130,8 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 func BenchmarkApplyPost(b *testing.B)         { benchmarkPost(b, false) }
 func BenchmarkApplyPostWithLine(b *testing.B) { benchmarkPost(b, true) }
 
-// BenchmarkApplyPostAfterImage measures the first entry after an Image is created, which must copy every shard that
-// it modifies.
+// BenchmarkApplyPostAfterImage measures applying the first log entry after an Image is created. That entry is slower,
+// because it must copy every copy-on-write shard that it modifies.
 func BenchmarkApplyPostAfterImage(b *testing.B) {
 	st := newPopulatedHarness(b, benchUsers)
 	for n := 0; b.Loop(); n++ {
@@ -186,8 +186,8 @@ func BenchmarkDue(b *testing.B) {
 	}
 }
 
-// BenchmarkTickEndsANode measures the Tick that expires the lease of a node with half of all users and starts
-// removing its sessions.
+// BenchmarkTickEndsANode measures the Tick that expires a node's lease and starts removing the node's sessions. Half
+// of all users are connected to that node.
 func BenchmarkTickEndsANode(b *testing.B) {
 	data := newPopulatedHarness(b, benchUsers).s.Image().Encode()
 	for b.Loop() {

@@ -12,10 +12,10 @@ import (
 	"unicode/utf8"
 )
 
-// SetBot marks the session's identity as a bot and replaces the slash commands that it offers, or removes the mark.
-// It cannot remove a mark that an operator has set. The commands are withdrawn once the bot has no nickname that is
-// held or in its grace period. The proposer must check that the texts are printable and that no command has the name
-// of a built-in command.
+// SetBot marks the session's identity as a bot and replaces the bot's slash commands. If Bot is false, it removes the
+// mark, unless an operator set the mark. The slash commands are withdrawn once none of the bot's nicknames is held or
+// in its grace period. The proposer must check that the texts are printable and that no slash command has the name of
+// a built-in command.
 type SetBot struct {
 	Session  id.Session
 	Token    id.Token
@@ -26,8 +26,8 @@ type SetBot struct {
 // Kind implements Command.
 func (SetBot) Kind() Kind { return KindSetBot }
 
-func (c SetBot) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetBot) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Bot)
 	wire.List(x, &c.Commands, bot.MaxCommands, func(x *wire.Coder, o *bot.Command) { o.Code(x) })
 	return c
@@ -72,8 +72,8 @@ func (c SetBot) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// MarkBot marks an identity as a bot on behalf of an operator, or removes the mark with all
-// commands that the bot offers.
+// MarkBot marks an identity as a bot on behalf of an operator. If Bot is false, it removes the mark and all of the
+// bot's slash commands.
 type MarkBot struct {
 	Who id.Identity
 	Bot bool
@@ -83,7 +83,7 @@ type MarkBot struct {
 // Kind implements Command.
 func (MarkBot) Kind() Kind { return KindMarkBot }
 
-func (c MarkBot) codeFields(x *wire.Coder) Command {
+func (c MarkBot) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	x.Bool(&c.Bot)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -128,8 +128,8 @@ type CallBot struct {
 // Kind implements Command.
 func (CallBot) Kind() Kind { return KindCallBot }
 
-func (c CallBot) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c CallBot) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	wire.String(x, &c.Bot, lease.MaxIdentity)
 	wire.String(x, &c.Name, bot.MaxName)

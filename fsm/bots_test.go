@@ -28,7 +28,7 @@ func newBotHarness(t *testing.T) (st *harness, a, b id.Session, tokenA, tokenB i
 	return st, a, b, tokenA, tokenB
 }
 
-func TestCallBotReachesBotThatOffersCommand(t *testing.T) {
+func TestSlashCommandIsDeliveredToBotThatOffersIt(t *testing.T) {
 	st, a, _, token, _ := newBotHarness(t)
 	inc := incA + 200
 	st.mustApply(inc, CallBot{a, token, room.Lobby, bob, "remind", "5m tea"})

@@ -19,9 +19,9 @@ import (
 //     isUserDataFull.
 //   - Small tables, which have limits of their own.
 
-// maxEvictedRows is the maximum number of rows that one command evicts after a limit was lowered or the feature level
-// raised. Later commands and Ticks evict the rest. Evicting this many of the smallest messages frees enough space for
-// the largest message.
+// maxEvictedRows is the maximum number of rows that one command evicts. Lowering a limit or raising the feature level
+// can leave more excess rows, which later commands and Ticks evict. The value is large enough that evicting only
+// minimum-size messages frees space for a maximum-size message.
 const maxEvictedRows = 256
 
 // maxEvictedUsers is the maximum number of users that are evicted at once. It is small because each user may be in
@@ -67,8 +67,9 @@ func (s *State) ownerLogLimits() boundedlog.Limits {
 	}
 }
 
-// learnedHostKeysLimit returns the share of limit.all.people.bytes that the records of LearnHostKey may use. They
-// need their own limit, because evicting users does not remove the record of a key that never had a session.
+// learnedHostKeysLimit returns how many bytes of limit.all.people.bytes the records created by LearnHostKey may use.
+// These records need their own limit. A client key that never had a session belongs to no stored user, so evicting
+// users would never remove its record.
 func (s *State) learnedHostKeysLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
 
 // PeopleBytes returns the approximate memory size of all user data.
@@ -86,8 +87,8 @@ func (s *State) excessAllowlistBytes() int {
 	return max(0, s.bans.AllowedLen()-int(s.setting.Get(setting.LimitAllowed))) * ban.AllowanceCost
 }
 
-// raiseUserDataLimit raises limit.all.people.bytes if the existing user data leaves less than a quarter of it free.
-// This ensures that the upgrade that introduces the limit locks no user out.
+// raiseUserDataLimit raises limit.all.people.bytes if existing user data occupies more than three quarters of that
+// limit. Otherwise the upgrade that introduces the limit could lock users out.
 func (t *tx) raiseUserDataLimit(by id.Identity) {
 	if limit := int64(t.PeopleBytes()) / 3 * 4; limit > t.setting.Get(setting.LimitPeopleBytes) {
 		t.setting.Set(t.Turn, setting.Row{Name: setting.LimitPeopleBytes, Value: limit, By: by, Wall: t.Wall})
@@ -99,8 +100,9 @@ func (s *State) isUserDataFull() bool {
 	return s.meta.level >= 2 && s.PeopleBytes() >= int(s.setting.Get(setting.LimitPeopleBytes))
 }
 
-// isTooFullForNewNick reports whether the user data limit prevents an identity that already owns a nickname from
-// claiming a free one. This includes renames, because the new nickname may be longer than the old one.
+// isTooFullForNewNick reports whether the user data limit forbids the claim of a free nickname by an identity that
+// already owns a nickname. The limit also applies to renames, because the new nickname may be longer than the old
+// one.
 func (s *State) isTooFullForNewNick(who id.Identity, n lease.Nick) bool {
 	return s.isUserDataFull() && len(s.lease.Owned(who)) > 0 && s.lease.Name(n.Key).State == lease.Free
 }

@@ -257,8 +257,8 @@ func fillStrategies() map[string]func(*stateFiller) {
 	}
 }
 
-// fillHistory posts short messages in as many conversations as possible, and then posts long messages. Both are
-// allowed when user data is at its limit.
+// fillHistory posts short messages in as many conversations as possible, and then posts long messages. Posting is
+// allowed even when user data is at its limit.
 func (f *stateFiller) fillHistory() {
 	for n := range 3 * 100_000 / f.scale {
 		i := n % f.users
@@ -530,7 +530,8 @@ func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
 	st.attach(sessionID(inc, 98), who(n), nick("newcomer"))
 }
 
-// Expired codes count towards limit.all.keys, so they must be removed even if no new code is created.
+// Expired one-time codes for adding a key count towards limit.all.keys. Tick must therefore remove them, even if no
+// user creates a new code.
 func TestTickRemovesExpiredKeyCodes(t *testing.T) {
 	st, inc := newHarnessAtNewestLevel(t), incA+200
 	token := st.attach(sessionID(inc, 1), alice, nick("alice")).Token

@@ -463,8 +463,8 @@ func TestDecoderEnforcesCommandFieldLimits(t *testing.T) {
 	}
 }
 
-// Leaders reject commands larger than MaxCommand. If a Renew were rejected for its size, the node would lose its
-// lease.
+// A command with MaxReads read positions must fit in MaxCommand bytes, because leaders reject larger commands. If a
+// Renew were rejected for its size, the node would lose its lease.
 func TestMaxReadPositionsFitInOneCommand(t *testing.T) {
 	reads := make([]Position, MaxReads)
 	for i := range reads {
@@ -477,7 +477,7 @@ func TestMaxReadPositionsFitInOneCommand(t *testing.T) {
 	}
 }
 
-func TestCommandWithOversizedFieldIsNotReadable(t *testing.T) {
+func TestReadableReturnsFalseForOversizedCommandField(t *testing.T) {
 	note := func(n int) Command { return AddOperator{Identity: alice, Note: strings.Repeat("x", n)} }
 	if !Readable(note(MaxNote)) || Readable(note(MaxNote+1)) {
 		t.Error("a note is readable beyond its bound, or not up to it")

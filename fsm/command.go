@@ -206,9 +206,9 @@ func (k Kind) spec() (empty Command, level uint64) {
 // Command is an operation in the log that changes the state.
 type Command interface {
 	Kind() Kind
-	// codeFields encodes or decodes every field in log order, with its size limit. It returns the command, which
+	// serializeFields encodes or decodes every field in log order, with its size limit. It returns the command, which
 	// holds the decoded values if x is decoding.
-	codeFields(x *wire.Coder) Command
+	serializeFields(x *wire.Coder) Command
 	run(*tx) Answer
 }
 
@@ -220,8 +220,8 @@ func (k Kind) Level() uint64 {
 
 // Proposal is a command with its sequence number in the stream of the proposing node. Number is zero for commands
 // that bypass streams: LeaderStart, Tick, Found, Register, Renew, Exit and RaiseLevel. These commands open or close a
-// stream, or must not queue behind one. RaiseLevel bypasses streams because an older leader may drop it as unknown,
-// which would stall a stream.
+// stream, or must not wait behind a stream's other commands. RaiseLevel bypasses streams because a leader on an older
+// release may drop it as unknown, and the missing number would stall the stream.
 type Proposal struct {
 	From    id.Incarnation
 	Number  uint64
@@ -236,7 +236,7 @@ func (k Kind) isUnsequenced() bool {
 // Encode appends the canonical form of p to dst: kind, stream, length, payload.
 func (p Proposal) Encode(dst []byte) []byte {
 	e := wire.NewEncoder(dst)
-	p.code(e.Coder(), p.Command.Kind())
+	p.serialize(e.Coder(), p.Command.Kind())
 	return e.Bytes()
 }
 
@@ -244,9 +244,9 @@ func (p Proposal) Encode(dst []byte) []byte {
 // command in the log stops every replica, even after a restart.
 func Readable(c Command) bool {
 	var e wire.Encoder
-	c.codeFields(e.Coder())
+	c.serializeFields(e.Coder())
 	d := wire.NewDecoder(e.Bytes())
-	c.codeFields(d.Coder())
+	c.serializeFields(d.Coder())
 	return len(e.Bytes()) <= MaxCommand && d.Done() == nil
 }
 
@@ -260,12 +260,12 @@ func (k UnknownKind) Error() string {
 
 // DecodeProposal reads one proposal from d. Errors are reported by d.Err.
 func DecodeProposal(d *wire.Decoder) (p Proposal) {
-	p.code(d.Coder(), 0)
+	p.serialize(d.Coder(), 0)
 	return p
 }
 
-// code encodes or decodes a proposal. k is the kind of the command when encoding, and is ignored when decoding.
-func (p *Proposal) code(x *wire.Coder, k Kind) {
+// serialize encodes or decodes a proposal. k is the kind of the command when encoding, and is ignored when decoding.
+func (p *Proposal) serialize(x *wire.Coder, k Kind) {
 	wire.Byte(x, &k)
 	wire.Fixed64(x, &p.From)
 	wire.Uint(x, &p.Number)
@@ -278,16 +278,16 @@ func (p *Proposal) code(x *wire.Coder, k Kind) {
 				return
 			}
 		}
-		p.Command = c.codeFields(x)
+		p.Command = c.serializeFields(x)
 	})
 	if x.Reading() && k.isUnsequenced() != (p.Number == 0) {
 		x.Fail(wire.ErrCanonical)
 	}
 }
 
-// codeSessionAndToken encodes or decodes the two fields that fence a command: the issuing session and the fencing
+// serializeSessionAndToken encodes or decodes the two fields that fence a command: the issuing session and the fencing
 // token of that session's nickname.
-func codeSessionAndToken(x *wire.Coder, s *id.Session, token *id.Token) {
+func serializeSessionAndToken(x *wire.Coder, s *id.Session, token *id.Token) {
 	s.Code(x)
 	wire.Uint(x, token)
 }

@@ -27,8 +27,8 @@
 //   - Bans and mutes apply on every node until they end. They do not apply to cluster operators, so that an operator
 //     can always lift them.
 //   - A room that has members has a room operator, unless all members were muted when the last operator left. In that
-//     case the room has no operator until that user joins again or a cluster operator appoints one. Cluster operators
-//     are operators of all rooms, and they are the only operators of the lobby.
+//     case the room has no operator until the last operator rejoins or a cluster operator appoints a new operator.
+//     Cluster operators are operators of all rooms, and they are the only operators of the lobby.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
 //     an answer like any other.
 //
@@ -46,7 +46,8 @@
 // history, people (user records), keyring (users with several keys), profile, presence, ban, member, setting,
 // ownerlog, audit, draft, bot, refused (blocked nicknames), origin (login addresses), learned (host keys that clients
 // have learned) and forgotten (erased users). They share the packages id (identifiers and times), wire (the binary
-// encoding), turn (the events and changes of an entry), table (rows and snapshots) and boundedlog.
+// encoding), turn (the events and changes of an entry), table (rows and snapshots), archival (changes for the
+// archive) and boundedlog. The packages learned and forgotten are in internal.
 //
 // # Changing the state machine
 //
@@ -62,12 +63,12 @@
 // Levels 1 to 3 are frozen, so every change to the effect of an entry belongs to level 4. level1_test.go,
 // level2_test.go and level3_hash_test.go replay long logs at the frozen levels and compare a hash of the results.
 //
-// To add a command, write its type with the methods Kind, codeFields and run in the file of its subject. In
+// To add a command, write its type with the methods Kind, serializeFields and run in the file of its subject. In
 // command.go, append its Kind constant, and add a row with its feature level to commandSpecs. Add a sample to
 // codec_test.go. Tests and fuzzing iterate over both lists. A command that a session issues on its own behalf also
-// has a By method, and its codeFields calls codeSessionAndToken first. A new field of an existing command comes last
-// and is encoded with wire.Added or a similar function, so that the encoding of entries without the field does not
-// change.
+// has a By method, and its serializeFields calls serializeSessionAndToken first. A new field of an existing command
+// comes last and is encoded with wire.Added or a similar function, so that the encoding of entries without the field
+// does not change.
 //
 // To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
 // table shows. List the table in the package's Parts under a new table.Section number, which has a feature level. A

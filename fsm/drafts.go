@@ -18,8 +18,8 @@ type KeepDraft struct {
 // Kind implements Command.
 func (KeepDraft) Kind() Kind { return KindKeepDraft }
 
-func (c KeepDraft) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c KeepDraft) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	c.Draft.Code(x)
 	return c
 }
@@ -57,8 +57,8 @@ type TakeDraft struct {
 // Kind implements Command.
 func (TakeDraft) Kind() Kind { return KindTakeDraft }
 
-func (c TakeDraft) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c TakeDraft) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.Uint(x, &c.Kept)
 	return c
 }
@@ -90,7 +90,7 @@ func (s *State) DraftFits(d draft.Draft) bool {
 	r, _ := s.rooms.Room(d.Place)
 	since := r.Made
 	if since.IsZero() && r.Name != room.Lobby {
-		since = m.Since // the room is at least as old as this membership
+		since = m.Since // the room was created no later than the user joined it
 	}
 	return in && since.Index < d.Kept
 }

@@ -14,8 +14,8 @@ const MaxBatch = 256
 
 const entryVersion = 1
 
-// ErrDamaged is the error for an entry whose checksum does not match, which indicates disk or memory corruption.
-// bbolt has no checksum of its own.
+// ErrDamaged is the error for a log entry whose checksum does not match, which indicates disk or memory corruption.
+// Entries carry a checksum because bbolt, which stores the Raft log, does not checksum its data.
 const ErrDamaged wire.Error = "the checksum of a log entry does not fit its bytes"
 
 // Stamp is the header that the leader adds to an entry. It holds the leader's term, time and state hash.
@@ -26,11 +26,11 @@ type Stamp struct {
 	Check Check
 }
 
-func (s *Stamp) code(x *wire.Coder) {
+func (s *Stamp) serialize(x *wire.Coder) {
 	wire.Uint(x, &s.Term)
 	wire.Int(x, &s.Now)
 	wire.Int(x, &s.Wall)
-	s.Check.code(x)
+	s.Check.serialize(x)
 }
 
 // Check is the rolling hash at a log index. A replica with a different hash at that index has diverged.
@@ -39,7 +39,7 @@ type Check struct {
 	Hash  uint64
 }
 
-func (c *Check) code(x *wire.Coder) {
+func (c *Check) serialize(x *wire.Coder) {
 	wire.Uint(x, &c.Index)
 	wire.Fixed64(x, &c.Hash)
 }
@@ -57,7 +57,7 @@ func EncodeEntry(dst []byte, s Stamp, count int, body []byte) []byte {
 	start := len(dst)
 	e := wire.NewEncoder(dst)
 	e.Byte(entryVersion)
-	s.code(e.Coder())
+	s.serialize(e.Coder())
 	e.Uint(uint64(count))
 	e.Raw(body)
 	sum := crc32.Checksum(e.Bytes()[start:], crc32.MakeTable(crc32.Castagnoli))
@@ -81,7 +81,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("fsm: an entry of version %d; this moniker reads version %d", v, entryVersion)
 	}
 	var e Entry
-	e.Stamp.code(d.Coder())
+	e.Stamp.serialize(d.Coder())
 	n := d.Count(MaxBatch, 11)
 	e.Proposals = make([]Proposal, 0, n)
 	for range n {

@@ -62,9 +62,9 @@ func (s *State) RecordAct(a audit.Act) {
 	})
 }
 
-// ClearAges disables retention.age and the retention periods of rooms, so that messages do not expire when an old
-// state is restored. Rooms that retain no messages are unchanged. It is not a command, and is called directly after
-// NextEpoch.
+// ClearAges disables the retention.age setting and the retention periods of rooms, so that the messages of a restored
+// backup do not expire. Rooms that are set to retain no messages are unchanged. ClearAges is not a command, and is
+// called directly after NextEpoch.
 func (s *State) ClearAges() {
 	s.applySyntheticEntry(func(t *tx) {
 		if t.Retention().Age > 0 {
@@ -126,10 +126,10 @@ const (
 	entriesPerSecond = 1 << 20
 )
 
-// epochCounterStart returns a starting value for a token or index counter that no earlier cluster has issued. last is
-// the newest value in the state, but the old cluster may have advanced further. Other clusters may also have started
-// from this state or a later one, because a backup can be restored twice. The value is therefore derived from the
-// wall clock. If that value is not safely above last, the result is last plus a large margin.
+// epochCounterStart returns the first fencing token or log index of a new epoch. The value must exceed all values
+// that earlier clusters issued. last, the newest value in the state, is not a safe bound: the old cluster may have
+// advanced further, and a backup can be restored twice. The result is therefore derived from the wall clock. If the
+// clock-based value is not safely above last, the result is last plus a large margin.
 func epochCounterStart(last uint64, now id.Wall, perSecond uint64) uint64 {
 	const second = 1_000_000
 	if n := uint64(max(now, 0)/second) * perSecond; n >= last+perSecond {

@@ -163,7 +163,7 @@ func TestBeginEpochRejectsInvalidInput(t *testing.T) {
 	}
 }
 
-func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
+func TestSessionsEndedByNewEpochReportNodeRemoval(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.beginEpoch(0xC300000000000003)
@@ -173,7 +173,8 @@ func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
 	}
 }
 
-// Processing a large state in one step would need several times the state's memory for the events and changed rows.
+// NextEpoch must process a large state in batches. In a single step, the events and changed rows would need several
+// times as much memory as the state.
 func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 	st := newHarness(t)
 	const many = 3 * TickBudget
@@ -200,7 +201,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 	}
 }
 
-func TestNewEpochIsAuditedSinceLevel2(t *testing.T) {
+func TestNewEpochAddsAuditEntryAtLevel2AndAbove(t *testing.T) {
 	for _, s := range []*State{newHarness(t).s, sampleState(t), newLevel2SampleHarness(t).s} {
 		if err := s.BeginEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)

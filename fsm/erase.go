@@ -30,8 +30,8 @@ type RoomClear struct {
 // Kind implements Command.
 func (RoomClear) Kind() Kind { return KindRoomClear }
 
-func (c RoomClear) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomClear) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.Added(x, &c.Counted)
@@ -64,7 +64,7 @@ type Clear struct {
 // Kind implements Command.
 func (Clear) Kind() Kind { return KindClear }
 
-func (c Clear) codeFields(x *wire.Coder) Command {
+func (c Clear) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -112,7 +112,7 @@ type DeleteRoom struct {
 // Kind implements Command.
 func (DeleteRoom) Kind() Kind { return KindDeleteRoom }
 
-func (c DeleteRoom) codeFields(x *wire.Coder) Command {
+func (c DeleteRoom) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.Closed)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -163,8 +163,8 @@ func (t *tx) closeRoom(name string, by room.Actor) {
 // The user's bans and mutes are retained, along with the keys to which they apply. The record of the user's past
 // actions as a cluster operator is also retained.
 //
-// The erasure is atomic, so that no reader sees a partial result. ForgetPerson is the only command that scans entire
-// tables.
+// ForgetPerson erases everything in one log entry, so that no reader sees a partial result. It is the only command
+// that scans entire tables.
 type ForgetPerson struct {
 	Who id.Identity // a guest identity, or any key of the user
 	By  id.Identity // the operator; empty if the command came through the node's admin socket
@@ -173,7 +173,7 @@ type ForgetPerson struct {
 // Kind implements Command.
 func (ForgetPerson) Kind() Kind { return KindForgetPerson }
 
-func (c ForgetPerson) codeFields(x *wire.Coder) Command {
+func (c ForgetPerson) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -192,7 +192,7 @@ func (c ForgetPerson) run(t *tx) Answer {
 const ForgetRulesLevel = 4
 
 // These are the minimum intervals between ForgetSelf commands, per user and across all users. The global interval is
-// needed because a user can create any number of new keys.
+// needed because a user could bypass the per-user interval by logging in with new keys.
 const (
 	selfEraseUserInterval   = id.Hour
 	selfEraseGlobalInterval = 10 * id.Second
@@ -208,8 +208,8 @@ type ForgetSelf struct {
 // Kind implements Command.
 func (ForgetSelf) Kind() Kind { return KindForgetSelf }
 
-func (c ForgetSelf) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c ForgetSelf) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	return c
 }
 
@@ -231,7 +231,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 	if wait := max(t.forgotten.RemainingCooldown(s.Identity, selfEraseUserInterval, t.Now), t.forgotten.RemainingCooldown(forgotten.AnyUser, selfEraseGlobalInterval, t.Now)); wait > 0 {
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Why: "erasure"}}
 	}
-	name, _ := t.TeamName(s.Identity) // the audit entry may retain a team nickname, but other nicknames must be erased
+	name, _ := t.TeamName(s.Identity) // the audit entry may name the erased user only by their team nickname
 	at := t.eraseUser(identities, turn.Event{})
 	if t.meta.level >= ForgetRulesLevel {
 		t.auditLog.AddByUser(t.Turn, audit.Act{
@@ -251,8 +251,8 @@ func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
 	return s.MayForget(who)
 }
 
-// eraseUser erases the identities that MayForget returned. After all other events, it emits a Forgotten event based
-// on e for each identity.
+// eraseUser erases a user's identities, as returned by MayForget. Finally it emits one Forgotten event per identity,
+// with e as the template.
 func (t *tx) eraseUser(identities []id.Identity, e turn.Event) (at id.Event) {
 	who := identities[0]
 	for _, key := range t.lease.Owned(who) {

@@ -147,7 +147,7 @@ func TestStateAndArchiveAgreeAfterRandomErasures(t *testing.T) {
 	}
 }
 
-func TestErasedUserLeavesOnlyErasureRecord(t *testing.T) {
+func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	st := newArchiveHarness(t)
 	early := st.logIn("zphone", ForUser)
 	early.mustApply(Post{Room: room.Lobby, Text: "zsecret before the key was added"})
@@ -206,7 +206,7 @@ func TestErasedUserLeavesOnlyErasureRecord(t *testing.T) {
 	}
 }
 
-func TestMuteSurvivesSelfErasureForAllKeys(t *testing.T) {
+func TestAllKeysOfUserStayMutedAfterSelfErasure(t *testing.T) {
 	st := newArchiveHarness(t)
 	v := st.logIn("bob", ForUser)
 	st.mustApply(upgradedIncA, AssignKey{bob, "SHA256:phone", ""})

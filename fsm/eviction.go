@@ -33,8 +33,9 @@ func (t *tx) evictForSession(who id.Identity, purpose lease.Purpose) (Answer, bo
 // limit.sessions. It returns false if the new session is not allowed to evict enough of them.
 //
 // Below level 3, sessions are evicted in the order of WeakestFirst. From level 3, sessions whose node has missed a
-// renewal are evicted first, and programs are evicted before terminals. An exec command evicts no session. A pipe or
-// bot may evict programs whose node has missed a renewal. A bot may also evict other bots.
+// lease renewal are evicted first, and non-terminal sessions are evicted before terminals. A new exec session evicts
+// no session. A new pipe or bot session may evict non-terminal sessions whose node has missed a renewal. A new bot
+// session may also evict other bot sessions.
 func (t *tx) selectSessionsToEvict(who id.Identity, purpose lease.Purpose) ([]lease.Session, bool) {
 	excess := len(t.lease.Of(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
 	if excess <= 0 {
@@ -64,8 +65,9 @@ func (t *tx) selectSessionsToEvict(who id.Identity, purpose lease.Purpose) ([]le
 	return all[:min(excess, len(all))], excess <= len(all)
 }
 
-// hasMissedRenewal reports whether the node of a session has missed a renewal. Half a TTL allows for a renewal that
-// is a little late. Stored entries depend on this threshold, so it is not derived from RenewalsPerTTL.
+// hasMissedRenewal reports whether a session's node has missed a lease renewal. The threshold is half a lease TTL,
+// which tolerates a slightly late renewal. The threshold is not derived from RenewalsPerTTL, because changing it
+// would change the results of stored log entries.
 func (t *tx) hasMissedRenewal(s lease.Session) bool {
 	inc, _ := t.lease.Incarnation(s.ID.Incarnation)
 	return t.Now.Sub(inc.Renewed) > t.leaseTTL()/2

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Most faults in this file violate the invariant "Acknowledged is kept".
+// Most faults in this file violate the invariant that an acknowledged change is never lost ("Acknowledged is kept").
 
 // ackWithoutApplying is a fault that acknowledges an entry but discards its effects, as if the replica had crashed.
 func ackWithoutApplying(r *faultyReplica, e Entry) Outcome {

@@ -149,7 +149,7 @@ func rewriteIncarnationSection(section []byte, f func(lease.Incarnation) lease.I
 
 func unchangedIncarnation(i lease.Incarnation) lease.Incarnation { return i }
 
-// The following faults violate the invariant "One owner".
+// The following faults violate the invariant that a nickname has at most one owner ("One owner").
 
 func allowLookAlikeNicks(r *faultyReplica, e Entry) Outcome {
 	resetSkeletons := func(n lease.Nick) lease.Nick {
@@ -185,7 +185,8 @@ func stealOwnedNicks(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(e)
 }
 
-// The following faults violate the invariant "Never early".
+// The following faults violate the invariant that leases and grace periods never expire before their deadline ("Never
+// early").
 
 // expireNodeLease ends a node lease after an entry has been applied, and adds the resulting events to the entry's
 // outcome.
@@ -232,7 +233,7 @@ func skipGracePeriod(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(e)
 }
 
-// The following faults violate the invariant "Never late".
+// The following faults violate the invariant that leases and grace periods expire on time ("Never late").
 
 func startGracePeriodAtCleanup(r *faultyReplica, e Entry) Outcome {
 	now := max(r.s.meta.now, e.Stamp.Now)
@@ -267,7 +268,8 @@ func skipTicks(r *faultyReplica, e Entry) Outcome {
 	return applySkippingProposals(r, e, func(p Proposal) (Answer, bool) { return Answer{Code: OK}, p.Command == Tick{} })
 }
 
-// The following faults violate the invariant "The owner returns at once".
+// The following faults violate the invariant that a reconnecting owner reclaims their nickname immediately ("The
+// owner returns at once").
 
 func refuseOwnerDuringGracePeriod(r *faultyReplica, e Entry) Outcome {
 	return applySkippingProposals(r, e, func(p Proposal) (Answer, bool) {
@@ -295,7 +297,7 @@ func regrantWithNewToken(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(e)
 }
 
-// The following faults violate the invariant "Fenced".
+// The following faults violate the invariant that a command with a stale fencing token has no effect ("Fenced").
 
 func skipFencingForPosts(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
@@ -414,7 +416,8 @@ func useWallClockAsClusterTime(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(e)
 }
 
-// The following faults violate the invariant "One log, one state".
+// The following faults violate the invariant that replicas with the same log have the same state ("One log, one
+// state").
 
 // reorderSnapshotRows is a fault that writes the nicknames of a snapshot in reverse order.
 func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
@@ -466,7 +469,7 @@ func rewindSnapshotIndexAndHash(r *faultyReplica, bodies [][]byte) [][]byte {
 
 func encodeMetaSection(s *State) []byte {
 	var e wire.Encoder
-	s.meta.code(e.Coder())
+	s.meta.serialize(e.Coder())
 	return e.Bytes()
 }
 
@@ -545,7 +548,7 @@ func omitCachedAnswersFromSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	return bodies
 }
 
-// The following faults violate the invariant "One order".
+// The following faults violate the invariant that all readers see events in the same order ("One order").
 
 func reverseEvents(r *faultyReplica, e Entry) Outcome {
 	out := r.applyCorrectly(e)

@@ -137,7 +137,7 @@ func buildSnapshot(bodies [][]byte, which int, section []byte) []byte {
 	return append(bytes.Clone(e.Bytes()), sum[:]...)
 }
 
-// One section is fuzzed, and the others are valid.
+// FuzzRestoreSection restores snapshots in which one section is fuzzed and all other sections are valid.
 func FuzzRestoreSection(f *testing.F) {
 	bodies := encodeSections(sampleState(f))
 	for i, body := range bodies {

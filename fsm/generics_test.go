@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// The methods of every generic type reachable from State are recompiled in each package that imports fsm. Package
-// table shows how to declare a field without that cost.
-func TestStateReachesOnlyAllowedGenericTypes(t *testing.T) {
+// The Go compiler recompiles the methods of every generic type reachable from State in each package that imports fsm,
+// which slows down builds. Package table shows how to declare a field that avoids the recompilation.
+func TestOnlyAllowedGenericTypesAreReachableFromState(t *testing.T) {
 	var found []string
 	seen := map[reflect.Type]bool{}
 	var visit func(reflect.Type)
@@ -28,7 +28,8 @@ func TestStateReachesOnlyAllowedGenericTypes(t *testing.T) {
 	}
 	visit(reflect.TypeFor[*State]())
 
-	// These types cannot be removed, because history.Table and ownerlog.Table export a Log field.
+	// These generic types must stay reachable from State, because history.Table and ownerlog.Table export a Log
+	// field.
 	want := []string{
 		"Log[moniker/fsm/history.Message]", "Log[moniker/fsm/ownerlog.Entry]",
 		"Methods[moniker/fsm/history.Message]", "Methods[moniker/fsm/ownerlog.Entry]",

@@ -12,8 +12,8 @@ import (
 // session ends, the nickname is released (see package lease) and the guest's data is removed. Only the guest's
 // messages in rooms and the nickname's ownership log remain.
 
-// checkGuestLogin returns false and a refusal if the identity is a guest, and guests are disabled or their limit is
-// reached.
+// checkGuestLogin refuses the login of a guest if guests are disabled or the guest limit is reached. It returns true
+// for all other logins.
 func (t *tx) checkGuestLogin(who id.Identity) (Answer, bool) {
 	if !who.Guest() {
 		return Answer{}, true

@@ -162,8 +162,8 @@ func TestGuestCannotUseFeaturesThatRequireKey(t *testing.T) {
 	st.wantRefused(incB, SetIgnored{sessionID(incB, 1), aliceToken, dave, true}, NoSuchName)
 }
 
-// With a session limit of one, a guest's second login first evicts the existing session. The nickname is released in
-// between, because guests have no grace period.
+// With a session limit of one, a guest's second login evicts the guest's first session. Guests have no grace period,
+// so the eviction releases the nickname before the second login claims it again.
 func TestGuestNickIsReleasedWhenSessionIsEvicted(t *testing.T) {
 	st := newHarnessAllowingGuests(t)
 	st.setSetting(setting.LimitSessions, 1)

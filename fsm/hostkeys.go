@@ -20,7 +20,7 @@ type LearnHostKey struct {
 // Kind implements Command.
 func (LearnHostKey) Kind() Kind { return KindLearnHostKey }
 
-func (c LearnHostKey) codeFields(x *wire.Coder) Command {
+func (c LearnHostKey) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, learned.MaxFingerprintLen)
 	wire.String(x, &c.HostKey, learned.MaxFingerprintLen)
 	wire.String(x, &c.Node, member.MaxName)
@@ -36,7 +36,7 @@ func (c LearnHostKey) run(t *tx) Answer {
 	}
 	limit := t.learnedHostKeysLimit()
 	if t.isUserDataFull() {
-		limit = min(limit, t.learned.Bytes()) // a new row then replaces the oldest row
+		limit = min(limit, t.learned.Bytes()) // the table may not grow, so a new row replaces the oldest row
 	}
 	t.learned.Record(t.Turn, c.Key, c.HostKey, c.Node)
 	t.learned.Trim(t.Turn, limit, 1)

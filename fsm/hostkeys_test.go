@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/setting"
 )
 
-func TestOnlyLatestLearnedHostKeyIsRecordedPerClient(t *testing.T) {
+func TestStateRecordsOnlyLastHostKeyThatClientLearned(t *testing.T) {
 	st := newHarnessAtLevel(t, 3)
 	st.mustApply(incA+200, LearnHostKey{"SHA256:a", "SHA256:first", "n1"})
 	st.mustApply(incA+200, LearnHostKey{"SHA256:a", "SHA256:second", "n1"})

@@ -28,11 +28,11 @@ func TestPerUserNickLimitIsEnforced(t *testing.T) {
 	st.attach(sessionID(incA, 2), alice, nick("a2"))
 	st.mustApply(incA, Detach{Session: sessionID(incA, 2)}) // a nickname in its grace period counts towards the limit
 	st.wantLimitExceeded(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a3")}, 2)
-	st.attach(sessionID(incA, 3), alice, nick("a2")) // alice already owns this nickname
+	st.attach(sessionID(incA, 3), alice, nick("a2")) // the limit does not apply, because alice already owns this nickname
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
 	st.wantNick("a2", lease.Free, "")
 	st.attach(sessionID(incB, 1), alice, nick("a3"))
-	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2) // alice's other session would still hold the nickname a3
+	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2) // the rename would exceed the limit, because alice's other session would still hold the nickname a3
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a1")})
 	st.attach(sessionID(incB, 2), bob, nick("b"))
 }
@@ -69,8 +69,8 @@ func TestSessionLimitEvictsLeastActiveSession(t *testing.T) {
 	}
 }
 
-// A renewal counts as activity for all sessions of its node. The session on the node that has not renewed is
-// therefore evicted, even though it sent the most recent message.
+// A lease renewal counts as activity for all sessions of the renewing node. A session whose node has stopped renewing
+// is therefore evicted first, even if that session sent the most recent message.
 func TestSessionOnUnresponsiveNodeIsEvictedFirst(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.LimitSessions, 2)
@@ -97,7 +97,7 @@ func TestGlobalNickAndSessionLimitsAreEnforced(t *testing.T) {
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("bob")}) // a rename does not increase the number of nicknames
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("n0")})
 	st.attach(sessionID(incB, 1), "SHA256:1", nick("n1"))
-	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10) // another session would still hold the nickname n1
+	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10) // the rename would exceed the limit, because another session would still hold the nickname n1
 	st.attach(sessionID(incB, 2), "SHA256:2", nick("n2"))
 	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 3), Identity: "SHA256:3", Nick: nick("n3")}, 12)
 	st.mustApply(incB, Detach{Session: sessionID(incB, 2)})
@@ -154,7 +154,7 @@ func TestRoomLimitsAreEnforced(t *testing.T) {
 	st.mustApply(incA, joinCommand(a, ta, "#r1"))
 	st.mustApply(incA, joinCommand(a, ta, "#r2"))
 	st.wantLimitExceeded(incA, joinCommand(a, ta, "#r3"), 3)
-	st.mustApply(incA, joinCommand(a, ta, "#r2")) // alice is already a member
+	st.mustApply(incA, joinCommand(a, ta, "#r2")) // the limit does not apply, because alice is already a member of this room
 	st.mustApply(incB, joinCommand(b, tb, "#r3"))
 	st.mustApply(incB, Part{b, tb, "#lobby"})
 	st.wantLimitExceeded(incB, joinCommand(b, tb, "#r4"), 4)
@@ -235,7 +235,7 @@ func TestHistoryLimitsEvictOldestMessages(t *testing.T) {
 	}
 }
 
-func TestMemberJoinTokenAndOperatorLimitsAreEnforced(t *testing.T) {
+func TestLimitsOnNodesJoinTokensAndOperatorsAreEnforced(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.LimitMembers, 3)
 	st.setSetting(setting.LimitTokens, 2)
@@ -258,15 +258,15 @@ func TestMemberJoinTokenAndOperatorLimitsAreEnforced(t *testing.T) {
 	st.mustApply(incA, AddOperator{alice, "a", ""})
 	st.mustApply(incA, AddOperator{bob, "b", alice})
 	st.wantLimitExceeded(incA, AddOperator{"SHA256:c", "c", ""}, 2)
-	st.mustApply(incA, AddOperator{bob, "bob", alice}) // this changes only the note
+	st.mustApply(incA, AddOperator{bob, "bob", alice}) // bob is already an operator, so the command only updates his note
 	st.mustApply(incA, RemoveOperator{alice})
 	st.wantRefused(incA, RemoveOperator{alice}, NotThere)
 	st.mustApply(incA, AddOperator{"SHA256:c", "c", ""})
 	st.wantRefused(incA, AddOperator{"", "c", ""}, BadName)
 }
 
-// A user who is in more rooms than a lowered limit allows is still in all of them at the next login. The observer
-// must not report this, because it also counts the rooms of offline users.
+// The limit on rooms per user is lowered below the number of rooms that an offline user is in. At the next login, the
+// user is still in all of those rooms. The observer must not report these memberships as a violation of the limit.
 func TestLoweredLimitDoesNotAffectExistingRooms(t *testing.T) {
 	st := newHarnessAllowingGuests(t)
 	token := st.attach(sessionID(incA, 1), alice, nick("alice")).Token

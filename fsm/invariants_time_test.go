@@ -164,8 +164,8 @@ func TestNickWithSeveralSessionsGetsLongestGracePeriod(t *testing.T) {
 	st.wantNick("alice", lease.Free, "")
 }
 
-// A nickname has sessions on two nodes, and one node exits. The grace period that began at that exit still applies
-// when the other session ends later with a shorter grace period.
+// A nickname has sessions on two nodes. One node exits, which starts a grace period. The session on the other node
+// ends later, with a shorter grace period. The nickname must not expire before the first grace period ends.
 func TestGracePeriodStartsWhenIncarnationEnds(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
@@ -180,7 +180,8 @@ func TestGracePeriodStartsWhenIncarnationEnds(t *testing.T) {
 	}
 }
 
-// An entry has two commands. The second renews the lease with the TTL that the first has set.
+// A log entry has two commands, and the first raises the lease TTL. The second command must renew the node's lease
+// with the new TTL.
 func TestRaisedTTLAppliesToNextCommandInSameEntry(t *testing.T) {
 	st := newHarness(t)
 	st.advanceTime(id.Second)
@@ -190,7 +191,7 @@ func TestRaisedTTLAppliesToNextCommandInSameEntry(t *testing.T) {
 	}
 }
 
-func TestLeaderStartExtendsLeaseOncePerRenewal(t *testing.T) {
+func TestNewLeadersExtendLeaseOnlyOnceBetweenRenewals(t *testing.T) {
 	st := newHarness(t)
 	st.renew(incA, incB)
 	st.advanceTime(8 * id.Second)
@@ -238,7 +239,7 @@ func TestLeaderStartExtendsLeaseOncePerRenewal(t *testing.T) {
 	}
 }
 
-func TestPeriodicTimestampsAreNeededUntilLeasesAreRenewed(t *testing.T) {
+func TestIdleLeaderMustWriteTimestampsUntilLeasesAreRenewed(t *testing.T) {
 	st := newHarness(t)
 	st.renew(incA, incB)
 	if st.s.Restless() {
@@ -366,8 +367,9 @@ func TestMassExpiryIsOnTimeAndWithinTickBudget(t *testing.T) {
 	}
 }
 
-// A Tick exhausts its budget just before the last session of an ended incarnation, whose owner has already
-// reconnected. A replica restored from a snapshot must reach the same state as the original.
+// A Tick exhausts its cleanup budget when an ended incarnation has one session left. The user of that session has
+// already reconnected. From this point, a replica restored from a snapshot must reach the same state as the original
+// replica.
 func TestTickHasSameEffectAfterRestore(t *testing.T) {
 	st := newHarness(t)
 	st.attachManyUsers(TickBudget + 1)

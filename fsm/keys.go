@@ -23,8 +23,8 @@ type OpenCode struct {
 // Kind implements Command.
 func (OpenCode) Kind() Kind { return KindOpenCode }
 
-func (c OpenCode) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c OpenCode) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Raw(c.Proof[:])
 	return c
 }
@@ -43,7 +43,7 @@ func (c OpenCode) run(t *tx) Answer {
 	if s.Identity.Guest() {
 		return refuse(NoKey)
 	}
-	if t.hasPerKeyAllowlist() && t.UnlistedKey(s.Print()) { // an unlisted key must not be able to get a new key onto the allowlist
+	if t.hasPerKeyAllowlist() && t.UnlistedKey(s.Print()) { // otherwise a key that is not allowlisted could add a new key, which would be allowlisted automatically
 		return refuse(NotAllowed)
 	}
 	if _, open := t.keys.Code(c.Proof, t.Now); open {
@@ -57,8 +57,8 @@ func (c OpenCode) run(t *tx) Answer {
 }
 
 // checkKeyLimits reports whether an identity may have one more key, and returns the refusal if not. codes is the
-// number of pending codes for adding a key. The check allows for an extra row, because adding a second key also
-// creates a row for the identity's original key.
+// number of pending one-time codes for adding a key. The check reserves space for an extra keyring row, because
+// adding a second key also creates a row for the identity's original key.
 func (t *tx) checkKeyLimits(who id.Identity, codes int) (Answer, bool) {
 	if limit := t.setting.Get(setting.LimitKeys); int64(len(t.keys.Of(who))) >= limit {
 		return refuseTooMany(limit), false
@@ -84,7 +84,7 @@ type AddKey struct {
 // Kind implements Command.
 func (AddKey) Kind() Kind { return KindAddKey }
 
-func (c AddKey) codeFields(x *wire.Coder) Command {
+func (c AddKey) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	x.Raw(c.Proof[:])
 	return c
@@ -147,15 +147,15 @@ func (t *tx) dropIdentity(who id.Identity) {
 		t.lease.Expel(t.Turn, key, turn.KeyMoved, "")
 	}
 	t.deleteUserRecords(who, nick)
-	t.keys.Forget(t.Turn, who) // the identity may have a pending code
+	t.keys.Forget(t.Turn, who) // cancel the deleted identity's pending code for adding a key, if any
 	if _, operator := t.members.Operator(who); operator {
 		t.members.DropOperator(t.Turn, who)
 	}
 }
 
-// resolveUser returns the user who owns the key with the given fingerprint. This is the identity to which the key was
-// added, or otherwise the identity derived from the key. It refuses guests, and keys that were added to a user and
-// later removed.
+// resolveUser returns the identity that owns the key with the given fingerprint. A key that was added to a user
+// belongs to that user, and any other key is its own identity. resolveUser refuses guests, and keys that were added
+// to a user and later removed.
 func (t *tx) resolveUser(named id.Identity) (id.Identity, Answer, bool) {
 	if named.Guest() {
 		return "", refuse(NoKey), false
@@ -179,8 +179,8 @@ type RemoveKey struct {
 // Kind implements Command.
 func (RemoveKey) Kind() Kind { return KindRemoveKey }
 
-func (c RemoveKey) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RemoveKey) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	return c
 }
@@ -234,7 +234,7 @@ type AssignKey struct {
 // Kind implements Command.
 func (AssignKey) Kind() Kind { return KindAssignKey }
 
-func (c AssignKey) codeFields(x *wire.Coder) Command {
+func (c AssignKey) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -281,7 +281,7 @@ type RevokeKey struct {
 // Kind implements Command.
 func (RevokeKey) Kind() Kind { return KindRevokeKey }
 
-func (c RevokeKey) codeFields(x *wire.Coder) Command {
+func (c RevokeKey) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)

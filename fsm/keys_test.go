@@ -80,7 +80,7 @@ func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
 	st.wantRefused(incA, AddKey{"SHA256:third", keyring.Proof{9}}, NoSuchCode) // the identity that created the code was deleted
 }
 
-func TestKeyCodeIsSingleUseAndExpires(t *testing.T) {
+func TestCodeForAddingKeyIsSingleUseAndExpires(t *testing.T) {
 	st, aliceSession, token := newTwoKeyHarness(t)
 	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{1}}, NoSuchCode)
 	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{2}}, NoSuchCode)
@@ -88,10 +88,10 @@ func TestKeyCodeIsSingleUseAndExpires(t *testing.T) {
 	open(3)
 	st.wantRefused(incA, OpenCode{aliceSession, token, keyring.Proof{3}}, Exists)
 	st.wantRefused(incA, OpenCode{aliceSession, token + 1, keyring.Proof{4}}, Fenced)
-	open(4) // replaces code 3
+	open(4) // opening code 4 cancels the pending code 3
 	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{3}}, NoSuchCode)
 	st.advanceTime(keyring.CodeLife - 1)
-	st.wantRefused(incB, AddKey{phone, keyring.Proof{4}}, Exists) // the code stays valid
+	st.wantRefused(incB, AddKey{phone, keyring.Proof{4}}, Exists) // a refused AddKey does not consume the one-time code
 	st.reloadFromSnapshot()
 	st.mustApply(incB, AddKey{"SHA256:third", keyring.Proof{4}})
 	open(5)
@@ -103,7 +103,7 @@ func TestKeyCodeIsSingleUseAndExpires(t *testing.T) {
 	}
 }
 
-func TestRemovedKeyEndsSessionsAndIsRefused(t *testing.T) {
+func TestRemovingKeyEndsItsSessionsAndBlocksItsLogins(t *testing.T) {
 	st, aliceSession, token := newTwoKeyHarness(t)
 	phoneSession := sessionID(incB, 1)
 	st.mustApply(incB, attachWithKey(phoneSession, alice, phone, "alice"))
@@ -182,7 +182,7 @@ func TestKeysAreEvictedWithTheirUser(t *testing.T) {
 	st.mustApply(incB, attachWithKey(sessionID(incB, 1), phone.Own(), "", "phone"))
 }
 
-func TestOperatorKeyCannotBeAddedToOthers(t *testing.T) {
+func TestOperatorKeyCannotBeAddedToAnotherUser(t *testing.T) {
 	st := newHarness(t)
 	aliceSession := sessionID(incA, 1)
 	token := st.attach(aliceSession, alice, nick("alice")).Token
@@ -270,7 +270,8 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st.wantRefused(incA, AssignKey{alice, "SHA256:third", ""}, TooMany)
 }
 
-// Removing a key must cancel the user's pending code, because the code may have been created with the stolen key.
+// Removing a key must cancel the user's pending code for adding another key. The removed key may have been stolen,
+// and the thief may have created the code.
 func TestKeyRemovalCancelsPendingCodeSinceLevel3(t *testing.T) {
 	for level, want := range map[uint64]Code{2: OK, 3: NoSuchCode} {
 		for _, byOperator := range []bool{false, true} {
@@ -293,7 +294,7 @@ func TestKeyRemovalCancelsPendingCodeSinceLevel3(t *testing.T) {
 	}
 }
 
-func TestAssignKeyDoesNotCountAsLoginSinceLevel3(t *testing.T) {
+func TestAssignKeyCommandIsNotRecordedAsLoginAtLevel3(t *testing.T) {
 	for level, want := range map[uint64]bool{2: true, 3: false} {
 		st, a := newHarnessAtLevel(t, level), incA+200
 		st.attach(sessionID(a, 1), alice, nick("alice"))

@@ -38,17 +38,17 @@ import (
 //
 // Level 3 (release 0.3.0) adds:
 //
-//   - session purposes: terminal, pipe, exec command or bot. At limit.sessions, a program never evicts a terminal
-//     (eviction.go). A user who has only exec sessions counts as offline for kick and ban notices and for CallBot.
-//     The end of an exec command is never recorded as the user leaving
+//   - session purposes: terminal, pipe, exec command or bot. When a user reaches limit.sessions, only a terminal
+//     session can evict another terminal session (eviction.go). A user who has only exec sessions counts as offline
+//     for kick and ban notices and for CallBot. The end of an exec command is never recorded as the user leaving
 //   - the event that created a room: room.Room.Made
 //   - several drafts per user, one for each terminal and place
 //   - leaving a room only if that deletes no messages: PartSafely
 //   - messages that are rendered without markup: Post.Form
 //   - replies: Post.ReplyTo
 //   - read positions for conversations whose messages remain only in the archives
-//   - cancellation of a user's pending code when one of their keys is removed. Also, AssignKey does not count as a
-//     login
+//   - cancellation of a user's pending code for adding a key when one of their keys is removed. Also, AssignKey does
+//     not count as a login by the user
 //   - the log index at which a bot first offered each command, and refusal of CallBot if the bot is muted
 //   - stricter mutes: a muted member is not promoted to room operator (rights.go), and a muted room operator cannot
 //     delete other users' messages
@@ -98,7 +98,7 @@ type RaiseLevel struct {
 // Kind implements Command.
 func (RaiseLevel) Kind() Kind { return KindRaiseLevel }
 
-func (c RaiseLevel) codeFields(x *wire.Coder) Command {
+func (c RaiseLevel) serializeFields(x *wire.Coder) Command {
 	wire.Uint(x, &c.Level)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -138,9 +138,10 @@ func (t *tx) raiseLevel(level uint64, by id.Identity) id.Event {
 	return at
 }
 
-// RefuseNewer returns a refusal and true if c requires a higher feature level than the given one. It checks the kind
-// of command, the setting or preference being set, and whether a Post is a reply. Callers must call it before they
-// assign a sequence number, because a leader running an older release would drop the command and stall the stream.
+// RefuseNewer returns a refusal and true if c requires a higher feature level than the given level. The required
+// level depends on the kind of command, on the setting or preference being set, and on whether a Post is a reply.
+// Call RefuseNewer before assigning a sequence number to c. A leader on an older release would drop the command, and
+// the missing number would stall the stream.
 func RefuseNewer(c Command, level uint64) (a Answer, newer bool) {
 	required := c.Kind().Level()
 	if set, ok := c.(SetSetting); ok {

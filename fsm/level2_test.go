@@ -208,8 +208,8 @@ func (w *level2Workload) randomSettingCommand() Command {
 	)
 }
 
-// randomNodeCommand returns a random membership command. It adds no node before the upgrade, because the added nodes
-// never start and would block it.
+// randomNodeCommand returns a random membership command. It adds no node before the feature level is raised, because
+// the added nodes never start, and a member that has never started blocks RaiseLevel.
 func (w *level2Workload) randomNodeCommand() Command {
 	name, token := fmt.Sprint("n", 3+w.rand.IntN(3)), fmt.Sprint("t", w.rand.IntN(2))
 	node := id.Node("SHA256:" + name)

@@ -265,8 +265,8 @@ func (w *level3Workload) randomSettingCommand() Command {
 	)
 }
 
-// randomNodeCommand returns a random command that involves the shared secret or a host key. Each node name is used by
-// two node IDs, so that they can replace each other.
+// randomNodeCommand returns a random command that involves the shared secret or a host key. Each node name is shared
+// by two node IDs, so that the log includes nodes that replace a member of the same name.
 func (w *level3Workload) randomNodeCommand() Command {
 	name, secret := fmt.Sprint("n", 3+w.rand.IntN(3)), oneOf(w.level2Workload, "one", "one", "one", "two", "")
 	node := id.Node("SHA256:" + name + oneOf(w.level2Workload, "", "-new"))

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestUnsupportedSessionPurposeFallsBackToUser(t *testing.T) {
+func TestUnsupportedSessionPurposeIsTreatedAsOrdinaryUserSession(t *testing.T) {
 	for p, want := range map[Purpose][3]Purpose{
 		ForUser: {ForUser, ForUser, ForUser}, ForCommand: {ForUser, ForCommand, ForCommand}, ForBot: {ForUser, ForUser, ForBot},
 		ForPipe: {ForUser, ForUser, ForPipe},
@@ -28,7 +28,7 @@ func TestUnsupportedSessionPurposeFallsBackToUser(t *testing.T) {
 
 // Each letter in a test case is one of alice's sessions, oldest first: terminal (t), exec command (c), bot (b), pipe
 // (p), or a session from before the upgrade (u). Upper case means that the session's node has missed a renewal.
-func TestProgramSessionNeverEvictsTerminalSession(t *testing.T) {
+func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {
 	const refused = "refused"
 	purposes := map[string]Purpose{"t": ForUser, "c": ForCommand, "b": ForBot, "p": ForPipe, "u": ForCommand}
 	for _, c := range []struct {
@@ -218,7 +218,7 @@ func TestRoomsCreatedBeforeLevel3HaveNoCreationEvent(t *testing.T) {
 	}
 }
 
-func TestUserWithOnlyExecSessionGetsOfflineNotice(t *testing.T) {
+func TestNoticeIsQueuedForUserWhoHasOnlyExecSession(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	owner, script := st.logIn("alice", ForUser), st.logIn("bob", ForCommand)
 	owner.mustApply(joinCommand(id.Session{}, 0, "#ops"))

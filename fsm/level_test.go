@@ -63,7 +63,7 @@ func TestRaiseLevelRequiresSupportFromAllMembers(t *testing.T) {
 	}
 }
 
-func TestMemberThatNeverStartedBlocksRaiseLevel(t *testing.T) {
+func TestMemberThatNeverStartedBlocksFeatureLevelUpgrade(t *testing.T) {
 	st := newHarness(t)
 	st.upgradeNode(nodeA, 71, incA)
 	st.upgradeNode(nodeB, 72, incB)
@@ -72,7 +72,7 @@ func TestMemberThatNeverStartedBlocksRaiseLevel(t *testing.T) {
 	st.wantRefused(0, RaiseLevel{Level: 2}, HeldBack)
 }
 
-func TestOutdatedNonVoterBlocksRaiseLevel(t *testing.T) {
+func TestOutdatedNonVoterBlocksFeatureLevelUpgrade(t *testing.T) {
 	st := newHarness(t)
 	st.upgradeNode(nodeA, 71, incA)
 	st.mustApply(71, SetRole{Node: nodeB, Role: member.NonVoter})
@@ -139,7 +139,7 @@ func TestLevel1EncodingStaysBackwardCompatible(t *testing.T) {
 	}
 }
 
-func TestNewerCommandsAndSettingsAreRefused(t *testing.T) {
+func TestCommandsAndSettingsAboveCurrentFeatureLevelAreRefused(t *testing.T) {
 	guests := SetSetting{Name: setting.Guests, Value: 1}
 	if a, newer := RefuseNewer(guests, 1); newer {
 		t.Errorf("a setting of level 1 is refused with %+v", a)
@@ -152,7 +152,7 @@ func TestNewerCommandsAndSettingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestRefusalOfNewerPreferenceReportsRequiredLevel(t *testing.T) {
+func TestRefusalReportsFeatureLevelThatPreferenceRequires(t *testing.T) {
 	lang := SetOwn{Name: profile.Lang, Value: "zh"}
 	if a, newer := RefuseNewer(lang, 1); !newer || a.Code != NeedsLevel || a.Refusal.Limit != 2 {
 		t.Errorf("at level 1 the answer is %+v", a)

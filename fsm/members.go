@@ -27,7 +27,7 @@ type Found struct {
 // Kind implements Command.
 func (Found) Kind() Kind { return KindFound }
 
-func (c Found) codeFields(x *wire.Coder) Command {
+func (c Found) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Cluster, maxShortString)
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.String(x, &c.Name, member.MaxName)
@@ -71,7 +71,7 @@ type MakeToken struct {
 // Kind implements Command.
 func (MakeToken) Kind() Kind { return KindMakeToken }
 
-func (c MakeToken) codeFields(x *wire.Coder) Command {
+func (c MakeToken) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.ID, maxShortString)
 	x.Raw(c.Key256[:])
 	wire.Byte(x, &c.Role)
@@ -108,13 +108,13 @@ func (c MakeToken) run(t *tx) Answer {
 	}, turn.TokenMade))
 }
 
-// RevokeToken deletes a join token. A node that has used it stays a member.
+// RevokeToken deletes a join token. A node that has already joined with the token remains a member.
 type RevokeToken struct{ ID string }
 
 // Kind implements Command.
 func (RevokeToken) Kind() Kind { return KindRevokeToken }
 
-func (c RevokeToken) codeFields(x *wire.Coder) Command {
+func (c RevokeToken) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.ID, maxShortString)
 	return c
 }
@@ -140,7 +140,7 @@ type AddMember struct {
 // Kind implements Command.
 func (AddMember) Kind() Kind { return KindAddMember }
 
-func (a AddMember) codeFields(x *wire.Coder) Command {
+func (a AddMember) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &a.Token, maxShortString)
 	wire.String(x, &a.Node, lease.MaxNode)
 	wire.String(x, &a.Name, member.MaxName)
@@ -187,7 +187,7 @@ type SetRole struct {
 // Kind implements Command.
 func (SetRole) Kind() Kind { return KindSetRole }
 
-func (c SetRole) codeFields(x *wire.Coder) Command {
+func (c SetRole) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.Byte(x, &c.Role)
 	return c
@@ -217,7 +217,7 @@ type RemoveMember struct{ Node id.Node }
 // Kind implements Command.
 func (RemoveMember) Kind() Kind { return KindRemoveMember }
 
-func (c RemoveMember) codeFields(x *wire.Coder) Command {
+func (c RemoveMember) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
@@ -254,14 +254,14 @@ func (t *tx) timestampEarlierRemovals() {
 }
 
 // ForgetMember deletes the record of a node that was removed at least member.KeepRemoved ago, so that the node no
-// longer counts towards limit.members. The leader proposes it. Tick cannot do this, because the record must remain as
-// long as the node is in the Raft configuration.
+// longer counts towards limit.members. The record must remain while the node is in the Raft configuration, which the
+// state machine cannot see. The leader therefore proposes this command instead of leaving the deletion to Tick.
 type ForgetMember struct{ Node id.Node }
 
 // Kind implements Command.
 func (ForgetMember) Kind() Kind { return KindForgetMember }
 
-func (c ForgetMember) codeFields(x *wire.Coder) Command {
+func (c ForgetMember) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
@@ -285,7 +285,7 @@ type AddOperator struct {
 // Kind implements Command.
 func (AddOperator) Kind() Kind { return KindAddOperator }
 
-func (c AddOperator) codeFields(x *wire.Coder) Command {
+func (c AddOperator) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	wire.String(x, &c.Note, maxShortString)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -318,7 +318,7 @@ type RemoveOperator struct{ Identity id.Identity }
 // Kind implements Command.
 func (RemoveOperator) Kind() Kind { return KindRemoveOperator }
 
-func (c RemoveOperator) codeFields(x *wire.Coder) Command {
+func (c RemoveOperator) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	return c
 }

@@ -96,7 +96,7 @@ func TestRemovedNodeRecordCanBeDeletedAfter30Days(t *testing.T) {
 	st.wantRefused(0, Register{Node: add.Node, Incarnation: 9, Version: Newest}, Denied)
 }
 
-func TestNodeRemovedAtLevel1IsRetained30DaysFromUpgrade(t *testing.T) {
+func TestUpgradeStarts30DayRetentionOfRemovedNodeRecords(t *testing.T) {
 	st := newHarness(t)
 	st.upgradeNode(nodeA, 71, incA)
 	st.mustApply(71, RemoveMember{nodeB})

@@ -53,8 +53,8 @@ func (f Form) At(level uint64) Form {
 // Kind implements Command.
 func (Post) Kind() Kind { return KindPost }
 
-func (c Post) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c Post) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.To, lease.MaxNick)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
@@ -158,7 +158,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
 		Here: e.Here,
 	}
-	if r.Keeps == room.KeepsNothing { // record an erasure, because the Raft log still contains the text
+	if r.Keeps == room.KeepsNothing { // the room retains no messages, but the Raft log contains the text, so record an erasure
 		t.archiveErasure(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
 	} else {
 		t.archiveMessage(e.Place, m, at)
@@ -181,10 +181,10 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 	return at
 }
 
-// handleEvictedConversations cleans up conversations whose last in-memory message was evicted. Without an archive, it
-// ends them. With an archive, it retains their read positions so that unread messages can still be found, as long as
-// user data is below half of its memory limit. Conversations with guests are exempt from that limit, because
-// deleteDepartedGuest uses their read positions to find what to erase.
+// handleEvictedConversations cleans up direct conversations whose last in-memory message was evicted. Without an
+// archive, it removes their read positions. With an archive, it retains the read positions while user data is below
+// half of its memory limit, so that unread messages can still be found. Conversations with guests retain their read
+// positions regardless of memory use, because deleteDepartedGuest needs them to find the conversations to erase.
 func (t *tx) handleEvictedConversations(emptied []string) {
 	t.endConversations(slices.DeleteFunc(emptied, func(place string) bool {
 		a, b, _ := room.Partners(place)
@@ -192,9 +192,9 @@ func (t *tx) handleEvictedConversations(emptied []string) {
 	}))
 }
 
-// endConversations removes the read positions of conversations that have no messages left. It also erases
-// conversations with guests from the archives, because they could not be found without read positions when the guest
-// leaves.
+// endConversations removes the read positions of direct conversations that have no messages left. If a participant is
+// a guest, it also erases the conversation from the archives. That erasure cannot wait until the guest leaves,
+// because a guest's conversations are found through their read positions.
 func (t *tx) endConversations(emptied []string) {
 	for _, place := range emptied {
 		if a, b, direct := room.Partners(place); direct {
@@ -246,8 +246,8 @@ type Amend struct {
 // Kind implements Command.
 func (Amend) Kind() Kind { return KindAmend }
 
-func (c Amend) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c Amend) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.String(x, &c.Text, history.MaxText)
@@ -292,7 +292,7 @@ func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount 
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
 	case c.Text == "" && t.canDeleteOthersMessages(c.Place, s.Identity):
-		if t.meta.level >= 3 && t.isPostingDenied(c.Place, s.Identity, &a) { // the deletion notice would show the muted operator's nickname to the room
+		if t.meta.level >= 3 && t.isPostingDenied(c.Place, s.Identity, &a) { // a muted operator may not delete others' messages, because the deletion notice would show the operator's nickname to the room
 			return a
 		}
 		e.By, e.Old = s.Identity, t.lease.Row(s.Nick).Display
@@ -325,8 +325,8 @@ type DeleteMessage struct {
 // Kind implements Command.
 func (DeleteMessage) Kind() Kind { return KindDeleteMessage }
 
-func (c DeleteMessage) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c DeleteMessage) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.Int(x, &c.Wall)
@@ -352,8 +352,9 @@ func (c DeleteMessage) run(t *tx) Answer {
 	return t.deleteMessage(Amend{Token: c.Token, Place: c.Place, Of: c.Of}, s, archived)
 }
 
-// deleteMessage deletes a message at level 3 and above. If the message is older than the in-memory history of its
-// place, the archived copy is used instead. That copy is the zero value if the proposer did not query its archive.
+// deleteMessage deletes a message at feature level 3 and above. archived is the proposer's copy of the message from
+// its archive, or the zero value if the proposer did not look it up. The copy is used only if the message is older
+// than the in-memory history of its place.
 func (t *tx) deleteMessage(c Amend, s lease.Session, archived history.Message) Answer {
 	span, canRead := t.Readable(s.Identity, c.Place)
 	if !canRead {
@@ -416,8 +417,8 @@ type React struct {
 // Kind implements Command.
 func (React) Kind() Kind { return KindReact }
 
-func (c React) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c React) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.String(x, &c.Text, history.MaxReaction)

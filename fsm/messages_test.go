@@ -65,7 +65,7 @@ func (st *chatHarness) wantHistory(place, want string) {
 	}
 }
 
-// The old text of a message is neither in the state nor in later snapshots.
+// After a message is edited or deleted, its old text is neither in the state nor in later snapshots.
 func TestAmendRemovesOldTextFromStateAndSnapshots(t *testing.T) {
 	st := newChatHarness(t)
 	first := st.postAsAlice("the password is swordfish")

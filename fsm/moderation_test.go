@@ -115,8 +115,9 @@ func TestLoginAddressesAreRecorded(t *testing.T) {
 	}
 }
 
-// An earlier release did not treat 張偉 and 张伟 as look-alikes. The owner retains the nickname. After the
-// owner's next login, no other user can claim the look-alike.
+// A nickname was claimed under an earlier release, which did not treat 張偉 and 张伟 as look-alikes. The owner
+// retains the nickname. The owner's next login updates its skeletons, and from then on no other user can claim the
+// look-alike.
 func TestNickSkeletonsAreUpdatedWhenOwnerLogsIn(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	st.attach(sessionID(upgradedIncA, 1), alice, nick("張偉"))

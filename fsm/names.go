@@ -13,9 +13,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// autoRegister registers a newly claimed nickname if RegistersNames is true. It skips exec commands, because they
-// claim whichever nickname is available. If the user already has a registered nickname, it registers another only if
-// a slot under limit.names stays free, so that the user can still rename.
+// autoRegister registers a newly claimed nickname if RegistersNames is true. It skips exec sessions, because they
+// claim whichever nickname is available. A user who already has a registered nickname gets another registration only
+// if they stay below limit.names, because a user at that limit could not rename.
 func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
 	if !t.RegistersNames() || who.Guest() || p == lease.ForCommand {
 		return
@@ -42,8 +42,8 @@ type KeepName struct {
 // Kind implements Command.
 func (KeepName) Kind() Kind { return KindKeepName }
 
-func (c KeepName) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c KeepName) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Keep)
 	return c
 }
@@ -80,8 +80,8 @@ type GiveUp struct {
 // Kind implements Command.
 func (GiveUp) Kind() Kind { return KindGiveUp }
 
-func (c GiveUp) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c GiveUp) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Key, lease.MaxNick)
 	return c
 }
@@ -122,7 +122,7 @@ type ReserveName struct {
 // Kind implements Command.
 func (ReserveName) Kind() Kind { return KindReserveName }
 
-func (c ReserveName) codeFields(x *wire.Coder) Command {
+func (c ReserveName) serializeFields(x *wire.Coder) Command {
 	c.Nick.Code(x)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -163,7 +163,7 @@ type SetKept struct {
 // Kind implements Command.
 func (SetKept) Kind() Kind { return KindSetKept }
 
-func (c SetKept) codeFields(x *wire.Coder) Command {
+func (c SetKept) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	x.Bool(&c.Keep)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -194,7 +194,7 @@ type FreeName struct {
 // Kind implements Command.
 func (FreeName) Kind() Kind { return KindFreeName }
 
-func (c FreeName) codeFields(x *wire.Coder) Command {
+func (c FreeName) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -223,7 +223,7 @@ type RenameName struct {
 // Kind implements Command.
 func (RenameName) Kind() Kind { return KindRenameName }
 
-func (c RenameName) codeFields(x *wire.Coder) Command {
+func (c RenameName) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	c.To.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -264,7 +264,7 @@ type RefuseName struct {
 // Kind implements Command.
 func (RefuseName) Kind() Kind { return KindRefuseName }
 
-func (c RefuseName) codeFields(x *wire.Coder) Command {
+func (c RefuseName) serializeFields(x *wire.Coder) Command {
 	c.Nick.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -292,7 +292,7 @@ type PermitName struct {
 // Kind implements Command.
 func (PermitName) Kind() Kind { return KindPermitName }
 
-func (c PermitName) codeFields(x *wire.Coder) Command {
+func (c PermitName) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c

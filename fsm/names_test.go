@@ -35,7 +35,7 @@ func TestClaimIsAtomic(t *testing.T) {
 	}
 }
 
-func TestClaimRenamesOnlyIssuingSession(t *testing.T) {
+func TestRenameAffectsOnlySessionThatRequestedIt(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
@@ -46,8 +46,8 @@ func TestClaimRenamesOnlyIssuingSession(t *testing.T) {
 	st.wantNick("al", lease.Held, alice)
 	st.mustApply(incB, Post{Session: b, Token: tok, Room: "#lobby", Text: "x"})
 	st.mustApply(incA, Post{Session: a, Token: moved, Room: "#lobby", Text: "x"})
-	// alice switches back to a nickname that she still owns. Its token is unchanged, and the nickname that she leaves
-	// is released.
+	// alice switches back to a nickname that she still owns, so its fencing token is unchanged. The nickname that she
+	// was using until now is released.
 	if got := st.mustApply(incA, Claim{a, nick("alice")}).Token; got != tok {
 		t.Fatalf("back under %d, want %d", got, tok)
 	}
@@ -57,7 +57,7 @@ func TestClaimRenamesOnlyIssuingSession(t *testing.T) {
 	}
 }
 
-func TestOwnerCanClaimNickInGracePeriodAndItsLookAlike(t *testing.T) {
+func TestOwnerCanClaimNickOrLookAlikeDuringGracePeriod(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	away := st.attach(sessionID(incA, 2), alice, nickWithSkeletons("away", "s")).Token
@@ -139,8 +139,9 @@ func TestOperatorCanForceNickRelease(t *testing.T) {
 	st.wantRefused(incA, FreeName{"nobody", ""}, NoSuchName)
 }
 
-// FreeName immediately releases a nickname that is in its grace period or has sessions only on an ended incarnation.
-// The later cleanup does not affect the new owner.
+// FreeName immediately releases a nickname that is in its grace period, or whose only sessions belong to an ended
+// incarnation. If another user then claims the nickname, the later cleanup of the old sessions does not affect that
+// user.
 func TestOperatorCanReleaseNickWithoutLiveSession(t *testing.T) {
 	for _, swept := range []bool{false, true} {
 		st := newHarness(t)
@@ -209,7 +210,7 @@ func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st.attach(sessionID(incB, 3), bob, nick("alice"))
 }
 
-// A reservation keeps the ttl that was in force when it began.
+// Changing the registration.ttl setting does not change the expiry time of a nickname that is already reserved.
 func TestRegistrationTTLIsNotRetroactive(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.RegistrationTTL, int64(2*id.Hour))
@@ -255,7 +256,7 @@ func TestReservedNicksCountTowardsLimits(t *testing.T) {
 	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("a1")).Token, true})
 	st.mustApply(incA, KeepName{s, st.mustApply(incA, Claim{s, nick("a2")}).Token, true})
 	st.wantLimitExceeded(incA, Claim{s, nick("a3")}, 2)
-	st.mustApply(incA, Claim{s, nick("a1")}) // alice already owns this nickname
+	st.mustApply(incA, Claim{s, nick("a1")}) // the limit does not apply, because alice already owns this nickname
 	st.setSetting(setting.LimitAllNames, 10)
 	for i := range 8 {
 		st.attach(sessionID(incB, uint64(i+1)), id.Identity(fmt.Sprint("SHA256:", i)), nick(fmt.Sprint("n", i)))
@@ -310,8 +311,9 @@ func TestOperatorCanReserveNick(t *testing.T) {
 	st.wantRefused(incA, ReserveName{nick("y"), carol, alice}, TooMany)
 }
 
-// From level 2, a nickname has a grace period after a rename or /quit. Such nicknames do not prevent their owner from
-// claiming others. If there are too many, the oldest expires early.
+// From level 2, a nickname enters a grace period after a rename or /quit. Nicknames in a grace period do not prevent
+// their owner from claiming other nicknames. If a user has too many nicknames in a grace period, the oldest expires
+// early.
 func TestNickGetsGracePeriodAfterRenameOrQuit(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	incA, incB := incA+200, incB+200

@@ -16,7 +16,7 @@ type LeaderStart struct{ Node id.Node }
 // Kind implements Command.
 func (LeaderStart) Kind() Kind { return KindLeaderStart }
 
-func (c LeaderStart) codeFields(x *wire.Coder) Command {
+func (c LeaderStart) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
@@ -41,7 +41,7 @@ type Register struct {
 // Kind implements Command.
 func (Register) Kind() Kind { return KindRegister }
 
-func (c Register) codeFields(x *wire.Coder) Command {
+func (c Register) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.Fixed64(x, &c.Incarnation)
 	wire.Fixed64(x, &c.Replaces)
@@ -88,7 +88,7 @@ type Exit struct{ Incarnation id.Incarnation }
 // Kind implements Command.
 func (Exit) Kind() Kind { return KindExit }
 
-func (c Exit) codeFields(x *wire.Coder) Command {
+func (c Exit) serializeFields(x *wire.Coder) Command {
 	wire.Fixed64(x, &c.Incarnation)
 	return c
 }
@@ -101,9 +101,10 @@ func (c Exit) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// Restless reports whether the leader should write a timestamp to the log every second, even when idle. This is the
-// case while any lease has not been renewed under this leader or is past half its TTL. Without these writes, each
-// leader change would lose the time elapsed since the last entry, and the lease might never expire.
+// Restless reports whether the leader should write a timestamp to the log every second, even when idle. It returns
+// true while any node lease has not been renewed under the current leader or is past half its TTL. A new leader
+// resumes cluster time from the last log entry. Without these writes, repeated leader changes could therefore stop
+// cluster time, and the lease would never expire.
 func (s *State) Restless() bool {
 	return s.lease.AnyIncarnation(func(i lease.Incarnation) bool {
 		return !i.Ended && (i.Extended || s.meta.now.Sub(i.Renewed) > i.Deadline.Sub(i.Renewed)/2)

@@ -19,8 +19,8 @@ type SetNotify struct {
 // Kind implements Command.
 func (SetNotify) Kind() Kind { return KindSetNotify }
 
-func (c SetNotify) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetNotify) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.Level)
 	return c

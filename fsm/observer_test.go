@@ -13,8 +13,8 @@ import (
 	"moniker/fsm/stream"
 )
 
-// These are the invariants that can be checked from outside a replica. The values are their names in the
-// documentation.
+// These constants identify the invariants that can be checked from outside a replica. Each value is the title of the
+// invariant in the documentation.
 const (
 	oneOwner        = "One owner"
 	neverEarly      = "Never early"
@@ -34,8 +34,9 @@ type violation struct{ invariant, detail string }
 
 func (v *violation) Error() string { return v.invariant + ": " + v.detail }
 
-// observer checks a replica's invariants from outside, using only its entries, answers, events and query methods. It
-// maintains its own records to compare with. Tests use it on both correct and deliberately faulty replicas.
+// observer checks a replica's invariants from outside, using only the replica's log entries, answers, events and
+// query methods. The observer maintains its own records of the expected state and compares the replica with them.
+// Tests use it on both correct and deliberately faulty replicas.
 type observer struct {
 	now                id.Time
 	newestToken        id.Token
@@ -285,10 +286,10 @@ func (o *observer) checkOwnerCanReclaim(t *observedEntry) {
 			continue // the key does not authenticate this identity
 		}
 		if i > 0 || !owned || mine.owner != c.Identity || exists || c.Session.Incarnation != p.From || o.findConflictingNick(c.Nick, c.Identity) != "" {
-			continue // the observer knows the preceding state only for an entry's first command
+			continue // check only an entry's first command, because the observer does not know the state between commands
 		}
 		if a.Code == Barred || a.Code == NotAllowed {
-			continue // bans and the allowlist also apply to owners
+			continue // a ban or the allowlist may lock out even the nickname's owner
 		}
 		full := a.Code == TooMany && a.Refusal != nil &&
 			(a.Refusal.Limit == o.previous.values[setting.LimitAllSessions] || a.Refusal.Limit == o.previous.values[setting.LimitPeople])

@@ -34,8 +34,8 @@ type Attach struct {
 	For      Purpose
 }
 
-// run checks the claim and grants it. The order of the checks decides which refusal a stored entry gets, so it must
-// not change.
+// run checks the nickname claim and grants it if all checks pass. The order of the checks must not change, because
+// replaying a stored log entry must produce the same refusal.
 func (c Attach) run(t *tx) Answer {
 	if refusal, ok := c.checkLogin(t); !ok {
 		return refusal
@@ -80,8 +80,8 @@ func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (A
 	return t.checkNickLimits(who, vacated)
 }
 
-// checkLogin reports whether the command is valid and its user may log in, and returns the refusal if not. It checks
-// the key again, because the proposing node may not have known that the key has moved to another identity.
+// checkLogin reports whether the Attach is valid and its user may log in, and returns the refusal if not. It repeats
+// the proposing node's check of the login key, because the key may have moved to another identity in the meantime.
 func (c Attach) checkLogin(t *tx) (Answer, bool) {
 	if c.Session.Incarnation != t.from || !room.Sound(c.Identity) || !c.Nick.Whole() {
 		return refuse(BadName), false
@@ -132,7 +132,7 @@ func (c Attach) recordLogin(t *tx) {
 // Kind implements Command.
 func (Attach) Kind() Kind { return KindAttach }
 
-func (c Attach) codeFields(x *wire.Coder) Command {
+func (c Attach) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	c.Nick.Code(x)
@@ -173,14 +173,15 @@ func (c Claim) run(t *tx) Answer {
 // Kind implements Command.
 func (Claim) Kind() Kind { return KindClaim }
 
-func (c Claim) codeFields(x *wire.Coder) Command {
+func (c Claim) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	c.Nick.Code(x)
 	return c
 }
 
-// Renew renews all nicknames of a node's sessions, by extending the node's lease to one TTL from now. A node sends it
-// RenewalsPerTTL times in each TTL. It also carries read positions, and a node sends extra renewals for them.
+// Renew renews the nicknames of all sessions on a node, by extending the node's lease to one TTL from now. A node
+// proposes Renew RenewalsPerTTL times per TTL. The command also carries the sessions' read positions, and a node
+// proposes extra renewals to deliver those positions.
 //
 // Renew bypasses the node's stream, so that it never waits for other commands. Counter increases with each renewal,
 // so that a delayed duplicate has no effect.
@@ -190,7 +191,8 @@ type Renew struct {
 	Reads       []Position
 }
 
-// RenewalsPerTTL is how often a node renews its lease within one TTL, so that the lease survives a lost renewal.
+// RenewalsPerTTL is the number of times that a node renews its lease within one TTL. Renewing several times lets the
+// lease survive a lost renewal.
 const RenewalsPerTTL = 3
 
 func (c Renew) run(t *tx) Answer {
@@ -206,10 +208,10 @@ func (c Renew) run(t *tx) Answer {
 // Kind implements Command.
 func (Renew) Kind() Kind { return KindRenew }
 
-func (c Renew) codeFields(x *wire.Coder) Command {
+func (c Renew) serializeFields(x *wire.Coder) Command {
 	wire.Fixed64(x, &c.Incarnation)
 	wire.Uint(x, &c.Counter)
-	codeReadPositions(x, &c.Reads)
+	serializeReadPositions(x, &c.Reads)
 	return c
 }
 
@@ -238,17 +240,17 @@ func (c Release) run(t *tx) Answer {
 // Kind implements Command.
 func (Release) Kind() Kind { return KindRelease }
 
-func (c Release) codeFields(x *wire.Coder) Command {
+func (c Release) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
-	codeReadPositions(x, &c.Reads)
+	serializeReadPositions(x, &c.Reads)
 	return c
 }
 
 // Detach ends a session whose user has quit or lost the connection. If the nickname has no other session, its grace
 // period begins, in which only the owner can claim it.
 //
-// When a connection ends, its node proposes Detach even if the claim was never answered. Detach changes nothing if the
-// session does not exist.
+// When a connection ends, its node proposes Detach even if the session's Attach was never answered. Detach changes
+// nothing if the session does not exist.
 type Detach struct {
 	Session id.Session
 	Reads   []Position
@@ -274,18 +276,19 @@ func (c Detach) run(t *tx) Answer {
 // Kind implements Command.
 func (Detach) Kind() Kind { return KindDetach }
 
-func (c Detach) codeFields(x *wire.Coder) Command {
+func (c Detach) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
-	codeReadPositions(x, &c.Reads)
+	serializeReadPositions(x, &c.Reads)
 	wire.Added(x, &c.How)
 	return c
 }
 
-// Tick expires node leases, their sessions, grace periods and bans. No other command expires anything. Tick compares
+// Tick expires node leases, their sessions, grace periods and bans. It is the only command that compares
 // deadlines with the leader's timestamp on its entry. From feature level 2 on, it also removes expired key codes and
 // drafts, and rows that exceed a lowered limit.
 //
-// The leader puts Tick last in a batch, so that renewals in the same batch count.
+// The leader puts Tick last in a batch, so that renewals in the same batch extend their leases before Tick checks the
+// deadlines.
 type Tick struct{}
 
 // TickBudget is the maximum number of rows that one Tick cleans up, so that it does not delay other commands.
@@ -302,7 +305,7 @@ func (Tick) run(t *tx) Answer {
 // Kind implements Command.
 func (Tick) Kind() Kind { return KindTick }
 
-func (c Tick) codeFields(*wire.Coder) Command { return c }
+func (c Tick) serializeFields(*wire.Coder) Command { return c }
 
 // Due returns the cluster time at which a Tick has something to do, or false if nothing
 // will expire.

@@ -128,8 +128,8 @@ func (o *ownershipModel) attachSession(s id.Session, who id.Identity, by id.Fing
 	o.sessions[s] = modelSession{who, n.Key, by}
 }
 
-// detachSession removes a session from its nickname. If it was the last session and free is true, the nickname is
-// released without a grace period.
+// detachSession removes a session from its nickname. If the nickname has no other session and the free argument is
+// true, the nickname is released without a grace period.
 func (o *ownershipModel) detachSession(s id.Session, free bool) {
 	key := o.sessions[s].key
 	delete(o.sessions, s)

@@ -24,8 +24,8 @@ type SetOwn struct {
 // Kind implements Command.
 func (SetOwn) Kind() Kind { return KindSetOwn }
 
-func (c SetOwn) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetOwn) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Name, maxShortString)
 	wire.String(x, &c.Value, profile.MaxValue)
 	return c
@@ -73,8 +73,8 @@ type SetIgnored struct {
 // Kind implements Command.
 func (SetIgnored) Kind() Kind { return KindSetIgnored }
 
-func (c SetIgnored) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetIgnored) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	x.Bool(&c.On)
 	return c
@@ -122,8 +122,8 @@ type SetAway struct {
 // Kind implements Command.
 func (SetAway) Kind() Kind { return KindSetAway }
 
-func (c SetAway) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetAway) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Away)
 	wire.String(x, &c.Text, presence.MaxBytes)
 	return c
@@ -166,7 +166,7 @@ type SetIdle struct {
 // Kind implements Command.
 func (SetIdle) Kind() Kind { return KindSetIdle }
 
-func (c SetIdle) codeFields(x *wire.Coder) Command {
+func (c SetIdle) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	x.Bool(&c.Idle)
 	wire.Int(x, &c.For)
@@ -203,8 +203,9 @@ type Away struct {
 	Text   string // the reason that the user gave
 }
 
-// Away reports whether a user is away, either because they set the status or because all their live sessions are
-// idle. Sessions of exec commands are ignored. A user with no other live session is offline, not away.
+// Away reports whether a user is away, either because they set the away status or because all their live sessions are
+// idle. Sessions of exec commands are ignored. A user who has only exec sessions, or no live session, is offline
+// rather than away.
 func (s *State) Away(who id.Identity) (Away, bool) {
 	live := s.lease.Connections(s.lease.Of(who))
 	if len(live) == 0 {

@@ -53,7 +53,7 @@ func TestInvalidPreferenceIsRefused(t *testing.T) {
 }
 
 // A partitioned node or an ended session cannot change preferences, ignore lists or the away status.
-func TestPreferencesAreFenced(t *testing.T) {
+func TestPreferenceChangesRequireCurrentFencingToken(t *testing.T) {
 	st := newHarness(t)
 	a := sessionID(incA, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
@@ -77,7 +77,7 @@ func TestPreferencesAreFenced(t *testing.T) {
 	}
 }
 
-func TestIgnoreSurvivesRename(t *testing.T) {
+func TestIgnoreListEntrySurvivesRename(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
@@ -112,7 +112,7 @@ func TestIgnoreListLimitIsEnforced(t *testing.T) {
 	st.mustApply(incA, SetIgnored{a, tok, who(1), true})
 	st.mustApply(incA, SetIgnored{a, tok, who(2), true})
 	st.wantLimitExceeded(incA, SetIgnored{a, tok, who(3), true}, 2)
-	st.mustApply(incA, SetIgnored{a, tok, who(2), true}) // this user is already ignored
+	st.mustApply(incA, SetIgnored{a, tok, who(2), true}) // the limit does not apply, because this user is already on the ignore list
 	st.mustApply(incA, SetIgnored{a, tok, who(1), false})
 	st.mustApply(incA, SetIgnored{a, tok, who(3), true})
 }
@@ -231,7 +231,7 @@ func TestAwayStatusPersistsWhileAnyNickIsHeld(t *testing.T) {
 	st.wantAway(alice, st.now, "")
 }
 
-func TestAwayWhenAllSessionsAreIdle(t *testing.T) {
+func TestUserIsAwayWhenAllSessionsAreIdle(t *testing.T) {
 	st := newHarness(t)
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token

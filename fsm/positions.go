@@ -11,7 +11,7 @@ import (
 // with the longest place names.
 const MaxReads = 128
 
-const maxPlace = 200 // fits a conversation name, which has two identities and two separators
+const maxPlace = 200 // long enough for the name of a direct conversation, which consists of two identities and two separators
 
 // Position is a session's read position in a room or direct conversation.
 type Position struct {
@@ -20,7 +20,7 @@ type Position struct {
 	At      id.Event
 }
 
-func codeReadPositions(x *wire.Coder, ps *[]Position) {
+func serializeReadPositions(x *wire.Coder, ps *[]Position) {
 	wire.List(x, ps, MaxReads, func(x *wire.Coder, p *Position) {
 		wire.Uint(x, &p.Session)
 		wire.String(x, &p.Place, maxPlace)
@@ -45,8 +45,8 @@ func (t *tx) applyReadPositions(inc id.Incarnation, ps []Position) {
 	}
 }
 
-// markOtherTerminalsBehind records in Outcome.Overtaken that a user's other terminals are behind the read position of
-// the given session.
+// markOtherTerminalsBehind adds the other terminal sessions of reader's user to Outcome.Overtaken, because reader has
+// advanced the user's read position.
 func (t *tx) markOtherTerminalsBehind(reader lease.Session) {
 	for _, sid := range t.lease.Of(reader.Identity) {
 		if other, _ := t.lease.Session(sid); sid != reader.ID && !other.For.Program() {

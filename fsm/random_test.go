@@ -260,7 +260,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	if g.mix == mixModeration && !g.oneIn(8) {
 		return g.randomOnlineUserCommand(from)
 	}
-	if g.s.Level() > 1 && g.oneIn(8) { // level 1 consumes no random number here, so that existing seeds produce the same logs
+	if g.s.Level() > 1 && g.oneIn(8) { // check the level first, so that level 1 consumes no random number here and existing seeds produce the same logs
 		return g.randomLevel2Command(from)
 	}
 	s := g.randomSession(from)
@@ -401,8 +401,8 @@ func (g *logGenerator) randomLevel2Command(from id.Incarnation) Command {
 	return EndAct{acts[g.intN(len(acts), "act")].ID, audit.Result{Exit: byte(g.intN(5, "exit"))}}
 }
 
-// randomAdminCommand returns a random command from a group of mostly administrative ones, such as blocking a
-// nickname, clearing messages or restricting a room. The group also includes an Attach with an address.
+// randomAdminCommand returns a random administrative command, such as one that blocks a nickname, clears messages or
+// restricts a room. It may also return an Attach that carries a client address.
 func (g *logGenerator) randomAdminCommand(s id.Session) Command {
 	if g.s.Level() >= 3 && g.oneIn(5) {
 		return g.randomRetentionCommand(s)
@@ -543,8 +543,9 @@ func (g *logGenerator) randomModerationCommand(s id.Session) Command {
 	return Allow{who, fmt.Sprint(g.intN(2, "note")), alice}
 }
 
-// randomOnlineUserCommand returns a random command from a logged-in user, usually with a valid fencing token and for
-// one of their rooms. Without it, commands from room operators would be rare.
+// randomOnlineUserCommand returns a random command from a logged-in user. The command usually has a valid fencing
+// token and targets one of the user's rooms. This bias is needed because fully random commands would rarely come from
+// a room operator.
 func (g *logGenerator) randomOnlineUserCommand(from id.Incarnation) Command {
 	online := slices.DeleteFunc(g.s.Lease().Sessions(), func(s lease.Session) bool { return s.ID.Incarnation != from })
 	if len(online) < 3 && !g.oneIn(3) || len(online) == 0 {

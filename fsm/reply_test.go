@@ -49,7 +49,7 @@ func TestReplyNeedsLevel3(t *testing.T) {
 
 func TestOptionalPostFieldsHaveCanonicalEncoding(t *testing.T) {
 	var plain wire.Encoder
-	Post{}.codeFields(plain.Coder())
+	Post{}.serializeFields(plain.Coder())
 	for tail, want := range map[string]*Post{
 		"": {}, "\x01": {Form: Verbatim}, "\x00\x09\x02": {ReplyTo: id.Event{Index: 9, Sub: 2}},
 		"\x01\x09\x02": {Form: Verbatim, ReplyTo: id.Event{Index: 9, Sub: 2}},
@@ -57,12 +57,12 @@ func TestOptionalPostFieldsHaveCanonicalEncoding(t *testing.T) {
 	} {
 		data := string(plain.Bytes()) + tail
 		d := wire.NewDecoder([]byte(data))
-		got := Post{}.codeFields(d.Coder())
+		got := Post{}.serializeFields(d.Coder())
 		if err := d.Done(); (err != nil) != (want == nil) || want != nil && got != *want {
 			t.Errorf("%q is read as %+v, %v", tail, got, err)
 		} else if want != nil {
 			var again wire.Encoder
-			want.codeFields(again.Coder())
+			want.serializeFields(again.Coder())
 			if string(again.Bytes()) != data {
 				t.Errorf("%+v is written as %q", want, again.Bytes())
 			}

@@ -52,7 +52,7 @@ type Expire struct {
 // Kind implements Command.
 func (Expire) Kind() Kind { return KindExpire }
 
-func (c Expire) codeFields(x *wire.Coder) Command {
+func (c Expire) serializeFields(x *wire.Coder) Command {
 	wire.Int(x, &c.Under.Age)
 	wire.Int(x, &c.Under.Bytes)
 	wire.List(x, &c.Floors, MaxFloors, func(x *wire.Coder, f *Floor) {
@@ -106,7 +106,7 @@ func (t *tx) emitExpiry(f Floor) {
 
 // These are the minimum and maximum retention periods of a room.
 const (
-	MinKeeps = id.Minute // the check for expired messages runs about once a minute
+	MinKeeps = id.Minute // a shorter period could not be enforced, because nodes check for expired messages about once a minute
 	MaxKeeps = setting.MaxAge
 )
 
@@ -123,8 +123,8 @@ type RoomRetain struct {
 // Kind implements Command.
 func (RoomRetain) Kind() Kind { return KindRoomRetain }
 
-func (c RoomRetain) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomRetain) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Keeps)
 	return c
@@ -155,7 +155,7 @@ type Retain struct {
 // Kind implements Command.
 func (Retain) Kind() Kind { return KindRetain }
 
-func (c Retain) codeFields(x *wire.Coder) Command {
+func (c Retain) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Keeps)
 	wire.String(x, &c.By, lease.MaxIdentity)

@@ -87,7 +87,7 @@ func TestExpireIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 	}
 }
 
-func TestExpireRefusesFutureWatermark(t *testing.T) {
+func TestExpireCommandRefusesWatermarkInFuture(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
 }
@@ -121,7 +121,7 @@ func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
 	}
 }
 
-func TestClosedRoomIsErasedOnlyIfItHadRetentionPeriod(t *testing.T) {
+func TestClosingRoomErasesArchivedMessagesOnlyIfRoomHasRetentionPeriod(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	hana := st.addUsersToChessRoom("hana")[0]
 	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 0 {

@@ -26,8 +26,8 @@ func (s *State) RunsFunc(name string) func(id.Identity) bool {
 	}
 }
 
-// RoomOperators returns the operators of a room in byte order. If the allowlist locks all of them out and another
-// member acts as operator, it returns only that member.
+// RoomOperators returns the operators of a room in byte order. If the allowlist locks out all of the operators and
+// another member acts as operator, RoomOperators returns only the acting operator.
 func (s *State) RoomOperators(name string) []id.Identity {
 	if acting, ok := s.actingOperator(name); ok {
 		return []id.Identity{acting}
@@ -107,8 +107,8 @@ func (s *State) Unregistered(who id.Identity) bool {
 	return s.setting.Get(setting.Registered) == 1 && !s.hasRegisteredNick(who) && !s.isClusterOperator(who)
 }
 
-// RegistersNames reports whether nicknames are registered automatically when they are claimed. It is false while only
-// registered users may log in, because operators then control who is registered.
+// RegistersNames reports whether nicknames are registered automatically when they are claimed. It returns false while
+// only registered users may log in, because in that mode operators decide who is registered.
 func (s *State) RegistersNames() bool {
 	return s.setting.Get(setting.RegistrationAuto) == 1 && s.setting.Get(setting.Registered) == 0
 }
@@ -222,7 +222,7 @@ func (s *State) hasContact(who, other id.Identity) bool {
 		}
 	}
 	place := room.Conversation(who, other)
-	byUser := func(m history.Message) bool { return m.From == who } // messages sent below level 3 did not set the Wrote flag
+	byUser := func(m history.Message) bool { return m.From == who } // search the history too, because messages sent below level 3 did not set room.Read.Wrote
 	return s.rooms.Wrote(room.Participant{Place: place, Who: who}) || slices.ContainsFunc(s.history.After(place, id.Event{}), byUser)
 }
 
@@ -240,8 +240,8 @@ func (s *State) isDisqualifiedByMute(name string, who id.Identity) bool {
 }
 
 // eligibleSuccessorFilter returns a predicate that reports whether a member may succeed a departing room operator. If
-// no remaining member is eligible, it also accepts members who are locked out by the allowlist. The first member to
-// regain access then has operator rights.
+// no remaining member is eligible, the predicate also accepts members who are locked out by the allowlist. The room
+// then has an operator as soon as any such member regains access.
 func (s *State) eligibleSuccessorFilter(leaving room.Participant) func(id.Identity) bool {
 	eligible := s.eligibleOperatorFilter(leaving.Place)
 	stays := func(who id.Identity) bool { return who != leaving.Who && eligible(who) }
@@ -344,9 +344,10 @@ func (t *tx) tryHereAlert(c Post, who id.Identity) bool {
 	return true
 }
 
-// HereMentions reports whether the @here at the given event counts as a mention of a room member. It counts if the
-// member was connected when it was posted. Below level 4, the mention lapses when the member disconnects. From level
-// 4 it persists, and after the disconnect all earlier @here messages in the room count as well.
+// HereMentions reports whether the @here message at the given event counts as a mention of a room member. The message
+// is a mention if the member was connected when the message was posted. Below level 4, the mention lapses when the
+// member disconnects. From level 4, the mention outlasts the disconnect, and all older @here messages in the room
+// then count as mentions too.
 func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
 	if s.meta.level < 4 {
 		return s.ConnectedSince(who, at)

@@ -71,7 +71,7 @@ func TestMutedMemberIsNotPromotedToRoomOperator(t *testing.T) {
 	}
 }
 
-func TestRoomOfMutedMembersHasNoOperatorUntilFormerOneRejoins(t *testing.T) {
+func TestRoomWithOnlyMutedMembersWaitsForFormerOperatorToRejoin(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	u := st.addUsersToChessRoom("hana", "troll", "spammer")
 	hana, troll, spammer := u[0], u[1], u[2]
@@ -141,7 +141,7 @@ func TestRoomWithoutOperatorViolatesInvariantBelowLevel3(t *testing.T) {
 	}
 }
 
-func TestMutedOperatorIsNotLeftInCharge(t *testing.T) {
+func TestRoomIsNotLeftWithOnlyMutedOperator(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	u := st.addUsersToChessRoom("hana", "troll", "ivo")
 	hana, troll, ivo := u[0], u[1], u[2]

@@ -34,8 +34,8 @@ type Part struct {
 // Kind implements Command.
 func (Join) Kind() Kind { return KindJoin }
 
-func (c Join) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c Join) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	room.CodeSkeletons(x, &c.Skeletons)
 	return c
@@ -50,8 +50,8 @@ func (c Join) By(s id.Session, token id.Token) Command {
 // Kind implements Command.
 func (Part) Kind() Kind { return KindPart }
 
-func (c Part) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c Part) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	return c
 }
@@ -102,8 +102,9 @@ func (t *tx) refuseLookAlikeRoom(other string, who id.Identity) Answer {
 	return Answer{Code: Alike, Refusal: &Refusal{Room: other}}
 }
 
-// enterRoom adds a user to a room and marks earlier messages as read. The skeletons are used only if the room is new.
-// If the room has had no operator since this user left, the user becomes its operator again.
+// enterRoom adds a user to a room and marks earlier messages as read. skeletons holds the skeletons of the room's
+// name, and is used only if the room is new. If the user was the room's last operator and had no successor, the user
+// becomes its operator again.
 func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) id.Event {
 	_, existed := t.rooms.Room(seat.Place)
 	at := t.rooms.Join(t.Turn, room.Member{Participant: seat}, skeletons, nick)
@@ -135,8 +136,8 @@ type PartSafely Part
 // Kind implements Command.
 func (PartSafely) Kind() Kind { return KindPartSafely }
 
-func (c PartSafely) codeFields(x *wire.Coder) Command {
-	return PartSafely(Part(c).codeFields(x).(Part))
+func (c PartSafely) serializeFields(x *wire.Coder) Command {
+	return PartSafely(Part(c).serializeFields(x).(Part))
 }
 
 // By returns a copy of c with the issuing session and its fencing token set.
@@ -152,9 +153,9 @@ func (c PartSafely) run(t *tx) Answer {
 	return Part(c).run(t)
 }
 
-// leaveRoom removes a user from a room. If this deletes the room, it also deletes the room's bans and in-memory
-// messages. The archives retain the messages, unless the room had its own retention period, which could no longer be
-// enforced.
+// leaveRoom removes a user from a room. If the departure deletes the room, leaveRoom also deletes the room's bans and
+// in-memory messages. The archives normally retain the messages. They erase them if the room had its own retention
+// period, because that period cannot be enforced once the room is gone.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
 	r, _ := t.rooms.Room(d.Place)
 	at, deleted := t.rooms.PartTo(t.Turn, d, t.eligibleSuccessorFilter(d.Participant))
@@ -181,8 +182,8 @@ type SetTopic struct {
 // Kind implements Command.
 func (SetTopic) Kind() Kind { return KindSetTopic }
 
-func (c SetTopic) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetTopic) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Text, room.MaxTopic)
 	return c
@@ -224,8 +225,8 @@ type SetPrivate struct {
 // Kind implements Command.
 func (SetPrivate) Kind() Kind { return KindSetPrivate }
 
-func (c SetPrivate) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetPrivate) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
@@ -266,8 +267,8 @@ type SetSlow struct {
 // Kind implements Command.
 func (SetSlow) Kind() Kind { return KindSetSlow }
 
-func (c SetSlow) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetSlow) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Span)
 	return c
@@ -305,8 +306,8 @@ type SetRegistered struct {
 // Kind implements Command.
 func (SetRegistered) Kind() Kind { return KindSetRegistered }
 
-func (c SetRegistered) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetRegistered) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
@@ -341,8 +342,8 @@ type SetReadOnly struct {
 // Kind implements Command.
 func (SetReadOnly) Kind() Kind { return KindSetReadOnly }
 
-func (c SetReadOnly) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c SetReadOnly) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
@@ -378,8 +379,8 @@ type Invite struct {
 // Kind implements Command.
 func (Invite) Kind() Kind { return KindInvite }
 
-func (c Invite) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c Invite) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	return c
@@ -428,9 +429,9 @@ func (c Invite) run(t *tx) Answer {
 	return okWithEvent(t.rooms.Invite(t.Turn, seat, t.lastNick(c.Who), t.sessionActor(row)))
 }
 
-// RoomOperator grants or revokes a member's room operator status, on behalf of a room operator. It refuses to remove
-// the last operator, or the last one who is neither muted nor locked out by the allowlist. The lobby has no room
-// operators of its own.
+// RoomOperator grants or revokes a member's room operator status, on behalf of a room operator. It refuses a
+// revocation that would leave the room with no operator, or only with operators who are muted or locked out by the
+// allowlist. The lobby has no room operators of its own.
 type RoomOperator struct {
 	Session id.Session
 	Token   id.Token
@@ -442,8 +443,8 @@ type RoomOperator struct {
 // Kind implements Command.
 func (RoomOperator) Kind() Kind { return KindRoomOperator }
 
-func (c RoomOperator) codeFields(x *wire.Coder) Command {
-	codeSessionAndToken(x, &c.Session, &c.Token)
+func (c RoomOperator) serializeFields(x *wire.Coder) Command {
+	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	x.Bool(&c.On)
@@ -465,7 +466,7 @@ func (c RoomOperator) run(t *tx) Answer {
 	operators, eligible := t.rooms.Operators(c.Room), t.eligibleOperatorFilter(c.Room)
 	otherIsEligible := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && eligible(who) })
 	newCount := len(operators) + 1
-	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who) // appointing an operator would otherwise end the acting operator's own rights
+	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who) // an acting operator who appoints another member is promoted too, because the appointment ends the acting role
 	if promoteActing {
 		newCount++
 	}

@@ -61,9 +61,9 @@ func (h *roomHarness) wantMembers(place string, want ...id.Identity) {
 	}
 }
 
-// A room whose name looks like that of another room cannot be created, even in the same entry. The refusal names the
-// other room only to users who can see it.
-func TestRoomsCannotLookAlike(t *testing.T) {
+// A room cannot be created if its name looks like an existing room's name, even if both rooms are created in the same
+// log entry. The refusal names the existing room only to users who can see that room.
+func TestLookAlikeRoomNameIsRefused(t *testing.T) {
 	c := newRoomHarness(t)
 	enter := func(who id.Identity, name string, looks ...string) Join {
 		return Join{c.session[who], c.token[who], name, [2]string{looks[0], looks[1]}}
@@ -96,7 +96,7 @@ func TestRoomsCannotLookAlike(t *testing.T) {
 	c.wantRefused(incA, enter(alice, "#x", "x", ""), BadName)
 }
 
-func TestRoomOperatorPassesFromCreatorToOldestMember(t *testing.T) {
+func TestOldestMemberBecomesRoomOperatorWhenCreatorLeaves(t *testing.T) {
 	c := newRoomHarness(t)
 	c.wantOperators("#r", alice)
 	c.wantOperators("#lobby")
@@ -235,7 +235,7 @@ func TestInvitationToPrivateRoomWorksOnce(t *testing.T) {
 	c.wantOperators("#r", "SHA256:dave")
 }
 
-func TestRemovedMemberWithoutRoomGoesToLobby(t *testing.T) {
+func TestUserRemovedFromLastRoomIsMovedToLobby(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, c.partCommand(bob, "#lobby"))
 	c.mustApply(incA, RoomKick{c.session[alice], c.token[alice], "#r", bob, "be kind"})
@@ -305,7 +305,7 @@ func TestRoomBanRevokesInvitation(t *testing.T) {
 	c.mustApply(incA, c.joinCommand(bob, "#r"))
 }
 
-func TestDeletedRoomFreesBothSkeletons(t *testing.T) {
+func TestDeletingRoomFreesItsLookAlikeNames(t *testing.T) {
 	for _, left := range []string{"strasse", "straße"} {
 		c := newRoomHarness(t)
 		c.mustApply(incA, Join{c.session[alice], c.token[alice], "#straße", [2]string{"strasse", "straße"}})
@@ -324,8 +324,8 @@ func TestBansAreDeletedWithTheRoom(t *testing.T) {
 	c.wantOperators("#r", bob)
 }
 
-// A room that its last member leaves is deleted with its messages, even if it is created
-// again in the same entry.
+// When the last member leaves a room, the room and its messages are deleted. The messages stay deleted even if the
+// same log entry recreates the room.
 func TestRoomRecreatedInOneEntryIsEmpty(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, c.partCommand(bob, "#r"))
@@ -393,7 +393,7 @@ func TestBanEndsSessionsAndBlocksLogin(t *testing.T) {
 	c.wantRefused(incA, c.postCommand(clara, "#r"), Silenced)
 }
 
-func TestBanTakesEffectWhenOperatorIsRemoved(t *testing.T) {
+func TestBanTakesEffectWhenBannedUserLosesOperatorRights(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, RoomBan{c.session[alice], c.token[alice], "#r", ban.Out, bob, 0, ""})
 	c.mustApply(incA, Ban{ban.Out, string(bob), 0, "", ""})
@@ -412,7 +412,7 @@ func TestAllowlistAdmitsOnlyListedUsersAndOperators(t *testing.T) {
 	c.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: alice, Nick: nick("alice")}, NotAllowed)
 	c.attach(sessionID(incB, 2), bob, nick("bob"))
 	c.attach(sessionID(incB, 3), clara, nick("clara"))
-	c.mustApply(incA, c.postCommand(alice, "#r")) // the state machine does not end existing sessions
+	c.mustApply(incA, c.postCommand(alice, "#r")) // alice can still post, because the state machine does not end the existing sessions of users who are not allowlisted
 	c.reloadFromSnapshot()
 	c.mustApply(incA, Disallow{bob, ""})
 	c.wantRefused(incA, Disallow{bob, ""}, NotThere)
@@ -507,7 +507,7 @@ func TestRoomOperatorCanDeleteMessages(t *testing.T) {
 	}
 }
 
-func TestBansAndAllowlistAcceptAnyKeyOfUser(t *testing.T) {
+func TestBanAndAllowCommandsIdentifyUserByAnyOfTheirKeys(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, OpenCode{c.session[bob], c.token[bob], keyring.Proof{7}})
 	c.mustApply(incA, AddKey{"SHA256:second", keyring.Proof{7}})
@@ -550,7 +550,7 @@ func TestGuestMutesAreRemovedWhenGuestLeaves(t *testing.T) {
 	c.wantRefused(incA, Attach{Session: sessionID(incA, 10), Identity: id.Guest("y"), Nick: nick("y")}, NotAllowed)
 }
 
-func TestPartSafelyDeletesNoMessages(t *testing.T) {
+func TestPartSafelyCommandNeverDeletesMessages(t *testing.T) {
 	u := newHarnessAtNewestLevel(t).addUsersToChessRoom("hana", "ivo")
 	hana, ivo := u[0], u[1]
 	hana.mustApply(Post{Room: chess, Text: "e4"})

@@ -60,7 +60,7 @@ func (r *faultyReplica) applyCorrectly(e Entry) Outcome {
 
 func (r *faultyReplica) apply(index id.Index, term uint64, e Entry) Outcome {
 	r.index, r.term = index, term
-	e.Stamp.Check = r.s.Check() // as if the leader had the same fault
+	e.Stamp.Check = r.s.Check() // use the replica's own hash as the leader's hash, as if the leader had the same fault
 	if r.fault.apply == nil {
 		return r.applyCorrectly(e)
 	}
@@ -134,8 +134,9 @@ func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, f fault, m com
 	return detected
 }
 
-// compareWithCorrectReplica applies an entry to a correct replica, and records any difference from the other
-// replica's outcome, hash or digest. The entry carries the other replica's hash, as if that replica were the leader.
+// compareWithCorrectReplica applies a log entry to a correct replica, and records any difference in outcome, hash or
+// digest from the replica under test (other). The entry carries the hash of the replica under test, as if that
+// replica were the leader.
 func compareWithCorrectReplica(correct, other *State, index id.Index, term uint64, data []byte, out Outcome, record func(string, id.Index, any)) {
 	want, err := correct.Apply(index, term, data)
 	switch {
@@ -161,8 +162,8 @@ func TestInvariantsHoldOnRandomLogs(t *testing.T) {
 	})
 }
 
-// Every invariant must be violated by at least one injected fault that the checks detect. The invariant that no
-// client blocks another is covered in test/saboteur.
+// For every invariant, at least one injected fault must violate it and be detected. The exception is the invariant
+// that no client blocks another client, which test/saboteur covers.
 func TestEveryInvariantHasInjectedFault(t *testing.T) {
 	for _, invariant := range []string{
 		oneOwner, neverEarly, neverLate, ownerCanReclaim, fenced, timeFromLog, oneState, acked, exactlyOnce, oneOrder, bounded,

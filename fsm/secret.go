@@ -12,9 +12,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// SetSecret registers the shared secret with which nodes join, or revokes it if the fingerprint is empty. If the
-// First flag is set, the command is refused when a secret has already been set or revoked in this epoch. This
-// prevents a node from overriding an operator's change.
+// SetSecret registers the shared secret with which nodes join, or revokes the secret if Fingerprint is empty. If
+// First is true, the command is refused when a secret has already been set or revoked in this epoch. A node sets
+// First so that it cannot override an operator's change.
 type SetSecret struct {
 	Fingerprint string
 	First       bool
@@ -24,7 +24,7 @@ type SetSecret struct {
 // Kind implements Command.
 func (SetSecret) Kind() Kind { return KindSetSecret }
 
-func (c SetSecret) codeFields(x *wire.Coder) Command {
+func (c SetSecret) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
 	x.Bool(&c.First)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -56,7 +56,7 @@ type PermitNode struct{ Name string }
 // Kind implements Command.
 func (PermitNode) Kind() Kind { return KindPermitNode }
 
-func (c PermitNode) codeFields(x *wire.Coder) Command {
+func (c PermitNode) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Name, member.MaxName)
 	return c
 }
@@ -68,22 +68,22 @@ func (c PermitNode) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// AdmitMember adds a node that has proven knowledge of the shared secret. If an existing member has the same name and
-// address and no live lease, that member is assumed to have lost its disk. The new node then replaces it and inherits
-// its role. The command is idempotent, and is recorded in the audit log.
+// AdmitMember adds a node that has proven that it knows the shared secret. If an existing member has the same name
+// and address but no live lease, that member is assumed to have lost its disk. The new node then replaces that member
+// and inherits its role. The command is idempotent, and is recorded in the audit log.
 type AdmitMember struct {
 	Fingerprint string // the fingerprint of the shared secret
 	Node        id.Node
 	Name        string
 	Peer        string
 	SSH         string
-	Forget      id.Node // a removed node whose record is deleted if limit.members is reached; it must have left the Raft configuration
+	Forget      id.Node // a removed node whose record is deleted to free a slot if limit.members is reached. That node must have left the Raft configuration.
 }
 
 // Kind implements Command.
 func (AdmitMember) Kind() Kind { return KindAdmitMember }
 
-func (c AdmitMember) codeFields(x *wire.Coder) Command {
+func (c AdmitMember) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.String(x, &c.Name, member.MaxName)
@@ -93,8 +93,9 @@ func (c AdmitMember) codeFields(x *wire.Coder) Command {
 	return c
 }
 
-// Check is a dry run of the command. It returns the answer, and the member that the new node would conflict with or
-// replace. Nodes call it before proposing, so that the retries of a waiting node add no log entries.
+// Check is a dry run of AdmitMember. It returns the answer, and the member that the new node would conflict with or
+// replace. Members call Check before proposing the command, so that a refused node that keeps retrying its join adds
+// no log entries.
 func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 	secret, _ := s.members.Secret()
 	m, known := s.members.Member(c.Node)

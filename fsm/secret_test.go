@@ -64,7 +64,7 @@ func TestWipedNodeReplacesMemberWithSameNameAndAddress(t *testing.T) {
 		t.Errorf("the record is %+v", acts)
 	}
 	st.wantRefused(upgradedIncA, admitCommand(nodeB, "n2", "b:1"), Denied)
-	st.mustApply(upgradedIncA, admitCommand("SHA256:d", "n2", "b:1")) // the disk is lost again before the node has run
+	st.mustApply(upgradedIncA, admitCommand("SHA256:d", "n2", "b:1")) // the replacement node also loses its disk, before it has ever started
 }
 
 func TestRemovedNodeCannotRejoinWithSecret(t *testing.T) {

@@ -93,7 +93,7 @@ type Kick struct {
 // Kind implements Command.
 func (Kick) Kind() Kind { return KindKick }
 
-func (c Kick) codeFields(x *wire.Coder) Command {
+func (c Kick) serializeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c

@@ -120,7 +120,7 @@ func TestKickStartsGracePeriod(t *testing.T) {
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
 	st.attach(b, alice, nick("alice"))
-	st.mustApply(incB, Kick{a, bob}) // the kick is proposed by a different node than the session's
+	st.mustApply(incB, Kick{a, bob}) // a node can kick a session that is on another node
 	st.wantEvents(turn.Detached)
 	if e := st.last.Events[0]; e.Why != turn.ByOperator || e.Session != a {
 		t.Fatalf("told %+v", e)

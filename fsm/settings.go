@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// SetSetting changes a setting. Existing deadlines stay as they are.
+// SetSetting changes a cluster setting. Deadlines that were computed from the old value are not recomputed.
 type SetSetting struct {
 	Name  setting.Name
 	Value int64
@@ -18,7 +18,7 @@ type SetSetting struct {
 // Kind implements Command.
 func (SetSetting) Kind() Kind { return KindSetSetting }
 
-func (c SetSetting) codeFields(x *wire.Coder) Command {
+func (c SetSetting) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Name, maxShortString)
 	wire.Int(x, &c.Value)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -41,7 +41,7 @@ type SetMotd struct {
 // Kind implements Command.
 func (SetMotd) Kind() Kind { return KindSetMotd }
 
-func (c SetMotd) codeFields(x *wire.Coder) Command {
+func (c SetMotd) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Text, setting.MaxMotd)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c

@@ -118,7 +118,7 @@ func Read(next func() ([]byte, error)) (*State, error) {
 	s, err := readSnapshotBody(x)
 	if err != nil {
 		if damage := body.drain(); damage != nil {
-			return nil, damage // corruption is the root cause of the decoding error
+			return nil, damage // report the corruption, because it caused the decoding error
 		}
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (c *checksumReader) drain() error {
 	}
 }
 
-func (m *meta) code(x *wire.Coder) {
+func (m *meta) serialize(x *wire.Coder) {
 	wire.String(x, &m.cluster, maxShortString)
 	wire.Uint(x, &m.epoch)
 	wire.Uint(x, &m.applied)
@@ -214,23 +214,23 @@ func (m *meta) code(x *wire.Coder) {
 	wire.Int(x, &m.now)
 	wire.Int(x, &m.wall)
 	x.Raw(m.hash[:])
-	wire.List(x, &m.hashes, maxRecentHashes, func(x *wire.Coder, c *Check) { c.code(x) })
+	wire.List(x, &m.hashes, maxRecentHashes, func(x *wire.Coder, c *Check) { c.serialize(x) })
 }
 
-func (m *meta) codeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
+func (m *meta) serializeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
 
 func (m *meta) parts() []table.Part {
 	return []table.Part{{
-		Section: table.Meta, Code: m.code,
+		Section: table.Meta, Code: m.serialize,
 		Clone: func() func(*wire.Coder) {
 			clone := *m
-			return clone.code
+			return clone.serialize
 		},
 	}, {
-		Section: table.Erased, Code: m.codeErased,
+		Section: table.Erased, Code: m.serializeErased,
 		Clone: func() func(*wire.Coder) {
 			clone := *m
-			return clone.codeErased
+			return clone.serializeErased
 		},
 	}}
 }

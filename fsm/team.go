@@ -8,9 +8,9 @@ import (
 )
 
 // The team is the set of users that an operator lists in the team file. Each member has one team nickname, which does
-// not expire. Commands that would remove it from its owner are refused with OfTeam, unless they erase the user. The
-// state stores no other team-specific data. Members' keys and access use the ordinary mechanisms in keys.go and
-// allowlist.go.
+// not expire. Commands that would remove a team nickname from its owner are refused with OfTeam, unless they erase
+// the user. The state stores no other team-specific data. Members' keys and access use the ordinary mechanisms in
+// keys.go and allowlist.go.
 
 // TeamName returns a user's team nickname, and false if the user is not a team member.
 func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
@@ -23,14 +23,15 @@ func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
 }
 
 // JoinTeam reserves a nickname for a user and makes it their team nickname. The rules of ReserveName apply. If the
-// user had a different team nickname, its sessions move to the new nickname and the old one is released.
+// user already had a different team nickname, the sessions of the old nickname move to the new nickname, and the old
+// nickname is released.
 type JoinTeam ReserveName
 
 // Kind implements Command.
 func (JoinTeam) Kind() Kind { return KindJoinTeam }
 
-func (c JoinTeam) codeFields(x *wire.Coder) Command {
-	return JoinTeam(ReserveName(c).codeFields(x).(ReserveName))
+func (c JoinTeam) serializeFields(x *wire.Coder) Command {
+	return JoinTeam(ReserveName(c).serializeFields(x).(ReserveName))
 }
 
 func (c JoinTeam) run(t *tx) Answer {
@@ -70,7 +71,7 @@ type LeaveTeam struct {
 // Kind implements Command.
 func (LeaveTeam) Kind() Kind { return KindLeaveTeam }
 
-func (c LeaveTeam) codeFields(x *wire.Coder) Command {
+func (c LeaveTeam) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -85,7 +86,7 @@ func (c LeaveTeam) run(t *tx) Answer {
 		return refuse(NotThere)
 	}
 	t.lease.SetTeam(t.Turn, name.Key, false, t.nickExpiryPeriods())
-	t.keys.Close(t.Turn, c.Who) // an allowlisted key could otherwise redeem the pending code and log in as this user
+	t.keys.Close(t.Turn, c.Who) // cancel the pending code for adding a key, or the holder of an allowlisted key could redeem it and log in as this user
 	t.disallowUserKeys(c.Who, c.By)
 	RemoveOperator{Identity: c.Who}.run(t) // has no effect if the user is not an operator
 	return Answer{Code: OK}

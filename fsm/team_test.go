@@ -99,7 +99,7 @@ func TestSessionsMoveToNewTeamNick(t *testing.T) {
 	st.wantNick("ali", lease.Free, "")
 }
 
-func TestLeaveTeamRevokesAccessButRetainsAccount(t *testing.T) {
+func TestLeavingTeamRevokesAccessButRetainsAccount(t *testing.T) {
 	st, _ := newAllowlistHarness(t, 4)
 	v := st.logInTeamMember("alice")
 	v.joinChessRoom()

@@ -132,7 +132,7 @@ func (f *actionFixture) perform(v *fronttest.Client, a chatAction, arg string) {
 	f.WaitIdle()
 }
 
-// assertApplied checks that the action has taken effect if want is true, and that it has not otherwise.
+// assertApplied checks whether the action has taken effect, and fails the test if the result differs from want.
 func (f *actionFixture) assertApplied(v *fronttest.Client, a chatAction, want bool) {
 	f.Helper()
 	f.Cluster.N1.View(func(st *fsm.State) {
@@ -301,7 +301,7 @@ func TestBotModerationRequestsAreValidatedAndApplied(t *testing.T) {
 	})
 }
 
-func TestRequestWithLostResultIsAppliedOnce(t *testing.T) {
+func TestRequestIsAppliedOnceWhenItsResultIsLost(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Interface = fronttest.InterfaceByName("bot")
 		g, p := newActionFixture(s), s.OpenJSONClient()

@@ -135,7 +135,8 @@ func (s *alertSim) sendBurst() {
 	}
 }
 
-// hasFlood reports whether this run overflows a queue. Only a few seeds do, because a flood is slow.
+// hasFlood reports whether this run floods a room's queue until it overflows. Only a few seeds include a flood,
+// because floods are slow.
 func (s *alertSim) hasFlood() bool { return s.seed%defaultSeeds == 0 }
 
 // overflowQueue overfills the queue of a room.
@@ -148,7 +149,7 @@ func (s *alertSim) overflowQueue() {
 	}
 }
 
-// startSender adds a script that posts a text. It may hang up early, and it may retry.
+// startSender adds a simulated sender that posts a text to the webhook. The sender may hang up early, and may retry.
 func (s *alertSim) startSender(text string) {
 	room, retries := oneOf(s.simulation, alertRooms...), oneOf(s.simulation, 0, 0, 1, 3)
 	timeout := oneOf(s.simulation, 50*time.Millisecond, 3*time.Second, 30*time.Second, maxAlertSimDuration)

@@ -18,8 +18,8 @@ import (
 //
 //   - The room contains only complete posts, in request order, and each at most once.
 //   - A post that gets 200 was committed between its request and the response.
-//   - Any other post is committed later, unless the queue is full. A notice in the room reports the number of refused
-//     posts.
+//   - A post that does not get 200 is committed later, unless the room's queue is full. A notice in the room reports
+//     the number of refused posts.
 //   - Each response is 200, or 503 with Retry-After.
 func TestNoAlertIsLost(t *testing.T) {
 	seeds, cases := 0, map[alertCase]int{}

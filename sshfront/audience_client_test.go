@@ -32,7 +32,7 @@ func newSimTerminal(d *simulation, a *actor, width, height int) *simTerminal {
 }
 
 func (p *simTerminal) runChat(ctx context.Context, nodes []string) {
-	_, _ = resume.Run(ctx, resume.Config{ // an early exit makes other checks fail
+	_, _ = resume.Run(ctx, resume.Config{ // the error is ignored, because other checks fail if the client exits early
 		Nodes: nodes,
 		Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return p.d.dial(p.actor, p.login, node) },
 		Open: func() (resume.Terminal, error) {
@@ -78,7 +78,7 @@ func (p *simTerminal) forwardInput(ctx context.Context, s *ssh.Session, to io.Wr
 	for {
 		select {
 		case keys := <-p.keys:
-			_, _ = to.Write(keys) // the node may be dead
+			_, _ = to.Write(keys) // the error is ignored, because the node may be dead
 		case <-p.resized:
 			width, height := p.screen.size()
 			_ = s.WindowChange(height, width)

@@ -69,7 +69,7 @@ func (d *simulation) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	d.running.Go(func() {
 		defer l.Close()
 		if conn, err := l.Accept(); err == nil {
-			_ = bridgetest.ServeIRC(d.t.Context(), cluster, conn) // an early exit is detected as lost texts
+			_ = bridgetest.ServeIRC(d.t.Context(), cluster, conn) // the error is ignored, because the test reports lost texts if the bridge exits early
 		}
 	})
 	conn, err := l.Dial(netip.MustParseAddr("127.0.0.1"))
@@ -162,8 +162,8 @@ func (u *ircUser) doRandomAction() {
 	}
 }
 
-// write enters a text in a window. The bridge cannot know when typing began, so it is not a violation if a private
-// room becomes public in the meantime.
+// write enters a text in an IRC window. If a private room becomes public while the user is typing, posting the text
+// is not an audience violation, because the bridge cannot know when typing began.
 func (u *ircUser) write(w *ircWindow) {
 	d := u.d
 	how := oneOf(d, "text", "text", "text", "paste")

@@ -25,7 +25,8 @@ var (
 	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|Private conversation with (\w+))`)
 	directPattern  = regexp.MustCompile(`^\d\d:\d\d.*?\[(to )?(\w+)[^\]]*\]`)
 	timedPattern   = regexp.MustCompile(`^\d\d:\d\d`)
-	// routinePattern matches ordinary rows, which are not notices about whether a text was sent.
+	// routinePattern matches ordinary screen rows, such as messages, prompts and headings. It does not match notices
+	// about whether a text was sent.
 	routinePattern = regexp.MustCompile(`^(?:$| |--|\d\d:\d\d|m\d{3}x|[#@]\S+ \S+>|#\S+ on n\d|Private conversation with|Welcome)`)
 )
 

@@ -350,9 +350,10 @@ func (p *typist) promptAudience() audience {
 	return audience{}
 }
 
-// nicknameAudience returns the expected audience of a direct message to a nickname. This is the nickname's current
-// owner, unless the screen last showed the nickname in a direct message with a different user. If the screen replays
-// old messages, the partners in newer messages are also acceptable.
+// nicknameAudience returns the expected audience of a direct message to a nickname. Normally the recipient is the
+// nickname's current owner. If the screen last showed the nickname in a direct message with a different user, that
+// user is the recipient. While the screen replays old messages, users who had the nickname in newer messages are also
+// acceptable.
 func (p *typist) nicknameAudience(name string) audience {
 	owner := p.d.conversationsWithNickOwners(p.actor, name, time.Now(), time.Now())
 	intended := audience{certain: true, name: name}
@@ -415,8 +416,8 @@ func originalMessageID(e *turn.Event) id.Event {
 	return e.ID
 }
 
-// editAudience returns the expected audience of /edit. This is the place of the selected message, or else of the
-// typist's bottommost message below the last heading.
+// editAudience returns the expected audience of /edit, which is the place of the message being edited. That message
+// is the selected message or, without a selection, the typist's last message below the last heading.
 func (p *typist) editAudience() audience {
 	here := p.promptAudience()
 	here.certain = false

@@ -30,7 +30,7 @@ var (
 //   - No mark is posted in an unintended place, or shown by any interface to a user outside its audience.
 //   - Every text is posted or returned to the prompt, or its writer gets a notice. With plain ssh, a text may be lost
 //     when the node dies.
-//   - A text that no disturbance affected is posted without any further keystroke.
+//   - If nothing disturbs the writer of a text, the text is posted without any further keystroke.
 func TestMessagesReachOnlyTheirAudience(t *testing.T) {
 	forEachSeed(t, long.Size(1, 12, 150), func(t *testing.T, seed uint64) {
 		var screen *scrollScreen
@@ -72,8 +72,8 @@ type markedText struct {
 	reported bool // a violation has already been reported for this text
 }
 
-// textMark is a word that occurs in one text only. It has its own audience, because a part of a text may return to
-// the prompt and be sent again.
+// textMark is a unique word by which the test traces a text. Each mark has its own audience, because part of a text
+// may be returned to the prompt and sent again.
 type textMark struct {
 	word     string
 	text     *markedText
@@ -192,7 +192,7 @@ func (c *audienceChecker) conversationsWithNickOwners(a *actor, name string, fro
 	return places
 }
 
-// isNickStable reports whether a nickname has only ever had one owner, who still uses it.
+// isNickStable reports whether a nickname has had only one owner and that owner still uses the nickname.
 func (c *audienceChecker) isNickStable(name string) bool {
 	return len(c.ownerships[name]) == 1 && slices.ContainsFunc(c.actors, func(a *actor) bool { return a.name == name })
 }

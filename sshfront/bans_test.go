@@ -54,7 +54,7 @@ func TestUserFromBannedNetworkSeesReason(t *testing.T) {
 	h.LogIn("alice").WaitForText("#lobby alice> ")
 }
 
-// A ban ends sessions from a network on every node, even if the node has lost events.
+// Banning a network ends that network's sessions on every node, including a node that has missed events.
 func TestNetworkBanEndsSessionsImmediately(t *testing.T) {
 	w := fakecluster.New(t)
 	running := make(chan struct{})
@@ -135,7 +135,8 @@ func TestBannedUserIsNotifiedAtLogin(t *testing.T) {
 	h.LogIn("mallory").WaitForText("#lobby mallory> ")
 }
 
-// The ban is committed while the nickname claim is in flight, so the node learns of it from the claim's result.
+// A ban is committed while the user's nickname claim is in flight, so the node learns of the ban from the claim's
+// result.
 func TestUserBannedDuringLoginIsNotAskedForAnotherName(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

@@ -57,7 +57,7 @@ func fillPipes(h *fronttest.Server, c *ssh.Client, n int) (all []*fronttest.User
 	return all
 }
 
-func TestTerminalWorksAlongsideFullPipesOnSharedConnection(t *testing.T) {
+func TestFullPipesDoNotBlockTerminalOnSameConnection(t *testing.T) {
 	long.SkipIfShort(t, "it floods a server")
 	h, _ := startServerWithBudget(t, 64<<20, 0)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
@@ -91,7 +91,7 @@ func TestOverBudgetConnectionLosesPipesButKeepsTerminal(t *testing.T) {
 	}
 }
 
-func TestFloodedTerminalIsEvictedWithReason(t *testing.T) {
+func TestFloodedTerminalIsEvictedAndShownTheReason(t *testing.T) {
 	h, _ := startServerWithBudget(t, 64<<10, fake.Patience)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	for paste := "\x1b[200~" + strings.Repeat("y", sshWindow); h.Srv.Counts().OverBudget == 0; {
@@ -107,7 +107,7 @@ func TestFloodedTerminalIsEvictedWithReason(t *testing.T) {
 }
 
 // The client sends one-byte packets, each of which uses 48 bytes of memory.
-func TestTinyPacketsAreChargedWithOverhead(t *testing.T) {
+func TestMemoryBudgetCountsOverheadOfTinyPackets(t *testing.T) {
 	h, _ := startServerWithBudget(t, 64<<10, fake.Patience)
 	ch, requests, err := h.Dial("mallory", "mallory").OpenChannel("session", nil)
 	h.Must(err)
@@ -146,7 +146,7 @@ func TestClientThatIgnoresItsEvictionIsDropped(t *testing.T) {
 	h.Must(err)
 	c := ssh.NewClient(conn, channels, requests)
 	defer c.Close()
-	h.Must(h.NewSession(c).Session.Setenv("LANG", "C")) // the answer shows that the node serves the channel
+	h.Must(h.NewSession(c).Session.Setenv("LANG", "C")) // the reply to Setenv proves that the node is serving the channel
 	deaf.on.Store(true)
 	_, _, _ = c.SendRequest("large", false, make([]byte, 200<<10))
 	fakecluster.WaitUntil(t, "was it dropped", func() bool {

@@ -28,7 +28,7 @@ const (
 // channel is one SSH session channel. It collects the client's setup requests, and then runs a session or a command.
 type channel struct {
 	conn        *conn
-	client      *session.Client // owned by the session or the command
+	client      *session.Client // owned by the session or the command that runs on this channel
 	ssh         ssh.Channel
 	in          *budget.Input
 	wg          *sync.WaitGroup // tracks the connection's goroutines
@@ -36,18 +36,18 @@ type channel struct {
 	ctx         context.Context // ends with the channel
 	hangUp      context.CancelFunc
 	term        session.Terminal
-	interactive bool   // the client sent a terminal size and modes; `ssh -tt` with piped input sends neither, and most libraries send no modes
+	interactive bool   // true if the client sent a terminal size and terminal modes; `ssh -tt` with piped input sends neither, and most SSH libraries send no modes
 	state       []byte // encoded state of a terminal that is resumed from another node
 	stateErr    error  // why the resume state was refused
 	started     bool
 	pendingRun  func() int    // the session or command that was accepted but not launched yet
 	resized     throttle      // notifies the session of a new terminal size
 	done        chan struct{} // closed when the server has closed the channel
-	startTimer  *time.Timer   // drops the connection if nothing is started in time
+	startTimer  *time.Timer   // drops the connection if the client starts no session or command in time
 
 	abandoned atomic.Bool // a write to the channel got stuck and was abandoned; see the output type
 
-	chargedBytes atomic.Int64                // bytes that are charged to the connection
+	chargedBytes atomic.Int64                // bytes that this channel has charged to the connection's memory account
 	isSession    atomic.Bool                 // the channel runs a session, not a command or a bot
 	evictionText atomic.Pointer[lang.Phrase] // message for the user if the channel is evicted to free memory
 	evicted      chan struct{}               // closed when evictionText is set
@@ -265,8 +265,8 @@ func (h *channel) launchPending() {
 	})
 }
 
-// finish sends the exit status and closes the channel. A watchdog guards it, because closing can get stuck just like
-// a write.
+// finish sends the exit status and closes the channel. Closing can get stuck just like a write, so a watchdog drops
+// the connection if closing takes too long.
 func (h *channel) finish(status int) {
 	defer h.conn.startCloseWatchdog().stop()
 	m := struct{ Status uint32 }{uint32(h.reportEviction(status))}

@@ -48,7 +48,7 @@ func TestSessionWithoutPTYPostsLinesAndPrintsPlainText(t *testing.T) {
 }
 
 // The exit status must not be 0 for a line that may not have been sent.
-func TestPipedLineWithUnknownOutcomeIsReported(t *testing.T) {
+func TestUnknownOutcomeOfPipedLineIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Commit = time.Second / 2 })
@@ -68,7 +68,7 @@ func TestPipedLineWithUnknownOutcomeIsReported(t *testing.T) {
 }
 
 // The node stops while /nick is in flight. The user must not be led to believe that the command succeeded.
-func TestCommandWithUnknownOutcomeIsReported(t *testing.T) {
+func TestUnknownOutcomeOfSlashCommandIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
@@ -144,7 +144,7 @@ func TestDumbTerminalGetsNoEscapes(t *testing.T) {
 	}
 }
 
-// A table is narrow enough that the terminal need not wrap it.
+// Tables on a dumb terminal must be narrow enough that their rows do not wrap.
 func TestTablesFitDumbTerminal(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	bob := h.LogInToOps("bob")
@@ -383,7 +383,7 @@ func TestOverlongPipedLineDoesNotBlockLaterLines(t *testing.T) {
 }
 
 // The commit of /release times out. A script must not be led to believe that the nickname is free.
-func TestPipedReleaseWithUnknownOutcomeIsReported(t *testing.T) {
+func TestUnknownOutcomeOfPipedReleaseCommandIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Commit = time.Second / 2 })

@@ -45,7 +45,7 @@ type AdminRequest struct {
 	Key            id.Fingerprint // the key that the operator logged in with
 	Address        string         // the IP address of the operator's client
 	UID            uint32         // the Unix user ID of the caller, if the request came through the local socket
-	User           string         // the Unix user name of that caller, if there is one
+	User           string         // the caller's Unix user name, if known and if the request came through the local socket
 	Width          int            // the terminal width; 0 without a terminal
 	Color          bool           // the output may use colour
 

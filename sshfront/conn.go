@@ -56,7 +56,7 @@ type conn struct {
 	net              net.Conn
 	ssh              *ssh.ServerConn
 	key              id.Fingerprint // the key that authenticated
-	bareKey          id.Fingerprint // the public key inside the client's certificate, if a certificate identifies the client; otherwise ""
+	bareKey          id.Fingerprint // fingerprint of the public key inside the client's certificate; empty unless a certificate identifies the client
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
 	startTime        time.Time
@@ -80,7 +80,7 @@ type conn struct {
 	mu                sync.Mutex
 	channels          []*channel // the open channels, oldest first
 	running           []*session.Session
-	suspensionChanged chan struct{} // closed when a suspension begins or ends; nil unless a bot or a command is waiting for that
+	suspensionChanged chan struct{} // closed when a suspension begins or ends; nil unless a bot or a command is waiting for such a change
 }
 
 // serve runs the connection, and returns after all its goroutines have exited.
@@ -106,9 +106,9 @@ func (c *conn) serve(ctx context.Context) {
 	wg.Wait()
 }
 
-// loop handles global requests and new channels until the connection ends. It never applies backpressure, even to a
-// flooding client, because the SSH library notices the end of a connection only after all earlier requests have been
-// consumed.
+// loop handles global requests and new channels until the connection ends. It keeps reading requests even from a
+// flooding client. If it paused, it could miss the end of the connection, which the SSH library reports only after
+// all earlier requests have been read.
 func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 	idle := time.NewTimer(c.srv.Limits.Idle)
 	defer idle.Stop()
@@ -208,8 +208,8 @@ func (l *requestLimit) allow() bool {
 
 func (l *requestLimit) exhausted() bool { return l.refused.Load() >= maxRefusedRequests }
 
-// acceptChannel accepts or rejects a new channel, and reports whether it accepted it. It accepts only session
-// channels, up to maxSessions at a time.
+// acceptChannel accepts or rejects a new channel, and reports whether the channel was accepted. Only session channels
+// are accepted, up to maxSessions at a time.
 func (c *conn) acceptChannel(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, numOpen int) bool {
 	allowed, refusal := c.allowRequest(), c.refusal.Load()
 	switch {

@@ -36,7 +36,8 @@ type Counts struct {
 	OverBudget  int64 // times that a connection held too much memory, and lost channels or was dropped
 }
 
-// counters holds the connection-level counters behind Counts. The session-level counters are in the host.
+// counters holds the connection-level counters that Server.Counts reports. The session-level counters are in package
+// host.
 type counters struct {
 	accepted, refused                                  atomic.Int64
 	failed, timedOut, handshakesEvicted, authenticated atomic.Int64

@@ -9,7 +9,8 @@ import (
 	"moniker/sshfront/internal/exec"
 )
 
-// exec runs a command line and returns the exit status. The pipe must be the one that h.ssh reads from.
+// exec runs a command line and returns the exit status. The pipe argument must be the same pipe that h.ssh reads
+// from.
 func (h *channel) exec(line string, in *pipe) int {
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	out := h.commandOutput(ctx)

@@ -48,10 +48,10 @@ func timeLogin(h *fronttest.Server, ip, name string) (time.Duration, error) {
 	return took, nil
 }
 
-// maxLoginTime returns how long a login may take during a flood, on a machine that is busy with other tests. A login
-// normally takes milliseconds, but 7 to 10 s if it is queued behind idle connections. The race detector slows down
-// the flood's handshakes, which run in this process too, so in that mode the test only checks that the login
-// succeeds.
+// maxLoginTime returns the longest acceptable login time during a connection flood, allowing for a busy test machine.
+// A login normally takes milliseconds, but takes 7 to 10 s if it is queued behind idle connections. Under the race
+// detector, the test checks only that the login succeeds, because the flood's handshakes run in the same process and
+// are much slower.
 func maxLoginTime() time.Duration {
 	if long.Race {
 		return fake.Patience

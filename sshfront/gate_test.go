@@ -30,7 +30,7 @@ func (s blockingSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 }
 
 // Other addresses open more connections than the gate admits. This must not evict a user who is typing a passphrase.
-func TestSlowPassphraseEntrySurvivesFlood(t *testing.T) {
+func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 	long.Only(t, "its flood lasts for seconds of real time")
 	w := fakecluster.New(t)
 	w.Set(setting.LimitHandshakes, 8)

@@ -79,7 +79,7 @@ func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiv
 }
 
 // rateLimitedSigner signs the key exchanges of one connection with the host key. A key exchange costs as much as a
-// login, so the signer fails if there are too many, which ends the connection.
+// login, so signing fails if the client starts too many exchanges. The failure ends the connection.
 type rateLimitedSigner struct {
 	ssh.Signer
 	limiter  *rate.Limiter
@@ -167,12 +167,12 @@ func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err er
 	s.counts.failed.Add(1)
 	msg := "handshake given up"
 	switch {
-	case errors.Is(err, errEvicted): // fail2ban must not count this, because a full node also evicts legitimate users
+	case errors.Is(err, errEvicted): // fail2ban must not count an evicted handshake, because a full node also evicts legitimate users
 		msg = "connection refused"
 		s.counts.handshakesEvicted.Add(1)
 	case errors.Is(err, errHandshakeTimeout) || errors.Is(err, os.ErrDeadlineExceeded):
 		s.counts.timedOut.Add(1)
-	case errors.Is(err, errHungUp): // logged separately, because legitimate users cause it and fail2ban must not ban them
+	case errors.Is(err, errHungUp): // a hang-up has its own log message, because legitimate users hang up too and fail2ban must not ban them
 		msg = "hung up in the handshake"
 	default: // port scanners, and clients whose keys were refused
 		msg = "handshake failed"

@@ -72,8 +72,9 @@ func (c *faultyConn) update(f func(*faultyConn)) {
 	f(c)
 }
 
-// smallBufferListener gives its connections a small send buffer. This lets the server's writer detect a client that
-// does not read before TCP ends the connection after 3 s of zero window.
+// smallBufferListener gives its connections a small send buffer, so that writes to a client that does not read block
+// quickly. The server then detects the stuck write before TCP ends the connection, which happens after 3 s of zero
+// window.
 type smallBufferListener struct{ net.Listener }
 
 func (l smallBufferListener) Accept() (net.Conn, error) {

@@ -70,7 +70,7 @@ func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
 	s.alice.Type("to wake its reader up\n")
 	var typed sync.WaitGroup
 	defer typed.Wait()
-	typed.Go(func() { // type until the client starts a key exchange, after which it buffers the input
+	typed.Go(func() { // type until the client starts a key exchange; the client buffers all later input
 		for range 200 {
 			if _, err := io.WriteString(s.hostile.In, strings.Repeat("x\x7f", 20)); err != nil {
 				return
@@ -154,8 +154,8 @@ func TestGarbageEndsTheConnection(t *testing.T) {
 	s.waitForHostileDisconnect()
 }
 
-// The client keeps sending requests because it has not yet seen that its channel is closed. If the server did not
-// consume them, neither the SSH library nor Serve could exit.
+// The client keeps sending requests because it has not yet seen that its channel is closed. The server must consume
+// these requests, or else neither the SSH library nor Serve could exit.
 func TestRequestsAfterExitStatusAreDrained(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	s := newHostileFixture(t, nil, nil)
@@ -194,7 +194,7 @@ func TestAbortedHandshakesLeakNoResources(t *testing.T) {
 	}
 	wg.Wait()
 	s.waitForHostileDisconnect()
-	fakecluster.WaitUntil(t, "were all of them over", func() bool { // some are still in the accept queue
+	fakecluster.WaitUntil(t, "were all of them over", func() bool { // some connections are still in the accept queue
 		n := s.Srv.Counts()
 		return n.Unproven == 0 && n.Accepted+n.RefusedConnections >= before+1200
 	})

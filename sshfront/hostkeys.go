@@ -28,17 +28,17 @@ const (
 // learnKeyTimeout is how long a finished command delays its exit so that the client can learn a new host key.
 const learnKeyTimeout = 2 * time.Second
 
-// keysCurrentAfter is how long a node must have been serving before it announces a key list without a new key.
-// OpenSSH deletes every key that is missing from an announcement, and a node that was down may have missed a
-// rotation. After this time the node has polled the other nodes several times.
+// keysCurrentAfter is how long a node must have been serving before it announces a host key list that contains no new
+// key. A node that was down may have missed a key rotation. Announcing its stale list would make OpenSSH delete the
+// keys that the list lacks. After keysCurrentAfter, the node has polled the other nodes for keys several times.
 const keysCurrentAfter = 30 * time.Second
 
 // hostKeyAnnouncer offers new host keys to the client of one connection, and finds out whether it learns them.
 //
-// A client requests proof of a key before it stores the key, and it handles requests in order. So if a client replies
-// to a request sent after the announcement without having requested proof, it has missed the key. If it replies to a
-// request sent after the proof, it is assumed to have stored the key. This assumption is wrong if the user declines
-// the "UpdateHostKeys ask" prompt, which the server cannot detect.
+// A client requests proof of a key before it stores the key, and it handles requests in order. The server therefore
+// sends a request after the announcement. A client that replies without having requested proof has missed the key.
+// The server sends another request after the proof, and assumes that a client that replies has stored the key. This
+// assumption is wrong if the user declines the "UpdateHostKeys ask" prompt, which the server cannot detect.
 //
 // Only the connection's loop calls offerKeys and handleProofRequest. Any goroutine may call state and
 // waitUntilLearned.
@@ -106,8 +106,8 @@ func (a *hostKeyAnnouncer) offerKeys(alive context.Context, wg *sync.WaitGroup) 
 	})
 }
 
-// announce sends the keys if the client supports announcements, and reports whether it sent them. Only OpenSSH and
-// moniker chat support them. OpenSSH gets only one, because it exits on a second announcement.
+// announce sends the host keys if the client supports announcements, and reports whether the keys were sent. Only
+// OpenSSH and moniker chat support announcements. OpenSSH gets only one announcement, because it exits on a second.
 func (a *hostKeyAnnouncer) announce(keys []ssh.Signer) bool {
 	v, first := string(a.conn.ssh.ClientVersion()), !a.announced
 	a.announced = true

@@ -24,13 +24,14 @@ func withNextHostKey(c *sshfront.Config) {
 	c.HostKeys = func() []ssh.Signer { return []ssh.Signer{testkey.Signer("host"), testkey.Signer("next host")} }
 }
 
-func TestClientLearnsHostKeysWithProof(t *testing.T) {
+func TestServerAnnouncesAndProvesItsHostKeys(t *testing.T) {
 	for _, version := range []string{"SSH-2.0-OpenSSH_9.2", "SSH-2.0-moniker_chat"} {
 		t.Run(version, func(t *testing.T) { checkClientLearnsHostKeys(t, version) })
 	}
 }
 
-// The server cannot skip an unknown key, because OpenSSH matches signatures to keys by position.
+// A client requests proof of a host key that the server does not have. The server cannot just omit that key's
+// signature, because OpenSSH matches signatures to keys by position.
 func TestHostKeyProofIsRefusedIfAnyKeyIsUnknown(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
 	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Signer("stranger").PublicKey().Marshal()), testkey.Signer("next host").PublicKey().Marshal())
@@ -146,13 +147,13 @@ func knowsNextHostKey(h *fronttest.Server, name string) (knows bool) {
 	return knows
 }
 
-func TestHostKeyNoticeIsShownOnlyToUsersMissingNextKey(t *testing.T) {
+func TestOnlyUsersWhoLackNextHostKeyGetNotice(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		w := fakecluster.NewAtLevel(t, nil, level)
 		n1, n2 := fronttest.StartServer(t, w.N1, withNextHostKey), fronttest.StartServer(t, w.N2, withNextHostKey)
 		got := fmt.Sprint(
 			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, true),
-			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, false), // she already has the key, so her client requests no proof
+			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, false), // alice already has the new host key, so her client requests no proof
 			isShownHostKeyNotice(n2, "alice", fronttest.OpenSSHVersion, false), // her known_hosts may list this node under a different host name
 			isShownHostKeyNotice(n1, "bob", fronttest.OpenSSHVersion, false),
 			isShownHostKeyNotice(n1, "carol", "SSH-2.0-PuTTY", false),
@@ -163,7 +164,7 @@ func TestHostKeyNoticeIsShownOnlyToUsersMissingNextKey(t *testing.T) {
 	}
 }
 
-func TestHostKeyDoneCommandSilencesOnlyCurrentRotation(t *testing.T) {
+func TestDismissedHostKeyNoticeReturnsAtNextRotation(t *testing.T) {
 	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
 	set("host", "next host")
 	bob := h.LogInToLobby("bob")
@@ -204,14 +205,14 @@ func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
 	carol.WaitExit()
 	carol.AssertNotShown(fronttest.HostKeyNotice)
 	bob.Type("/hostkey\r")
-	bob.WaitForText("like PuTTY") // still shown after the rotation, because he connected with the old key
+	bob.WaitForText("like PuTTY") // the host key notice is still shown after the rotation, because bob connected with the old key
 	if n := toOpenSSH.Load(); n != 1 {
 		t.Errorf("OpenSSH got %d announcements, and a second one ends it", n)
 	}
 }
 
-// A node that may have missed a rotation must not announce its keys, because OpenSSH would delete the next key that
-// it learned from another node.
+// A node that may have missed a host key rotation must not announce its keys. If OpenSSH has learned the next key
+// from another node, an announcement without that key would make OpenSSH delete it.
 func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
 	for health, want := range map[session.Health]int32{
 		{Standing: session.Starting, For: time.Hour}: 0, {Standing: session.Waiting, For: time.Hour}: 0,

@@ -69,7 +69,7 @@ func TestEOFDoesNotCancelCommandOnTerminal(t *testing.T) {
 	newKeyboard(channelConn{}).readKeys(strings.NewReader(""), func() { t.Error("cancelled") })
 }
 
-func TestCountsExposesEveryCounter(t *testing.T) {
+func TestCountsMethodReturnsEveryCounter(t *testing.T) {
 	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: fakecluster.New(t).N1}})
 	if err != nil {
 		t.Fatal(err)
@@ -216,7 +216,7 @@ func TestResizeRedrawsAreThrottled(t *testing.T) {
 	})
 }
 
-func TestWatchdogRepeatsWhileTheSilenceLasts(t *testing.T) {
+func TestWatchdogFiresRepeatedlyWhileSilenceLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int64
 		began := time.Now()

@@ -14,8 +14,8 @@ const (
 	typeAhead = 256 // max bytes buffered before a prompt; more are dropped
 	ctrlC     = 0x03
 
-	// Before a prompt, the server waits for one round trip (at most roundTripTimeout) and then for eofWait, to detect
-	// a client that closed its input immediately.
+	// Before it shows a prompt, the server checks whether the client has closed its input. The check waits up to
+	// roundTripTimeout for one round trip, and then up to eofWait for an EOF.
 	roundTripTimeout = 2 * time.Second
 	eofWait          = 100 * time.Millisecond
 )

@@ -99,7 +99,7 @@ func TestShutdownDoesNotWaitForAdminInput(t *testing.T) {
 	}
 }
 
-func TestPTYWithoutSizeOrModesIsNotPrompted(t *testing.T) {
+func TestAdminCommandDoesNotPromptIfPTYLacksSizeOrModes(t *testing.T) {
 	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, interactivePTY.modes}} {
 		withAdminCommand(t, pty, func(_ *fronttest.Server, p *fronttest.User) { p.WaitForText("read: <nil>.") })
 	}

@@ -36,7 +36,7 @@ var errAnotherKey = errors.New("the name asked for is not this key's, and the cl
 type keySelector struct {
 	view       func(func(*fsm.State))
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
-	fallback   id.Fingerprint                                                                     // a verified key that may not use the nickname; initially ""
+	fallback   id.Fingerprint                                                                     // a verified key that is not allowed to use the requested nickname; initially ""
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
@@ -85,9 +85,9 @@ func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInter
 	return permissionsFor(k.fallback), nil
 }
 
-// canLogInAs reports whether a key may log in under a nickname. An operator's key always may, because operators must
-// be able to administer the cluster whatever their local user name is. Bans are ignored here, so that a banned user
-// sees the ban instead of getting in with the next key.
+// canLogInAs reports whether a key may log in under a nickname. It always returns true for an operator's key, because
+// operators must be able to administer the cluster whatever their local user name is. It ignores bans, so that a
+// banned user sees the ban instead of logging in with another key.
 func (k *keySelector) canLogInAs(user string, key id.Fingerprint) (fits bool) {
 	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
 	k.view(func(st *fsm.State) {

@@ -56,7 +56,7 @@ func logInWithKeys(h *fronttest.Server, version, user string, keys ...string) (i
 	return who, nil
 }
 
-func TestNicknameOwnerKeyIsSelectedAmongAgentKeys(t *testing.T) {
+func TestServerSelectsAgentKeyThatOwnsNickname(t *testing.T) {
 	const openSSH, other = "SSH-2.0-OpenSSH_9.2p1", "SSH-2.0-Go"
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -70,7 +70,7 @@ func TestNicknameOwnerKeyIsSelectedAmongAgentKeys(t *testing.T) {
 		{openSSH, "alice", []string{"k1", "k2", "alice", "k3"}, "alice"},
 		{openSSH, "ALICE", []string{"k1", "alice"}, "alice"},
 		{openSSH, "alice", []string{"alice", "k1"}, "alice"},
-		{openSSH, "alice", []string{"k1", "k2"}, "k1"},     // the user is then asked for another nickname
+		{openSSH, "alice", []string{"k1", "k2"}, "k1"},     // neither key owns the nickname, so the user is asked for another nickname
 		{openSSH, "bob", []string{"k1", "alice"}, "k1"},    // the nickname is free
 		{openSSH, "a b", []string{"k1", "alice"}, "k1"},    // the nickname is invalid
 		{openSSH, "alice", []string{"root", "k1"}, "root"}, // an operator's key is accepted for any nickname
@@ -83,7 +83,7 @@ func TestNicknameOwnerKeyIsSelectedAmongAgentKeys(t *testing.T) {
 	}
 }
 
-func TestAdmittedKeyIsSelectedAmongAgentKeys(t *testing.T) {
+func TestServerSelectsAgentKeyThatIsAllowedToLogIn(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice")
@@ -182,7 +182,7 @@ func TestUserKeepsNicknameAfterCertificateRenewal(t *testing.T) {
 	}
 }
 
-func TestKnownCertificateWithBannedKeyIsRefused(t *testing.T) {
+func TestKnownCertificateIsRefusedIfItsKeyIsBanned(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	cert, _ := registerByCertificate(h, "mallory")
@@ -211,7 +211,7 @@ func (s noTouchSigner) Sign(random io.Reader, data []byte) (*ssh.Signature, erro
 	return &ssh.Signature{Format: s.pub.Type(), Blob: sig.Blob, Rest: flagsAndCounter}, nil
 }
 
-func TestSecurityKeyWithoutTouchLogsIn(t *testing.T) {
+func TestSecurityKeyCanLogInWithoutBeingTouched(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	point := testkey.Signer("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
 	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))

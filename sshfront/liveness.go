@@ -51,10 +51,10 @@ func (c *conn) silenceDuration() time.Duration {
 	return time.Since(c.startTime) - time.Duration(c.lastActivity.Load())
 }
 
-// keepaliveTimes derives the keepalive timing from the cluster settings. A silent client gets a keepalive after
-// interval and is considered gone after timeout. confirmInterval is how often a client is asked to confirm the output
-// written to it. It is 2/9 of the lease TTL, because renewals are a third of the TTL apart and the node sends read
-// positions in the last third of that period.
+// keepaliveTimes derives three durations from the cluster settings. interval is how long a client may be silent
+// before it gets a keepalive. timeout is how long it may be silent before it is considered gone. confirmInterval is
+// how often a client is asked to confirm the output written to it. confirmInterval is 2/9 of the lease TTL: lease
+// renewals are a third of the TTL apart, and the node sends read positions two thirds of the way to the next renewal.
 func (s *Server) keepaliveTimes() (interval, timeout, confirmInterval time.Duration) {
 	s.View(func(st *fsm.State) {
 		interval = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveInterval))
@@ -64,8 +64,9 @@ func (s *Server) keepaliveTimes() (interval, timeout, confirmInterval time.Durat
 	return min(interval, timeout/2), timeout, confirmInterval
 }
 
-// startKeepalive sends keepalives whenever the client is silent or has unconfirmed messages, until ctx ends. It uses
-// a goroutine only during a check. To stop it, the caller cancels ctx, closes the connection and then calls wait.
+// startKeepalive sends keepalives whenever the client is silent or has unconfirmed messages. No goroutine runs
+// between keepalive checks. To stop the keepalives, the caller cancels ctx, closes the connection and then calls the
+// returned function.
 func (c *conn) startKeepalive(ctx context.Context) (wait func()) {
 	var checkMu sync.Mutex // held during a keepalive check
 	var timer *time.Timer
@@ -127,8 +128,8 @@ func (c *conn) sendKeepalive(ctx context.Context, timeout time.Duration) bool {
 }
 
 // sendProbe sends a keepalive request and reports whether the reply arrived before the connection ended. The caller
-// must have acquired the c.probe semaphore, which sendProbe releases. The onReply callbacks run before the release,
-// because an ending session leaves its seat as soon as its own probe in Answers completes.
+// must have acquired the c.probe semaphore. sendProbe runs the onReply callbacks and then releases the semaphore. In
+// the opposite order, an ending session could complete its own probe and leave its seat before the callbacks had run.
 func (c *conn) sendProbe(onReply ...func()) bool {
 	defer func() { <-c.probe }()
 	if _, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil); err != nil {
@@ -174,8 +175,8 @@ func (c channelConn) isChannelOpen() bool {
 	return err == nil
 }
 
-// startCloseWatchdog starts a watchdog that drops the connection if closing a channel gets stuck. A suspended client
-// is exempt, because its terminals are waiting for it to return.
+// startCloseWatchdog starts a watchdog that drops the connection if closing a channel gets stuck. The connection of a
+// suspended client is not dropped, because its terminal sessions are waiting for the client to respond again.
 func (c *conn) startCloseWatchdog() *watchdog {
 	began := time.Now()
 	return startWatchdog(c.srv.Limits.Stall, func() time.Duration { return time.Since(began) }, func() {

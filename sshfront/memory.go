@@ -20,11 +20,11 @@ const (
 	// channelBytes is charged for each channel. It covers all buffers with a fixed bound: a terminal's drafts, undo
 	// stack, history and queued lines, a bot's lines, and unwritten output.
 	channelBytes = 512 << 10
-	// pipeBytes is the maximum amount of a command's input that stays charged after it has been read. It is needed
-	// because the send command reads ahead.
+	// pipeBytes is the maximum number of input bytes that stay charged to the connection after a command has read
+	// them. Input stays charged because the send command reads ahead and holds the input in memory.
 	pipeBytes = 1<<20 + 256<<10
-	// stateCopies is the multiple of its size that is charged for a resume state. There are four copies: as received,
-	// decoded, in the session, and being sent back to the client.
+	// stateCopies is the number of copies of a resume state that are charged to the connection: the received bytes,
+	// the decoded state, the session's copy and the copy being sent back to the client.
 	stateCopies = 4
 
 	exitOverBudget = 1
@@ -32,7 +32,7 @@ const (
 
 // chargeMemory charges n more bytes to the connection until the channel closes.
 func (h *channel) chargeMemory(n int) {
-	if h.chargedBytes.Add(int64(n)) > 0 { // negative once releaseMemory has run
+	if h.chargedBytes.Add(int64(n)) > 0 { // chargedBytes is negative once releaseMemory has run
 		h.conn.account.Charge(int64(n))
 	}
 }
@@ -109,7 +109,8 @@ func (h *channel) handleEviction() {
 	h.launchPending()
 }
 
-// reportEviction writes why the channel was evicted, if it was, and returns the exit status.
+// reportEviction returns the channel's exit status. If the channel was evicted, it first writes the reason to the
+// client.
 func (h *channel) reportEviction(status int) int {
 	text := h.evictionText.Load()
 	if text == nil || h.abandoned.Load() {

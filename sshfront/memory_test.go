@@ -70,7 +70,7 @@ func TestIdleSessionMemoryIsBounded(t *testing.T) {
 		t.Skip("memory is counted only without -race")
 	}
 	if os.Getenv(aloneEnv) == "" {
-		for range 3 { // retry, because work in flight can inflate a measurement
+		for range 3 { // repeat the measurement, because work in flight can inflate it
 			cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // fix the number of processors, because the runtime has caches for each one
 			out, err := cmd.CombinedOutput()

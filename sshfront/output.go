@@ -15,9 +15,9 @@ const (
 
 var errAbandoned = errors.New("the client does not read")
 
-// output writes to the channel of a command or a bot. The SSH library cannot interrupt a write, so
-// each write has a goroutine, which output abandons when the write is stuck. That ends only this
-// channel. The goroutine ends when the client closes the channel, or with the connection.
+// output writes to the channel of a command or a bot. The SSH library cannot interrupt a write, so each write runs in
+// its own goroutine, which is abandoned if the write gets stuck. Abandoning a write ends the channel but not the
+// connection. The goroutine exits when the client closes the channel or the connection ends.
 type output struct {
 	h       *channel
 	isStuck func(began time.Time) bool // reports whether to abandon a blocked write
@@ -31,8 +31,8 @@ func (h *channel) commandOutput(ctx context.Context) *output {
 	return &output{h: h, isStuck: func(began time.Time) bool { return ctx.Err() != nil && h.conn.isWriteStalled(began) }}
 }
 
-// botOutput returns the output for a bot. A write is abandoned when it stalls or the client is suspended, because a
-// bot reconnects by itself.
+// botOutput returns the output for a bot. A write is abandoned when it stalls or when the client is suspended.
+// Waiting longer is unnecessary, because a bot reconnects by itself.
 func (h *channel) botOutput() *output {
 	return &output{h: h, isStuck: func(began time.Time) bool { return h.conn.suspended.Load() || h.conn.isWriteStalled(began) }}
 }

@@ -9,8 +9,8 @@ import (
 
 const pipeReadAhead = 16 << 10 // bytes that a pipe reads before its command asks for them
 
-// pipe is the input of a command. It reads a little ahead, because the memory budget can tell that a stream is empty
-// only during a read, and most commands never read their input.
+// pipe is the standard input of a command. The memory budget can detect that an input stream is empty only while the
+// stream is being read. Most commands never read their input, so the pipe reads a little ahead on their behalf.
 type pipe struct {
 	mu      sync.Mutex
 	changed sync.Cond

@@ -371,7 +371,8 @@ func (r *placeSim) doBobStep(s placeStep) {
 	}
 }
 
-// doTerminalStep types a step's input at a terminal. A user who is unsure of the current place switches to one first.
+// doTerminalStep types a step's input at a terminal. If the simulated user is unsure which place is current, the user
+// switches places first.
 func (r *placeSim) doTerminalStep(pc *placeClient, s placeStep) {
 	defer pc.flush()
 	if pc.hasDraft {
@@ -546,7 +547,7 @@ func (r *placeSim) startSSHClient(name string, begin func(*ssh.Session) error) *
 
 // runChat runs moniker chat.
 func (r *placeSim) runChat(ctx context.Context, pc *placeClient) {
-	_, _ = resume.Run(ctx, resume.Config{ // it fails if the user is banned
+	_, _ = resume.Run(ctx, resume.Config{ // the error is ignored, because Run is expected to fail if the user is banned
 		Nodes: []string{"n1"},
 		Dial: func(search context.Context, _ string) (*ssh.Client, error) {
 			select {
@@ -624,8 +625,8 @@ func (pc *placeClient) switchPlace(place string) {
 	}
 }
 
-// refreshAssumedPlace clears the place that the user assumes to be current, if the screen may by now show a different
-// place.
+// refreshAssumedPlace makes the simulated user forget which place is current, if the terminal may have moved to a
+// different place.
 func (pc *placeClient) refreshAssumedPlace(behind bool) {
 	lost := pc.moved && !pc.away && pc.place == placeRoom
 	pc.moved = pc.moved && pc.away

@@ -23,7 +23,7 @@ type placeText struct {
 	from, until id.Index // log indexes at which the text was set and removed; the second is zero while the text is current
 }
 
-// recordText records the text that a command gave to a message, unless the command was refused.
+// recordText records a message's new text, unless the command that set the text was refused.
 func (all placeTexts) recordText(a fsm.Answer, text string, m placeMessage) {
 	if word := bobWordPattern.FindString(text); a.Code == fsm.OK && word != "" {
 		all[word] = &placeText{m, a.Event.Index, 0}

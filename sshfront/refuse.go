@@ -97,7 +97,8 @@ type lingeringConns struct {
 	conns []net.Conn // oldest first; most of these connections are already closed
 }
 
-// add adds a connection. Beyond the limit it closes the oldest, whose client has had the most time to read.
+// add adds a connection to the list. If the list exceeds its limit, add closes the oldest connection, whose client
+// has had the most time to read the refusal.
 func (l *lingeringConns) add(nc net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -80,7 +80,7 @@ func checkLastMemberMustConfirmPart(s *fronttest.Fixture) {
 	v := s.PrepareClient(s.Interface, "notes")
 	try := func() { v.Do(fronttest.CanPart, "notes") }
 	confirm := try
-	if s.Interface.Has(fronttest.IsBridge) { // IRC clients send PART automatically, so it cannot count as confirmation
+	if s.Interface.Has(fronttest.IsBridge) { // IRC clients send PART automatically, so a PART cannot count as the user's confirmation
 		confirm = func() { typeCommand(v, "/part") }
 	}
 	assertOnlyHumansMustConfirm(v, "last member", try, confirm, func(s *fronttest.Fixture) bool { return !s.IsAliceInRoom("notes") })
@@ -128,8 +128,8 @@ func checkIgnoredUserInvitationsAreHidden(s *fronttest.Fixture) {
 	v.AssertNotShown("rude")
 }
 
-// checkOperatorAccessToPrivateRoomIsAudited checks that there is exactly one audit entry if an interface lets an
-// operator enter or read a private room. Not every interface has to allow this.
+// checkOperatorAccessToPrivateRoomIsAudited checks that an operator who enters or reads a private room causes exactly
+// one audit entry. An interface may also deny the operator access.
 func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
 	s.CreateVaultRoom()
 	s.ApplyAdmin(fsm.AddOperator{Identity: testkey.ID("alice")})

@@ -103,7 +103,7 @@ func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
 	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Name("ali").Live), 1)
 }
 
-func TestUnlistedKeyCannotRedeemKeyCode(t *testing.T) {
+func TestKeyNotOnAllowlistCannotRedeemKeyCode(t *testing.T) {
 	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a name": {"bob", ""}} {
 		t.Run(where, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
@@ -120,7 +120,7 @@ func TestUnlistedKeyCannotRedeemKeyCode(t *testing.T) {
 	}
 }
 
-func TestKeyAddWithAllowlistRefersToOperatorAndIssuesCode(t *testing.T) {
+func TestKeyAddCommandRefersUserToOperatorIfAllowlistIsOn(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		delisted.prepare(s)
 		assertCommandOutput(s.TryOpen("ops"), "/key add", `operator must add the new key.*can use this code: \w{4} \w{4} \w{4}`)
@@ -278,8 +278,8 @@ func TestTextForNewPrivateRoomIsNotPostedIfAnotherUserJoins(t *testing.T) {
 	}
 }
 
-// After a failover, moniker chat retries /private on the next node, regardless of how many of its steps had
-// completed.
+// After a failover, moniker chat retries /private on the next node. The retry must work however many of the command's
+// steps the previous node had completed.
 func TestPrivateRoomCreationIsIdempotent(t *testing.T) {
 	for _, done := range []string{"/join #team", "/private #team"} {
 		t.Run(done, func(t *testing.T) {

@@ -435,7 +435,7 @@ func (r restriction) checkDropsQueuedLines(s *fronttest.Fixture) {
 func (r restriction) checkOpenClientIsUnaffected(s *fronttest.Fixture) {
 	r.setUp(s)
 	c := s.MustDial()
-	if s.Guest { // a guest is not in any room without a session
+	if s.Guest { // a guest who has no session is not a member of any room
 		s.Open(fronttest.InterfaceByName("ssh -T"), c, "lobby")
 	}
 	v := s.Open(s.Interface, c, "lobby")
@@ -444,8 +444,8 @@ func (r restriction) checkOpenClientIsUnaffected(s *fronttest.Fixture) {
 	assertClientWorks(v, "lobby")
 }
 
-// assertClientWorks checks that a running client can post and receive messages, as far as its interface supports
-// this.
+// assertClientWorks checks that a running client can post and receive messages. It skips any operation that the
+// client's interface does not support.
 func assertClientWorks(v *fronttest.Client, room string) {
 	v.Helper()
 	v.Post("bob", room, "afterwards")
@@ -688,9 +688,9 @@ func checkFormerMemberCannotReadRecreatedRoom(s *fronttest.Fixture) {
 	v.AssertNotShown("classified")
 }
 
-// assertSeesOnlyPublicText checks that a reader of a place sees only public text, both in history and live. The post
-// callback must post two texts: its argument, which the reader should see, and "classified", which the reader should
-// not.
+// assertSeesOnlyPublicText checks that a reader of a place sees only public text, both in the history and in new
+// messages. The post callback must post its argument so that the reader may see it. The callback must also post the
+// word "classified" so that the reader may not see it.
 func assertSeesOnlyPublicText(s *fronttest.Fixture, place string, post func(text string)) {
 	post("earlier")
 	v := openAndReadHistory(s, place)

@@ -153,7 +153,7 @@ func TestLineTypedDuringDelayedLoginIsNotPosted(t *testing.T) {
 	})
 }
 
-func TestTailShowsEntireMultiPageBacklog(t *testing.T) {
+func TestTailCommandShowsEveryPageOfBacklog(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		const lines = 1500
 		tail := s.RunCommand("tail -f ops")

@@ -68,7 +68,7 @@ func (c *ircDevice) doRandomAction() {
 	place, name := c.r.places[target], strings.TrimPrefix(target, "@")
 	window := c.windows[place]
 	switch {
-	case d.chance(25): // clients send these without user action
+	case d.chance(25): // IRC clients send these commands without any user action
 		c.send(oneOf(d, "WHOIS sam", "WHO "+name, "MODE #dev", "JOIN #dev", "PING lag", "AWAY :idle", "MARKREAD "+name, "NOTICE sam :\x01VERSION 1\x01"))
 	case c.marks && len(window) > 0 && d.chance(70):
 		last := oneOf(d, window[len(window)-1], oneOf(d, window...))

@@ -133,7 +133,7 @@ func (r *readSim) finish() {
 
 func (r *readSim) waitForOutput() { r.d.pause(answerMillis, answerMillis) }
 
-// idle pauses in steps, between which the nodes renew their leases.
+// idle lets the given time pass in several steps, so that the nodes can renew their leases between the steps.
 func (r *readSim) idle(duration time.Duration) {
 	for range duration / time.Second {
 		r.d.pause(1000, 1000)

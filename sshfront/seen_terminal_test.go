@@ -29,7 +29,7 @@ func randomScreenSize(d *simulation) (width, height int) {
 func startTerminalDevice(r *readSim, v *device) {
 	d := r.d
 	width, height := randomScreenSize(d)
-	if v.clientKind == withoutPty { // the node cannot know what has scrolled away
+	if v.clientKind == withoutPty { // without a PTY, the node cannot know which lines have scrolled off the screen
 		width, height = 1<<10, 1<<20
 	}
 	t := &terminalDevice{simTerminal: newSimTerminal(d, v.actor, width, height), r: r, v: v}
@@ -41,7 +41,7 @@ func startTerminalDevice(r *readSim, v *device) {
 		if v.clientKind == monikerChat {
 			t.runChat(ctx, nodes)
 		} else {
-			_ = t.runSSH(ctx, v.login, nodes[0]) // an early exit is detected as unread messages
+			_ = t.runSSH(ctx, v.login, nodes[0]) // the error is ignored, because the test reports unread messages if the client exits early
 		}
 	})
 	t.waitForResponse(r.unreadForUser(), false)
@@ -126,7 +126,7 @@ func (t *terminalDevice) enter(line string) {
 func (t *terminalDevice) send(keys string) {
 	if since := t.d.currentConn(t.v.actor).since; !since.Equal(t.link) {
 		t.link = since
-		clear(t.v.seen) // a new node knows the read positions, but not what was seen beyond them
+		clear(t.v.seen) // after a failover, the new node knows the read positions but not which later messages the user has seen
 	}
 	t.r.record("%s presses %q at %s", t.v.label, keys, t.screen.prompt().place)
 	t.r.recordSeen(t.v.deviceView, t.r.findLines(t.screen.String()), seenAtKey)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxPrinted   = 200             // limit on the unread lines that one keystroke prints, for a place or for the list of mentions
+	maxPrinted   = 200             // max unread lines that are printed in response to one keystroke, per place and for the list of mentions
 	maxReplayed  = 100             // max unread lines per place replayed to an IRC client
 	reportTime   = 5 * time.Second // time allowed for a client's confirmation and the next lease renewal
 	defaultSeeds = 12
@@ -28,10 +28,12 @@ const (
 // The test compares the emulated screens with the cluster's read positions:
 //
 //   - A mention or a direct message is unread until it is seen.
-//   - Any other line is unread until it is printed, unless it is beyond the limit or the feed has lost it.
-//   - A seen message is marked read, unless advancing the read position would violate one of the invariants above.
-//   - A keystroke lists again the unseen messages that have scrolled away. A login and /mentions list all unread
-//     messages addressed to the user, up to the limit.
+//   - A message that is not addressed to the user is unread until it is printed. The exceptions are messages beyond
+//     the limit on printed lines and messages that the feed has lost.
+//   - A seen message is marked read, unless advancing the read position would also mark an earlier message that must
+//     stay unread.
+//   - After a keystroke, the terminal lists again the unseen messages that have scrolled off the screen. A login and
+//     /mentions list the unread messages addressed to the user, up to the limit on printed lines.
 func TestReadMeansSeen(t *testing.T) {
 	seeds, cases := 0, map[readCase]int{}
 	forEachSeed(t, long.Size(1, defaultSeeds, 150), func(t *testing.T, seed uint64) {
@@ -68,8 +70,8 @@ type sentLine struct {
 	id      id.Event
 	forUser bool
 	lost    bool      // the feed lost the message's event
-	printed time.Time // when any device first printed it; zero if none has
-	seen    bool      // the user has seen it on some device
+	printed time.Time // when the message was first printed on any device; zero if it has not been printed
+	seen    bool      // the user has seen the message on at least one device
 }
 
 // deviceView records the lines that one device has shown since its login.
@@ -78,7 +80,7 @@ type deviceView struct {
 	screenText func() string
 	printed    map[*sentLine]bool // the printed lines, except the output of /history and /search, which need not mark anything as read
 	seen       map[*sentLine]bool
-	due        map[*sentLine]time.Time // deadline for marking each line read; cleared if the device cannot confirm it
+	due        map[*sentLine]time.Time // the time by which each line must be marked read; cleared if the device cannot confirm its output
 }
 
 func newDeviceView(label string, shows func() string) *deviceView {
@@ -157,8 +159,8 @@ func (c *readChecker) recordOutput(s *deviceView, output string, lookup bool) []
 	return lines
 }
 
-// applyLimit exempts a terminal from listing unseen messages beyond the oldest maxPrinted, because those may be
-// deferred to /mentions.
+// applyLimit stops requiring a terminal to list more than the oldest maxPrinted unseen messages. The terminal may
+// leave the newer messages for /mentions to show.
 func (c *readChecker) applyLimit(s *deviceView) {
 	waiting := c.unreadForUser()
 	slices.SortFunc(waiting, func(a, b *sentLine) int { return a.id.Compare(b.id) })
@@ -195,8 +197,8 @@ func (c *readChecker) recordSeen(s *deviceView, lines []*sentLine, how readCase)
 	}
 }
 
-// expectRead records which messages of a place must be marked read after a keystroke. An unprinted line blocks the
-// read position, unless the place is the one currently open.
+// expectRead records which messages of a place must be marked read after a keystroke. Unless the place is currently
+// open, the read position is not expected to move past a line that was never printed.
 func (c *readChecker) expectRead(s *deviceView, place string, open bool) {
 	for _, l := range c.unread[place] {
 		switch {

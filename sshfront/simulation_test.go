@@ -99,7 +99,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	}
 	d.roomOperator = d.addActor("boss", "", simRooms...)
 	d.backgroundUsers = []*actor{d.addActor("sam", "", "#dev"), d.addActor("tess", "")}
-	d.commit(d.backgroundUsers[1], fsm.Part{Room: room.Lobby}) // she leaves the lobby, so that no user sees her nickname changes
+	d.commit(d.backgroundUsers[1], fsm.Part{Room: room.Lobby}) // this background user leaves the lobby, so that no user sees her nickname changes
 	return d
 }
 
@@ -181,7 +181,7 @@ func (d *simulation) runAudienceScenario() *scrollScreen {
 		}
 		for _, command := range []string{"history hr", "history --json dev", "history @" + oneOf(d, d.actors...).name, "search -n 200 m0", "mentions"} {
 			user := n3.NewSession(conn)
-			_ = user.Session.Run(command) // a refused command cannot leak anything
+			_ = user.Session.Run(command) // the error is ignored, because a refused command cannot leak any text
 			d.checkOutput(reader, command, user.Out.String()+user.Err.String())
 		}
 	}
@@ -472,7 +472,7 @@ func (d *simulation) killNode() {
 		d.nodes[name].server = nil
 	}
 	d.mu.Unlock()
-	d.cluster.PauseCommits() // so that a dead node saves no drafts
+	d.cluster.PauseCommits() // pause commits, so that the node being killed cannot save any drafts
 	for _, a := range d.users {
 		if link := d.currentConn(a); slices.Contains(names, link.node) {
 			d.recordDisturbance([]*actor{a}, 0, "%s dies", link.node)

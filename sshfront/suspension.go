@@ -17,9 +17,9 @@ import (
 // connection is held open for longer, so that the returning user finds the terminal unchanged. Nothing is written to
 // the terminal in the meantime.
 const (
-	// TCP retransmits with exponential backoff until its user timeout, so a returning terminal could wait minutes for
-	// output. However, the backoff never extends past the user timeout. The timeout is therefore set to the silence
-	// so far plus tcpTimeoutMargin, and is updated every tcpTimeoutStep.
+	// TCP retransmits with exponential backoff, so a client that comes back could wait minutes for output. However,
+	// the backoff never extends past TCP_USER_TIMEOUT. To keep the backoff short, the server sets that timeout to the
+	// duration of the client's silence plus tcpTimeoutMargin, and updates it every tcpTimeoutStep.
 	tcpTimeoutMargin = 15 * time.Second
 	tcpTimeoutStep   = 5 * time.Second
 )
@@ -57,7 +57,8 @@ func (c *conn) waitForSilentClient(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// suspend notifies the sessions, once, that the client has stopped responding.
+// suspend notifies the connection's sessions that the client has stopped responding. It does nothing if the client is
+// already suspended.
 func (c *conn) suspend() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,7 +73,8 @@ func (c *conn) suspend() {
 	c.notifyChangedLocked()
 }
 
-// resume notifies the sessions, once, that the client responds again.
+// resume notifies the connection's sessions that the client is responding again. It does nothing unless the client is
+// suspended.
 func (c *conn) resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +89,8 @@ func (c *conn) resume() {
 	c.notifyChangedLocked()
 }
 
-// watchSuspension reports whether the client is suspended, and returns a channel that is closed when this changes.
+// watchSuspension reports whether the client is suspended. It also returns a channel that is closed when a suspension
+// next begins or ends.
 func (c *conn) watchSuspension() (suspended bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,8 +14,9 @@ import (
 	"moniker/test/long"
 )
 
-// A user wakes the laptop and types before TCP has retransmitted the lost bytes. Lowering the timeout below the age
-// of those bytes would make TCP close the connection.
+// A user wakes the laptop and types before TCP has retransmitted the bytes lost during sleep. The server must not
+// lower the TCP timeout yet, because those bytes are older than the normal timeout and TCP would close the
+// connection.
 func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	t.Parallel()

@@ -20,8 +20,8 @@ import (
 const (
 	pemCertificate = "CERTIFICATE"
 	uriScheme      = "moniker"
-	// serverName is in the certificate of every node, so that TLS verifies the chain. The URI
-	// identifies the node.
+	// serverName is the TLS server name in every node's certificate. All nodes share it, so that standard TLS
+	// verification can check the certificate chain. A URI in the certificate identifies the individual node.
 	serverName = "node.moniker"
 	maxName    = 64 // maximum length of a cluster ID and of a common name (RFC 5280, ub-common-name)
 )
@@ -34,7 +34,8 @@ func certValidity() (notBefore, notAfter time.Time) {
 	return time.Unix(0, 0).UTC(), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 }
 
-// Authority is the certificate authority of a cluster. Anyone who has it can create members.
+// Authority is the certificate authority of a cluster, including its private key. Anyone who has that key can issue
+// member certificates.
 type Authority struct {
 	clusterID string
 	key       ed25519.PrivateKey
@@ -148,8 +149,8 @@ func newCertTemplate(name string, pub ed25519.PublicKey) *x509.Certificate {
 	}
 }
 
-// signCertificate creates a certificate signed by key. It passes a random source only because crypto/x509 requires
-// one. Ed25519 does not use it.
+// signCertificate creates a certificate signed by key. Ed25519 signing needs no randomness, and a random source is
+// passed only because crypto/x509 requires the argument.
 func signCertificate(template, parent *x509.Certificate, pub ed25519.PublicKey, key ed25519.PrivateKey) ([]byte, error) {
 	return x509.CreateCertificate(rand.Reader, template, parent, pub, key)
 }

@@ -202,8 +202,8 @@ func TestPeerReconnectsAfterLoss(t *testing.T) {
 	})
 }
 
-// A caller retries in a tight loop for a minute. Dials must still be about a second apart, and each call must return
-// the error of a dial.
+// A caller retries calls to an unreachable peer in a tight loop for a minute. Dials must still be about a second
+// apart, and each call must return a dial error.
 func TestDialsToUnreachablePeerBackOff(t *testing.T) {
 	withServer(t, Handler{}, Limits{}, func(d *callFixture) {
 		d.net.CrashHost("b")
@@ -288,8 +288,8 @@ func TestCallReturnsAtContextDeadline(t *testing.T) {
 	})
 }
 
-// Close ends calls in flight and callers that wait for a connection. Later calls fail, and the
-// contexts of handlers end.
+// Peer.Close must abort both the calls in flight and the calls that are waiting for a connection. It must also cause
+// the remote handlers' contexts to be cancelled. Calls made after Close must fail.
 func TestCloseAbortsCallsAndDials(t *testing.T) {
 	withServer(t, Handler{Call: blockUntilCancelled}, Limits{}, func(d *callFixture) {
 		result := make(chan error, 2)

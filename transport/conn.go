@@ -105,8 +105,9 @@ func (t *connTable) close() {
 	t.closeMatching(func(*Conn) bool { return true }, true)
 }
 
-// closeMatching closes the matching connections and returns their number. It closes the underlying connections, which
-// never blocks. Closing a TLS connection would wait for any stuck write and for the close_notify alert to be sent.
+// closeMatching closes the connections for which match returns true, and returns how many it closed. It bypasses TLS
+// and closes the underlying connections, so that it never blocks. Closing a TLS connection would wait for any stuck
+// write and for the close_notify alert to be sent.
 func (t *connTable) closeMatching(match func(*Conn) bool, andClose bool) int {
 	var toClose []*Conn
 	t.mu.Lock()

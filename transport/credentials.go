@@ -79,8 +79,8 @@ func (i *tlsIdentity) verifyCert(cert *x509.Certificate) error {
 	return err
 }
 
-// memberID returns the ID of the node that a certificate belongs to. It checks the cluster, and
-// that the ID is the fingerprint of the certificate's own key. It does not check the signature.
+// memberID returns the node ID in a certificate. It verifies that the certificate names the given cluster, and that
+// the node ID is the fingerprint of the certificate's public key. It does not verify the signature.
 func memberID(cert *x509.Certificate, clusterID string) (string, error) {
 	pub, ok := cert.PublicKey.(ed25519.PublicKey)
 	if !ok {
@@ -115,9 +115,9 @@ func (i *tlsIdentity) baseTLSConfig(protos ...string) *tls.Config {
 	}
 }
 
-// memberServerConfig returns a TLS server config that accepts any client whose certificate names this cluster and who
-// holds its key. Port.admitPeer must still check membership. It does so after the handshake, so that it can send the
-// reason for a refusal.
+// memberServerConfig returns the TLS server config for connections from members. The config requires only that the
+// client's certificate names this cluster and that the client holds the certificate's key. Port.admitPeer checks
+// membership after the handshake, so that a refused client can be sent the reason.
 func (i *tlsIdentity) memberServerConfig(protos []string) *tls.Config {
 	c := i.baseTLSConfig(protos...)
 	c.ClientAuth = tls.RequireAnyClientCert
@@ -136,7 +136,7 @@ func (i *tlsIdentity) memberServerConfig(protos []string) *tls.Config {
 func (i *tlsIdentity) memberClientConfig(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
 	offered := supportedVersions(proto)
 	c := i.baseTLSConfig(append(slices.Clip(offered), clusterALPNPrefix+i.clusterID)...)
-	c.InsecureSkipVerify = true // VerifyConnection checks the key or the signature
+	c.InsecureSkipVerify = true // VerifyConnection replaces the standard verification. It requires a key from the roster or a signature by the CA.
 	c.ServerName = serverName
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		id, err := memberID(s.PeerCertificates[0], i.clusterID)

@@ -21,8 +21,9 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 // remote node may just be lagging, so the caller should retry.
 var ErrStranger = errors.New("this node is not known there as a member yet")
 
-// StrangerError wraps ErrStranger and carries the version of the remote node's roster (Roster.AbsentAt). If this node
-// was already a member in an earlier version, the remote node is not merely lagging.
+// StrangerError is an ErrStranger that also reports which version of the remote node's member list lacks this node
+// (Roster.AbsentAt). If this node became a member before that version, replication lag on the remote node cannot
+// explain the refusal.
 type StrangerError struct{ AbsentAt uint64 }
 
 func (StrangerError) Error() string { return ErrStranger.Error() }
@@ -107,8 +108,8 @@ func dialTLS(ctx context.Context, network Network, addr string, config *tls.Conf
 	return raw, secure, nil
 }
 
-// withContext runs f, which uses conn. If ctx ends first, the reads and writes of f fail. If
-// withContext returns nil, no deadline is left on conn.
+// withContext runs f, which does I/O on conn. If ctx ends before f returns, withContext interrupts that I/O by
+// setting a deadline on conn. If withContext returns nil, conn has no deadline.
 func withContext(ctx context.Context, conn net.Conn, f func() error) error {
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

@@ -2,23 +2,24 @@
 //
 // Each node opens one TCP port, its Port. All connections use TLS 1.3, and both sides present a certificate from the
 // cluster's own Authority. The ALPN name selects the protocol: a handler (Port.Handle), a stream layer for Raft
-// (Port.Layer), or joining (Port.HandleJoin). A handler only receives connections from authenticated peers. Such a
-// peer has a certificate of this cluster, was neither denied nor unknown when it connected, and is identified by the
-// key fingerprint in Conn.PeerID. A removed node is denied permanently. A peer that is not yet known as a member is
-// refused but may retry (Config.Stranger). Removal takes effect immediately. Once Config.Denied returns true for a
-// node and Port.Drop has returned, the node has no connections and cannot open new ones.
+// (Port.Layer), or joining (Port.HandleJoin). A handler only receives connections from peers that have a certificate
+// of this cluster and were known members when they connected. Conn.PeerID identifies the peer by its key fingerprint.
+// A peer that is not yet known as a member is refused but may retry (Config.Stranger). A removed node is refused
+// permanently and immediately. Once Config.Denied returns true for a node and Port.Drop has returned, the node has no
+// connections and cannot open new ones.
 //
-// The CA can be replaced while the port is running (Port.SetCredentials). Nodes switch at different times, so a
-// member whose key is in the Roster is accepted with a certificate from any CA. Any other peer needs a certificate
-// from the port's current CA.
+// The CA can be replaced while the port is running (Port.SetCredentials). Nodes switch to the new CA at different
+// times, so a member whose key is in the Roster is accepted with a certificate from any CA. Any other peer needs a
+// certificate from the port's current CA.
 //
 // A node that is not yet a member has no certificate. It calls Join with a one-time JoinToken. Both sides prove that
 // they know the token without sending its secret. The proof is bound to the TLS connection, so a man in the middle
 // cannot reuse it. Nodes prove knowledge of the cluster's shared secret in the same way (SecretToken), even to a node
 // that is not yet a member (Newcomer).
 //
-// Nodes of different clusters refuse each other's connections. A port reports such nodes to its Observer. AwaitCaller
-// and ClusterAt detect them without a running port. None of this information is authenticated.
+// Nodes of different clusters refuse each other's connections. A port reports nodes of other clusters to its
+// Observer. AwaitCaller and ClusterAt detect such nodes without a running port. Information about other clusters is
+// never authenticated.
 //
 // WriteFrame and ReadFrame divide a connection into messages. Peer and Serve use them for
 // numbered calls and one-way messages.
@@ -32,18 +33,17 @@
 //
 // # Versions of a protocol
 //
-// Nodes of different releases work in one cluster during an upgrade. The name of a protocol
-// ends in its newest version: moniker-raft/2. The node that dials offers this version and all
-// earlier ones. The node that answers selects the newest version that it also knows, and
-// Conn.Version returns it on both sides. This is part of the TLS handshake (ALPN). It
-// therefore needs no extra message, and no attacker between the nodes can change it. Release
-// 0.1.0 offers and knows version 1 of each protocol.
+// During an upgrade, nodes of different releases run in the same cluster. A protocol name therefore ends in the
+// newest supported version, as in moniker-raft/2. The dialling node offers that version and all earlier versions. The
+// accepting node selects the newest version that it also supports, and Conn.Version holds the result on both sides.
+// The negotiation is part of the TLS handshake (ALPN), so it needs no extra message and cannot be tampered with.
+// Release 0.1.0 supports only version 1 of each protocol.
 //
 // A change that a node of version 1 would reject needs a new version:
 //
 //   - Raise the number in the protocol's name. Handlers still get the connections of
 //     earlier versions.
-//   - If Conn.Version is lower, send the earlier form, and do not expect the newer one.
+//   - If Conn.Version is lower than the new version, send and expect the old message format.
 //   - Decoders ignore bytes after the last field that they know, so most messages can grow without a new version. The
 //     decoders of release 0.1.0 reject such bytes.
 //   - A new kind of call needs no version. A node that does not know it answers with

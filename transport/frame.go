@@ -43,9 +43,9 @@ func appendFrame(b []byte, kind byte, parts ...[]byte) []byte {
 	return b
 }
 
-// ReadFrame reads one frame with at most max bytes of payload. The payload uses the memory of
-// buf if it fits. Otherwise new memory is allocated as the data arrives, so that a false
-// length allocates little. The caller can pass a payload that it no longer needs as buf.
+// ReadFrame reads one frame with at most max bytes of payload. The payload is stored in buf if buf is large enough.
+// Otherwise memory is allocated gradually as data arrives, so that a forged length cannot cause a large allocation.
+// To reuse memory, pass the previous payload as buf.
 //
 // The error is io.EOF if the stream ends between frames, and io.ErrUnexpectedEOF within a
 // frame.

@@ -6,10 +6,9 @@ import (
 	"sync"
 )
 
-// handshakeSlots holds the connections that are not authenticated yet. Their number is
-// limited. If all slots are taken, the oldest connection is closed. A normal handshake takes
-// milliseconds, so this affects only slow or hostile clients. If new connections were refused
-// instead, a few silent connections could block all others.
+// handshakeSlots limits the number of connections that are not yet authenticated. If all slots are taken, a new
+// connection evicts the oldest connection. A normal handshake takes milliseconds, so only slow or hostile clients are
+// evicted. If new connections were refused instead, a few silent connections could lock out all other clients.
 type handshakeSlots struct {
 	limit  int
 	mu     sync.Mutex

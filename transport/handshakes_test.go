@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestOldestHandshakeIsClosedWhenFull(t *testing.T) {
+func TestOldestHandshakeIsClosedWhenAllSlotsAreTaken(t *testing.T) {
 	slots := handshakeSlots{limit: 2}
 	var ends []net.Conn
 	for range 3 {

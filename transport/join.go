@@ -19,11 +19,12 @@ const (
 	maxJoinRequest  = 64 << 10
 	maxJoinResponse = 1 << 20
 	maxJoinText     = 1 << 10
-	joinTimeout     = 30 * time.Second // time limit for the cluster's decision, on both sides
+	joinTimeout     = 30 * time.Second // how long both the joining node and the server wait for the cluster to admit or refuse the node
 )
 
 // ErrTokenRefused means that a join token is unknown, used or expired, or that its secret is wrong. The server does
-// not reveal which. The refusal is not authenticated, because that would require the token's key.
+// not reveal which case applies. The refusal is not authenticated, because without a valid token the two sides share
+// no key for a MAC.
 var ErrTokenRefused = errors.New("the join token was refused. It is unknown, used or expired, or the connection is intercepted. Make a new token with: moniker admin token create")
 
 // ErrServerUnproven means that the server did not prove that it knows the token, so its response was ignored.

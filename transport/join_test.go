@@ -77,7 +77,7 @@ func TestUnknownTokenAndWrongSecretGetTheSameAnswer(t *testing.T) {
 				t.Errorf("%s: got %v, want ErrTokenRefused", name, err)
 			}
 		}
-		conn, proof := openJoinConn(t, w, newKey(t, 1), "0000") // an attacker may know that an unknown token has the zero key
+		conn, proof := openJoinConn(t, w, newKey(t, 1), "0000") // the server checks unknown tokens against an all-zero key, so an attacker may try that key
 		defer conn.Close()
 		if _, err := sendJoinRequest(conn, proof, [32]byte{}, nil); !errors.Is(err, ErrTokenRefused) {
 			t.Errorf("the zero key got %v, want ErrTokenRefused", err)

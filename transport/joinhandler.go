@@ -31,12 +31,11 @@ type joinHandler struct {
 	slots  chan struct{} // limits concurrent calls to the admit callback
 }
 
-// HandleJoin allows nodes to join. lookup returns the key of a token (JoinToken.Key), or false
-// if the token is unknown or already used. Anyone can cause calls of lookup, so it must be
-// cheap. admit is called once for each valid proof and must itself make sure that a token is
-// used only once. Its result is sent back with a MAC: the response (at most 1 MiB), a
-// *RedirectError, or the text of any other error, which is shown to the operator (at most 1
-// KiB).
+// HandleJoin enables the join protocol on the port. The lookup callback returns the key of a token (JoinToken.Key),
+// or false if the token is unknown or already used. Unauthenticated clients can trigger lookup, so it must be cheap.
+// The admit callback runs once for each request that proves knowledge of a token, and must ensure that each token is
+// used only once. The result of admit is sent to the joining node with a MAC. That result is a response (at most 1
+// MiB), a *RedirectError, or another error, whose text (at most 1 KiB) is shown to the operator.
 func (p *Port) HandleJoin(
 	lookup func(ctx context.Context, tokenID string) (key [32]byte, ok bool),
 	admit func(ctx context.Context, request JoinRequest) (response []byte, err error),

@@ -53,8 +53,8 @@ func newJoinProof(conn *tls.Conn, tokenID string, localKey ed25519.PublicKey, jo
 	return p, nil
 }
 
-// mac returns a proof that this side knows key. It is valid only for this connection, role,
-// kind and payload. The length before each part makes the input unambiguous.
+// mac returns a MAC that proves knowledge of key. The MAC is valid only for this connection and the given role, kind
+// and payload. Each input is length-prefixed, so that different inputs cannot produce the same byte sequence.
 func (p joinProof) mac(key [32]byte, role string, kind byte, payload []byte) []byte {
 	mac := hmac.New(sha256.New, key[:])
 	for _, part := range [][]byte{[]byte(role), p.exporter, []byte(p.tokenID), p.joiner, p.server, {kind}, payload} {

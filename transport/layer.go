@@ -89,8 +89,8 @@ func (l *Layer) Close() error {
 	return nil
 }
 
-// deliver runs the Greet callback on a connection and then queues the connection for Accept, without waiting for
-// Accept. If a connection arrives during Close, it is closed when the port stops.
+// deliver runs the Greet callback on a connection and then adds the connection to the accept queue without blocking.
+// A connection that is queued while the layer is closing stays open until the port stops.
 func (l *Layer) deliver(ctx context.Context, conn *Conn) {
 	if l.Greet != nil {
 		if err := l.Greet(ctx, conn); err != nil {

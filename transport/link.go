@@ -104,7 +104,7 @@ func (l *link) handleFrame(kind byte, payload []byte) error {
 	}
 	l.mu.Lock()
 	l.received = true
-	answer := l.pending[number] // nil for a pong, because numbers start at 1
+	answer := l.pending[number] // nil for a pong, which has no call number and is looked up as 0
 	delete(l.pending, number)
 	l.mu.Unlock()
 	switch {

@@ -16,15 +16,16 @@ import (
 // Nodes of different clusters cannot authenticate each other. All information that this file obtains from a peer is
 // therefore unverified, and anyone who can reach the port can forge it.
 
-// clusterALPNPrefix is the prefix of an ALPN name that carries the dialling node's cluster ID and is never selected.
-// The ID is sent this way because a node that reaches another cluster aborts the handshake before sending its
-// certificate.
+// clusterALPNPrefix is the prefix of a pseudo-protocol name with which a dialling node sends its cluster ID in ALPN.
+// The server never selects this name. The server cannot read the ID from the client's certificate instead, because a
+// node that reaches another cluster aborts the handshake before sending its certificate.
 const clusterALPNPrefix = "moniker-cluster:"
 
-// Caller describes a node that dialled this address but does not accept the local node as its peer.
+// Caller describes a remote node that dialled the local address expecting a different node, usually a member of
+// another cluster.
 type Caller struct {
 	Host    string // the host from which the caller dialled
-	Cluster string // its cluster's ID; empty for releases 0.1.0 and 0.2.0, which do not send it
+	Cluster string // the ID of the caller's cluster; empty if the caller runs release 0.1.0 or 0.2.0, which do not send the ID
 }
 
 // callerFromHello identifies the sender of a ClientHello. ok is true only if the sender dials as a cluster member,
@@ -79,8 +80,8 @@ func (nopObserver) Called(Caller) {}
 // Dialled implements Observer.
 func (nopObserver) Dialled(_, _, _ string) {}
 
-// handshake performs the server side of a TLS handshake. It notifies the observer if a caller that does not name this
-// cluster rejects this node's certificate.
+// handshake performs the server side of a TLS handshake. If the caller rejects this node's certificate, handshake
+// reports the caller to the observer, unless the caller sent this cluster's ID.
 func (p *Port) handshake(ctx context.Context, raw net.Conn, config *tls.Config) (*tls.Conn, error) {
 	var caller Caller
 	var isNode bool

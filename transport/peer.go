@@ -91,8 +91,8 @@ func (p *Peer) Send(ctx context.Context, kind byte, payload []byte) error {
 	return nil
 }
 
-// Connects returns the number of connections so far. If it has increased since a Send, earlier
-// messages may be lost.
+// Connects returns how many connections the Peer has established so far. If the count has increased since a call to
+// Send, that message may have been lost with its connection.
 func (p *Peer) Connects() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,9 +149,9 @@ func (p *Peer) linkOrDialAttempt() (*link, *dialAttempt, error) {
 	return nil, p.attempt, nil
 }
 
-// connect makes one dial attempt and, on success, runs the connection until it is lost. A connection that received no
-// data counts as a failure for backoff. Otherwise, a node that accepts and immediately closes connections would be
-// redialled in a tight loop.
+// connect makes one dial attempt and, on success, runs the connection until it is lost. If the connection ends
+// without receiving any data, the backoff grows as it does after a failed dial. Without this rule, a node that
+// accepts and immediately closes connections would be redialled in a tight loop.
 func (p *Peer) connect(a *dialAttempt, previous *link) {
 	if previous != nil {
 		received, _ := previous.status()

@@ -124,9 +124,9 @@ func (p *Port) ID() string { return p.identity.Load().id }
 // Addr returns the address on which the port listens.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 
-// Handle registers a handler that runs in a new goroutine for each connection of a protocol, including its earlier
-// versions (see Conn.Version). When the port stops, it cancels the handler's context and closes the connection, and
-// the handler must return. The connection is also closed when the handler returns.
+// Handle registers the handler for a protocol and for all earlier versions of that protocol (see Conn.Version). The
+// handler runs in a new goroutine for each connection. When the port stops, it cancels the handler's context and
+// closes the connection, and the handler must return. The connection is also closed when the handler returns.
 func (p *Port) Handle(proto string, handler func(ctx context.Context, conn *Conn)) {
 	p.addRoute(proto, func(ctx context.Context, conn *Conn) {
 		defer conn.Close()
@@ -187,8 +187,8 @@ func (p *Port) Close() error {
 	return nil
 }
 
-// Drop closes all connections with a node, in both directions, and returns their number.
-// Config.Denied must already return true for the node. Otherwise it can connect again.
+// Drop closes all incoming and outgoing connections with a node, and returns how many it closed. Config.Denied must
+// already return true for the node, or the node can reconnect.
 func (p *Port) Drop(nodeID string) int { return p.conns.drop(nodeID) }
 
 // Peers returns the IDs of all nodes with open connections.
@@ -234,8 +234,9 @@ func (p *Port) acceptLoop(ctx context.Context, children *sync.WaitGroup) error {
 	}
 }
 
-// serverTLSConfig returns a TLS server config that selects its settings by the requested protocol, because a joining
-// node has no member certificate yet.
+// serverTLSConfig returns a TLS server config that selects its settings by the protocol that the client requests. The
+// join protocol needs different settings than the member protocols, because a joining node has no member certificate
+// yet.
 func (p *Port) serverTLSConfig() *tls.Config {
 	protos := make([]string, 0, len(p.routes))
 	for proto := range p.routes {

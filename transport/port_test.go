@@ -61,7 +61,7 @@ func TestHandshakeIgnoresWallClock(t *testing.T) {
 	})
 }
 
-func TestUnexpectedNodeIsRefused(t *testing.T) {
+func TestDialFailsIfUnexpectedNodeAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		a, b := w.newPort("a", 1), w.newPort("b", 2)
@@ -80,11 +80,11 @@ func TestUnexpectedNodeIsRefused(t *testing.T) {
 	})
 }
 
-func TestAnotherClusterIsRefusedByBothSides(t *testing.T) {
+func TestNodesOfDifferentClustersRefuseEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		foreign := newTestCluster(t)
-		foreign.net, foreign.authority = w.net, newAuthority(t, "c1", 77) // even with the same cluster ID
+		foreign.net, foreign.authority = w.net, newAuthority(t, "c1", 77) // another cluster's CA must be refused even if it has the same cluster ID
 		a, x := w.newPort("a", 1), foreign.newPort("x", 2)
 		refuse := func(context.Context, *Conn) { t.Error("let in") }
 		a.Handle(testProto, refuse)
@@ -265,7 +265,7 @@ func TestDialTimesOut(t *testing.T) {
 	})
 }
 
-func TestRunClosesConnectionsAndWaitsForHandlers(t *testing.T) {
+func TestStoppingPortClosesConnectionsAndWaitsForHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		a, b := w.newPort("a", 1), w.newPort("b", 2)

@@ -14,8 +14,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// Values of the greeting, which is the first byte that the server sends. In TLS 1.3, the client's handshake completes
-// before the server has checked the client's certificate, so the client needs an explicit result.
+// Values of the greeting, which is the first byte that the server sends after the handshake. In TLS 1.3, the client's
+// handshake completes before the server has checked the client's certificate. The greeting therefore reports whether
+// the server accepted the client.
 const (
 	greetWelcome     = 1
 	greetRemoved     = 2 // permanent refusal; a node of release 0.1.0 or later shuts down on receiving it
@@ -72,7 +73,7 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	switch {
 	case p.config.Denied(id):
 		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errPeerRemoved)
-	case err == nil && p.config.Stranger(id): // checked before the CA, because the peer may be a new member with a newer CA
+	case err == nil && p.config.Stranger(id): // refuse an unknown peer temporarily before checking its CA, because it may be a new member whose certificate comes from a newer CA
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member", id)
 	case !p.roster.Knows(id) && p.identity.Load().verifyCert(state.PeerCertificates[0]) != nil:
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)
@@ -100,18 +101,19 @@ var errPeerRemoved = errors.New("was removed from this cluster")
 // SetLogger replaces Config.Logger. Call it before Run.
 func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
 
-// logRejected logs a failed handshake. The number of log lines is limited, because anyone can
-// cause them.
+// logRejected logs a failed handshake. The logging is rate-limited, because unauthenticated clients could otherwise
+// flood the log.
 func (p *Port) logRejected(raw net.Conn, err error) {
-	// These errors mean that the port is stopping, the handshake was evicted from its slot, or the client
-	// disconnected. A node disconnects when one of its other dials succeeds first.
+	// These errors are not logged. They mean that the port is stopping, the handshake was evicted from its slot, or
+	// the client disconnected. A disconnect is normal when a node dials several members and another dial succeeds
+	// first.
 	for _, harmless := range []error{context.Canceled, net.ErrClosed, io.EOF, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, harmless) {
 			return
 		}
 	}
 	level, limit := hclog.Warn, &p.logLimit
-	if errors.Is(err, errPeerRemoved) { // this is how a node learns of its removal
+	if errors.Is(err, errPeerRemoved) { // this refusal is expected, because a removed node learns of its removal by being refused
 		level, limit = hclog.Info, &p.logRemoved
 	}
 	limit.Do(func() {

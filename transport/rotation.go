@@ -41,8 +41,8 @@ func (c Credentials) CAVersion() (CAVersion, error) {
 
 // Roster identifies the members of a cluster by their keys. Its methods are called concurrently and must not block.
 type Roster interface {
-	// Knows reports whether a node is a member. Such a node is accepted whichever authority
-	// has signed its certificate, because the handshake proves that it has the member's key.
+	// Knows reports whether a node is a member. A member is accepted regardless of which CA signed its certificate,
+	// because the TLS handshake proves that the node holds the member's private key.
 	Knows(nodeID string) bool
 	// AbsentAt returns the roster's version if the node is not in the roster, and zero otherwise. The result is sent
 	// to a node that is refused as unknown. See StrangerError.

@@ -12,7 +12,7 @@ type fixedRoster map[string]bool
 func (r fixedRoster) Knows(id string) bool { return r[id] }
 func (fixedRoster) AbsentAt(string) uint64 { return 7 }
 
-func TestOnlyKnownMembersMayHaveAnotherCA(t *testing.T) {
+func TestCertificateFromAnotherCAIsAcceptedOnlyForKnownMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		a, known, unknown := w.newPort("a", 1), w.newPort("known", 2), w.newPort("unknown", 3)

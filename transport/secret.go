@@ -14,9 +14,9 @@ const SecretID = "secret"
 // part of the protocol.
 const secretRounds = 1 << 16
 
-// SecretToken derives a join token from the secret that all nodes of a cluster share. Nodes prove that they know it
-// in the same way as for any other token. However, each node derives the token from its own configuration, and the
-// cluster stores only its Fingerprint.
+// SecretToken derives a join token from the secret that all nodes of a cluster share. A node proves knowledge of this
+// token in the same way as for a one-time token. Unlike a one-time token, it is derived by each node from the node's
+// own configuration, and the cluster stores only its Fingerprint.
 func SecretToken(secret string) (JoinToken, error) {
 	key, err := pbkdf2.Key(sha256.New, secret, []byte("moniker shared secret v1"), secretRounds, sha256.Size)
 	if err != nil {

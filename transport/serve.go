@@ -13,9 +13,9 @@ type Handler struct {
 	// at once for each connection. The text of an error is sent back, up to 1 KiB. ctx ends
 	// with the connection.
 	Call func(ctx context.Context, peerID string, kind byte, payload []byte) (answer []byte, err error)
-	// Oneway handles one-way messages in the order of sending, one at a time for each
-	// connection. Further messages wait. If too many wait, all other traffic on the connection
-	// waits too, and after 5 s the other side closes the connection.
+	// Oneway handles the one-way messages of a connection one at a time, in the order in which they were sent. Later
+	// messages are queued. If the queue is full, all other traffic on the connection is blocked too, and after 5 s
+	// the sender closes the connection.
 	Oneway func(ctx context.Context, peerID string, kind byte, payload []byte)
 }
 
@@ -110,8 +110,8 @@ func (s *connServer) dispatch(ctx context.Context, frame byte, payload []byte) e
 	return fmt.Errorf("unknown frame (kind %d): the other node runs a newer version", frame)
 }
 
-// startCall starts a handler if fewer than the maximum are running. Otherwise it returns an error
-// to the caller at once, because later frames must not wait for handlers.
+// startCall runs the handler for a call in a new goroutine. If Limits.Calls handlers are already running, it answers
+// the remote caller with an error instead. Waiting for a free slot would block all later frames on the connection.
 func (s *connServer) startCall(ctx context.Context, number uint64, kind byte, payload []byte) error {
 	select {
 	case s.calls <- struct{}{}:
@@ -122,7 +122,7 @@ func (s *connServer) startCall(ctx context.Context, number uint64, kind byte, pa
 		defer func() { <-s.calls }()
 		answer, err := s.handler.Call(ctx, s.conn.PeerID, kind, payload)
 		if err != nil && ctx.Err() != nil {
-			return // the handler failed because the connection closed, so the caller should see the connection error
+			return // send no answer, so that the remote caller sees the lost connection and not the handler error that the loss caused
 		}
 		if err == nil {
 			err = s.limits.checkMessageSize(answer)

@@ -16,9 +16,9 @@ type Network interface {
 // connection fails.
 const deadPeerTimeout = 5 * time.Second
 
-// TCP is the Network for production. If the other machine does not answer, a connection fails
-// within about 5 s. Keepalives detect this on an idle connection. Unacknowledged data suspends
-// keepalives; then TCP_USER_TIMEOUT applies, on systems that have it.
+// TCP is the Network used in production. A connection fails within about 5 s if the remote machine stops responding.
+// On an idle connection, TCP keepalives detect the failure. The kernel sends no keepalives while data is
+// unacknowledged, so TCP_USER_TIMEOUT covers that case on systems that support the option.
 type TCP struct{}
 
 // Listen opens a TCP address.

@@ -86,7 +86,7 @@ func TestPortWorksOverRealSockets(t *testing.T) {
 	peer.Close()
 }
 
-// The other side does not read, so a write blocks in the socket. Close must not wait for it.
+// The remote side does not read, so a write blocks in the socket. Close must not wait for the blocked write.
 func TestCloseDoesNotWaitForStuckWrite(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
 	reading := make(chan struct{})

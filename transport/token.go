@@ -69,8 +69,8 @@ func (t JoinToken) Text() string {
 	return tokenPrefix + "." + t.ID + "." + base64.RawURLEncoding.EncodeToString(tail)
 }
 
-// Key returns the key that the cluster stores. It can verify a proof of the secret, but does
-// not reveal the secret.
+// Key returns the MAC key that is derived from the token's secret and stored by the cluster. The key lets the cluster
+// verify that a node knows the token, but does not reveal the secret.
 func (t JoinToken) Key() [32]byte {
 	mac := hmac.New(sha256.New, t.Secret[:])
 	mac.Write([]byte("moniker join key v1"))

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// Nodes of different releases use the newest version that both know, in both directions.
-// Version 10 is newer than version 9.
+// Nodes of different releases must negotiate the newest protocol version that both support, whichever node dials.
+// Versions are compared as numbers, so version 10 is newer than version 9.
 func TestConnectionUsesNewestCommonVersion(t *testing.T) {
 	for _, c := range []struct {
 		dials, answers string

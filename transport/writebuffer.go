@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// writeBuffer holds frames that wait to be written. Its size is limited, but a single larger
-// frame is accepted when it is empty. All waiting frames are written with one Write.
+// writeBuffer holds frames that are waiting to be written. Its size is limited, except that an empty buffer accepts
+// one frame larger than the limit. All waiting frames are written with a single Write call.
 type writeBuffer struct {
 	limit   int
 	hasData chan struct{} // signals that there are frames to write

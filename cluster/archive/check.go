@@ -56,8 +56,8 @@ func (d *DB) Check(ctx context.Context) error {
 	return d.recordError(cmp.Or(err, d.publishStats(), found.damage))
 }
 
-// stopCheck interrupts Check, and waits until Check has closed its connection. The caller must hold d.writeMu.
-func (d *DB) stopCheck(reason error) {
+// stopCheckLocked interrupts Check, and waits until Check has closed its connection. The caller must hold d.writeMu.
+func (d *DB) stopCheckLocked(reason error) {
 	if d.check != nil {
 		d.check.cancel(reason)
 		<-d.check.closed
@@ -95,7 +95,8 @@ func inspectFile(v *view) (f checkResult) {
 	if v.err != nil {
 		return f
 	}
-	// The sums are correct regardless of the checks below. Rebuild needs them to prove that nothing else was lost.
+	// The computed block sums stay valid even if the checks below find damage. Rebuild needs the sums to prove that
+	// only the damaged records were lost.
 	segments := v.findSegments(math.MaxInt, "ORDER BY through")
 	bad := &corruptRecordsError{indexes: findCorruptIndexes(v, segments), rows: f.countRows(v, segments)}
 	if len(bad.rows)+len(bad.indexes) > 0 {

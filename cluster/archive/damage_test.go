@@ -94,7 +94,7 @@ func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 	c := d.Coverage()
 	has, _, err := d.Changes(t.Context(), id.Event{}, maxEvent(), 1<<30)
 	must(t, err)
-	if complete := fmt.Sprint(has) == fmt.Sprint(s.all); complete != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) { // erased rows count until they are purged
+	if complete := fmt.Sprint(has) == fmt.Sprint(s.all); complete != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) { // a lost row that was erased but not yet purged still causes a hole
 		t.Fatalf("whole: %v, with the coverage %+v", complete, c)
 	}
 	missing := archival.Batch{
@@ -217,7 +217,7 @@ func TestGarbageOrForeignFileIsRebuiltWithEmptyCoverage(t *testing.T) {
 
 // DB.Changes must fail if a row is missing, because a joining node or a backup would accept the short page as
 // complete.
-func TestChangesDetectsMissingRow(t *testing.T) {
+func TestReadingChangesFailsIfRowIsMissing(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 64)
 	writeRows(t, d, generateMessages(1, 30).Rows...)
@@ -240,7 +240,7 @@ func TestRowWithCorruptOverflowPointerIsNotDeletedInPlace(t *testing.T) {
 	assertEqual(t, "rows", len(allRows(t, d)), len(s.rows)-1)
 }
 
-func TestSumsInFileFromOlderReleaseAreUntrustedUntilChecked(t *testing.T) {
+func TestBlockSumsAreUntrustedAfterOlderReleaseWritesFile(t *testing.T) {
 	t.Parallel()
 	for _, checked := range []bool{false, true} {
 		d := openTestDB(t, t.TempDir(), 64)
@@ -278,7 +278,7 @@ func TestCheckReportsNoDamageDuringConcurrentWrites(t *testing.T) {
 	compareCounters(t, d, model)
 }
 
-func TestDamagedFileIsKeptUntilLossIsAccepted(t *testing.T) {
+func TestDamagedFileIsKeptUntilOperatorAcceptsDataLoss(t *testing.T) {
 	t.Parallel()
 	last, entries := []byte("unreadable, and the last copy"), archival.Ranges{{Through: 5}}
 	d := openFromBytes(t, last)
@@ -297,7 +297,7 @@ func TestDamagedFileIsKeptUntilLossIsAccepted(t *testing.T) {
 	must(t, d.Scrub(t.Context()))
 }
 
-func TestCorruptEditIsNotRepairedWithPreEditText(t *testing.T) {
+func TestRepairingCorruptRowDoesNotUndoItsEdit(t *testing.T) {
 	t.Parallel()
 	first := newRow(1, "lobby", "ann", "a secret")
 	edit := editedRow(first, 5, "harmless")
@@ -332,7 +332,7 @@ func TestSalvageSkipsWALFramesRejectedBySQLite(t *testing.T) {
 	assertEqual(t, "rows", allRows(t, d), before)
 }
 
-func TestCoverageHolesSurviveLossOfPrimaryManifest(t *testing.T) {
+func TestHolesStayRecordedWhenOneManifestCopyIsLost(t *testing.T) {
 	t.Parallel()
 	d, c := openTestDB(t, t.TempDir(), 64), archival.Coverage{Through: 9, Holes: archival.Ranges{{After: 4, Through: 5}}}
 	must(t, errors.Join(d.Write(generateMessages(1, 3), c), d.Close()))
@@ -345,7 +345,7 @@ func TestCoverageHolesSurviveLossOfPrimaryManifest(t *testing.T) {
 	assertEqual(t, "coverage", d.Coverage(), c)
 }
 
-func TestRealVersionRestoresCorruptRowWithSyntheticVersion(t *testing.T) {
+func TestIntactCopyRepairsCorruptRowThatHadSyntheticVersion(t *testing.T) {
 	t.Parallel()
 	edit := editedRow(newRow(2, "lobby", "ann", "first"), 5, "second")
 	fromState := edit

@@ -125,7 +125,7 @@ func (d *DB) openFile() (err error) {
 
 // closeFile waits for all reads to finish, drains d.readers, and closes the file.
 func (d *DB) closeFile() (err error) {
-	d.stopCheck(archival.ErrDamaged) // if the archive was closed, the check returns d.fault instead of this error
+	d.stopCheckLocked(archival.ErrDamaged) // if the archive was closed, the check returns d.fault instead of this error
 	for range maxReaders {
 		err = errors.Join(err, (<-d.readers).close())
 	}
@@ -221,7 +221,7 @@ func (d *DB) withWriter(create bool, change func(*file) error) error {
 	db, wal, err := d.file.sizes()
 	lowOnSpace := d.isLowOnSpace()
 	if (lowOnSpace && wal > checkpointWALBytes) || wal > db+8*checkpointWALBytes {
-		d.stopCheck(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
+		d.stopCheckLocked(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
 	if err == nil && d.check == nil && (wal-d.file.walSizeAtCheckpoint > checkpointWALBytes || (lowOnSpace && wal > 0)) {
 		// The writer waits for readers only if disk space is low or the WAL has grown very large.
@@ -342,8 +342,8 @@ func (d *DB) withReader(ctx context.Context, fn func(*view)) error {
 	if err := d.currentFault(); err != nil || c == nil {
 		return err
 	}
-	// A reader must detect by itself that the file was replaced by an older copy. If it relied on the writer, another
-	// node could accept the outdated data as complete.
+	// Each reader checks for itself whether the file was replaced by an older copy. If only the writer checked, a
+	// reader could first send outdated data to another node, which would accept the data as complete.
 	if info, err := d.raw.db.Stat(); err == nil && !info.ModTime().Equal(c.cachedAt) {
 		c.cachedAt = info.ModTime()
 		c.dropCache()

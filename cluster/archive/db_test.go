@@ -68,7 +68,7 @@ func readDirFiles(t testingT, dir string) (names []string, content []byte) {
 	return names, content
 }
 
-func TestVersionsAndErasuresApplyInAnyWriteOrder(t *testing.T) {
+func TestWriteOrderOfRowsAndErasuresDoesNotAffectResult(t *testing.T) {
 	t.Parallel()
 	first, second, private := newRow(1, "lobby", "ann", "one"), newRow(2, "dev", "bob", "two"), newRow(3, room.Conversation("ann", "bob"), "bob", "three")
 	liked := second
@@ -183,7 +183,7 @@ func TestWorkPerPageIsBounded(t *testing.T) {
 	wantError(t, err, context.Canceled)
 }
 
-func TestSearchWorksAfterFoldFunctionChanges(t *testing.T) {
+func TestSearchWorksAfterTextNormalizationChanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d := openTestDB(t, dir, 8)
@@ -362,7 +362,7 @@ func TestDeletionMayUseReservedSpace(t *testing.T) {
 	writeRows(t, d, rows[0])
 }
 
-func TestLowDiskSpaceRejectsRowsButAcceptsErasures(t *testing.T) {
+func TestArchiveOnAlmostFullDiskRejectsRowsButAcceptsErasures(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 64)
 	writeRows(t, d, generateMessages(1, 20).Rows...)
@@ -431,9 +431,9 @@ func TestKilledWriterNeitherLosesNorDuplicatesRows(t *testing.T) {
 	}
 }
 
-// The counters include erased rows until they are purged. Without the error, size-based retention would try to free
-// the same bytes twice.
-func TestPlacesReturnsErrPurgingWhilePurgeIsPending(t *testing.T) {
+// DB.Places must return ErrPurging while erased rows are waiting to be purged, because its byte counts still include
+// those rows. Size-based retention would otherwise try to free the same bytes twice.
+func TestListingPlacesFailsWhilePurgeIsPending(t *testing.T) {
 	d, err := Open(t.TempDir(), "owner", strings.ToLower, hclog.NewNullLogger())
 	must(t, err)
 	defer d.Close()
@@ -468,7 +468,7 @@ func TestOlderCopyOfFileIsReportedAsDamaged(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
-func TestReaderDetectsOlderCopyOfFileBeforeWriter(t *testing.T) {
+func TestReaderDetectsThatFileWasReplacedByOlderCopy(t *testing.T) {
 	t.Parallel()
 	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, 2).Rows
 	writeRows(t, d, rows[0])

@@ -33,15 +33,16 @@
 //	bad checksum in a search index  the segment is indexed again
 //	anything else                   readable records are copied to a new file, and blocks with wrong sums become holes or gaps
 //
-// If the damage destroyed the sums as well as records, the coverage of the new file is empty.
+// If the damage destroyed both records and block sums, the new file cannot prove that any block is complete, so it
+// claims to cover no log entries.
 //
 // # The search index
 //
 // A segment holds up to 8,192 messages, and its index maps tokens to those messages. A token is the hash of a trigram
-// of the folded text, of a bigram that contains a Chinese, Japanese or Korean character, of the place, or of a user.
-// An index is never updated in place. A write marks the segment as stale, and Work rebuilds its index. Until then a
-// search scans the segment, just as it always scans the newest segment. Each segment also records the time range of
-// its messages, so a query by date skips most segments even though times are not monotonic.
+// of the normalized text, a bigram with a Chinese, Japanese or Korean character, the message's place, or a user. An
+// index is never updated in place. A write marks the segment as stale, and DB.Work rebuilds its index. A search scans
+// stale segments and the newest segment row by row. Each segment also records the time range of its messages, so a
+// query by date skips most segments even though times are not monotonic.
 //
 // The meta table stores a fingerprint of the tokenization rules. A program with different rules ignores the file's
 // search indexes and marks all segments as stale.

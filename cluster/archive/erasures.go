@@ -44,15 +44,15 @@ func (v *view) applyErasures(r *archival.Row) bool {
 	return true
 }
 
-// applyLowWatermarks returns the retention low watermarks that affect q. It also narrows q to the range above them,
-// so that a page does not spend its work budget on rows that are waiting to be purged.
+// applyLowWatermarks returns the retention low watermarks that affect the query q. It also narrows q to the messages
+// above those watermarks, so that the query wastes no work on expired rows that have not been purged yet.
 func (v *view) applyLowWatermarks(q *archival.Query) []archival.Floor {
 	original := *q
 	var found []archival.Erasure
 	above := func(place string, after id.Event) id.Event {
 		var e archival.Erasure
 		for e = range v.erasuresInScope(erasureScope{place: place}, descendingBefore, maxEvent()) {
-			if !e.OfRecovery() { // a recovery erasure sets no low watermark, and must not hide the one set by retention
+			if !e.OfRecovery() { // an erasure created by disaster recovery sets no low watermark, and must not hide the watermark set by retention
 				break
 			}
 		}

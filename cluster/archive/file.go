@@ -51,8 +51,9 @@ CREATE TABLE postings (n INTEGER PRIMARY KEY, data BLOB);
 // sumsTable creates the sums table, which files written by release 0.3.0 do not have.
 const sumsTable = "CREATE TABLE IF NOT EXISTS sums (n INTEGER PRIMARY KEY, data BLOB);"
 
-// These are the settings for write and read connections. max_page_count ensures that the first byte of a page number
-// never equals the type byte of a table leaf, which unusedPageSpace relies on.
+// These are the SQLite settings for write and read connections. unusedPageSpace recognizes a table leaf page by its
+// first byte, but some other pages begin with a page number. max_page_count keeps page numbers small enough that they
+// never begin with the leaf's type byte.
 const (
 	writerSettings = `PRAGMA busy_timeout = 200; PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON; PRAGMA cache_size = -8192;
 		PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA secure_delete = ON; PRAGMA wal_autocheckpoint = 0;
@@ -187,9 +188,9 @@ func (f *file) sizes() (db, wal int64, err error) {
 }
 
 // bumpGeneration increments the checkpoint counter, which is stored in both the meta table and the generation table.
-// The two copies reveal that the file was replaced by an older version. SQLite does not tie a WAL to its file, and
-// every write puts the meta page into the WAL. An older file would therefore appear to have the newest coverage, but
-// its generation table still has the old count.
+// A mismatch between the two values reveals that the file was replaced by an older copy. The meta table alone cannot
+// reveal the replacement, because every write puts the meta page into the WAL, and SQLite would apply that WAL to the
+// older file too. The older file's generation table, however, still has the old value.
 func (f *file) bumpGeneration() {
 	m := f.meta
 	m.generation++

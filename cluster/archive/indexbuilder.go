@@ -58,7 +58,8 @@ func (f *file) buildIndexStep() (bool, error) {
 }
 
 // invalidateIncompatibleIndexes marks all segments as stale if they were indexed with different tokenization rules.
-// It runs before every change, because the effect of a change on such an index is unknown.
+// It runs before every write, because this program cannot tell whether a write makes an index with unknown rules
+// outdated.
 func (c *writeTx) invalidateIncompatibleIndexes() {
 	if c.meta.tokenFingerprint == c.fingerprint() {
 		return

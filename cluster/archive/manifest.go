@@ -21,9 +21,9 @@ type manifest struct {
 	coverage archival.Coverage
 	total    sums // total of the sums of all blocks
 
-	// missing holds the sums of the records that each block has lost to damage. A block is listed only if it is
-	// otherwise complete. When its missing sums reach zero, the block is complete again, even if no single node or
-	// backup had all its records.
+	// missing holds, for each block, the sums of the records that were lost to damage. A block is listed only if it
+	// lacks no other records. Restoring a record subtracts it from these sums. When they reach zero, the block is
+	// known to be complete, even if its records came from several incomplete sources.
 	missing sumsByBlock
 
 	// Release 0.3.0 does not maintain sums. After that release has written to the file, metaChecksum does not match
@@ -34,10 +34,10 @@ type manifest struct {
 
 // Code implements wire.Coded.
 func (m *manifest) Code(x *wire.Coder) {
-	codeRecordTag(x, "manifest")
+	serializeRecordTag(x, "manifest")
 	m.coverage.Code(x)
 	m.coverage.CodeHoles(x)
-	m.total.code(x)
+	m.total.serialize(x)
 	x.Bool(&m.verified)
 	wire.Uint(x, &m.metaChecksum)
 	var missing []blockSums
@@ -53,8 +53,9 @@ func (m *manifest) Code(x *wire.Coder) {
 	}
 }
 
-// codeRecordTag encodes or verifies the tag that lets salvage recognize a record without knowing its table.
-func codeRecordTag(x *wire.Coder, want string) {
+// serializeRecordTag writes or verifies the tag that identifies a record's type. When a damaged file is salvaged, the
+// tag identifies the record even though its table is unknown.
+func serializeRecordTag(x *wire.Coder, want string) {
 	tag := want
 	wire.String(x, &tag, len(want))
 	if tag != want {
@@ -108,8 +109,9 @@ func (m manifest) clone() manifest {
 	return m
 }
 
-// recordLoss records that damage destroyed records of the given log entries in block b. The entries become a gap if
-// the loss may have undone an erasure or an edit, and a hole otherwise.
+// recordLoss records that damage destroyed records of the given log entries in block b. If a lost record may have
+// been an erasure or an edit, the entries are marked as a gap in the coverage. Otherwise only messages are missing,
+// and the entries are marked as a hole.
 func (m *manifest) recordLoss(b block, entries archival.Range, lost sums, mayUndoChanges bool) {
 	_, known := m.missing[b]
 	if known || (len(m.missing) < maxMissingBlocks && !b.overlaps(m.coverage.Lacks())) {
@@ -136,8 +138,8 @@ func (m *manifest) recordRestored(b block, s sums) {
 	}
 }
 
-// setCoverage sets the coverage to c. It discards the missing sums of blocks that c covers completely, and of blocks
-// that lose further entries under c.
+// setCoverage sets the coverage to c. It removes a block from m.missing if c covers the block completely, or if c
+// lacks entries of the block that were covered before.
 func (m *manifest) setCoverage(c archival.Coverage) {
 	uncovered := c.Lacks()
 	newlyUncovered := uncovered.Without(m.coverage.Lacks()...)

@@ -102,8 +102,9 @@ func (p *pageReader) records() iter.Seq[rawRecord] {
 	}
 }
 
-// recordAt parses a record at the start of b. The record's first column must be the rowid or an event. Both encodings
-// contain a zero byte, so message text cannot be mistaken for a record.
+// recordAt parses a SQLite record at the start of b. It accepts only a record whose first column is the rowid or an
+// event id. Such a record always contains a zero byte and message text never does, so text cannot be mistaken for a
+// record.
 func (p *pageReader) recordAt(b []byte) (r rawRecord, found bool) {
 	const minHeader, maxHeader = 3, 12
 	const rowidType, eventType = 0, 36

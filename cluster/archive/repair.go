@@ -44,7 +44,7 @@ func (d *DB) Rebuild(ctx context.Context) error {
 }
 
 func (d *DB) dropCorruptRecords(ctx context.Context, bad *corruptRecordsError) error {
-	d.stopCheck(bad) // a running Check would report these records again
+	d.stopCheckLocked(bad) // a running Check would report these records again
 	err := d.file.update(func(c *writeTx) {
 		if slices.ContainsFunc(bad.rows, c.mayUseOverflowPages) { // if an overflow pointer is corrupt, deleting the row would zero other rows' pages
 			c.checkStructure(ctx, "PRAGMA quick_check(1)")
@@ -98,8 +98,9 @@ func (c *writeTx) dropCorruptRow(at id.Event) {
 	if !c.applyErasures(&r) {
 		return
 	}
-	// Another node or a backup may still have the old text that this row replaced. An empty placeholder row
-	// supersedes the old text, and is itself superseded by an intact copy of the row.
+	// The corrupt row may have replaced an older text, which another node or a backup may still have. Store an empty
+	// placeholder row so that the older text cannot come back. An intact copy of the corrupt row can still replace
+	// the placeholder.
 	unreadable := x.Done() != nil
 	replaces := r.Version != r.ID && (r.Edited || r.Deleted() || unreadable)
 	placeholder := archival.Row{Place: r.Place, Version: r.Version.Previous(), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}

@@ -19,10 +19,10 @@ const (
 	finishedSuffix   = "-ready"
 )
 
-// A damaged file that has been replaced is set aside under a name with one of these infixes and a timestamp. The
-// cause of the damage may be transient, so the file is kept while its replacement has gaps or holes. Release 0.3.0
-// salvages less and accepts the loss automatically, so the files that it set aside are kept as long as any entries
-// are marked as lost.
+// A damaged file that has been replaced is renamed with one of these infixes and a timestamp. The damage may be
+// transient, so the file is kept while its replacement has gaps or holes. A file set aside by release 0.3.0 is kept
+// as long as any entries are marked as lost, because that release recovered fewer records and marked the rest as lost
+// automatically.
 const (
 	damagedInfix  = "-damaged-"
 	salvagedInfix = damagedInfix + "salvaged-"

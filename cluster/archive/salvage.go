@@ -9,7 +9,8 @@ import (
 	"moniker/fsm/archival"
 )
 
-// salvage identifies the table of a raw record by its number of columns.
+// These are the column counts of the tables. When a damaged file is salvaged, a raw record's column count shows which
+// table it belongs to.
 const (
 	keyedColumns   = 2 // the tables meta, sums and postings
 	messageColumns = 7
@@ -99,12 +100,13 @@ func readSalvagedMetadata(ctx context.Context, from *pageReader, c *conn) (salva
 	return old, nil
 }
 
-// deriveManifest returns the manifest for the salvaged file, given the sums of the records that were read and of
-// those that were saved. The coverage is empty if the old file's metadata cannot establish what that file contained.
+// deriveManifest returns the manifest for a file salvaged from a damaged file. read holds the sums of the records
+// that could be read, and saved holds the sums of the records copied to the new file. The coverage is empty if the
+// damaged file's metadata no longer shows what that file contained.
 //
-// An erased or replaced record is read but not saved. The old sums include such a record if it had not been deleted
-// yet, and exclude it if a lost write brought it back. A match with either set of sums therefore proves that nothing
-// is missing.
+// The two sets of sums differ by erased or replaced records, which are read but not copied. The damaged file's stored
+// sums include such a record if it was still waiting to be deleted. They exclude the record if it was deleted and
+// then reappeared because of a lost write. A block is therefore complete if its stored sums match either set.
 func (old salvagedMetadata) deriveManifest(read, saved sumsByBlock) manifest {
 	for _, m := range old.manifests {
 		switch m.total {

@@ -35,9 +35,9 @@ func newSearchScheduler(slots int) *searchScheduler {
 	return &searchScheduler{free: slots, used: map[id.Identity]time.Duration{}, lastDecay: time.Now()}
 }
 
-// run calls step repeatedly, each time in a slot, until step reports that it is done. step should return as soon as
-// yield returns true. run returns an error if ctx is done while it waits for a slot. Once timeout has elapsed and at
-// least one step has run, it stops and returns nil.
+// run calls step repeatedly until step returns false, and acquires a search slot for each call. step should return as
+// soon as yield returns true. run returns an error if ctx ends during the wait for a slot. Once timeout has elapsed
+// and at least one step has run, run stops and returns nil.
 func (s *searchScheduler) run(ctx context.Context, who id.Identity, timeout time.Duration, step func(yield func() bool) (more bool)) error {
 	called := time.Now()
 	timedOut := func() bool { return time.Since(called) >= timeout }

@@ -19,8 +19,9 @@ CREATE INDEX IF NOT EXISTS erasures_place_through ON erasures (place, through);
 CREATE INDEX IF NOT EXISTS erasures_floor_one ON erasures (one, through) WHERE one IS NOT NULL AND ` + excludeGuestCleanup + `;
 CREATE INDEX IF NOT EXISTS erasures_floor_other ON erasures (other, through) WHERE other IS NOT NULL AND ` + excludeGuestCleanup
 
-// excludeGuestCleanup is a SQL condition that excludes the erasures that end a guest's conversations, matching
-// archival.Query.Floors. It searches the data column, because no other column has the name of the place.
+// excludeGuestCleanup is a SQL condition that filters out the erasures created when a guest's conversations end.
+// archival.Query.Floors ignores the same erasures. The condition searches the data column, because no other column
+// has the name of the place.
 const excludeGuestCleanup = "(version != through OR instr(data, CAST('guest:' AS BLOB)) = 0)"
 
 // erasureScope identifies the place and the user that an erasure applies to.
@@ -105,12 +106,12 @@ func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
 	return archival.Erasure{}
 }
 
-// erasuresNearRange iterates over erasures of scope s that reach at least to the end of the range (after, through].
-// The results include every erasure that spans the whole range. If there is none, they include the erasure that
-// starts earliest.
+// erasuresNearRange iterates over the erasures of scope s that could cover the id range (after, through]. Each result
+// ends at or after the end of that range. Every erasure that covers the whole range is among the results. If no
+// erasure covers the whole range, the results include the candidate that starts earliest.
 //
-// The scan can stop early because no stored erasure subsumes another. If an erasure's range contains the range of
-// another erasure e, it must be older than e, and so it ends before e.Version.
+// The scan can stop early. Suppose that the range of a stored erasure x contains the range of a stored erasure e.
+// Then x is older than e, because a newer x would have replaced e. The range of x therefore ends before e.Version.
 func (v *view) erasuresNearRange(s erasureScope, after, through id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
 		limit := maxEvent()
@@ -131,7 +132,8 @@ type uniformRange struct {
 	erased         bool
 }
 
-// uniformRangeAt returns a range around the given id in which scope s has erased either all ids or none.
+// uniformRangeAt returns a range that contains the given id, and whose ids are either all covered or all untouched by
+// the erasures of scope s.
 func (v *view) uniformRangeAt(s erasureScope, at id.Event) uniformRange {
 	through := maxEvent()
 	for e := range v.erasuresNearRange(s, at.Previous(), at) {
@@ -162,8 +164,8 @@ func (v *view) isErased(s erasureScope, at id.Event) bool {
 	return last.erased
 }
 
-// userErasures returns the erasures that apply to a user in all places. Each such erasure subsumes the earlier ones,
-// so they do not accumulate.
+// userErasures returns the erasures that apply to a user in all places. The list stays short, because each new
+// erasure of this kind replaces the earlier ones.
 func (v *view) userErasures(who id.Identity) []archival.Erasure {
 	if !v.scopes.mayContain(erasureScope{who: who}) {
 		return nil

@@ -76,7 +76,7 @@ func TestExpensiveSearchesDoNotStarveCheapSearch(t *testing.T) {
 			})
 		}
 		<-time.After(9 * time.Second)
-		// This search takes 100 ms, which is more than it would get if all users shared searchTimeout equally.
+		// This search needs 100 ms. It would time out if the scheduler divided searchTimeout equally among all users.
 		if p, err := d.Select(ctx, slowSearch("ann", "zebrafish", time.Millisecond)); err != nil || len(p.Rows) != 1 {
 			t.Errorf("%+v, %v", p, err)
 		}

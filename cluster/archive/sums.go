@@ -66,7 +66,7 @@ func (s sums) negated() sums { return sums{-s.posts, -s.revisions, -s.erasures} 
 // mayRemoveText reports whether the summed records include erasures or revisions, which can erase or replace text.
 func (s sums) mayRemoveText() bool { return s.revisions != 0 || s.erasures != 0 }
 
-func (s *sums) code(x *wire.Coder) {
+func (s *sums) serialize(x *wire.Coder) {
 	wire.Uint(x, &s.posts)
 	wire.Uint(x, &s.revisions)
 	wire.Uint(x, &s.erasures)
@@ -80,9 +80,9 @@ type blockSums struct {
 
 // Code implements wire.Coded.
 func (b *blockSums) Code(x *wire.Coder) {
-	codeRecordTag(x, "S")
+	serializeRecordTag(x, "S")
 	wire.Int(x, &b.block)
-	b.code(x)
+	b.serialize(x)
 }
 
 // sumsByBlock maps blocks to their sums. Blocks whose sums are zero are omitted.

@@ -43,8 +43,8 @@ func nameToken[S ~string](kind uint64, name S) token {
 }
 
 // appendNGrams appends a token for each trigram of text that contains no space. If bigrams is true, it also appends
-// two tokens for each bigram that has a CJK character and no space. With only one token, some bigrams would collide
-// with a frequent token, and searches for them would be slow.
+// two tokens for each bigram that has a CJK character and no space. The second token guards against hash collisions.
+// A bigram whose only token collided with a frequent token would be slow to search for.
 func appendNGrams(tokens []token, text string, bigrams bool) []token {
 	const runeBits = 21
 	const noRune = 1<<runeBits - 1 // pads a bigram so that it differs from all trigrams
@@ -90,9 +90,9 @@ func newIndexer(fold func(string) string) *indexer {
 	return x
 }
 
-// computeFingerprint returns a checksum of the tokens of some sample rows, which exercise the folding and
-// tokenization rules. Folding every character would be slow, so the checksum includes the Unicode versions to detect
-// changes in the tables.
+// computeFingerprint returns a checksum that changes when the folding or tokenization rules change. It is computed
+// from the tokens of some sample rows. The samples do not contain every character, because folding them all would be
+// slow. The checksum therefore also includes the versions of the Unicode tables.
 func (x *indexer) computeFingerprint() uint32 {
 	const alphabetsEnd = 0x3100 // the sample includes every character below this code point
 	var characters []rune
@@ -124,8 +124,8 @@ func (x *indexer) appendTokens(tokens []token, r *archival.Row) []token {
 	return appendNGrams(tokens, x.fold(r.Sentence()), true)
 }
 
-// indexStateAfterReplace returns the state that an up-to-date index has after a row is replaced with its new version
-// r.
+// indexStateAfterReplace returns whether an up-to-date search index stays exact, becomes stale or becomes incomplete
+// when the row old is replaced by its new version r.
 func (x *indexer) indexStateAfterReplace(old, r *archival.Row) indexState {
 	oldTokens, newTokens := x.appendTokens(nil, old), x.appendTokens(nil, r)
 	slices.Sort(oldTokens)

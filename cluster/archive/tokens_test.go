@@ -60,7 +60,7 @@ func TestFingerprintChangesWithFoldingRules(t *testing.T) {
 	}
 }
 
-func TestScrubRemovesTokensFromOldFoldingRules(t *testing.T) {
+func TestScrubRemovesTokensIndexedUnderOldNormalizationRules(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d, r := openIndexed(t, dir, "maße")
@@ -92,7 +92,7 @@ func TestIndexIsNotTrustedAfterWriteByOlderRelease(t *testing.T) {
 	assertEqual(t, "found", len(rows), 1)
 }
 
-func TestBigramCollidingWithFrequentTokenDoesNotMatch(t *testing.T) {
+func TestBigramHashCollisionCausesNoFalseIndexMatches(t *testing.T) {
 	t.Parallel()
 	d, r := openIndexed(t, t.TempDir(), "hello")
 	pair := "一一"

@@ -7,7 +7,7 @@ import (
 
 // The store must start at the term of its initial snapshot. Otherwise later snapshots would get lower terms, and raft
 // would forever treat the initial snapshot as the newest.
-func TestCreateSetsCurrentTermFromOrigin(t *testing.T) {
+func TestNewStoreStartsAtTermOfItsInitialSnapshot(t *testing.T) {
 	dir, origin := t.TempDir(), Origin{Index: 500, Term: 7, Server: "me", Addr: "n1:7201"}
 	err := Create(dir, "c/me", origin, func(w io.Writer) error {
 		_, err := io.WriteString(w, "the state")

@@ -24,8 +24,8 @@ func (e *Error) Error() string { return e.What }
 func (e *Error) Unwrap() error { return e.Err }
 
 // JoinAnew advises the operator to rejoin a node that has lost data. It warns against restoring an older copy of the
-// data directory. The node would start without the votes and entries that it has acknowledged since, and the cluster
-// could lose accepted messages.
+// data directory. A node restored from a copy would forget the votes and entries that it acknowledged after the copy
+// was made, and the cluster could lose accepted messages.
 const JoinAnew = `Let the node join anew with an empty folder. With --peers it then replaces itself. Without, on another node:
   moniker admin node remove NAME
   moniker admin token create

@@ -65,8 +65,9 @@ func openFile(path string, keys map[string]bool) (*boltFile, error) {
 	return &boltFile{path: path, keys: keys, bolt: bolt, hooks: rewriteHooks{runtime.GOOS != "windows", func(string) error { return nil }}}, nil
 }
 
-// openBolt opens and locks a bbolt file. It then verifies that path still refers to the locked file, because a
-// waiting process acquires the lock of the old file once the owner has replaced it.
+// openBolt opens and locks a bbolt file, and then verifies that path still refers to the locked file. While this
+// process waited for the lock, the lock's holder may have replaced the file, which would leave this process with a
+// lock on the old file.
 func openBolt(path string) (*raftboltdb.BoltStore, error) {
 	var locked *os.File
 	bolt, err := raftboltdb.New(raftboltdb.Options{
@@ -141,8 +142,9 @@ func (f *boltFile) rewrite(ctx context.Context) (err error) {
 	return err
 }
 
-// copyNextBatch performs one write to the copy, and swaps the files if the copy is then complete. truncations is the
-// value of f.truncations when copying began. It returns whichever file is not in use.
+// copyNextBatch writes the next batch of data to the new copy of raft.db, and swaps the two files if the copy is then
+// complete. truncations is the value of f.truncations when copying began. The returned store is the one not in use,
+// which is the copy before the swap and the old file after the swap.
 func (f *boltFile) copyNextBatch(to *raftboltdb.BoltStore, truncations int) (other *raftboltdb.BoltStore, swapped bool, err error) {
 	f.writeMu.Lock()
 	write, completes, err := f.nextCopyWriteLocked(to, truncations)

@@ -168,9 +168,9 @@ func TestFailedRewriteLeavesOldFileInUse(t *testing.T) {
 	}
 }
 
-// If the directory sync fails, the store must reject writes, because a power failure could undo the rename and lose
-// them.
-func TestWritesFailAfterUnsyncedRename(t *testing.T) {
+// The directory sync after the rename of raft.db fails. The store must then reject writes, because a power failure
+// could undo the rename and lose everything written to the new file.
+func TestStoreRejectsWritesAfterDirectorySyncFails(t *testing.T) {
 	r := newRewriteFixture(t)
 	r.failRewriteAtStep("sync")
 	if r.appendEntries(1, "after") == nil || r.Stable.SetUint64([]byte(termKey), 2) == nil {

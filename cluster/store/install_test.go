@@ -96,8 +96,8 @@ func TestOutdatedSnapshotIsRejected(t *testing.T) {
 	}
 }
 
-// The superseded log must be gone when Close returns. Raft restores the state next, and the archive then backfills
-// its gap from whatever is in the log.
+// Closing the sink of a leader's snapshot must delete the log that the snapshot supersedes. Otherwise the archive
+// could backfill from stale log entries as soon as raft has restored the state.
 func TestClosingSnapshotSinkDiscardsSupersededLog(t *testing.T) {
 	for _, last := range []uint64{99, 100, 103} {
 		f := newTestStore(t)
@@ -132,7 +132,7 @@ func (l *crashingLog) DeleteRange(from, to uint64) error {
 	return l.LogStore.DeleteRange(from, to)
 }
 
-func TestOpenFinishesDiscardingLogAfterCrash(t *testing.T) {
+func TestLogDeletionInterruptedByCrashFinishesOnRestart(t *testing.T) {
 	const end = deleteBatchSize + 100
 	var entries []*raft.Log
 	for index := uint64(1); index <= end+deleteBatchSize; index++ {

@@ -45,17 +45,18 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 	return l.LogStore.DeleteRange(from, to)
 }
 
-// GetLog implements raft.LogStore. In two cases it synthesizes an entry without data that is not in the log. A
-// follower uses such an entry only to compare its term with the leader's.
+// GetLog implements raft.LogStore. In two cases it returns an empty placeholder for an entry that is not in the log.
+// A follower uses the placeholder only to compare terms with the leader.
 //
-// If the log begins right after the newest snapshot, GetLog returns the snapshot's last entry with the snapshot's
-// term. Otherwise a leader whose next entry conflicts would resend the snapshot forever. This entry is never sent to
-// another node, because its predecessor is not in the log either.
+// If the log begins right after the newest snapshot, GetLog returns a placeholder for the snapshot's last entry, with
+// the snapshot's term. A leader whose log conflicts with the following entry checks that term, and would resend the
+// snapshot forever if the lookup failed. The placeholder is never sent to another node, because sending it would
+// require the preceding entry, which is not in the log.
 //
-// If the log is empty, GetLog returns the entry after the newest snapshot with term zero, which conflicts with any
-// leader's entry. Raft remembers the last index of a discarded log, and appends below that index only after a
-// conflict. This entry is never sent either, because a leader's log is not empty and package raftguard stops the
-// appends of a deposed leader.
+// If the log is empty, GetLog returns a placeholder for the entry after the newest snapshot. Its term is zero, so it
+// conflicts with any leader's entry. The conflict is needed because raft still remembers the last index of the
+// discarded log, and stores entries below that index only after a conflict. The placeholder is never sent to another
+// node, because a leader's log is never empty and package raftguard stops the appends of a deposed leader.
 func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry) // never wrapped, because raft compares it with ==
 	if !errors.Is(err, raft.ErrLogNotFound) {
@@ -94,8 +95,8 @@ func discardSupersededLog(log raft.LogStore, index, term uint64) error {
 			return err
 		}
 	}
-	// Delete the tail first. After a crash, the next start can then still detect that the remaining entries are
-	// superseded.
+	// Delete the entries after the snapshot's index first. If the process then crashes, the entry with the
+	// conflicting term is still there, so the next start still detects that the log is superseded.
 	if last > index {
 		if err := log.DeleteRange(index+1, last); err != nil {
 			return err

@@ -51,8 +51,9 @@ func (s *verifyingSink) Close() error {
 	return discardSupersededLog(s.store.log, s.index, s.term)
 }
 
-// verifyReadable halts the node if the snapshot just written cannot be opened. If the node kept running, the next
-// snapshot would make raft delete the last good one. The restart deletes the damaged snapshot instead.
+// verifyReadable halts the node if the snapshot just written cannot be opened. If the node kept running, its next
+// snapshot would make raft delete the last readable snapshot. When the node restarts, it deletes the damaged
+// snapshot.
 func (s *verifyingSink) verifyReadable() error {
 	_, source, err := s.store.Open(s.ID()) // Open reads the whole snapshot and verifies its checksum
 	if err == nil {
@@ -76,9 +77,9 @@ type inventory struct {
 // starts from the newest readable snapshot. It panics if any log entry after that snapshot is missing, and starts as
 // a new node if the store is empty.
 //
-// prepareForRaft deletes entries that a snapshot from the leader has superseded. These are the entries below a hole,
-// or the whole log if the process crashed while installing the snapshot. It also deletes damaged snapshots, because
-// they would count towards raft's limit of retained snapshots.
+// prepareForRaft deletes log entries that a snapshot from the leader has superseded. If the log is not contiguous, it
+// deletes the entries before the missing range. If the process crashed while installing the snapshot, it deletes the
+// whole log. It also deletes damaged snapshots, because they would count towards raft's limit of retained snapshots.
 func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog.Logger) error {
 	c, err := s.readInventory()
 	if err != nil {

@@ -188,8 +188,8 @@ func TestOpenDeletesSupersededEntries(t *testing.T) {
 	}
 }
 
-// addSnapshotKeepingLog stores a snapshot without discarding the superseded log, as if the process had crashed in
-// between.
+// addSnapshotKeepingLog stores a snapshot but keeps the log that it supersedes. This simulates a crash after the
+// snapshot was stored and before the log was discarded.
 func (s *testStore) addSnapshotKeepingLog(index, term uint64) *testStore {
 	s.t.Helper()
 	bare := *s

@@ -92,8 +92,8 @@ func makeTreePrivate(path string) error {
 	})
 }
 
-// keepOnly deletes all snapshots that are not listed in ids. The caller has established that they are damaged, and
-// that an older snapshot and the log hold the same data.
+// keepOnly deletes all snapshots that are not listed in ids. The caller must have established that the unlisted
+// snapshots are damaged, and that an older snapshot and the log hold the same data.
 func (s *snapshotDir) keepOnly(ids []string) error {
 	all, err := filepath.Glob(filepath.Join(s.path, "*-*-*"))
 	if err != nil {

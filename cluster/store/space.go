@@ -7,13 +7,13 @@ import (
 
 const (
 	maxMargin         = 256 << 20 // see Space.margin
-	maxLowSpaceMargin = 2e9       // upper limit on how many bytes before the reserve the low-space warning starts; about four million short messages
+	maxLowSpaceMargin = 2e9       // the low-space warning starts at most this many bytes before the disk counts as full; about four million short messages
 )
 
 // Space describes a node's disk, in bytes. The zero value represents an unknown disk, which is never low or full.
 //
-// Its methods define the thresholds for using the last free space. As a disk fills, it first becomes low, then
-// backups stop, then it becomes full, and finally the archive stops growing. The remaining space is for purging and
+// The methods of Space define the free-space thresholds. As a disk fills, it is first reported as low. Next, backups
+// stop. Then the disk counts as full, and finally the archive stops growing. The remaining space is for purging and
 // for raft, because a node halts if raft cannot write.
 type Space struct {
 	Size, Free int64

@@ -31,7 +31,7 @@ func TestUnknownDiskSizeImposesNoLimits(t *testing.T) {
 	}
 }
 
-func TestCopiesReturnsSizeOfLogPlusTwoSnapshots(t *testing.T) {
+func TestSpaceIsReservedForOneLogCopyAndTwoSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, "c/n", true, hclog.NewNullLogger())
 	if err != nil {

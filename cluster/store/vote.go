@@ -9,8 +9,9 @@ const (
 )
 
 // crashSafeVoteStore ensures that a crash cannot leave a vote that the node never cast. A vote must be stored
-// atomically (Raft paper, figure 2), but raft v1.7.3 writes first the term and then the candidate. A crash in between
-// records a vote for the previous candidate in the new term, which raft later grants without comparing logs.
+// atomically (Raft paper, figure 2), but raft v1.7.3 writes first the term and then the candidate. A crash between
+// the two writes records a vote for the previous candidate in the new term. Raft would later grant that candidate's
+// vote request without comparing logs.
 //
 // crashSafeVoteStore writes the candidate first. A crash then leaves the new candidate with the term of the previous
 // vote. This is harmless, because raft stores a later current term before it votes, and ignores requests from earlier

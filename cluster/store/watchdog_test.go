@@ -89,7 +89,7 @@ func TestFailedWriteHaltsNode(t *testing.T) {
 
 // During startup, a failed write of the term must return its error instead of blocking, because halt cannot stop a
 // node that is not running yet.
-func TestFailedWriteBeforeWatchReturnsError(t *testing.T) {
+func TestFailedWriteReturnsErrorIfWatchdogIsNotRunningYet(t *testing.T) {
 	broken := errors.New("input/output error")
 	s := Store{Log: raft.NewInmemStore(), Stable: &faultyStore{err: broken}, Snapshots: raft.NewInmemSnapshotStore()}
 	s.Guard(func(error) {}, func(time.Duration) {})

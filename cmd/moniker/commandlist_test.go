@@ -12,7 +12,8 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// The commands come from the help texts, so a new command without a script fails this test.
+// The test collects the list of commands from the --help output. It therefore fails if a new command is added without
+// a test script that runs it.
 func TestScriptsRunEveryListedCommand(t *testing.T) {
 	listed, _ := collectHelp(t)
 	if len(listed) < 50 {
@@ -26,7 +27,7 @@ func TestScriptsRunEveryListedCommand(t *testing.T) {
 	}
 }
 
-func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
+func TestHelpAndManualsMentionOnlyExistingCommands(t *testing.T) {
 	const (
 		inText    = `moniker (admin [a-z]+(?: [a-z][a-z-]*)?)`
 		inQuotes  = "`([^`\n]+)`"
@@ -38,7 +39,7 @@ func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
 	if len(manuals) == 0 {
 		t.Fatal("no pages found:", err)
 	}
-	// The page for bots quotes values of the protocol that look like commands, such as "room deleted".
+	// Skip bots.md, because it quotes protocol values that look like commands, such as "room deleted".
 	manuals = slices.DeleteFunc(manuals, func(page string) bool { return filepath.Base(page) == "bots.md" })
 	var pages string
 	for _, page := range append(manuals, "../../.github/SECURITY.md", "../../README.md") {

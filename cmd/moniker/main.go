@@ -16,7 +16,7 @@ func main() { os.Exit(run(context.Background())) }
 // run runs the program and returns its exit status.
 func run(ctx context.Context) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // so that a second Ctrl-C ends the process at once
+	context.AfterFunc(ctx, stop) // stop catching signals after the first one, so that a second Ctrl-C ends the process at once
 	app.PaceCollector()
 	return app.Main(ctx, os.Args[1:], app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }

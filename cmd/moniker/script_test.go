@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 				os.Exit(cli.Failed)
 			}()
 		}
-		// Progress lines would make standard error depend on the speed of the machine.
+		// Suppress progress lines, because they would make standard error depend on the speed of the machine.
 		os.Exit(run(cli.WithProgressDelay(context.Background(), time.Hour)))
 	}})
 }

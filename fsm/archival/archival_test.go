@@ -36,7 +36,7 @@ func TestRangesOperationsMatchBitset(t *testing.T) {
 	})
 }
 
-func TestCoarseReturnsBoundedSuperset(t *testing.T) {
+func TestCoarseningRangesReturnsBoundedSuperset(t *testing.T) {
 	var fine Ranges
 	for i := range id.Index(200) {
 		fine = fine.With(Range{i * i * 2, i*i*2 + 1})

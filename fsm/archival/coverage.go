@@ -97,9 +97,9 @@ func (rs *Ranges) Code(x *wire.Coder) {
 // Coverage records the log entries for which an archive has the rows and erasures. The zero value describes an empty
 // archive.
 type Coverage struct {
-	Through id.Index // all log entries up to this index are archived, except for the ranges in the fields below
-	Gaps    Ranges   // entries whose erasures may be missing, so older rows must not be shown
-	Lost    Ranges   // entries whose rows may be lost; an operator accepted the loss, or release 0.3.0 did so automatically
+	Through id.Index // all log entries up to this index are archived, except for those in Gaps, Lost and Holes
+	Gaps    Ranges   // log entries whose erasures may be missing. Rows older than a gap must not be shown, because they may have been erased.
+	Lost    Ranges   // log entries whose rows may be permanently lost. The loss was accepted by an operator, or automatically by release 0.3.0.
 	Holes   Ranges   // entries that lost rows to corruption; no erasure is missing, so older rows stay visible
 }
 
@@ -108,15 +108,14 @@ func (c Coverage) Has() Ranges {
 	return Ranges{}.With(Range{0, c.Through}).Without(c.Missing()...)
 }
 
-// Lacks returns the union of Gaps and Holes. These ranges remain until they are backfilled or an operator accepts the
-// loss.
+// Lacks returns the log entries that the archive still needs, which are those in Gaps and Holes. An entry stays in
+// this set until it is backfilled or an operator accepts its loss.
 func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
 
 // Missing returns the gaps, the holes and the lost ranges. A backup can fill all three.
 func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
 
-// Accepted returns the entries whose loss has been accepted, excluding those that have since become part of a gap or
-// a hole.
+// Accepted returns the log entries whose loss has been accepted. It omits entries that are also in Gaps or Holes.
 func (c Coverage) Accepted() Ranges { return c.Lost.Without(c.Lacks()...) }
 
 // Filled returns the coverage after the archive has received all rows and erasures of the given entries.

@@ -6,10 +6,10 @@
 //
 //   - If a message has two rows, the row with the higher version wins.
 //   - An erasure removes the rows that it covers, including rows that arrive later (Erasure.Apply).
-//   - An erasure is dropped only if another erasure includes it.
+//   - An erasure is deleted from the archive only if a wider erasure makes it redundant.
 //
-// An archive that has missed some log entries therefore needs only the rows and erasures whose versions fall within
-// those entries. Coverage records which entries are missing.
+// To catch up, an archive that has missed some log entries needs only the rows and erasures that those entries
+// produced. Coverage records which entries are missing.
 //
 // A place is identified by its name. Room names can be reused, but no two rooms have the same name at the same time.
 // A room's messages are therefore the messages stored under its name after the event that created the room. A Span

@@ -19,11 +19,12 @@ var (
 // ErrPurging means that an archive is still removing erased rows from its file.
 var ErrPurging = errors.New("erased messages are still being removed from the archive")
 
-// ErrSetAside means that an archive has scrubbed its current file, but still retains a damaged file that the current
-// file replaced.
+// ErrSetAside means that erased text may remain on disk. The archive has scrubbed its current file, but still retains
+// an earlier, damaged file.
 var ErrSetAside = errors.New("this damaged file is kept because it may have messages that the archive lacks; see moniker admin status")
 
-// Span selects the messages of a place that follow an event. For a room, this is the event that created the room.
+// Span selects the messages of a place that are newer than the event After. For a room, After is the event that
+// created the room.
 type Span struct {
 	Place string
 	After id.Event
@@ -46,10 +47,10 @@ type Query struct {
 	// rows. Match must not retain the row or block.
 	Match func(*Row) bool
 
-	// Terms, Authors and Names are hints that let an archive use its index, so the Match function must agree with
-	// them. It must reject a row whose folded text (Message.Sentence) lacks any of the terms. If authors or nicknames
-	// are listed, it must also reject a row unless its author or its folded nickname is listed. A term contains no
-	// spaces.
+	// Terms, Authors and Names are hints that let an archive use its search index. Match must reject every row that
+	// the hints exclude. A row is excluded if its folded text (Message.Sentence) does not contain every term. If
+	// Authors or Names is set, a row is also excluded unless its author is in Authors or its folded nickname is in
+	// Names. A term contains no spaces.
 	Terms   []string
 	Authors []id.Identity
 	Names   []string
@@ -98,9 +99,9 @@ func (q *Query) lowerBound(place string) (after id.Event, included bool) {
 	return after, false
 }
 
-// Misses returns the low watermark that an erasure creates within the query's range, or false if it creates none.
-// Erasing a user's messages creates no watermark, just as deleting a message creates none. Erasing the entries
-// discarded by a recovery creates no watermark either, because those entries are not part of this cluster's history.
+// Misses reports whether erasure e truncates the history that the query selects, and returns the resulting low
+// watermark. Erasing one user's messages does not count as truncation. Erasing the log entries that a recovery
+// discarded does not count either, because those entries are not part of this cluster's history.
 func (q *Query) Misses(e Erasure) (Floor, bool) {
 	if e.OfRecovery() {
 		return Floor{}, false
@@ -112,10 +113,10 @@ func (q *Query) Misses(e Erasure) (Floor, bool) {
 	return Floor{Place: e.Place, Through: e.Through}, included && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
 }
 
-// Floors returns the low watermarks to report with a page. For each place, it picks the highest watermark that the
-// erasures create. The result is limited because users can create any number of places. A query with Everywhere gets
-// only the cluster-wide watermark, and the erasure that ends a guest's conversation counts only if a span names that
-// conversation.
+// Floors returns the low watermarks to report with a page of results. For each place, it selects the highest
+// watermark that the erasures create. Users can create any number of places, so two rules bound the result. A query
+// that sets Everywhere gets only the cluster-wide watermark. The watermark of a guest's ended conversation is
+// reported only if q.Spans lists that conversation.
 func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 	highest := map[string]id.Event{}
 	for _, e := range erasures {
@@ -165,9 +166,10 @@ func (q Query) From(authors ...id.Identity) Query {
 	return q
 }
 
-// Count returns the number of undeleted messages that the query selects. It calls fetchPage until the last page or an
-// error, so the caller can limit the time by returning an error. After an error, Count also counts the matches in the
-// logs from inMemory and returns the larger count. If err is not nil, n is a lower bound.
+// Count returns the number of undeleted messages that the query selects. It calls fetchPage until it reaches the last
+// page or gets an error, so fetchPage can enforce a time limit by returning an error. After an error, Count also
+// counts the matching messages that inMemory returns. n is then the larger of the two counts, and is only a lower
+// bound.
 func (q Query) Count(fetchPage func(Query) (Page, error), inMemory func() []Log) (n int, err error) {
 	q.Limit, q.Bytes = 1000, 1<<20
 	q.isCount = true

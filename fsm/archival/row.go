@@ -57,8 +57,8 @@ func (e *Erasure) Code(x *wire.Coder) {
 // it.
 func (e Erasure) Valid() bool { return !e.After.After(e.Through) }
 
-// endsGuestConversation reports whether the erasure marks the end of a direct conversation with a guest. Such an
-// erasure extends up to its own version, whereas a retention erasure ends earlier.
+// endsGuestConversation reports whether the erasure marks the end of a direct conversation with a guest. In such an
+// erasure Through equals Version, whereas in an erasure caused by retention Through is earlier.
 func (e Erasure) endsGuestConversation() bool {
 	one, other, isDirect := room.Partners(e.Place)
 	return isDirect && (one.Guest() || other.Guest()) && e.Through == e.Version
@@ -67,8 +67,8 @@ func (e Erasure) endsGuestConversation() bool {
 // OfPerson reports whether the erasure removes a user's data from all places.
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 
-// OfRecovery reports whether the erasure removes the entries that were newer than the state from which the cluster
-// was recovered.
+// OfRecovery reports whether the erasure results from a cluster recovery. Such an erasure removes the messages that
+// are newer than the recovered state.
 func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && !e.After.IsZero() }
 
 // Covers reports whether the erasure removes a row.
@@ -79,9 +79,9 @@ func (e Erasure) Covers(r *Row) bool {
 	return e.Who == "" || e.Who == r.From || (e.OfPerson() && IsPartner(e.Who, r.Place))
 }
 
-// Apply applies the erasure to r and reports whether the row survives. When a user is erased, an older row loses that
-// user's reactions and any record that it replies to that user. The row's version does not change, because every
-// archive makes the same edit.
+// Apply applies the erasure to r and reports whether the row survives. If the erasure is of a user, Apply also edits
+// a surviving row that predates the erasure. It removes the user's reactions, and any record that the message is a
+// reply to that user. The row's version does not change, because every archive makes the same edit.
 func (e Erasure) Apply(r *Row) (stays bool) {
 	if e.Covers(r) {
 		return false
@@ -147,8 +147,9 @@ type Log struct {
 type Changes struct {
 	Batch
 
-	// Begins is set for the log entry that raises the cluster to feature level 3. The archive starts with Seed, which
-	// holds the messages that were in memory at that entry. The version of each seed message is its ID.
+	// Begins is true for the log entry that starts the archive by raising the cluster to feature level 3. Seed then
+	// holds the archive's initial content, which is the messages in memory at that entry. The version of each seed
+	// message is its ID.
 	Begins bool
 	Seed   []Log
 }

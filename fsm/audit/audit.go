@@ -1,7 +1,8 @@
 // Package audit holds the audit log of admin actions. An entry records who ran which command, when, from where, and
 // with what result. The entry is written when the action begins, so that it survives if the node dies before the
-// action ends. The log is bounded in entries and in bytes, and no decision depends on it. The log also records users
-// who erase their own data. These entries have a separate limit, so that users cannot evict the entries of operators.
+// action ends. The log is bounded in entries and in bytes, and the state machine bases no decision on it. The log
+// also records users who erase their own data. Those self-erasure entries have a separate limit, so that users cannot
+// evict the entries of operators.
 package audit
 
 import (
@@ -62,7 +63,7 @@ func (a Act) Cost() int {
 	return entryOverhead + len(a.Who) + len(a.Name) + len(a.Address) + len(a.Node) + len(a.Command) + len(a.Error)
 }
 
-func (a *Act) code(x *wire.Coder) {
+func (a *Act) serialize(x *wire.Coder) {
 	a.ID.Code(x)
 	wire.Int(x, &a.Wall)
 	wire.String(x, &a.Who, MaxName)
@@ -81,7 +82,8 @@ func (r *Result) Code(x *wire.Coder) {
 	wire.String(x, &r.Error, MaxError)
 }
 
-// Table holds the audit log. It stores pointers to the entries, because recording a result copies the whole list.
+// Table holds the audit log. Recording a result copies the whole list of entries, so the list holds pointers to make
+// the copy cheap.
 type Table struct{ log entryLog }
 
 type entryLog boundedlog.Methods[*Act]
@@ -102,7 +104,7 @@ func New() *Table {
 		if x.Reading() {
 			*a = &Act{}
 		}
-		(*a).code(x)
+		(*a).serialize(x)
 	})}
 }
 

@@ -101,7 +101,7 @@ type (
 	expiryQueue  table.Ordered[Key, id.Time]
 )
 
-// Networks is an immutable list of networks. A change makes a new list.
+// Networks is an immutable list of banned networks. The table replaces the list whenever a network ban changes.
 type Networks struct{ List []string }
 
 // New returns an empty table.

@@ -109,7 +109,7 @@ func checkMatchesModel(t *rapid.T, tab *Table, want map[Key]id.Time) {
 	}
 }
 
-func TestNetworkRecognizesCIDRNotation(t *testing.T) {
+func TestSubjectInCIDRNotationIsRecognizedAsNetwork(t *testing.T) {
 	for s, want := range map[string]bool{
 		"192.0.2.0/24": true, "2001:db8::/32": true, "::ffff:1.2.3.4/128": true, "SHA256:abc/def": false, "192.0.2.0": false,
 		"/24": false, "1.2.3.4/": false, "1.2.3.4/1234": false, "1.2.3.4/a": false, "abc/1": false, "": false, "1.2.3.4/2/3": false,

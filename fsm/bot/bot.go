@@ -66,8 +66,8 @@ type Bot struct {
 	Since    id.Index  // the log entry that marked the identity as a bot
 	Marked   bool      // an operator set the bot mark, so the bot cannot remove it
 	Commands []Command // in the order given by the bot; the slice is copy-on-write
-	// Offered holds, for each command, the log index since which the bot has continuously offered a command of that
-	// name. It is empty if the commands were set below feature level 3.
+	// Offered holds one log index for each element of Commands. The bot has offered a command of that name
+	// continuously since that index. Offered is empty if the commands were set below feature level 3.
 	Offered []id.Index
 }
 
@@ -93,7 +93,9 @@ func (b Bot) OfferedSince(name string) (id.Index, bool) {
 	return b.Offered[i], true
 }
 
-func (b *Bot) codeOffered(x *wire.Coder) { wire.List(x, &b.Offered, MaxCommands, wire.Uint[id.Index]) }
+func (b *Bot) serializeOffered(x *wire.Coder) {
+	wire.List(x, &b.Offered, MaxCommands, wire.Uint[id.Index])
+}
 
 func (b Bot) cost() int {
 	n := 300 + 8*len(b.Offered)
@@ -121,7 +123,7 @@ func New() *Table {
 	return &Table{table.NewTextMap[id.Identity, Bot](Bot.cost)}
 }
 
-// Get returns a bot. It reports false for an identity that is not marked as one.
+// Get returns the bot record of an identity, or false if the identity is not marked as a bot.
 func (t *Table) Get(who id.Identity) (Bot, bool) { return t.rows.Get(who) }
 
 // Bots returns all bots, in byte order.
@@ -157,7 +159,7 @@ func (t *Table) Put(tn *turn.Turn, b Bot) {
 	t.rows.Put(b)
 	b.Code(tn.Journal.Put(table.Bots))
 	if len(b.Offered) > 0 {
-		b.codeOffered(tn.Journal.Put(table.Offers))
+		b.serializeOffered(tn.Journal.Put(table.Offers))
 	}
 }
 
@@ -179,7 +181,7 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 
 // Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).codeOffered, nil)}
+	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).serializeOffered, nil)}
 }
 
 // Check returns an error for the first violated invariant, or nil. No bot mark may be newer than the applied index.

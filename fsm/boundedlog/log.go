@@ -34,9 +34,9 @@ type Limits struct {
 	BytesPerKey int // zero means no limit
 	All         int
 	AllBytes    int // total size, including EntryCost and KeyCost; zero means no limit
-	// Drops is the maximum number of entries that one change evicts, so that lowering a limit does not stall the Raft
-	// log. Later changes and Trim evict the rest. If Drops is zero, evictions are unlimited and Replace does not
-	// enforce the total limits.
+	// Drops is the maximum number of entries that one Append or Replace evicts, so that lowering a limit does not
+	// stall the state machine. Later calls, and Trim, evict the remaining excess. If Drops is zero, evictions are
+	// unlimited and Replace does not enforce All and AllBytes.
 	Drops int
 }
 
@@ -53,17 +53,17 @@ func New[T Entry](section table.Section, code func(*wire.Coder, *T)) Log[T] {
 // Methods is the method set of a Log. It is an interface so that the generic code is not compiled again in every
 // package that imports the state. See package table for details.
 type Methods[T Entry] interface {
-	// Append adds an entry and drops the oldest ones over the limits. It returns the other
-	// keys that have no entries left.
+	// Append adds an entry under key, and evicts the oldest entries that exceed the limits. It returns the keys that
+	// the eviction left empty.
 	Append(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string)
 
-	// Replace replaces the key's entry that has the same event as the given entry, or returns false if there is none.
-	// Existing readers and clones still see the old entry. Replace then evicts the oldest entries that exceed the
-	// limits, and returns the keys that became empty.
+	// Replace overwrites the entry under key that has the same event ID as the given entry. It returns false if there
+	// is no such entry. Existing readers and clones still see the old entry. Replace then evicts the oldest entries
+	// that exceed the limits, and returns the keys that became empty.
 	Replace(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string, ok bool)
 
-	// Revise applies a function to the key's entries, newest first, until the number of changed entries reaches the
-	// limit. It returns that number. A change must not increase an entry's cost.
+	// Revise calls revise on the key's entries, newest first, and stops once limit entries have changed. It returns
+	// the number of changed entries. A change must not increase an entry's cost.
 	Revise(tn *turn.Turn, key string, limit int, revise func(*T) bool) (changed int)
 
 	// Remove removes the key's entries for which shouldRemove returns true, and removes the key if it becomes empty.
@@ -104,8 +104,8 @@ type Methods[T Entry] interface {
 	// From returns the key's entries at or after e, oldest first. Callers must not modify the slice.
 	From(key string, e id.Event) []T
 
-	// Full reports whether the key has no room for another entry of maxCost bytes. If so, the per-key limits may
-	// already have evicted entries.
+	// Full reports whether adding an entry of maxCost bytes under key would exceed the per-key limits. If the key is
+	// full, some of its entries may already have been evicted.
 	Full(key string, lim Limits, maxCost int) bool
 
 	// Oldest returns the oldest entry across all keys, and reports whether the total limits may have evicted older

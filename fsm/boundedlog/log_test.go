@@ -18,7 +18,7 @@ type entry struct{ n, cost int }
 func (e entry) Event() id.Event { return id.Event{Index: id.Index(e.n), Sub: 1} }
 func (e entry) Cost() int       { return e.cost }
 
-func codeEntry(x *wire.Coder, t *entry) {
+func serializeEntry(x *wire.Coder, t *entry) {
 	n, cost := uint64(t.n), uint64(t.cost)
 	wire.Uint(x, &n)
 	wire.Uint(x, &cost)
@@ -36,7 +36,7 @@ func appendAndCheck(t *testing.T, s *store[entry], key string, n, cost int, lim 
 
 func TestAppendEnforcesLimits(t *testing.T) {
 	lim := Limits{PerKey: 3, BytesPerKey: 100, All: 5}
-	s := newStore(table.OwnerLog, codeEntry)
+	s := newStore(table.OwnerLog, serializeEntry)
 	for n := 1; n <= 5; n++ {
 		appendAndCheck(t, s, "a", n, 10, lim)
 	}
@@ -68,7 +68,7 @@ func TestAppendEnforcesLimits(t *testing.T) {
 
 // The backing array of the remaining entries must not pin evicted entries in memory.
 func TestDroppedEntriesAreFreed(t *testing.T) {
-	s := newStore(table.OwnerLog, codeEntry)
+	s := newStore(table.OwnerLog, serializeEntry)
 	for n := 1; n <= 1000; n++ {
 		appendAndCheck(t, s, "a", n, 1+n%7*50, Limits{PerKey: 40, All: 100})
 		if l, _ := s.logs.Get("a"); l.evictedBytes > l.bytes/4 {
@@ -78,7 +78,7 @@ func TestDroppedEntriesAreFreed(t *testing.T) {
 }
 
 func TestTotalBytesAreBounded(t *testing.T) {
-	s := newStore(table.OwnerLog, codeEntry)
+	s := newStore(table.OwnerLog, serializeEntry)
 	lim := Limits{PerKey: 100, All: 1000, AllBytes: 4 * (KeyCost + EntryCost + 100)}
 	for n := 1; n <= 100; n++ {
 		emptied := appendAndCheck(t, s, fmt.Sprint("k", n), n, 100, lim)
@@ -90,7 +90,7 @@ func TestTotalBytesAreBounded(t *testing.T) {
 
 // After a limit is lowered, the log shrinks in several steps. No change evicts more than Limits.Drops entries.
 func TestEvictionsPerChangeAreBounded(t *testing.T) {
-	s := newStore(table.OwnerLog, codeEntry)
+	s := newStore(table.OwnerLog, serializeEntry)
 	for n := 1; n <= 100; n++ {
 		appendAndCheck(t, s, fmt.Sprint("k", n%2), n, 10, Limits{PerKey: 100, All: 100})
 	}
@@ -110,9 +110,9 @@ func TestEvictionsPerChangeAreBounded(t *testing.T) {
 	}
 }
 
-func TestRestoredLogBehavesTheSame(t *testing.T) {
+func TestRestoredLogBehavesLikeOriginal(t *testing.T) {
 	lim := Limits{PerKey: 4, BytesPerKey: 50, All: 10}
-	original, other := newStore(table.OwnerLog, codeEntry), newStore(table.OwnerLog, codeEntry)
+	original, other := newStore(table.OwnerLog, serializeEntry), newStore(table.OwnerLog, serializeEntry)
 	for n := 1; n <= 200; n++ {
 		key, cost := fmt.Sprint("k", n*7%5), n*11%30
 		a, b := appendAndCheck(t, original, key, n, cost, lim), appendAndCheck(t, other, key, n, cost, lim)
@@ -120,7 +120,7 @@ func TestRestoredLogBehavesTheSame(t *testing.T) {
 			t.Fatalf("step %d emptied %v and %v", n, a, b)
 		}
 		data := tabletest.Bytes(other.Parts())
-		other = newStore(table.OwnerLog, codeEntry)
+		other = newStore(table.OwnerLog, serializeEntry)
 		tabletest.Read(t, data, other.Parts())
 		if !bytes.Equal(tabletest.Bytes(original.Parts()), data) {
 			t.Fatalf("step %d: they differ", n)
@@ -136,7 +136,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		"order":    func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 2, entries: []entry{{2, 1}, {2, 1}}}) },
 		"too late": func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 1, entries: []entry{{4, 1}}}) },
 	} {
-		s := newStore(table.OwnerLog, codeEntry)
+		s := newStore(table.OwnerLog, serializeEntry)
 		appendAndCheck(t, s, "a", 1, 1, Limits{PerKey: 2, All: 2})
 		corrupt(s)
 		if s.Check(3) == nil {

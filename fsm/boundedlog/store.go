@@ -188,8 +188,8 @@ func (s *store[T]) evictOldestEntry(tn *turn.Turn, key string) (emptied bool) {
 	return true
 }
 
-// put stores a key's log, which must not be empty. If the evicted entries exceed a quarter of the size of the live
-// entries, put copies the slice to free them.
+// put stores a key's log, which must not be empty. Evicted entries remain in the slice's backing array. Once their
+// size exceeds a quarter of the size of the live entries, put copies the slice to free their memory.
 func (s *store[T]) put(l keyLog[T]) {
 	if l.evictedBytes > l.bytes/4 {
 		n := len(l.entries)
@@ -273,14 +273,14 @@ func (s *store[T]) Bytes() int { return s.bytes + EntryCost*s.total + KeyCost*s.
 func (s *store[T]) Parts() []table.Part {
 	return []table.Part{{
 		Section: s.section,
-		Code:    func(x *wire.Coder) { s.logs.Code(x, maxRows, s.codeKeyLog, nil) },
-		Clone:   func() func(*wire.Coder) { return s.logs.Image(s.codeKeyLog) },
+		Code:    func(x *wire.Coder) { s.logs.Code(x, maxRows, s.serializeKeyLog, nil) },
+		Clone:   func() func(*wire.Coder) { return s.logs.Image(s.serializeKeyLog) },
 		Watch:   s.logs.Watch,
 	}}
 }
 
-// codeKeyLog encodes or decodes a key and its entries.
-func (s *store[T]) codeKeyLog(x *wire.Coder, l *keyLog[T]) {
+// serializeKeyLog encodes or decodes a key and its entries.
+func (s *store[T]) serializeKeyLog(x *wire.Coder, l *keyLog[T]) {
 	wire.String(x, &l.key, MaxKey)
 	wire.List(x, &l.entries, maxRows, s.code)
 	if x.Reading() {

@@ -25,8 +25,8 @@ const (
 	maxPlace    = 200
 )
 
-// Per-user limits that Add enforces. They are enough for two terminals that each have as many drafts as a terminal
-// can hold, or for many more typical terminals.
+// These are the per-user limits that Add enforces. They leave space for the maximum number of drafts from two
+// terminals, or for the typical number from many more terminals.
 const (
 	MaxEach         = 72
 	maxBytesPerUser = 256 << 10 // includes draftOverhead
@@ -66,7 +66,7 @@ func (t *Text) Code(x *wire.Coder) {
 // Draft is a user's saved unsent input. It is immutable.
 type Draft struct {
 	Who   id.Identity
-	Kept  id.Index // log index at which the draft was saved, decremented if needed to be unique per user
+	Kept  id.Index // identifies the draft among its user's drafts. It is the log index at which the draft was saved, or a lower number if another draft has that index.
 	Until id.Time
 	Text
 }
@@ -108,7 +108,7 @@ func (u userDrafts) cost() int {
 	return n
 }
 
-func (u *userDrafts) codeEarlier(x *wire.Coder) {
+func (u *userDrafts) serializeEarlier(x *wire.Coder) {
 	wire.List(x, &u.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
 }
 
@@ -155,7 +155,7 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, text Text) {
 	others := slices.DeleteFunc(t.All(who), func(d Draft) bool {
 		return d.Place == text.Place && slices.Equal(d.Lines, text.Lines)
 	})
-	maxDrafts := int(min(MaxEach, tn.Index)) // each draft needs a distinct log index
+	maxDrafts := int(min(MaxEach, tn.Index)) // each of a user's drafts is identified by a distinct log index, so there cannot be more drafts than indexes
 	for len(others) > 0 && (len(others) >= maxDrafts || (userDrafts{Draft{Text: text}, others}).cost() > maxBytesPerUser) {
 		others = others[1:]
 	}
@@ -164,7 +164,7 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, text Text) {
 
 func (t *Table) storeDraft(tn *turn.Turn, who id.Identity, text Text, others []Draft) {
 	d := Draft{Who: who, Kept: tn.Index, Until: tn.Now.Add(Life), Text: text}
-	for findDraft(others, d.Kept) >= 0 { // one log entry can save several drafts of a terminal
+	for findDraft(others, d.Kept) >= 0 { // find an unused index, because one log entry can save several drafts of the same user
 		d.Kept--
 	}
 	t.replaceDrafts(tn, who, append(others, d))
@@ -187,7 +187,7 @@ func (t *Table) replaceDrafts(tn *turn.Turn, who id.Identity, all []Draft) {
 	r.Code(tn.Journal.Put(table.Drafts))
 	if len(all) > 1 {
 		r.earlier = slices.Clone(all[:len(all)-1])
-		r.codeEarlier(tn.Journal.Put(table.EarlierDrafts))
+		r.serializeEarlier(tn.Journal.Put(table.EarlierDrafts))
 	}
 	t.drafts.Put(r)
 	t.updateAgeIndex(r)
@@ -253,7 +253,7 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		table.RowsPart(table.Drafts, t.drafts, t.updateAgeIndex),
-		table.ColumnPart(table.EarlierDrafts, t.drafts, (*userDrafts).codeEarlier, t.updateAgeIndex),
+		table.ColumnPart(table.EarlierDrafts, t.drafts, (*userDrafts).serializeEarlier, t.updateAgeIndex),
 	}
 }
 

@@ -128,8 +128,9 @@ func (t *Table) Find(place string, at id.Event) (m Message, ok bool) {
 // Over reports whether the messages of all places together exceed the limits.
 func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.logLimits()) }
 
-// Cut reports whether the limits may have evicted any of the place's messages that are newer than the given event. It
-// returns false for a place without messages. Use Table.Begins for that case.
+// Cut reports whether the history limits may have evicted any of the place's messages that are newer than the given
+// event. It always returns false for a place that has no messages. To learn whether such a place may have lost
+// messages, use Table.Begins.
 func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
 	inMemory := t.Last(place, math.MaxInt)
 	if len(inMemory) == 0 || !inMemory[0].ID.After(after) {
@@ -145,7 +146,8 @@ func (t *Table) Begins(lim Limits) (oldest Message, full bool) {
 	return t.Oldest(lim.logLimits(), lim.maxCost())
 }
 
-// maxCost returns how far below a byte limit the usage can be just after that limit has evicted a message.
+// maxCost returns the assumed maximum size of one message, in bytes. If usage is within this distance of a byte
+// limit, the limit may already have evicted a message.
 func (l Limits) maxCost() int { return messageOverhead + min(MaxText, l.PlaceBytes/4) }
 
 // Trim evicts the oldest messages, at most maxDrops of them, while the total limits are exceeded. It returns the

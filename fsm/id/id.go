@@ -59,7 +59,8 @@ type Identity string
 // guestPrefix is the prefix of guests' identities. No fingerprint begins with it.
 const guestPrefix = "guest:"
 
-// Guest returns the identity for a connection without a key. The argument must never be reused.
+// Guest returns the identity for a connection that has no SSH key. The caller must pass a different string for every
+// connection.
 func Guest(unique string) Identity { return Identity(guestPrefix + unique) }
 
 // Guest reports whether the identity belongs to a guest. Nothing is retained for a guest who has left.
@@ -112,8 +113,8 @@ func (s Session) Short() string {
 	return string([]byte{digits[inc>>4], digits[inc&15]}) + strconv.FormatUint(s.Number, 16)
 }
 
-// Event is the position of an event in the order that all replicas share: the log entry
-// that caused it, and its number among the events of that entry.
+// Event is the position of an event in the total order that all replicas share. It consists of the index of the log
+// entry that caused the event, and the event's number within that entry.
 type Event struct {
 	Index Index
 	Sub   uint32

@@ -22,7 +22,7 @@ func TestEventsAndSessionsAreTotallyOrdered(t *testing.T) {
 	})
 }
 
-func TestShortSessionIDIsIncarnationByteAndNumberInHex(t *testing.T) {
+func TestShortSessionIDCombinesIncarnationAndSessionNumber(t *testing.T) {
 	for s, want := range map[Session]string{
 		{0x4f00000000000000, 0x1c}: "4f1c", {0xff, 0}: "000", {^Incarnation(0), 255}: "ffff",
 	} {
@@ -38,7 +38,7 @@ func TestDurationsAreInMicroseconds(t *testing.T) {
 	}
 }
 
-func TestNextAndPreviousCrossEntryBoundaries(t *testing.T) {
+func TestNextAndPreviousEventsCanBeInAdjacentLogEntries(t *testing.T) {
 	for _, pair := range [][2]Event{{{}, {0, 1}}, {{7, 3}, {7, 4}}, {{7, math.MaxUint32}, {8, 0}}} {
 		first, second := pair[0], pair[1]
 		if first.Next() != second || second.Previous() != first {
@@ -47,7 +47,7 @@ func TestNextAndPreviousCrossEntryBoundaries(t *testing.T) {
 	}
 }
 
-func TestMinAndMaxCompareIndexFirst(t *testing.T) {
+func TestEventMinAndMaxOrderByLogIndexFirst(t *testing.T) {
 	early, late := Event{7, 9}, Event{8, 0}
 	if early.Min(late) != early || late.Min(early) != early || early.Max(late) != late || late.Max(early) != late {
 		t.Errorf("%v is not before %v", early, late)

@@ -47,7 +47,7 @@ func (k *Key) Code(x *wire.Coder) {
 	x.Bool(&k.Removed)
 }
 
-// Proof is a one-way derivation of a one-time code.
+// Proof is the value that the state stores in place of a one-time code. The code cannot be recovered from it.
 type Proof [32]byte
 
 // Code is the record of a one-time code that lets an identity add one key.
@@ -224,7 +224,7 @@ func (t *Table) deleteCode(tn *turn.Turn, c Code) {
 
 // Change describes who is adding or removing a key.
 type Change struct {
-	Session id.Session // the identity's own session that made the change, if any
+	Session id.Session // the session that made the change, if the user changed their own keys
 	Why     turn.Why   // turn.ByOperator if an operator made the change, and zero otherwise
 	By      id.Identity
 	NoLogin bool // the added key has not authenticated, so its last login time is not updated
@@ -256,9 +256,9 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, 
 	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(fingerprint), Session: by.Session, Why: by.Why, By: by.By})
 }
 
-// Remove removes a key from an identity, which must have another key. The table retains at most maxRemoved removed
-// keys per identity, and always retains the first key. A removed key that is no longer retained becomes a new
-// identity at its next login.
+// Remove removes a key from an identity, which must have another key. The table keeps a record of the removed key in
+// order to reject its logins. It keeps at most maxRemoved such records per identity, and never evicts the record of
+// the identity's first key. A key whose record was evicted logs in as a new identity.
 func (t *Table) Remove(tn *turn.Turn, k Key, maxRemoved int, by Change) id.Event {
 	k.Removed = true
 	if !k.First() {
@@ -280,8 +280,9 @@ func (t *Table) Use(tn *turn.Turn, fingerprint id.Fingerprint) {
 	}
 }
 
-// Forget removes the keys of an identity that is being evicted. It does nothing if the identity's first key was
-// removed, so that the removed key cannot log in as that identity again.
+// Forget deletes the key records of an identity that is being evicted. It does nothing if the identity's first key
+// was removed. The identity is derived from that key, so without the records the removed key could log in as the
+// identity again.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if first, ok := t.keys.Get(who.First()); ok && first.Removed {
 		return

@@ -32,15 +32,16 @@ func (t *Table) Attach(tn *turn.Turn, claim Attachment) (id.Token, id.Event) {
 	}
 	t.putSession(tn, s)
 	if s.For != ForUnknown {
-		s.codePurpose(tn.Journal.Put(table.Purposes))
-		s.codeBegan(tn.Journal.Put(table.SessionsBegan))
+		s.serializePurpose(tn.Journal.Put(table.Purposes))
+		s.serializeBegan(tn.Journal.Put(table.SessionsBegan))
 	}
 	return t.claimNick(tn, claim, turn.Attached, turn.WasFree)
 }
 
-// Move releases a session's nickname and claims another. If no other session holds the old nickname, it enters its
-// grace period. With skipGrace, it instead becomes free at once, or reserved if it is registered. Moving to a
-// nickname with the same key changes only the spelling (alice to Alice) and retains the fencing token.
+// Move releases a session's nickname and claims another. If no other session holds the old nickname, the old nickname
+// enters its grace period. If skipGrace is true, it becomes free at once, or reserved if it is registered. If both
+// nicknames have the same normalised key (alice and Alice), only the spelling changes and the fencing token stays the
+// same.
 func (t *Table) Move(tn *turn.Turn, s Session, to Nick, keep Keep, skipGrace bool) (id.Token, id.Event) {
 	if s.Nick == to.Key {
 		return t.changeSpelling(tn, s, to, turn.Nick, "")
@@ -82,8 +83,8 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 	return token, at
 }
 
-// Compare updates the skeletons of an owned nickname to those computed by a newer software version. The caller must
-// have checked the new skeletons for conflicts with Table.Rival.
+// Compare replaces the stored look-alike skeletons of an owned nickname with the skeletons of to, which a newer
+// release has computed. The caller must have checked the new skeletons for conflicts with Table.Rival.
 func (t *Table) Compare(tn *turn.Turn, to Nick) {
 	r, ok := t.names.Get(to.Key)
 	if n := r.Name; ok && n.Display == to.Display && n.Skeletons != to.Skeletons {
@@ -203,8 +204,8 @@ func (t *Table) Release(tn *turn.Turn, s Session, keep Keep, reason turn.Why) id
 	return t.releaseClaim(tn, s, releaseOptions{skipGrace: true, periods: keep, reason: reason})
 }
 
-// Drop ends the identity's sessions that authenticated with a key that has been removed. Nicknames left without
-// sessions enter their grace period.
+// Drop ends all sessions of an identity that authenticated with the given key. It is called when the key is removed.
+// Nicknames left without sessions enter their grace period.
 func (t *Table) Drop(tn *turn.Turn, who id.Identity, key id.Fingerprint, keep Keep) {
 	for _, sid := range t.Of(who) {
 		if s, _ := t.sessions.Get(sid); s.Print() == key {

@@ -20,9 +20,9 @@ func (t *Table) Sweep(tn *turn.Turn, limit int) (more bool) {
 	return len(t.ix.ended) > 0
 }
 
-// Regrant assigns new fencing tokens to the given nicknames, which have no sessions, so that their old tokens are
-// fenced off. A reserved nickname gets its new token when its owner next claims it. Grace periods and reservations
-// restart.
+// Regrant assigns new fencing tokens to the given nicknames, so that their old tokens become invalid. The nicknames
+// must have no sessions. A reserved nickname gets its new token only when its owner next claims it. Regrant also
+// restarts the grace periods and reservations.
 func (t *Table) Regrant(tn *turn.Turn, names []Status, keep Keep) {
 	for _, n := range names {
 		if n.ReservedUntil > 0 {

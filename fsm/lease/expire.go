@@ -47,7 +47,7 @@ func (t *Table) sweepEndedSessions(tn *turn.Turn, budget int) int {
 		for ; len(e.queue) > 0; e.queue = e.queue[1:] {
 			s, ok := t.sessions.Get(id.Session{Incarnation: e.inc, Number: e.queue[0]})
 			if !ok {
-				continue // the session was removed when its owner reconnected; a queue rebuilt from a snapshot omits it too
+				continue // the session was removed when its owner reconnected. It costs no budget, because a replica restored from a snapshot does not have it in the queue.
 			}
 			if budget == 0 {
 				return 0

@@ -198,9 +198,9 @@ func (t *Table) status(n Name) Status {
 	return s
 }
 
-// Rival returns the conflicting nickname, if any, that prevents an identity from claiming n. A nickname conflicts if
-// another identity owns it and it shares its key or a skeleton with n. If several conflict, Rival returns the first
-// in byte order.
+// Rival returns the existing nickname, if any, that prevents an identity from claiming n. Such a nickname belongs to
+// another identity, and has the same key as n or shares a skeleton with n. If there are several, Rival returns the
+// first in byte order.
 func (t *Table) Rival(n Nick, who id.Identity) (Status, bool) {
 	var found string
 	consider := func(key string) {

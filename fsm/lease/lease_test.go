@@ -65,9 +65,9 @@ func checkIndexMatchesRebuilt(t rapid.TB, original *Table) {
 	}
 }
 
-// Two tables run the same operations, and one of them is occasionally restored from a snapshot. Budgets are small, so
-// that Tick can stop at any point.
-func TestRestoredTableBehavesTheSame(t *testing.T) {
+// Two tables run the same operations and must stay equal, although one of them is occasionally restored from a
+// snapshot. Tick gets small work budgets, so that snapshots are also taken in the middle of a cleanup.
+func TestRestoredTableBehavesLikeOriginal(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		original, other := New(0), New(0)

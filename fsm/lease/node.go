@@ -12,9 +12,9 @@ func (t *Table) Begin(tn *turn.Turn, inc id.Incarnation, node id.Node, ttl id.Du
 	tn.Emit(turn.Event{Kind: turn.NodeUp, Node: node, Session: id.Session{Incarnation: inc}})
 }
 
-// Renew renews a live incarnation's lease, and with it the nicknames of its sessions, until ttl from now. If counter
-// is not greater than that of the last renewal, the request is a delayed duplicate, so Renew changes nothing and
-// returns false.
+// Renew extends a live incarnation's lease until ttl from now, which also renews the nicknames of its sessions.
+// counter must exceed the counter of the previous renewal. Otherwise the request is a delayed duplicate, and Renew
+// changes nothing and returns false.
 func (t *Table) Renew(tn *turn.Turn, inc id.Incarnation, counter uint64, ttl id.Duration) bool {
 	i, _ := t.incarnations.Get(inc)
 	if counter <= i.Counter {
@@ -25,8 +25,8 @@ func (t *Table) Renew(tn *turn.Turn, inc id.Incarnation, counter uint64, ttl id.
 	return true
 }
 
-// Heard renews an incarnation's lease because a command from its stream was executed. No counter is needed, because
-// an executed command cannot be a delayed duplicate.
+// Heard renews an incarnation's lease after a command from its stream was executed. Unlike Renew, it needs no counter
+// to detect delayed duplicates, because a stream never executes a duplicate.
 func (t *Table) Heard(tn *turn.Turn, inc id.Incarnation, ttl id.Duration) {
 	i, _ := t.incarnations.Get(inc)
 	if i.Renewed == tn.Now && !i.Extended && i.Deadline >= tn.Now.Add(ttl) {
@@ -58,8 +58,8 @@ func (t *Table) Extend(tn *turn.Turn, ttl id.Duration) {
 }
 
 // End permanently ends an incarnation. Its sessions no longer hold their nicknames, and its commands are refused. The
-// grace periods of those nicknames start immediately, regardless of when Tick cleans up. Guests get no grace period,
-// so their sessions end and their nicknames are released at once.
+// grace periods of those nicknames start immediately, even though a later Tick removes the sessions. Guests get no
+// grace period, so their sessions end and their nicknames are released at once.
 func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, reason turn.Why) {
 	i, ok := t.incarnations.Get(inc)
 	if !ok || i.Ended {

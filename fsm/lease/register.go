@@ -49,7 +49,7 @@ func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 		r.ReservedUntil = tn.Now.Add(keep.Reserved)
 	}
 	t.putName(tn, r.Name)
-	r.codeTeam(tn.Journal.Put(table.TeamNames))
+	r.serializeTeam(tn.Journal.Put(table.TeamNames))
 }
 
 // Team returns the nicknames that have the Team flag, sorted by key. It scans all nicknames.

@@ -15,7 +15,8 @@ const (
 	maxSessions = 1 << 16 // the maximum number of sessions per nickname; the settings allow far fewer
 )
 
-// Incarnation is a node lease. The node process renews it, and its sessions depend on it.
+// Incarnation is the lease of one run of a node process. The process renews the lease, and the node's sessions end
+// when the lease ends.
 type Incarnation struct {
 	ID       id.Incarnation
 	Node     id.Node
@@ -82,9 +83,9 @@ func (p Purpose) String() string {
 	return [...]string{ForTerminal: "terminal", ForCommand: "command", ForBot: "bot", ForPipe: "pipe"}[p]
 }
 
-func (s *Session) codePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }
+func (s *Session) serializePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }
 
-func (s *Session) codeBegan(x *wire.Coder) { wire.Uint(x, &s.Began) }
+func (s *Session) serializeBegan(x *wire.Coder) { wire.Uint(x, &s.Began) }
 
 func (s Session) cost() int { return 380 + len(s.Nick) + len(s.By) }
 
@@ -143,10 +144,10 @@ type Name struct {
 
 	Registered    bool    // after the grace period, the nickname becomes reserved instead of free
 	ReservedUntil id.Time // when the reservation expires; zero if not reserved
-	Team          bool    // registered with a reservation that never expires; requires feature level 4
+	Team          bool    // the nickname belongs to a team member, so its reservation never expires; requires feature level 4
 }
 
-func (n *nameRow) codeTeam(x *wire.Coder) { x.Bool(&n.Team) }
+func (n *nameRow) serializeTeam(x *wire.Coder) { x.Bool(&n.Team) }
 
 func (n nameRow) cost() int {
 	return 720 + len(n.Display) + len(n.Nick.Key) + len(n.Skeletons[0]) + len(n.Skeletons[1])

@@ -40,9 +40,9 @@ func (t *Table) Parts() []table.Part {
 				}
 			},
 		},
-		table.ColumnPart(table.Purposes, t.sessions, (*Session).codePurpose, nil),
-		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).codeBegan, nil),
-		table.ColumnPart(table.TeamNames, t.names, (*nameRow).codeTeam, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
+		table.ColumnPart(table.Purposes, t.sessions, (*Session).serializePurpose, nil),
+		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).serializeBegan, nil),
+		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeam, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
 	}
 }
 

@@ -63,7 +63,7 @@ type Token struct {
 	Expires id.Time
 	By      id.Identity
 	Wall    id.Wall
-	Used    id.Node // the node that used the token; the same node may use it again
+	Used    id.Node // the node that joined with the token; only that node may present the token again, to retry its join
 }
 
 // Key returns the token's id.
@@ -198,7 +198,7 @@ func (t *Table) PutToken(tn *turn.Turn, k Token, kind turn.Kind) id.Event {
 	return tn.Emit(turn.Event{Kind: kind, Key: k.ID, Node: k.Used, Identity: k.By})
 }
 
-// DropToken removes a token. It emits an event if the token was revoked.
+// DropToken removes a join token. It emits an event only if revoked is true.
 func (t *Table) DropToken(tn *turn.Turn, k Token, revoked bool) id.Event {
 	t.tokens.Delete(k.ID)
 	tn.Journal.Delete(table.Tokens, k.ID)

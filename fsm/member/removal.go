@@ -7,8 +7,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// KeepRemoved is how long the row of a removed node is retained. No join token is valid for longer, so the node
-// cannot reuse its token after its row is deleted.
+// KeepRemoved is how long the row of a removed node is retained. The row blocks the node from rejoining. No join
+// token is valid for longer than KeepRemoved, so the node's token has expired by the time the row is deleted.
 const KeepRemoved = 30 * id.Day
 
 // removal records when a node was removed. It is not recorded at feature level 1.
@@ -39,7 +39,7 @@ func (t *Table) MayForget(n id.Node, now id.Time) bool {
 	return ok && now.Sub(r.at) >= KeepRemoved
 }
 
-// Forget deletes a node.
+// Forget deletes the record of a node.
 func (t *Table) Forget(tn *turn.Turn, n id.Node) {
 	t.members.Delete(n)
 	tn.Journal.Delete(table.Members, string(n))

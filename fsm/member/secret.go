@@ -19,8 +19,8 @@ const (
 // token events.
 const SecretKey = "secret"
 
-// Secret is the record of the secret that all nodes share and that new nodes use to join. It requires feature level
-// 3. Only a fingerprint is stored, so a copy of the state is not enough to join.
+// Secret describes the shared secret that new nodes use to join the cluster. It requires feature level 3. Only the
+// secret's fingerprint is stored, so a copy of the state does not let its holder join.
 type Secret struct {
 	Fingerprint string // empty if the secret was revoked
 	By          id.Identity

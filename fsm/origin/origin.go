@@ -1,6 +1,6 @@
-// Package origin records the addresses from which users log in, so that operators can ban them. It stores the address
-// of each session, and the last address of a user who has left. The table is limited in bytes, and evicts the users
-// with the oldest logins first.
+// Package origin records the addresses from which users log in, so that operators can ban those addresses. It stores
+// the address of each session, and the last address of a user who has left. The table is limited in bytes, and evicts
+// the users with the oldest logins first.
 package origin
 
 import (
@@ -130,7 +130,7 @@ func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Ses
 
 func (t *Table) updateAgeIndex(p Person) { t.oldest.Set(p.Who, p.Noted) }
 
-// Forget removes an identity.
+// Forget removes the recorded login addresses of an identity.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if t.users.Has(who) {
 		t.users.Delete(who)

@@ -1,5 +1,6 @@
 // Package ownerlog records the ownership history of nicknames: who owned a nickname, since when, why, and with which
-// fencing token. The log is bounded per nickname and in total. No decision depends on it.
+// fencing token. The log is bounded per nickname and in total. It is only informational, and the state machine bases
+// no decision on it.
 package ownerlog
 
 import (
@@ -33,7 +34,7 @@ func (en Entry) Event() id.Event { return en.ID }
 // Cost implements boundedlog.Entry. It is constant because the log is limited by entry count.
 func (en Entry) Cost() int { return 1 }
 
-func (en *Entry) code(x *wire.Coder) {
+func (en *Entry) serialize(x *wire.Coder) {
 	en.ID.Code(x)
 	wire.Byte(x, &en.Kind)
 	wire.Byte(x, &en.Why)
@@ -52,7 +53,7 @@ type Table struct{ boundedlog.Log[Entry] }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{boundedlog.New(table.OwnerLog, func(x *wire.Coder, en *Entry) { en.code(x) })}
+	return &Table{boundedlog.New(table.OwnerLog, func(x *wire.Coder, en *Entry) { en.serialize(x) })}
 }
 
 // Add appends an entry to a nickname's log and evicts the oldest entries that exceed the limits.

@@ -1,6 +1,6 @@
-// Package people holds a record for each known user. The record has the user's most recent nickname, the notices for
-// their next login, and the idempotency keys of their latest messages, so that a retry is not posted twice. The
-// package does not track who is online.
+// Package people holds a record for each known user. The record has the user's most recent nickname and the notices
+// to show at their next login. It also has the idempotency keys of the user's latest messages, so that a retried
+// message is not posted twice. The package does not track who is online.
 package people
 
 import (
@@ -141,8 +141,8 @@ func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// Use records that an identity is running an exec command. This does not count as being online, so a known user's
-// nickname and displayed last-seen time do not change.
+// Use records that an identity is running an exec command. Running an exec command does not count as being online, so
+// Use does not change a known user's stored nickname or displayed last-seen time.
 func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 	p, known := t.rows.Get(who)
 	if !known {
@@ -153,7 +153,7 @@ func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// Left records that an identity was online until now, and removes its notices.
+// Left records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
 func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
 	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0) {
@@ -225,7 +225,7 @@ func (t *Table) LongestGone() (id.Identity, bool) {
 	return who, ok
 }
 
-// NamesChanged must be called after an identity gains or loses a nickname.
+// NamesChanged updates whether a user can be evicted. It must be called after the user gains or loses a nickname.
 func (t *Table) NamesChanged(who id.Identity) {
 	if p, ok := t.rows.Get(who); ok {
 		t.updateEvictionQueue(p)
@@ -265,7 +265,8 @@ func (t *Table) put(tn *turn.Turn, p Person) {
 	p.Code(tn.Journal.Put(table.People))
 }
 
-// Parts returns the table's snapshot section. The nicknames must be restored before this section.
+// Parts returns the table's snapshot section. The lease table must be restored first, because rebuilding the eviction
+// queue requires knowing which users own a nickname.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.People, t.rows, t.updateEvictionQueue)}
 }

@@ -40,8 +40,8 @@ func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
 	}
 }
 
-// A clone does not change when more messages are sent.
-func TestNewIdempotencyKeyDoesNotModifyClone(t *testing.T) {
+// Recording more idempotency keys in a table must not change an earlier clone of the table.
+func TestRecordingIdempotencyKeyDoesNotModifyClonedTable(t *testing.T) {
 	tab := New(neverHasNick)
 	for n := range 3 * Lines {
 		tab.Say(newTurnAt(0), "p", Line{ID: fmt.Sprint(n)}, Lines)
@@ -56,8 +56,8 @@ func TestNewIdempotencyKeyDoesNotModifyClone(t *testing.T) {
 
 func neverHasNick(id.Identity) bool { return false }
 
-// The head of the eviction queue must match the result of sorting all users without a nickname, also across snapshot
-// restores.
+// The eviction queue must always yield the least recently seen user who owns no nickname, even after a snapshot
+// restore. The test finds the expected user by sorting.
 func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		named := map[id.Identity]bool{}

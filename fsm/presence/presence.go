@@ -1,5 +1,5 @@
-// Package presence records which users are marked as away and which sessions are idle. Rows exist only while a user
-// is away or idle, so that active users write nothing to the log.
+// Package presence records which users are marked as away and which sessions are idle. It does not record activity,
+// so that ordinary input causes no writes to the Raft log.
 package presence
 
 import (
@@ -26,7 +26,7 @@ type Since struct {
 	Index id.Index // the log entry that recorded the change
 }
 
-func (s *Since) code(x *wire.Coder) {
+func (s *Since) serialize(x *wire.Coder) {
 	wire.Int(x, &s.At)
 	wire.Int(x, &s.Wall)
 	wire.Uint(x, &s.Index)
@@ -53,7 +53,7 @@ func (m Mark) cost() int { return 200 + len(m.Text) }
 // Code implements wire.Coded.
 func (m *Mark) Code(x *wire.Coder) {
 	wire.String(x, &m.ID, maxIdentity)
-	m.Since.code(x)
+	m.Since.serialize(x)
 	wire.String(x, &m.Text, MaxBytes)
 }
 
@@ -71,7 +71,7 @@ func (i Idle) cost() int { return 100 }
 // Code implements wire.Coded.
 func (i *Idle) Code(x *wire.Coder) {
 	i.Session.Code(x)
-	i.Since.code(x)
+	i.Since.serialize(x)
 }
 
 // Table holds away marks and idle sessions.

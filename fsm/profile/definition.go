@@ -48,9 +48,9 @@ const (
 const MaxValue = 1 << 10
 
 // Definition describes the values that a preference accepts. If the Words field lists choices, the value must be one
-// of them. Otherwise the value is text, and the Most field is its maximum length in characters. If the Token flag is
-// set, the text may only contain characters that occur in time zone and theme names, and the proposer checks that the
-// zone or theme exists.
+// of those choices. Otherwise the value is free text, and the Most field is its maximum length in characters. If the
+// Token flag is set, the value names a time zone or theme, and may contain only the characters of such names. The
+// proposing node checks that the zone or theme exists.
 type Definition struct {
 	Name    Name
 	Default string
@@ -103,7 +103,7 @@ func Define(name Name) (Definition, bool) {
 	return Definition{}, false
 }
 
-// Fits reports whether a value is short enough.
+// Fits reports whether a value is within the preference's length limit.
 func (d Definition) Fits(value string) bool {
 	return len(value) <= MaxValue && (d.Most == 0 || int64(utf8.RuneCountInString(value)) <= d.Most)
 }

@@ -35,7 +35,7 @@ type Quiet struct {
 	Level Notify
 }
 
-func (r *Row) codeQuietRooms(x *wire.Coder) {
+func (r *Row) serializeQuietRooms(x *wire.Coder) {
 	wire.List(x, &r.Quiet, maxQuietRooms, func(x *wire.Coder, q *Quiet) {
 		wire.String(x, &q.Room, maxRoomName)
 		wire.Byte(x, &q.Level)
@@ -69,6 +69,6 @@ func (t *Table) SetNotify(tn *turn.Turn, who id.Identity, room string, level Not
 		r.Quiet = slices.Insert(r.Quiet, i, Quiet{room, level})
 	}
 	t.put(tn, r)
-	r.codeQuietRooms(tn.Journal.Put(table.QuietRooms))
+	r.serializeQuietRooms(tn.Journal.Put(table.QuietRooms))
 	return true
 }

@@ -125,8 +125,8 @@ func (t *Table) Bytes() int { return t.rows.Bytes() }
 // Len returns the number of profiles that differ from the defaults.
 func (t *Table) Len() int { return t.rows.Len() }
 
-// Set sets a preference, which must be allowed, or removes it if the text is empty. It
-// reports whether anything changed.
+// Set stores a preference value for an identity, or restores the default if the text is empty. The caller must have
+// validated the value with Definition.Allows. Set reports whether anything changed.
 func (t *Table) Set(tn *turn.Turn, who id.Identity, v Value) bool {
 	r := t.Of(who)
 	i, found := r.findValue(v.Name)
@@ -145,8 +145,8 @@ func (t *Table) Set(tn *turn.Turn, who id.Identity, v Value) bool {
 	return true
 }
 
-// Ignore adds an identity to an ignore list, or removes it. It reports whether anything
-// changed.
+// Ignore adds the identity other to a user's ignore list, or removes it from the list if on is false. It reports
+// whether the list changed.
 func (t *Table) Ignore(tn *turn.Turn, who, other id.Identity, on bool) bool {
 	r := t.Of(who)
 	i, found := slices.BinarySearch(r.Ignores, other)
@@ -225,7 +225,7 @@ func (t *Table) Parts() []table.Part {
 		for _, other := range r.Ignores {
 			t.updateGuestIgnoreIndex(r.ID, other, true)
 		}
-	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).codeQuietRooms, nil)}
+	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).serializeQuietRooms, nil)}
 }
 
 // Check returns an error for the first violated invariant, or nil.

@@ -1,5 +1,6 @@
-// Package refused holds the nicknames that operators have blocked, either for all users or for one user who was
-// renamed. It compares nicknames byte by byte and does not know who owns them.
+// Package refused holds the nicknames that operators have blocked. A nickname is blocked either for all users, or
+// only for a former owner whom an operator renamed. The package compares nicknames byte by byte and does not know who
+// owns them.
 package refused
 
 import (

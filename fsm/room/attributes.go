@@ -21,7 +21,7 @@ type Topic struct {
 	Wall id.Wall // when the topic was set, for display
 }
 
-func (c *Topic) code(x *wire.Coder) {
+func (c *Topic) serialize(x *wire.Coder) {
 	wire.String(x, &c.Text, MaxTopic)
 	wire.String(x, &c.By, maxPlace)
 	wire.String(x, &c.Nick, maxPlace)
@@ -42,9 +42,9 @@ func (t *Table) SetTopic(tn *turn.Turn, name, text string, by Actor) id.Event {
 	return tn.Emit(turn.Event{Kind: turn.TopicSet, Place: name, Identity: by.Who, Nick: by.Nick, Text: text})
 }
 
-// Unsign removes the remaining traces of the given identities, which must not be members of any room. It clears them
-// from Room.By and Room.Awaits. It also removes the topics that they set, the invitations that they sent, and the
-// read positions in their direct conversations.
+// Unsign removes the remaining references to the given identities, which must not be members of any room. It clears
+// the identities from Room.By and Room.Awaits. It also removes the topics that those users set, the invitations that
+// they sent, and the read positions in their direct conversations.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	isErased := func(who id.Identity) bool { return slices.Contains(all, who) }
 	for _, r := range t.rooms.Where(func(r Room) bool { return isErased(r.By) || isErased(r.Topic.By) || isErased(r.Awaits) }) {
@@ -96,7 +96,7 @@ func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Ev
 	r, _ := t.rooms.Get(name)
 	r.ReadOnly = on
 	t.rooms.Put(r)
-	r.codeReadOnly(tn.Journal.Put(table.ReadOnlyRooms))
+	r.serializeReadOnly(tn.Journal.Put(table.ReadOnlyRooms))
 	kind := turn.RoomWritable
 	if on {
 		kind = turn.RoomReadOnly
@@ -109,7 +109,7 @@ func (t *Table) SetKeeps(tn *turn.Turn, name string, retention id.Duration, by A
 	r, _ := t.rooms.Get(name)
 	r.Keeps = retention
 	t.rooms.Put(r)
-	r.codeRetention(tn.Journal.Put(table.RoomAges))
+	r.serializeRetention(tn.Journal.Put(table.RoomAges))
 	return tn.Emit(turn.Event{Kind: turn.RoomRetained, Place: name, Identity: by.Who, Nick: by.Nick, For: retention})
 }
 
@@ -118,7 +118,7 @@ func (t *Table) SetAlerted(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)
 	r.Alerted = max(tn.Now, 1)
 	t.rooms.Put(r)
-	r.codeAlertTime(tn.Journal.Put(table.AlertedRooms))
+	r.serializeAlertTime(tn.Journal.Put(table.AlertedRooms))
 }
 
 // SetLastHere records the current log index as the index of the room's last @here alert. The room must exist.
@@ -126,11 +126,12 @@ func (t *Table) SetLastHere(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)
 	r.LastHere = tn.Index
 	t.rooms.Put(r)
-	r.codeLastHere(tn.Journal.Put(table.RoomsLastHere))
+	r.serializeLastHere(tn.Journal.Put(table.RoomsLastHere))
 }
 
-// KeepHeres updates Member.LastHere in each of the identity's rooms that had an @here alert since a connection began.
-// It is called when the connection ends, so that an @here does not have to update every member of its room.
+// KeepHeres records which @here alerts a user received during a connection that is ending. It updates Member.LastHere
+// in each of the user's rooms that had an alert since the connection began. Deferring this work until the disconnect
+// means that an @here need not update every member of its room.
 func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 	for _, name := range t.roomsByUser[who] {
 		r, _ := t.rooms.Get(name)
@@ -140,7 +141,7 @@ func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 		if m, _ := t.members.Get(Participant{name, who}); m.LastHere < r.LastHere {
 			m.LastHere = r.LastHere
 			t.members.Put(m)
-			m.codeLastHere(tn.Journal.Put(table.MembersLastHere))
+			m.serializeLastHere(tn.Journal.Put(table.MembersLastHere))
 		}
 	}
 }
@@ -176,12 +177,12 @@ func (t *Table) setAwaitedOperator(tn *turn.Turn, name string, who id.Identity) 
 	if r, _ := t.rooms.Get(name); r.Awaits != who {
 		r.Awaits = who
 		t.rooms.Put(r)
-		r.codeAwaitedOperator(tn.Journal.Put(table.WaitingRooms))
+		r.serializeAwaitedOperator(tn.Journal.Put(table.WaitingRooms))
 	}
 }
 
-// appointSuccessor does nothing if the room has an eligible operator. Otherwise it demotes the remaining operators
-// and promotes the longest-standing eligible member, if there is one.
+// appointSuccessor makes the longest-standing eligible member, if any, the operator of a room, and demotes the
+// ineligible operators. It does nothing if the room still has an eligible operator.
 func (t *Table) appointSuccessor(tn *turn.Turn, name string, eligible func(id.Identity) bool) {
 	if slices.ContainsFunc(t.operators[name], eligible) {
 		return

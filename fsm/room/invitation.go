@@ -22,7 +22,7 @@ func (i Invitation) cost() int { return 350 + len(i.Place) + len(i.Who) + len(i.
 
 // Code implements wire.Coded.
 func (i *Invitation) Code(x *wire.Coder) {
-	i.Participant.code(x)
+	i.Participant.serialize(x)
 	wire.String(x, &i.By, maxPlace)
 	wire.String(x, &i.Nick, maxPlace)
 	wire.Int(x, &i.Wall)

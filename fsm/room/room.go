@@ -16,7 +16,8 @@ import (
 // Lobby is the room that every user starts in. It always exists.
 const Lobby = "#lobby"
 
-// lobbySkeleton is the skeleton of the lobby's name. It is hard-coded because no command creates the lobby.
+// lobbySkeleton is the look-alike skeleton of the lobby's name. Other rooms get their skeletons from the command that
+// creates them, but no command creates the lobby.
 const lobbySkeleton = "lobby"
 
 // MaxName is the maximum length of a room name in bytes, including the #.
@@ -25,9 +26,9 @@ const (
 	maxSkeleton = 512
 )
 
-// Valid reports whether name can be the name of a room: # and then lower-case letters,
-// digits, - _ or a dot. Bytes outside ASCII are allowed, because the proposer has checked
-// them.
+// Valid reports whether name is a valid room name. A valid name is "#" followed by lower-case letters, digits,
+// hyphens, underscores or dots. Valid accepts all non-ASCII bytes, because the proposing node has already checked
+// those characters.
 func Valid(name string) bool {
 	rest, ok := strings.CutPrefix(name, "#")
 	if !ok || rest == "" || len(name) > MaxName {
@@ -89,7 +90,8 @@ type Room struct {
 	Made id.Event
 	// ReadOnly is set for an announcement room, in which only operators may post.
 	ReadOnly bool
-	// Awaits is the operator who left the room without a successor. It is empty while the room has an operator.
+	// Awaits is the room's last operator, if that user left and no member could succeed them. The user becomes
+	// operator again on rejoining. Awaits is empty while the room has an operator.
 	Awaits id.Identity
 	// Alerted is when a message with @here last alerted the room, or zero.
 	Alerted id.Time
@@ -114,23 +116,23 @@ func (r *Room) Code(x *wire.Coder) {
 	wire.String(x, &r.Name, MaxName)
 	wire.String(x, &r.By, maxPlace)
 	wire.Int(x, &r.Wall)
-	r.Topic.code(x)
+	r.Topic.serialize(x)
 	x.Bool(&r.Private)
 	wire.Int(x, &r.Slow)
 	CodeSkeletons(x, &r.Skeletons)
 }
 
-func (r *Room) codeCreationEvent(x *wire.Coder) { r.Made.Code(x) }
+func (r *Room) serializeCreationEvent(x *wire.Coder) { r.Made.Code(x) }
 
-func (r *Room) codeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
+func (r *Room) serializeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
-func (r *Room) codeAwaitedOperator(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
+func (r *Room) serializeAwaitedOperator(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
 
-func (r *Room) codeAlertTime(x *wire.Coder) { wire.Int(x, &r.Alerted) }
+func (r *Room) serializeAlertTime(x *wire.Coder) { wire.Int(x, &r.Alerted) }
 
-func (r *Room) codeLastHere(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
+func (r *Room) serializeLastHere(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
 
-func (r *Room) codeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
+func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
 // CodeSkeletons encodes or decodes the skeletons of a room name.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
@@ -149,7 +151,7 @@ func (s Participant) Compare(o Participant) int {
 	return cmp.Or(strings.Compare(s.Place, o.Place), strings.Compare(string(s.Who), string(o.Who)))
 }
 
-func (s *Participant) code(x *wire.Coder) {
+func (s *Participant) serialize(x *wire.Coder) {
 	wire.String(x, &s.Place, maxPlace)
 	wire.String(x, &s.Who, maxPlace)
 }
@@ -163,7 +165,7 @@ type Member struct {
 	Since    id.Event // the member's join event
 	Operator bool     // whether the member is a room operator; never set in the lobby
 	Spoke    id.Time  // for slow mode: when the member last posted or joined
-	LastHere id.Index // the log index of the last @here that the member received in a past connection; requires feature level 4
+	LastHere id.Index // the log index of the last @here alert that the member received before disconnecting; requires feature level 4
 }
 
 // Key returns the room and the member's identity.
@@ -173,14 +175,14 @@ func (m Member) cost() int { return 300 + len(m.Place) + len(m.Who) }
 
 // Code implements wire.Coded.
 func (m *Member) Code(x *wire.Coder) {
-	m.Participant.code(x)
+	m.Participant.serialize(x)
 	wire.Int(x, &m.Wall)
 	m.Since.Code(x)
 	x.Bool(&m.Operator)
 	wire.Int(x, &m.Spoke)
 }
 
-func (m *Member) codeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
+func (m *Member) serializeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
 
 // Read is an identity's read position in a place. The At field is the newest event that has been read.
 type Read struct {
@@ -197,11 +199,11 @@ func (r Read) cost() int { return 200 + len(r.Place) + len(r.Who) }
 
 // Code implements wire.Coded.
 func (r *Read) Code(x *wire.Coder) {
-	r.Participant.code(x)
+	r.Participant.serialize(x)
 	r.At.Code(x)
 }
 
-func (r *Read) codeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
+func (r *Read) serializeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
 
 // Table holds rooms, members, read positions and invitations.
 type Table struct {
@@ -337,12 +339,12 @@ func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) 
 	return at
 }
 
-// SetMade records the event that created a room, which must exist.
+// SetMade records the event that created a room. The room must exist.
 func (t *Table) SetMade(tn *turn.Turn, name string, at id.Event) {
 	r, _ := t.rooms.Get(name)
 	r.Made = at
 	t.rooms.Put(r)
-	r.codeCreationEvent(tn.Journal.Put(table.RoomsMade))
+	r.serializeCreationEvent(tn.Journal.Put(table.RoomsMade))
 }
 
 // Departure says who leaves a room, and why.
@@ -355,10 +357,10 @@ type Departure struct {
 	Reason string
 }
 
-// PartTo removes an identity and its read position from a room, and deletes the room if it becomes empty and is not
-// the lobby. When the last eligible operator leaves, the longest-standing eligible member becomes operator. If no
-// member is eligible, the room has no operator and Room.Awaits records the operator who left. A guest is not
-// recorded, because a guest cannot return with the same identity.
+// PartTo removes an identity and its read position from a room. It deletes the room if the room becomes empty and is
+// not the lobby. When the last eligible operator leaves, the longest-standing eligible member becomes operator. If no
+// member is eligible, the room has no operator, and Room.Awaits records the departing operator. If that operator is a
+// guest, Room.Awaits stays empty, because a guest cannot return with the same identity.
 func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bool) (at id.Event, deleted bool) {
 	s := d.Participant
 	wasOperator := t.Runs(s)
@@ -402,7 +404,7 @@ func (t *Table) ReadAt(s Participant) id.Event {
 	return r.At
 }
 
-// ReadTo moves a read position forward. It never goes back.
+// ReadTo advances a read position. It ignores a position that is older than the stored position.
 func (t *Table) ReadTo(tn *turn.Turn, r Read) {
 	old, _ := t.reads.Get(r.Participant)
 	if !r.At.After(old.At) {
@@ -426,7 +428,7 @@ func (t *Table) SetWrote(tn *turn.Turn, s Participant) {
 	if r, reads := t.reads.Get(s); reads && !r.Wrote {
 		r.Wrote = true
 		t.reads.Put(r)
-		r.codeWrote(tn.Journal.Put(table.Writers))
+		r.serializeWrote(tn.Journal.Put(table.Writers))
 	}
 }
 

@@ -178,7 +178,7 @@ func TestCheckRejectsInconsistentRows(t *testing.T) {
 }
 
 // When the last operator leaves a room, the member who joined earliest becomes operator.
-func TestLongestStandingMemberSucceedsLastOperator(t *testing.T) {
+func TestOldestMemberIsPromotedWhenLastOperatorLeaves(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()

@@ -20,7 +20,7 @@ type Motd struct {
 	Wall id.Wall // when the message was set, for display
 }
 
-func (m *Motd) code(x *wire.Coder) {
+func (m *Motd) serialize(x *wire.Coder) {
 	wire.String(x, &m.Text, MaxMotd)
 	wire.String(x, &m.By, maxIdentity)
 	wire.String(x, &m.Nick, maxIdentity)
@@ -34,7 +34,7 @@ func (t *Table) Motd() Motd { return t.motd }
 func (t *Table) SetMotd(tn *turn.Turn, m Motd) id.Event {
 	m.Wall = tn.Wall
 	t.motd = m
-	m.code(tn.Journal.Put(table.Notices))
+	m.serialize(tn.Journal.Put(table.Notices))
 	return tn.Emit(turn.Event{Kind: turn.MotdSet, Text: m.Text, Identity: m.By, Nick: m.Nick})
 }
 

@@ -23,7 +23,7 @@ func newTableAtLatestLevel() *Table {
 	return tab
 }
 
-func TestDefinitionsAreSortedWithValidDefaults(t *testing.T) {
+func TestDefinitionsAreSortedAndHaveValidDefaults(t *testing.T) {
 	all := Definitions()
 	if !slices.IsSortedFunc(all, func(a, b Definition) int {
 		if a.Name < b.Name {

@@ -1,6 +1,7 @@
 // Package stream ensures that commands are executed exactly once. Each incarnation numbers its commands from 1. The
-// next command in sequence is executed, a retry gets the original result, and a command that follows a gap is
-// refused. See section 6.3 of the Raft thesis (Ongaro, 2014). Here, the client is a node.
+// next command in sequence is executed, a retry gets the original result, and a command that skips a number is
+// refused. This is the client session scheme from section 6.3 of the Raft thesis (Ongaro, 2014), with each node as a
+// client.
 package stream
 
 import (
@@ -13,8 +14,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Window is the number of results that a stream retains. A node has at most this many unapplied commands, so every
-// retry can be answered.
+// Window is the number of command results that a stream retains. A node never has more than Window commands in
+// flight, so the result of any command that it retries is still available.
 const Window = 1024
 
 // Answer is the stored result of an executed command.
@@ -38,10 +39,10 @@ func (s Stream) Key() id.Incarnation { return s.ID }
 func (s *Stream) Code(x *wire.Coder) {
 	wire.Fixed64(x, &s.ID)
 	wire.Uint(x, &s.Last)
-	wire.List(x, &s.Ring, Window, func(x *wire.Coder, a *Answer) { a.code(x) })
+	wire.List(x, &s.Ring, Window, func(x *wire.Coder, a *Answer) { a.serialize(x) })
 }
 
-func (a *Answer) code(x *wire.Coder) {
+func (a *Answer) serialize(x *wire.Coder) {
 	wire.Uint(x, &a.Code)
 	a.Event.Code(x)
 	wire.Uint(x, &a.Token)
@@ -112,7 +113,7 @@ func (t *Table) Note(tn *turn.Turn, inc id.Incarnation, a Answer) {
 	x := tn.Journal.Put(table.Streams) // journal only the new result, not the whole ring
 	wire.Fixed64(x, &s.ID)
 	wire.Uint(x, &s.Last)
-	a.code(x)
+	a.serialize(x)
 }
 
 // Last returns the sequence number of an incarnation's last executed command, or false if its stream has ended.

@@ -61,7 +61,7 @@ func TestRetryGetsOriginalResultOnlyWithinWindow(t *testing.T) {
 }
 
 // A clone shares each Stream.Ring with the table, but results recorded later must not appear in the clone.
-func TestNewAnswersDoNotModifyClone(t *testing.T) {
+func TestRecordingAnswersDoesNotModifyClonedTable(t *testing.T) {
 	tab := New()
 	var tn turn.Turn
 	tab.Open(&tn, inc)

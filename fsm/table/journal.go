@@ -71,8 +71,8 @@ func (s Section) Level() uint64 {
 	return 4
 }
 
-// Journal collects the changes made by one log entry for the rolling hash. This detects replicas that return the same
-// result but change their state differently.
+// Journal collects the row changes made by one log entry, which are added to the rolling hash. Hashing the changes
+// detects replicas that return the same answer but change their state differently.
 type Journal struct{ enc wire.Encoder }
 
 // Put records that a row was stored in section s. The caller encodes the row with the returned Coder.

@@ -9,8 +9,8 @@ type Part struct {
 	Section Section
 	// Code writes the section, or reads it into an empty table.
 	Code func(*wire.Coder)
-	// Clone returns a function that writes the section as it is now. The function may be
-	// called while the table changes.
+	// Clone captures the section's current contents and returns a function that encodes them. That function is safe
+	// to call while the table is being modified.
 	Clone func() func(*wire.Coder)
 	Watch func(*int) // enables counting of scanned rows (see Map.Watch); nil if the section has no rows
 }

@@ -7,10 +7,10 @@
 //	type Table struct{ rows botMap }
 //	type botMap table.Map[id.Identity, Bot]
 //
-// Go compiles the methods of a generic type again in every package that can reach the type through
-// fields or signatures. Most packages can reach the whole state, which has dozens of maps. A type like
-// botMap is an ordinary interface, so only its own package compiles the generic code. For the same
-// reason, no method of Map or Ordered has a generic type with methods in its signature.
+// Go recompiles the methods of a generic type in every package that can reach the type through fields or signatures.
+// Most packages can reach the whole state, which has dozens of maps. A named type like botMap is an ordinary,
+// non-generic interface, so only its own package compiles the generic code. To preserve this saving, the method
+// signatures of Map and Ordered must not mention any generic type that has methods.
 package table
 
 import (
@@ -42,8 +42,8 @@ type Map[K comparable, R Row[K]] interface {
 	Put(r R)
 	// Delete removes the row under k, if there is one.
 	Delete(k K)
-	// Watch makes the map add to *n the number of rows that later scans visit. Tests use it to find commands that
-	// scan a whole table.
+	// Watch enables counting of scanned rows. Every later scan adds the number of rows that it visits to *n. Tests
+	// use the count to find commands that scan a whole table.
 	Watch(n *int)
 	// Sorted returns all rows in the order of their keys.
 	Sorted() []R
@@ -57,8 +57,8 @@ type Map[K comparable, R Row[K]] interface {
 	// function encodes or decodes a single row. If add is not nil, it is called for each decoded row. Decoding fails
 	// on a duplicate or out-of-order row, so that a table has exactly one encoding.
 	Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
-	// Image returns a function that writes the rows as they are now, in the form that Code reads. The
-	// function may be called while the map changes.
+	// Image captures the current rows and returns a function that encodes them in the format that Code decodes. That
+	// function is safe to call while the map is being modified.
 	Image(row func(*wire.Coder, *R)) func(*wire.Coder)
 
 	sortedKeys() []K
@@ -71,8 +71,9 @@ type shardedMap[K comparable, R Row[K]] struct {
 	compare func(a, b K) int
 	parts   [Shards]mapShard[K, R]
 	n       int
-	// order lists all keys, as long as they have been inserted in sorted order and none has been deleted. This is
-	// true of a freshly restored table, which can therefore be checked without sorting.
+	// order caches all keys in sorted order. It is valid only while keys have been inserted in ascending order and
+	// none has been deleted. A table just restored from a snapshot meets that condition, so checking its invariants
+	// needs no sort.
 	order   []K
 	ordered bool
 	visited *int // counts scanned rows for tests (see Map.Watch); usually nil

@@ -73,7 +73,7 @@ func TestClonesAreIndependent(t *testing.T) {
 }
 
 // Clones are read while the original is modified, so that the race detector finds any shared writes.
-func TestCloneIsReadWhileTableIsWritten(t *testing.T) {
+func TestCloneIsSafeToReadWhileOriginalIsModified(t *testing.T) {
 	tab := newTable()
 	want := map[int]int{}
 	for k := range 5000 {
@@ -159,8 +159,8 @@ func TestShardStringUsesFNV1a(t *testing.T) {
 	}
 }
 
-// Inserting keys in sorted order preserves the cached key order. A table and its clone must not overwrite each
-// other's cached keys.
+// A table caches its sorted keys as long as keys are inserted in ascending order. A table and its clone must not
+// overwrite each other's cached keys.
 func TestClonesStayIndependentAfterOrderedInserts(t *testing.T) {
 	first := newTable()
 	want := map[int]int{}

@@ -177,7 +177,7 @@ type Event struct {
 	ByNick   string
 	ToNick   string
 	Text     string
-	For      id.Duration // a duration, where zero means unlimited; room.KeepsNothing marks a posted message that is not stored
+	For      id.Duration // a duration, where zero means unlimited. In a Said event, the value room.KeepsNothing means that the message is not stored.
 }
 
 // OfOwnership reports whether the event changes the ownership of a nickname or the sessions that hold it.

@@ -40,8 +40,9 @@ func TestBeginDoesNotReuseEventSlice(t *testing.T) {
 	}
 }
 
-// The hash must cover every Event field, with two exceptions. The ID and the times follow from the event order and
-// the entry's timestamp. The Command and Began fields are copied from the session's row.
+// The hash must cover every Event field, except for fields that are derived from other hashed data. The ID and the
+// times are derived from the event order and the entry's timestamp. The Command and Began fields are copied from the
+// session's row.
 func TestEventHashCoversEveryField(t *testing.T) {
 	encode := func(e Event) []byte {
 		var enc wire.Encoder

@@ -55,8 +55,9 @@ func (x *Coder) Bool(v *bool) {
 	(*Encoder)(x).Bool(*v)
 }
 
-// Flags encodes or decodes up to eight booleans as one byte. If all but the first are false, the encoding equals that
-// of Bool, so flags can be added to a type without changing the encoding of existing values.
+// Flags encodes or decodes up to eight booleans as one byte. If every flag after the first is false, the byte is the
+// same as Bool would write for the first flag. A type can therefore add flags to a boolean field without changing the
+// encoding of existing values.
 func (x *Coder) Flags(flags ...*bool) {
 	var b byte
 	for i, f := range flags {
@@ -94,7 +95,8 @@ func Int[T ~int64](x *Coder, v *T) {
 	x.b = binary.AppendVarint(x.b, int64(*v))
 }
 
-// Fixed64 encodes or decodes an integer as eight bytes. It is intended for random values.
+// Fixed64 encodes or decodes an integer as eight bytes. It is intended for random values, whose varint encoding would
+// be longer.
 func Fixed64[T ~uint64](x *Coder, v *T) {
 	if x.reading {
 		*v = T((*Decoder)(x).Fixed64())
@@ -115,15 +117,15 @@ func String[T ~string](x *Coder, v *T, limit int) {
 		return
 	}
 	x.b = binary.AppendUvarint(x.b, uint64(len(*v)))
-	if x.Measuring() { // reading the text would cost a cache miss
+	if x.Measuring() { // count only the string's length, because reading its bytes would cost a cache miss
 		x.stream.skippedBytes += len(*v)
 		return
 	}
 	x.b = append(x.b, *v...)
 }
 
-// Added encodes or decodes an optional unsigned integer that a later version added at the end of a value. Zero is
-// omitted, so that the encoding of older values does not change.
+// Added encodes or decodes an optional trailing unsigned integer. Use it for a field that a later release appends to
+// an existing type. A zero is not written, so values without the field keep their old encoding.
 func Added[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	switch {
 	case !x.reading && *v == 0, x.reading && len(x.b) == 0:
@@ -149,8 +151,8 @@ func AddedBoth[S ~string, N ~uint16 | ~uint32 | ~uint64](x *Coder, s *S, limit i
 	}
 }
 
-// AddedPair encodes or decodes two optional trailing fields: the integer n, followed by v, which the code function
-// handles. Trailing zero values are omitted.
+// AddedPair encodes or decodes two optional trailing fields: the integer n and then the value v. The code argument
+// must encode or decode v. Trailing zero values are omitted.
 func AddedPair[N ~uint16 | ~uint32 | ~uint64, V comparable](x *Coder, n *N, v *V, code func(*Coder)) {
 	var none V
 	switch {
@@ -199,7 +201,7 @@ func List[T any](x *Coder, v *[]T, limit int, item func(*Coder, *T)) {
 	}
 	*v = nil
 	if n > 0 {
-		*v = make([]T, 0, min(n, 16)) // more is allocated as items are read
+		*v = make([]T, 0, min(n, 16)) // start small, and grow the list as items are decoded
 	}
 	for ; n > 0 && x.err == nil; n-- {
 		*v = append(*v, *new(T))

@@ -104,8 +104,8 @@ func (x *Coder) readSection(body func(*Coder)) {
 	}
 }
 
-// internString returns b as a string. Strings about as long as an identity repeat often, so they are interned. This
-// reduces the memory use of a state by a seventh.
+// internString returns b as a string. It interns strings that are about as long as an identity, because identities
+// repeat in many rows. Interning reduces the memory use of a restored state by a seventh.
 func (s *streamState) internString(b []byte) string {
 	if len(b) < minInternedLen || len(b) > maxInternedLen {
 		return string(b)

@@ -27,7 +27,7 @@ type Encoder Coder
 // NewEncoder returns an encoder that appends to b.
 func NewEncoder(b []byte) *Encoder { return &Encoder{b: b} }
 
-// Bytes returns what has been encoded. It is valid until the next call.
+// Bytes returns the encoded data. The slice is valid only until the encoder is next modified.
 func (e *Encoder) Bytes() []byte { return e.b }
 
 // Len returns how many bytes have been encoded.
@@ -54,7 +54,7 @@ func (e *Encoder) Uint(v uint64) { e.b = binary.AppendUvarint(e.b, v) }
 // Int appends a signed number.
 func (e *Encoder) Int(v int64) { e.b = binary.AppendVarint(e.b, v) }
 
-// Fixed64 appends an integer as eight bytes. It is intended for random values.
+// Fixed64 appends an integer as eight bytes. It is intended for random values, whose varint encoding would be longer.
 func (e *Encoder) Fixed64(v uint64) { e.b = binary.BigEndian.AppendUint64(e.b, v) }
 
 // String appends v with a length prefix.
@@ -202,7 +202,8 @@ func (d *Decoder) Blob(limit int) []byte {
 // String reads a length-prefixed string of at most limit bytes.
 func (d *Decoder) String(limit int) string { return string(d.Blob(limit)) }
 
-// Count reads the length of a list of at most limit items, each at least itemBytes long.
+// Count reads a list length, which may not exceed limit. itemBytes is the minimum encoded size of an item. Count
+// fails if the remaining input is too short for that many items.
 func (d *Decoder) Count(limit, itemBytes int) int {
 	n := d.Uint()
 	if n > uint64(limit) {

@@ -40,7 +40,7 @@ func TestValuesRoundTrip(t *testing.T) {
 }
 
 // Any integer that decodes successfully must re-encode to the same bytes.
-func TestNumbersAreCanonical(t *testing.T) {
+func TestEachIntegerHasOnlyOneValidEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := rapid.SliceOfN(rapid.OneOf(rapid.Byte(), rapid.SampledFrom([]byte{0, 0x7f, 0x80, 0xff})), 0, 12).Draw(t, "data")
 		d := NewDecoder(data)

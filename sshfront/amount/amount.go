@@ -23,7 +23,7 @@ import (
 
 const (
 	maxInput = 1 << 10 // in bytes; longer input is rejected without being parsed
-	maxShown = 40      // max characters of the input that an error quotes
+	maxShown = 40      // maximum number of input characters that an error message quotes
 )
 
 var (

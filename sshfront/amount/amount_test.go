@@ -127,7 +127,7 @@ func TestFormattedValuesRoundTrip(t *testing.T) {
 func TestDurationSyntaxIsBackwardCompatible(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		typed := rapid.StringMatching(`([0-9]{1,3}(d|h|m|s|ms|us)){1,4}`).Draw(t, "span")
-		// The deprecated parser is the reference.
+		// The new parser must return the same duration as the deprecated parser, setting.Parse.
 		want, _ := setting.Parse(setting.Span, typed)
 		if got, err := Span(typed); got.Microseconds() != want || err != nil {
 			t.Fatalf("%q: %v, %v, want %d us", typed, got, err, want)
@@ -135,7 +135,7 @@ func TestDurationSyntaxIsBackwardCompatible(t *testing.T) {
 	})
 }
 
-func TestArbitraryInputParsesOrGivesPrintableError(t *testing.T) {
+func TestParsersReturnValueOrPrintableErrorForAnyInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		typed := rapid.OneOf(rapid.String(), rapid.StringOf(rapid.SampledFrom([]rune("019.,_' -aAhMks半十二分天\x1b\r")))).Draw(t, "text")
 		d, spanErr := Span(typed)
@@ -150,7 +150,7 @@ func TestArbitraryInputParsesOrGivesPrintableError(t *testing.T) {
 	})
 }
 
-func TestMentionFindsDurationInText(t *testing.T) {
+func TestDurationIsFoundInsideFreeText(t *testing.T) {
 	for text, want := range map[string]string{
 		"spam 10m": "10m", "spam (10m)": "10m", "posted for 2 hours straight": "2 hours", "spam for one hour": "one hour", "spam for an hour": "an hour",
 		"spam 30M": "30M", "刷屏１０分钟": "10分钟", "spam, half an hour": "half an hour", "spam --for=1w": "1w",

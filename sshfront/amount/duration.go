@@ -19,7 +19,7 @@ const (
 	Forever time.Duration = math.MaxInt64
 
 	day               = 24 * time.Hour
-	maxFiniteDuration = Forever - 1 // returned by the Span function when the value overflows a time.Duration
+	maxFiniteDuration = Forever - 1 // the duration that the Span function returns for input too large for a time.Duration
 )
 
 var durationUnits = map[time.Duration][]string{
@@ -115,7 +115,7 @@ func Mention(text string) string {
 		if n, _, ambiguity := parseTerm(m); (n != nil || ambiguity != nil || vagueDuration.MatchString(m[0])) && !inWord {
 			return m[0]
 		}
-		s = s[at+len(m[0])-len(m[3]):] // the word matched as a unit may be the number of the next term
+		s = s[at+len(m[0])-len(m[3]):] // rescan the word that matched as a unit, because that word may be the number that starts the next term
 	}
 }
 

@@ -52,7 +52,7 @@ type botConn struct {
 	resumeAt time.Time   // when to resume the request; zero means at the next wake-up
 }
 
-// connState holds the state that requests share on a connection.
+// connState holds the state that persists from one request to the next on a bot's connection.
 type connState struct {
 	positions    readPositions
 	slash        slashCommandState
@@ -66,8 +66,8 @@ type pendingConfirmation struct {
 	askedAt time.Time
 }
 
-// confirmationTTL is how long a user has to confirm a request. It is limited because the user's client may show the
-// prompt in a window that they never read.
+// confirmationTTL is how long a user has to confirm a request by repeating it. The time is limited because the user
+// may never have seen the prompt, and a much later repetition must not count as confirmation.
 const confirmationTTL = 5 * time.Minute
 
 // consume clears the pending confirmation and returns its key, or "" if it has expired.
@@ -145,7 +145,7 @@ func (b *botConn) serve(ctx context.Context) (err error) {
 	if err != nil || first == nil {
 		return err
 	}
-	if err := b.checkAdmission(); err != nil { // check again, because the hello may have taken a minute
+	if err := b.checkAdmission(); err != nil { // check admission again, because the node may have waited a minute for the hello
 		return err
 	}
 	b.user = b.client.NewAttachment(host.Bot, b.wake.Raise, b.wake.Raise)
@@ -232,8 +232,8 @@ func (b *botConn) awaitHello(ctx context.Context) (*request, error) {
 	}
 }
 
-// chooseLoginNick returns the nickname to log in with. A program chooses its SSH login name deliberately, so its team
-// nickname is used only if the login name is unavailable.
+// chooseLoginNick returns the nickname to log in with. It prefers the SSH login name to the team nickname, because a
+// program chooses its login name deliberately. The team nickname is used only if the login name is unavailable.
 func (b *botConn) chooseLoginNick(hello *request) string {
 	requested := cmp.Or(hello.Nick, b.ch.Name)
 	available := false

@@ -210,7 +210,7 @@ func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
 			t.Fatalf("%+v, want line %d", m, i)
 		}
 	}
-	w.Events.Lose() // while the bot is connected
+	w.Events.Lose() // the feed loses events while the bot is connected
 	alice.Type("line 30\r")
 	if m := b.WaitForEvent("message"); m.Text != "line 30" {
 		t.Errorf("%+v", m)
@@ -263,7 +263,7 @@ func TestUsersCanListAndInvokeBotCommands(t *testing.T) {
 	alice.WaitForText("/remind is a command of tea, who is not connected.")
 }
 
-func TestRequestWaitsForStalledProposal(t *testing.T) {
+func TestBotRequestWaitsWhileItsProposalIsStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
@@ -287,7 +287,7 @@ func TestRequestWaitsForStalledProposal(t *testing.T) {
 func TestBotIsNotifiedOfQuorumLoss(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	b := h.LogInBot("echo", "")
-	m.SetHealth(session.Waiting, 0) // an election
+	m.SetHealth(session.Waiting, 0) // simulate a leader election
 	b.Send(`{"do":"say","id":"1","room":"#lobby","text":"through an election"}`)
 	b.WaitForEvent("done")
 	m.SetHealth(session.Waiting, 4*time.Second)

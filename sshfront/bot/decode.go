@@ -72,8 +72,8 @@ func (c *offeredCommand) fields() []field {
 	return []field{{"name", (*trimmedString)(&c.Name), aString}, {"usage", &c.Usage, aString}, {"help", &c.Help, aString}}
 }
 
-// trimmedString is a string that is decoded without surrounding spaces and line endings, which a shell variable may
-// contain.
+// trimmedString is a string from which surrounding spaces and line endings are removed during decoding. Shell scripts
+// often send such whitespace by accident.
 type trimmedString string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -206,7 +206,7 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 			values[i] = value
 			if (!empty || fields[i].expected != aTime) && json.Unmarshal(value, fields[i].dest) != nil {
 				err = cmp.Or(err, fmt.Errorf("The field %s must be %s.", fields[i].name, fields[i].expected))
-			} else if !empty { // some languages send all fields with each request
+			} else if !empty { // empty fields are not reported, because clients in some programming languages send every field with each request
 				given = append(given, fields[i])
 			}
 		}
@@ -222,8 +222,8 @@ func (r *request) recordIgnoredField(name string) {
 	}
 }
 
-// appendIgnoredFields appends the names of the ignored fields to the text of a refusal, because a misspelled field is
-// a likely cause.
+// appendIgnoredFields appends the names of the request's ignored fields to the text of a refusal. A misspelled field
+// is ignored, and is a likely cause of the refusal.
 func (r *request) appendIgnoredFields(text string) string {
 	if len(r.ignored) == 0 {
 		return text

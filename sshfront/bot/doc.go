@@ -7,9 +7,9 @@
 //
 //   - A bot receives the events of the places that it may read, in order. If it reconnects and passes the ID of the
 //     last event that it saw, it first receives the events that it missed.
-//   - Each request is answered once per connection. If the cluster does not respond, the node retries the request
-//     until it does, unless the request is a slash command. A message that the bot resends with the same ID, on any
-//     node, is not posted twice. A different message with that ID is posted.
+//   - Each request is answered once per connection. The node retries a request until the cluster responds, except
+//     that slash commands are never retried. If the bot resends a message with the same request ID, on any node, the
+//     message is not posted twice. A different message that reuses the ID is posted normally.
 //   - A bot that floods or stops reading affects only itself. Each bot has one goroutine for its input and one for
 //     everything else. The second goroutine writes nothing new while the bot is not reading.
 //

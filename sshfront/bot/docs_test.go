@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-// docCodeBlocks returns the code blocks in docs/bots.md that use the given language. It fails the test if their count
-// is unexpected, so that a new block cannot go untested.
+// docCodeBlocks returns the code blocks in docs/bots.md that use the given language. It fails the test unless the
+// number of blocks equals want, so that a new block cannot go untested.
 func docCodeBlocks(t *testing.T, language string, want int) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/bots.md")

@@ -120,8 +120,8 @@ func awaitBot(t *testing.T, w *fakecluster.Cluster, name string) {
 	})
 }
 
-// assertRepliesOnlyToHumans sends the named bot notices, a message from another bot and a message from a human. It
-// checks that the bot replies only to the human.
+// assertRepliesOnlyToHumans checks that the named bot replies to a message from a human, but not to notices or to a
+// message from another bot.
 func assertRepliesOnlyToHumans(t *testing.T, h *fronttest.Server, name, answer string) {
 	t.Helper()
 	notifier := h.LogInBot("notifier", "") // not flagged as a bot

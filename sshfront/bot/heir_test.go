@@ -58,7 +58,7 @@ func TestGuestIsNotSuggestedAsCoOperator(t *testing.T) {
 	})
 }
 
-func TestWhoisReportsRemainingNickQuotaOnlyForSelf(t *testing.T) {
+func TestWhoisShowsNickQuotaOnlyToItsOwner(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		p := s.OpenJSONClient()
 		spare := func(nick string) *int {

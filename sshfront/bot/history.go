@@ -46,7 +46,8 @@ func (j *requestJob) readMentions() (requestPlan, error) {
 	return j.listMessages(host.Selection{Mentions: true, Read: j.state.positions.get})
 }
 
-// listMessages answers with the newest or the oldest messages of a selection, within the bounds of the request.
+// listMessages responds with one page of the selected messages. The request sets the bounds, and whether the page
+// holds the newest or the oldest messages.
 func (j *requestJob) listMessages(selection host.Selection) (s requestPlan, err error) {
 	limit, from, err := j.pageBounds()
 	if err != nil {

@@ -16,12 +16,13 @@ import (
 // hashedKeyLevel is the feature level from which all nodes use the hash of a bot's message as its idempotency key.
 const hashedKeyLevel = 3
 
-// outgoingMessage is a message that a bot posts. The cluster posts it once per idempotency key.
+// outgoingMessage is a message that a bot wants to post. The cluster posts at most one message per idempotency key.
 //
-// The key is a hash of the request ID, the recipient and the text, so that reusing an ID does not lose a message.
-// Release 0.2.0 uses the request ID itself as the key, and during a rolling upgrade a bot may retry a request on a
-// node of the other release. Below hashedKeyLevel, the request ID is therefore the key as long as it is unused. At
-// every level, the request ID remains the key of a message that was already posted under it.
+// The idempotency key is normally a hash of the request ID, the recipient and the text, so that a new message with a
+// reused ID is not dropped as a duplicate. Release 0.2.0 uses the plain request ID as the key, and during a rolling
+// upgrade a bot may retry a request on a node of either release. Below hashedKeyLevel, the plain ID is therefore used
+// unless another message has used that ID. At every level, a retry uses the plain ID if the message was already
+// posted under the plain ID.
 type outgoingMessage struct {
 	who        id.Identity
 	id         string // request ID chosen by the bot; may be empty
@@ -72,8 +73,9 @@ func (m *outgoingMessage) matches(stored history.Message) bool {
 	return (stored.Text == m.text || stored.Text == m.legacyText) && stored.Emote == m.emote
 }
 
-// hasKeyConflict reports whether the event that the cluster returned for the key belongs to a different message. This
-// happens if two connections of a bot concurrently pick the same unused ID.
+// hasKeyConflict reports whether the cluster has recorded a message other than m under the idempotency key. The at
+// parameter is the event that the cluster returned. A conflict arises if two connections of a bot concurrently use
+// the same new request ID.
 func (m *outgoingMessage) hasKeyConflict(r chathistory.Reader, key string, at id.Event) bool {
 	if key != m.id {
 		return false

@@ -16,7 +16,8 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// requestJob holds a request in progress and its dependencies. Its methods resolve the fields that requests share.
+// requestJob holds a request in progress and its dependencies. Its methods resolve the fields that many request types
+// have in common, such as the room.
 type requestJob struct {
 	input
 	host  *host.Host
@@ -55,8 +56,8 @@ func (j *requestJob) actor() ops.Actor {
 	return a
 }
 
-// toRefusal converts a request's error to a refusal. If the error is a confirmation prompt, toRefusal records it so
-// that the next request can confirm it.
+// toRefusal converts a request's error to a refusal. If the error is a confirmation prompt, toRefusal records the
+// prompt, so that the next request can confirm the action.
 func (j *requestJob) toRefusal(err error) (converted refusal) {
 	if errors.As(err, &converted) {
 		return converted
@@ -126,8 +127,9 @@ func (j *requestJob) resolvePlace() (ops.Actor, error) {
 	return c, nil
 }
 
-// resolveReadablePlace returns an actor in the request's place, which the user must be allowed to read. It is for
-// requests that post no new message. An unowned nickname refers to its last owner.
+// resolveReadablePlace returns an actor whose place is the room or conversation that the request specifies. The user
+// must be allowed to read that place. The method serves requests that post no new message, so an unowned nickname may
+// refer to its last owner.
 func (j *requestJob) resolveReadablePlace() (ops.Actor, error) {
 	if c := j.actor(); j.Room == "" && j.ToOwner == "" {
 		if former, ok := c.FormerConversation("@" + strings.TrimPrefix(j.To, "@")); ok {
@@ -176,7 +178,7 @@ func (j *requestJob) resolveTargetUser(find func(ops.Actor, string) (ops.User, e
 		return c, who, badRequestf("One of the fields nick and owner is needed.")
 	case who.ID != "" && !isValidIdentity(who.ID):
 		return c, who, badRequestf("The field owner must be the owner of an event.")
-	case !allowed: // otherwise a failed nickname lookup would reveal who is in the room
+	case !allowed: // check permission first, because a failed nickname lookup would reveal who is in the room
 		return c, who, notInRoomError(c.Place)
 	case who.ID != "":
 		return c, who, nil

@@ -9,7 +9,7 @@ import (
 	"moniker/sshfront/plain"
 )
 
-// requestKind is an entry in the table of requests.
+// requestKind describes one type of request: its name, accepted fields, rate limit category and handler.
 type requestKind struct {
 	name   string
 	fields string // space-separated fields accepted in addition to "do" and "id"
@@ -17,8 +17,8 @@ type requestKind struct {
 	run    func(*requestJob) (requestPlan, error) // handler that plans the request or returns a refusal; called again if the cluster did not respond
 }
 
-// requestKinds returns all request types. A new type also needs an object in schema.json and a row in the table of
-// interfaces in the tests of package sshfront.
+// requestKinds returns all request types. When you add a type, also describe it in schema.json, and add a row to the
+// table of interfaces in the sshfront tests.
 func requestKinds() []requestKind {
 	const (
 		inPlace = "room to to_owner "
@@ -87,7 +87,7 @@ func requestNames() (names []string) {
 }
 
 // acceptsField reports whether the request type uses the field. An unknown request type accepts all fields, so that
-// its error does not blame any of them.
+// the refusal names only the unknown type and lists no ignored fields.
 func (k requestKind) acceptsField(field string) bool {
 	return k.name == "" || field == "do" || field == "id" || slices.Contains(strings.Fields(k.fields), field)
 }

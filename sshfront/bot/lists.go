@@ -12,8 +12,8 @@ import (
 	"moniker/sshfront/record"
 )
 
-// pageRows is the maximum number of rooms or users in a response. It also bounds how many are read while a lock is
-// held.
+// pageRows is the maximum number of rooms or users in a response. It also bounds how many rooms or users are read
+// while the state's lock is held.
 const pageRows = 500
 
 // placeInfo describes a room or a conversation in a response.

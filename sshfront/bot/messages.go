@@ -34,7 +34,7 @@ func (j *requestJob) messageText() (string, error) {
 	return text, nil
 }
 
-// postMessage sends a message, even if it begins with a slash.
+// postMessage posts the request's text as a message. A leading slash does not make the text a command.
 func (j *requestJob) postMessage() (requestPlan, error) {
 	text, err := j.messageText()
 	if err != nil {

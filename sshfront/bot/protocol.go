@@ -13,11 +13,11 @@ import (
 // Subsystem is the name of the SSH subsystem that speaks the protocol.
 const Subsystem = "moniker-json"
 
-// Version is the protocol version. It changes only if existing bots would break. Adding fields or events does not
-// change it.
+// Version is the protocol version. It changes only if existing bots would break. New fields or events need no new
+// version.
 const Version = 1
 
-// Request names that other files refer to. requestKinds has the full list.
+// These are the names of the request types that other files need as constants. requestKinds lists all request types.
 const (
 	doHello = "hello" // must be the first request on a connection
 	doSay   = "say"
@@ -132,7 +132,8 @@ type skippedEvent struct {
 	Incomplete bool `json:"incomplete,omitempty"` // the missing messages may be available later or on another node
 }
 
-// gap reports that the messages of a place are not retained as far back as the bot's last event.
+// gap tells a resuming bot that messages of a place may be missing, because the retained history begins after the
+// last event that the bot saw.
 type gap struct {
 	Room    string      `json:"room,omitempty"`
 	ToOwner id.Identity `json:"to_owner,omitempty"` // the other user, if the place is a conversation

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 )
 
-func TestEveryRefusalCodeMapsToSchemaError(t *testing.T) {
+func TestEveryRefusalCodeMapsToErrorListedInSchema(t *testing.T) {
 	text, err := os.ReadFile("schema.json")
 	if err != nil {
 		t.Fatal(err)

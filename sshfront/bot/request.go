@@ -66,7 +66,7 @@ func (b *botConn) advanceRequest(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		j.phase = awaitingService
-		if b.client.IsHuman && j.cost() == host.CostWrite { // a client's automatic reads must not cancel a pending confirmation
+		if b.client.IsHuman && j.cost() == host.CostWrite { // only writes consume a pending confirmation, because clients send read requests automatically
 			j.confirmationKey = b.state.confirmation.consume(now)
 		}
 	}
@@ -113,7 +113,7 @@ func (b *botConn) runRequest(ctx context.Context, j *requestJob) (err error) {
 		if err := b.reportDone(fsm.Answer{}); err != nil || !j.plan.quit || j.Do != doCommand {
 			return err
 		}
-		return exitError{codeSessionEnded, "You have left.", 0} // otherwise a client that merely forwarded the command would reconnect
+		return exitError{codeSessionEnded, "You have left.", 0} // report that the session has ended, or a client that merely forwarded /quit would reconnect
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 	j.phase = awaitingService
 	outcomeUnknown := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.DeclineReason(r.err); {
-	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman: // a bot relies on the node to wait while the cluster is busy
+	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman: // a busy cluster is reported only to humans, because bots rely on the node to retry for them
 		return b.refuse(codeUnreachable, j.plan.change.ExplainRefusal(b.client.Lang().Error(reason)), declinedRetryDelay.Milliseconds())
 	case outcomeUnknown && j.plan.noRetry:
 		return b.refuse(codeUnknown, "It is not known whether the command was done.", 0)
@@ -154,7 +154,7 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 		return nil
 	case a.Code == fsm.OK && j.plan.change.NextStep != nil:
 		return b.runNextStep(a)
-	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so the rerun asks for confirmation
+	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so run the request again to ask for confirmation
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
 	case j.maybeApplied && a.Code == j.plan.alreadyDoneCode:

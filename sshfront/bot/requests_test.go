@@ -39,7 +39,7 @@ func TestHelloDescribesTheSession(t *testing.T) {
 	})
 }
 
-func TestBotRepliesEditsReactsAndDeletes(t *testing.T) {
+func TestBotCanReplyEditReactAndDelete(t *testing.T) {
 	for name, in := range map[string]fronttest.Req{"room": {Room: "#ops"}, "name": {To: "bob"}, "owner": {ToOwner: fronttest.OwnerID("bob")}} {
 		t.Run(name, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
@@ -232,7 +232,7 @@ func TestHistoryAndSearchArePaginated(t *testing.T) {
 	})
 }
 
-func TestByteLimitedHistoryPageEndsWithNewestMessage(t *testing.T) {
+func TestHistoryPageKeepsNewestMessageWhenTruncatedBySize(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		var last id.Event
 		for range 201 {
@@ -243,7 +243,7 @@ func TestByteLimitedHistoryPageEndsWithNewestMessage(t *testing.T) {
 	})
 }
 
-func TestMentionsDefaultToUnreadOnEveryPage(t *testing.T) {
+func TestEveryPageOfMentionsOmitsReadMessagesByDefault(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Post("bob", "ops", "@alice 1")
 		s.Post("bob", "ops", "for nobody")
@@ -285,8 +285,8 @@ func TestReadRequestAdvancesReadPosition(t *testing.T) {
 	})
 }
 
-// A seat sends all its read positions with the next renewal, so it must not store positions for invented
-// conversations.
+// A bot marks a conversation that does not exist as read. The seat must not store that read position, because every
+// stored position is sent with the next lease renewal.
 func TestReadRequestStoresNoPositionForNonexistentConversation(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		e := s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "read", ToOwner: "SHA256:invented", Of: fronttest.EventID(s.EarlyEvent)})
@@ -369,12 +369,12 @@ func TestBotIsNotifiedOfItsNickChanges(t *testing.T) {
 	})
 }
 
-func TestSyncIsAnsweredAfterAllEvents(t *testing.T) {
+func TestSyncRequestIsAnsweredAfterPendingEventsAreSent(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := fronttest.NewFixture(t, fronttest.InterfaceByName("bot"))
 			since := s.Post("bob", "ops", "seen")
-			for range 40 { // many pages
+			for range 40 { // enough events to fill many pages
 				s.Post("bob", "ops", strings.Repeat("𝄞", history.MaxText/4))
 			}
 			if lost {
@@ -454,7 +454,7 @@ func TestSlashCommandCannotReadLobbyAfterLeaving(t *testing.T) {
 	})
 }
 
-func TestSlashCommandIsRateLimitedBySanitizedText(t *testing.T) {
+func TestSlashCommandIsSanitizedBeforeItsRateLimitIsChosen(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		p := s.OpenJSONClient()
 		s.LimitRate()
@@ -486,7 +486,7 @@ func TestPrivateRoomIsIndistinguishableFromNonexistentRoom(t *testing.T) {
 	})
 }
 
-func TestSparseMentionsAreAllFoundNewestFirst(t *testing.T) {
+func TestPagingFindsAllMentionsAmongManyOtherMessages(t *testing.T) {
 	long.SkipIfShort(t, "it searches 32 MB of messages")
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("bot"))
@@ -511,7 +511,7 @@ func TestArchivedMessageIsTooOldToReactTo(t *testing.T) {
 	})
 }
 
-func TestPendingKeyCodeIsRefusedAsNickOrHelpText(t *testing.T) {
+func TestBotCannotLeakKeyAddCodeInNickOrHelpText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, code := fronttest.NewFixture(t, fronttest.InterfaceByName("bot")), keycode.New()
 		s.ApplyAsUser("bob", fsm.OpenCode{Proof: code.Proof("c")})

@@ -31,8 +31,9 @@ type slashCommandState struct {
 	historyCursor *chat.Bookmark
 }
 
-// resolveCommandPlace returns an actor in the place where a slash command runs. The default is the lobby. A human
-// user could be viewing any place, so their command is refused if it needs a place and the request specifies none.
+// resolveCommandPlace returns an actor whose place is where a slash command runs. If the request specifies no place,
+// the lobby is used. For a human user, a command that needs a place is refused instead, because the user may be
+// viewing another place than the lobby.
 func (j *requestJob) resolveCommandPlace(line chat.Line) (ops.Actor, error) {
 	if j.hasPlace() {
 		c, err := j.resolveReadablePlace()

@@ -16,7 +16,7 @@ const (
 	invalidByte   = 0xff // stands in for undecodable input; this byte never occurs in valid UTF-8
 	byteOrderMark = 0xfeff
 
-	sniffLen = 256 // number of bytes after which the encoding is detected even without a line break
+	sniffLen = 256 // if this many bytes arrive without a line break, the decoder stops waiting and detects the encoding
 )
 
 // Decoder converts text to UTF-8. Windows writes text files in UTF-16, usually with a byte-order
@@ -41,7 +41,7 @@ func (c *Decoder) Decode(p []byte) []byte {
 			c.pending = all
 			return nil
 		}
-		c.detected, c.order = true, detectUTF16(all[:min(len(all), sniffLen)]) // capped so that the result does not depend on the chunk size
+		c.detected, c.order = true, detectUTF16(all[:min(len(all), sniffLen)]) // inspect at most sniffLen bytes, so that the detected encoding does not depend on the chunk size
 		if c.order == nil {
 			return all
 		}
@@ -121,9 +121,9 @@ func hasBinaryBytes(p []byte) bool {
 	return bytes.ContainsFunc(p, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\a\b\t\n\f\r\x1b", r) })
 }
 
-// detectUTF16 returns the byte order if p is the start of UTF-16 text, and nil otherwise. Without a byte-order mark,
-// p must contain binary bytes and decode to readable text as UTF-16. It must also be either mostly alphabetic or
-// unreadable as 8-bit text.
+// detectUTF16 returns the byte order if p is the start of UTF-16 text, and nil otherwise. Input without a byte-order
+// mark counts as UTF-16 if three conditions hold. First, p contains control bytes that 8-bit text does not. Second, p
+// is readable when decoded as UTF-16. Third, the decoded text is mostly alphabetic, or p is unreadable as 8-bit text.
 func detectUTF16(p []byte) (order binary.ByteOrder) {
 	bestScore, letters := 0, 0 // score and letter count of the best byte order so far
 	for _, o := range [...]binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
@@ -138,7 +138,7 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 			if u < utf8.RuneSelf {
 				ascii++
 			}
-			if u < 0x2000 || u>>8 == 0x30 { // all alphabets, and kana
+			if u < 0x2000 || u>>8 == 0x30 { // these ranges hold the alphabetic scripts and Japanese kana
 				alphabetic++
 			}
 		}

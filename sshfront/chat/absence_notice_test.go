@@ -72,7 +72,7 @@ func TestAbsenceNoticeIsRateLimited(t *testing.T) {
 	w.wantNotice("alice", "bob: seven", "")
 }
 
-func TestEditAddingMentionTriggersAbsenceNotice(t *testing.T) {
+func TestEditThatMentionsAbsentUserNotifiesSender(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob", "carol")
 	edit := func(line, want string) {
 		t.Helper()
@@ -116,7 +116,7 @@ func TestEveryMentionOfFormerMemberNotifiesSender(t *testing.T) {
 	w.wantNotice("alice", "@bob hello?", "bob is not in #dev and will not see this.")
 }
 
-func TestConversationReportsDisconnectedPartnerOnce(t *testing.T) {
+func TestSenderIsNotifiedOnceThatConversationPartnerIsOffline(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob")
 	w.runAndApply("alice", "/query bob")
 	w.wantNotice("alice", "one", "")

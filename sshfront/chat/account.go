@@ -124,7 +124,7 @@ func runRelease(c Call) Outcome {
 	return c.toOutcome(c.actor().ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
 }
 
-// completeUnusedName completes the user's own nicknames that no session is using.
+// completeUnusedName returns the tab completions among the user's own nicknames that no session is using.
 func completeUnusedName(c Call, _, word string) []string {
 	var names []string
 	c.View(func(st *fsm.State) {

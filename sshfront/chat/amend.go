@@ -75,8 +75,8 @@ func editInPrompt(c Call, n int) Outcome {
 // EditPrefix is the prefix of an Outcome.Draft that edits a message.
 const EditPrefix = "/edit "
 
-// FillsPrompt reports whether the line is /edit without text, which loads the old text into the prompt. The Tab key
-// also runs such a line.
+// FillsPrompt reports whether the line is /edit without text, which loads the message's current text into the prompt.
+// Pressing Tab on such a line runs it, just as Enter does.
 func (l Line) FillsPrompt() bool {
 	_, text := parseEditArgs(Call{Args: l.args, Target: l.Target})
 	return l.command.Name == "edit" && text == ""
@@ -135,8 +135,8 @@ func searchHitID(c Call, n int) (at id.Event) {
 	return at
 }
 
-// isAmbiguousWithSearchHit reports whether the number n could refer to a search hit that the user was just shown,
-// instead of the nth last message m.
+// isAmbiguousWithSearchHit reports whether the number n has two possible meanings: the nth last message, which is m,
+// or hit n of a search that the user was just shown.
 func isAmbiguousWithSearchHit(c Call, n int, m history.Message) bool {
 	return c.hasTerminal() && c.Warned == hitsShown && !searchHitID(c, n).IsZero() && searchHitID(c, n) != m.ID
 }
@@ -152,7 +152,7 @@ func deleteSearchHit(c Call, n int) Outcome {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
 	out := c.toOutcome(c.actor().Delete(r), nil)
-	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // otherwise the user sees the deletion event
+	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // confirm the deletion only if the user will not see the deletion event
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
 	return out

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/history"
 )
 
-func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
+func TestUserCanEditAndDeleteOwnMessages(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -54,7 +54,7 @@ func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
 	}
 }
 
-func TestReactRefusesConfusableNick(t *testing.T) {
+func TestReactCommandRefusesConfusableNick(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("carol", 1)
@@ -65,7 +65,7 @@ func TestReactRefusesConfusableNick(t *testing.T) {
 	}
 }
 
-func TestReactAddsAndRemovesReaction(t *testing.T) {
+func TestReactCommandAddsAndRemovesReaction(t *testing.T) {
 	w := newTestCluster(t, 1)
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
@@ -128,7 +128,8 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 	}
 }
 
-// A nickname refers to its current owner, so /delete must not touch messages that a previous owner posted under it.
+// A nickname refers to its current owner, so /delete must not touch messages that a previous owner posted under that
+// nickname.
 func TestDeleteByNickSkipsMessagesOfFormerOwner(t *testing.T) {
 	w := newOpsRoom(t)
 	w.post("bob", "#ops", "of the first bob")

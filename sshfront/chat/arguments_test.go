@@ -41,8 +41,8 @@ func (w *testCluster) describeOutcome(line string) string {
 	return fmt.Sprintf("%T%+[1]v %v %v %v %v %v %v %q", proposed, out.Refused, out.Shown, out.Take, out.Go, out.Focus, out.Quit, out.Answer)
 }
 
-// wantRefusalsContaining runs each line as alice and checks that it is refused with a text that contains the line's
-// map key.
+// wantRefusalsContaining takes a map from an expected text to input lines. It runs each line as alice and checks that
+// the line is refused with a reason that contains the expected text.
 func (w *testCluster) wantRefusalsContaining(causes map[string][]string) {
 	w.t.Helper()
 	for cause, lines := range causes {
@@ -54,8 +54,8 @@ func (w *testCluster) wantRefusalsContaining(causes map[string][]string) {
 	}
 }
 
-// wantSameOutcome runs each line as alice and checks that it has the same outcome as the canonical line in its map
-// key. The canonical line must be accepted.
+// wantSameOutcome takes a map from a canonical input line to its variants. It runs them all as alice, and checks that
+// the canonical line is accepted and that each variant has the same outcome.
 func (w *testCluster) wantSameOutcome(same map[string][]string) {
 	w.t.Helper()
 	for canonical, lines := range same {
@@ -70,7 +70,7 @@ func (w *testCluster) wantSameOutcome(same map[string][]string) {
 // sampleArguments are tried with every command.
 var sampleArguments = []string{"", "bob", "dave", "#dev", "@bob", "1", "off", "10m", "bell", "list", "bob 1", "bob 10m", "bob all", "dave #dev", "bell off"}
 
-func TestNoCommandIgnoresExtraArgument(t *testing.T) {
+func TestExtraArgumentIsNeverSilentlyIgnored(t *testing.T) {
 	w := newBusyRoom(t)
 	for _, cmd := range Commands() {
 		for _, args := range sampleArguments {
@@ -121,7 +121,7 @@ func TestFreeTextStaysAsTyped(t *testing.T) {
 	}
 }
 
-func TestBanAndMuteParseAndEchoDuration(t *testing.T) {
+func TestBanAndMuteCommandsReportParsedDuration(t *testing.T) {
 	w := newBusyRoom(t)
 	for args, want := range map[string]struct {
 		d            id.Duration

@@ -60,7 +60,7 @@ func runUnmute(c Call) Outcome {
 	return c.toOutcome(c.actor().Unban(ban.Mute, who))
 }
 
-// completeBanned completes the nickname of a user who is banned or muted in the current room.
+// completeBanned returns the tab completions among the nicknames that are banned or muted in the current room.
 func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 	if before != "" {
 		return nil
@@ -110,7 +110,7 @@ func listBans(c Call) Outcome {
 }
 
 // parseBanArgs parses the duration and the reason that follow the nickname in /ban and /mute. A duration of 0 means
-// permanent. If no duration is given but the reason mentions one, the arguments are refused as ambiguous.
+// permanent. If a duration appears only inside the reason, the arguments are refused as ambiguous.
 func parseBanArgs(c Call, who ops.User, args string) (d id.Duration, reason, errText string) {
 	duration, rest, errText := cutDuration(c, args)
 	if errText == "" && duration > 0 && duration != amount.Forever {
@@ -178,8 +178,9 @@ func toBoundedDuration(c Call, d time.Duration, limit id.Duration) (id.Duration,
 	return fsmtime.FromDuration(d), ""
 }
 
-// parseReason returns the reason that the user typed, or an error text. It refuses a reason that consists only of
-// members' nicknames or of another of the user's rooms, because these were probably intended as additional targets.
+// parseReason returns the reason that the user typed for a moderation command, or an error text. It refuses a reason
+// that contains nothing but members' nicknames, or nothing but the name of another of the user's rooms. The user
+// probably meant those words as further targets of the command.
 func parseReason(c Call, typed string) (reason, errText string) {
 	reason = strings.TrimPrefix(words.CollapseWhitespace(typed), "--reason ")
 	if name, errText := resolveJoinedRoom(c, foldWidth(reason)); startsWithAny(reason, "#") && errText == "" && name != c.Place {

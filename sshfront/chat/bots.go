@@ -58,8 +58,8 @@ func filterBotCommands(c Call, include func(*fsm.State, id.Identity) bool) (all 
 	return all
 }
 
-// findBotCommand looks up a bot command typed as NAME or NAME@BOT, ignoring case. It checks OfferRefusal again,
-// because the state may contain commands with disallowed names.
+// findBotCommand looks up a bot command typed as NAME or NAME@BOT, ignoring case. It rejects names that OfferRefusal
+// forbids, because the state may contain commands with such names.
 func findBotCommand(c Call, typed string) (botCommand, bool) {
 	name, nick, addressed := strings.Cut(typed, "@")
 	for _, o := range listBotCommands(c) {
@@ -70,8 +70,8 @@ func findBotCommand(c Call, typed string) (botCommand, bool) {
 	return botCommand{}, false
 }
 
-// explainUnavailableBotCommand returns an explanation if the typed command belongs to a bot that cannot post in the
-// current place for a reason other than a mute. Otherwise it returns "".
+// explainUnavailableBotCommand explains that the typed command is unavailable because its bot cannot post in the
+// current place. It returns "" if no such bot offers the command, or if the bot is muted.
 func explainUnavailableBotCommand(c Call, typed string) string {
 	name, _, _ := strings.Cut(typed, "@")
 	for _, o := range filterBotCommands(c, func(st *fsm.State, who id.Identity) bool {
@@ -89,9 +89,9 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 	return ""
 }
 
-// OfferRefusal returns the reason why bots may not offer a command with the given name, or "" if they may. Built-in
-// command names are reserved, except for those in namesSharedWithBots. A name that is one typo away from a private
-// command is also refused, because the bot could receive private text.
+// OfferRefusal returns the reason why bots may not offer a command with the given name, or "" if the name is allowed.
+// Built-in command names are reserved, except for those in namesSharedWithBots. A name that is one typo away from a
+// private command such as /msg is also refused, because that typo would send private text to the bot.
 func OfferRefusal(name string) string { return offerRefusal(name, privateCommandNames()) }
 
 func offerRefusal(name string, private []string) string {
@@ -104,8 +104,9 @@ func offerRefusal(name string, private []string) string {
 	return ""
 }
 
-// namesSharedWithBots lists the built-in command names that were still unused in release 0.2.0. Bots may continue to
-// offer them, and users invoke the bot's version as /NAME@BOT. Add the name of every new command here.
+// namesSharedWithBots lists the built-in command names that were added after release 0.2.0. Existing bots may already
+// use these names, so bots may still offer them. Users invoke a bot's version as /NAME@BOT. Add the name of every new
+// command here.
 var namesSharedWithBots = []string{
 	"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
 	"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",

@@ -150,7 +150,7 @@ func TestCommandsOfMutedAndIgnoredBotsAreUnavailable(t *testing.T) {
 	}
 }
 
-func TestBotCommandResemblingBuiltInRequiresBotSuffix(t *testing.T) {
+func TestBotCommandSimilarToBuiltInMustNameItsBot(t *testing.T) {
 	w := newBotCluster(t)
 	w.connectBot("eve", "invtie")
 	w.wantRefusal("alice", "/invtie bob #board",
@@ -202,7 +202,7 @@ func TestBotCommandRefusalExplainsWhyBotCannotPost(t *testing.T) {
 	refused("/set private")
 }
 
-func TestOpCommandReportsThatOnlyOperatorHasLeft(t *testing.T) {
+func TestOpCommandReportsThatSoleOperatorHasLeft(t *testing.T) {
 	w := newBotCluster(t)
 	w.connect("troll", 1)
 	w.mustRunAndApply("alice", "/join #chess")

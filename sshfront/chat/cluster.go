@@ -63,8 +63,8 @@ func newNodeInfo(st *fsm.State, m member.Member) nodeInfo {
 	return n
 }
 
-// countUsersByNode counts the users of each incarnation. If there are too many sessions to tell
-// users apart, it counts sessions, and exact is false.
+// countUsersByNode counts the connected users of each node incarnation. If there are too many sessions to count
+// distinct users quickly, it counts sessions instead, and exact is false.
 func countUsersByNode(st *fsm.State) (users map[id.Incarnation]int, exact bool) {
 	users = map[id.Incarnation]int{}
 	if _, sessions := st.Lease().Counts(); sessions > maxExactSessions {
@@ -87,7 +87,7 @@ func countUsersByNode(st *fsm.State) (users map[id.Incarnation]int, exact bool) 
 	return users, true
 }
 
-// nodeCells returns the name and the state of each node.
+// nodeCells returns the table cells in which /cluster shows the name and status of each node.
 func nodeCells(nodes []nodeInfo, c Call) (cells []string) {
 	widest := 0
 	for _, n := range nodes {

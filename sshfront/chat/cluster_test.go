@@ -22,7 +22,7 @@ func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 	}
 }
 
-func TestClusterUserCountIsUpperBoundWithManySessions(t *testing.T) {
+func TestClusterCommandApproximatesUserCountIfThereAreManySessions(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.call = Call{Self: "n1", Leader: "n1"}
 	w.connect("alice", 1)

@@ -126,9 +126,9 @@ type Command struct {
 	// HelpIfRegistering, if set, replaces Help while the cluster registers nicknames at login.
 	HelpIfRegistering string
 
-	// FreeText passes the arguments exactly as typed, because they end in free text. The command splits off any
-	// leading words with cutWord. Without FreeText, the arguments are split into words, quotes are removed and
-	// full-width characters are normalized.
+	// FreeText is set if the command's arguments end in free text, and must therefore be passed exactly as typed. The
+	// command splits off any leading words with cutWord. Without FreeText, the arguments are split into words, quotes
+	// are removed and full-width characters are normalized.
 	FreeText bool
 
 	// MaxWords is the maximum number of arguments for a command without FreeText. It defaults to one. A line with
@@ -149,8 +149,8 @@ type Command struct {
 	Reads func(args string) bool
 
 	// NeedsPlace reports whether the command depends on the user's current place when given args. If NeedsPlace is
-	// nil, the result is derived from the OfRoom, Here and Points fields. If it is set, the command must parse any
-	// room argument itself.
+	// nil, the result is derived from the OfRoom, Here and Points fields. A command that sets NeedsPlace must parse
+	// any room argument itself.
 	NeedsPlace func(args string) bool
 
 	OfRoom  bool // acts on the current room, which may also be given as the first argument, as in IRC
@@ -190,7 +190,7 @@ func helpTopics() []helpTopic {
 	}
 }
 
-// markRoomScoped sets OfRoom in all commands.
+// markRoomScoped marks the given commands as acting on the current room, by setting Command.OfRoom.
 func markRoomScoped(all []Command) []Command {
 	for i := range all {
 		all[i].OfRoom = true
@@ -223,7 +223,7 @@ type Line struct {
 	command    Command
 }
 
-// Parse parses a typed line. Two leading slashes escape a message that starts with one slash. A slash after leading
+// Parse parses a typed line. A line that begins with "//" is a message that begins with "/". A slash after leading
 // spaces starts a command only if a command name follows.
 func Parse(typed string) Line { return parseLine(typed, false) }
 
@@ -251,9 +251,9 @@ func Message(text string) Line {
 	return l
 }
 
-// FormOf returns the markup format for typed text. Multi-line text without a code fence is verbatim, because it is
-// usually pasted code and markup would remove characters from it. This also applies to text recalled from the input
-// history or a draft.
+// FormOf returns the markup format for text that was typed, or recalled from the input history or a draft. Multi-line
+// text without a code fence is verbatim. Such text is usually pasted code, which would lose characters if it were
+// parsed as markup.
 func FormOf(typed string) fsm.Form {
 	if strings.Contains(typed, "\n") && !strings.Contains(typed, "```") {
 		return fsm.Verbatim
@@ -289,8 +289,9 @@ func isCommandWithoutSlash(text string) bool {
 	return name != "" && Parse(text).Command
 }
 
-// parseIndented parses a line with leading spaces. rest is the line without them. The line is a message, such as code
-// or a path, unless it names a command. Multi-line input is a command only if the command is private.
+// parseIndented parses a line with leading spaces. rest is the line without those spaces. Unless the line names a
+// command, it is a message, for example indented code or a path. Multi-line input counts as a command only if the
+// command takes private text, as /msg does.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
 	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private) {
@@ -301,8 +302,8 @@ func parseIndented(typed, rest string) Line {
 }
 
 // isIntendedAsCommand reports whether pasted or multi-line text that starts with a slash should be treated as a
-// command. Multi-line text qualifies only if the command takes free text. A likely typo of /msg, /reply or /query
-// also qualifies, so that a direct message does not leak to a room.
+// command. Multi-line text is a command only if that command takes free text. A likely typo of /msg, /reply or /query
+// is also treated as a command, so that a direct message does not leak to a room.
 func isIntendedAsCommand(text string) bool {
 	name, _ := splitCommandLine(text)
 	cmd, known := findCommand(name)
@@ -332,8 +333,8 @@ func (l Line) Reads() bool { return l.command.Reads != nil && l.command.Reads(l.
 // Plain reports whether the line is a message for its author's current place.
 func (l Line) Plain() bool { return !l.Command || l.command.Here }
 
-// NeedsPlace reports whether the meaning of the line depends on the current place. This includes most unknown
-// commands, because they may belong to a bot in that place.
+// NeedsPlace reports whether the meaning of the line depends on the current place. It returns true for most unknown
+// commands, because a bot in that place may offer them.
 func (l Line) NeedsPlace() bool {
 	cmd := l.command
 	switch {
@@ -366,8 +367,8 @@ func (l Line) Address() string {
 	return ""
 }
 
-// Moves reports whether the line switches its author to another place. A mistyped command name also counts, because
-// the input that follows is still intended for the new place.
+// Moves reports whether the line switches its author to another place. It also returns true if the name of such a
+// command is mistyped, because the input that follows is still intended for the new place.
 func (l Line) Moves() bool {
 	switch {
 	case l.command.Name == "msg": // without text, /msg acts like /query
@@ -494,14 +495,14 @@ func refuseWithUsage(c Call) Outcome { return refuse(commandHelp(c, c.command)) 
 
 func answer(text string) Outcome { return Outcome{Answer: text} }
 
-// answerf answers with a text in the user's language.
+// answerf returns an Outcome whose reply is the formatted text, translated into the user's language.
 func (c Call) answerf(format string, args ...any) Outcome {
 	return answer(c.Lang.Text(format, args...))
 }
 
 func refuse(text string) Outcome { return Outcome{Answer: text, Refused: true} }
 
-// refusef refuses with a text in the user's language.
+// refusef returns a refused Outcome whose reason is the formatted text, translated into the user's language.
 func (c Call) refusef(format string, args ...any) Outcome {
 	return refuse(c.Lang.Text(format, args...))
 }

@@ -25,7 +25,7 @@ func TestNoArgCommandsRefuseArguments(t *testing.T) {
 	}
 }
 
-func TestRepliesAreMarkedStaleWithoutQuorum(t *testing.T) {
+func TestRepliesAreMarkedStaleWhenNodeHasNoQuorum(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.call = Call{Self: "n1", Trouble: "n1 has no majority for 7 s."}
@@ -82,7 +82,7 @@ func TestPastedTextIsCommandOnlyIfNameIsRecognized(t *testing.T) {
 	}
 }
 
-func TestPostingLinesAreDistinguishedFromOtherCommands(t *testing.T) {
+func TestParsedLineReportsWhetherItPostsMessage(t *testing.T) {
 	for line, want := range map[string]bool{
 		"hello": true, "//me": true, "/me": false, "/me ": false, "/ME x": true, "/msg bob x": true, "/reply x": true,
 		"/names": false, "/nick x": false, "/frobnicate x": false, "/": false,

@@ -23,9 +23,9 @@ type Candidate struct {
 	Text, After string
 }
 
-// Complete returns up to 100 completions of word, best first. The before argument is the input that precedes word.
-// The first word completes to a command or a nickname, and a word in a message to a nickname or a room. Each command
-// completes its own arguments.
+// Complete returns up to 100 tab completions of word, best first. The before argument is the input that precedes
+// word. The first word of a line completes to a command or a nickname. Later words of a message complete to a
+// nickname or a room. Each command completes its own arguments.
 func Complete(before, word string, c Call) []Candidate {
 	word = foldWidth(word)
 	if name, ok := strings.CutPrefix(word, "、"); ok && before == "" && name != "" {
@@ -102,8 +102,8 @@ func completeOwnRoom(c Call, before, word string) []string {
 	return matchingRoomNames(c, word, false)
 }
 
-// matchingRoomNames returns the user's rooms that start with word, in which the # is optional. If all is set, it
-// appends the other matching rooms that the user can see.
+// matchingRoomNames returns the user's rooms whose names start with word. The word may omit the leading #. If all is
+// set, the result also includes the other matching rooms that the user can see, at the end.
 func matchingRoomNames(c Call, word string, all bool) (found []string) {
 	prefix := "#" + strings.ToLower(strings.TrimPrefix(word, "#"))
 	c.View(func(st *fsm.State) {
@@ -128,9 +128,9 @@ func matchingRoomNames(c Call, word string, all bool) (found []string) {
 	return found
 }
 
-// matchingNicks returns the nicknames that start with word, in which the @ is optional. Recent speakers in the
-// current room come first, then its other members, then users from the caller's other places, and finally ignored
-// users. The caller's own nicknames are excluded.
+// matchingNicks returns the nicknames that start with word, ignoring a leading @. Recent speakers in the current room
+// come first, then the room's other members, then users from the caller's other places, and finally ignored users.
+// The caller's own nicknames are excluded.
 func matchingNicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
 	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: ops.MaxMembersScanned}
@@ -191,7 +191,8 @@ func (s *nickSearch) addSpeakers(st *fsm.State, place string) {
 	}
 }
 
-// addMembers adds the members of a room. If they exceed the budget, it adds those who are connected.
+// addMembers adds the matching nicknames of a room's members. If the room has more members than the search may still
+// visit, it considers only connected members.
 func (s *nickSearch) addMembers(place string) {
 	if len(s.found) >= maxCandidates {
 		return

@@ -22,209 +22,209 @@ import (
 
 // About returns the description of a room in English. See AboutIn.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func About(st *fsm.State, r room.Room) string { return AboutIn(lang.English, st, r) }
 
 // Absence describes a user's away status in English. See AbsenceIn.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Absence(st *fsm.State, who id.Identity) (text string, changes id.Duration) {
 	return AbsenceIn(lang.English, st, who)
 }
 
 // Because describes a ban's issuer, remaining duration and reason in English.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Because(b ban.Ban, now id.Time) string { return texts.BanSuffix(lang.English, b, now) }
 
 // Here lists the users who are connected to a place, in English. See HereIn.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Here(st *fsm.State, place string) []string { return HereIn(lang.English, st, place) }
 
 // Invitations returns an English notice for each of a user's pending invitations.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Invitations(st *fsm.State, who id.Identity) (all []string) {
 	return InvitationsIn(lang.English, st, who)
 }
 
 // Invited returns the English notice of an invitation to a room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Invited(by, place string) string { return texts.FormatInvitation(lang.English, by, place) }
 
 // LooksLike returns the English error text for a room name that is confusable with another.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func LooksLike(typed, other string) string {
 	return texts.ExplainLookAlikeRoom(lang.English, typed, other)
 }
 
 // Motd formats the message of the day in English.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Motd(by, text string) string { return texts.FormatMotd(lang.English, by, text) }
 
 // News returns English notices of the kicks and bans that a user missed while offline.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func News(st *fsm.State, who id.Identity) (all []string) { return NewsIn(lang.English, st, who) }
 
 // Reason formats a reason in English, as a suffix for a notice.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Reason(why string) string { return texts.ReasonSuffix(lang.English, why) }
 
 // Left returns how much longer a ban lasts, in English.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Left(b ban.Ban, now id.Time) string { return texts.BanTimeLeft(lang.English, b, now) }
 
 // ReasonIn formats a reason as a suffix for a notice. It returns "" if the reason is empty.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func ReasonIn(l lang.Lang, why string) string { return texts.ReasonSuffix(l, why) }
 
 // BecauseIn describes a ban's issuer, remaining duration and reason.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func BecauseIn(l lang.Lang, b ban.Ban, now id.Time) string { return texts.BanSuffix(l, b, now) }
 
 // MotdIn returns the message of the day as users see it.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func MotdIn(l lang.Lang, by, text string) string { return texts.FormatMotd(l, by, text) }
 
 // InvitedIn returns the notice of an invitation to a room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func InvitedIn(l lang.Lang, by, place string) string { return texts.FormatInvitation(l, by, place) }
 
 // OffDisksIn returns a notice that explains when erased text is removed from disk and where copies may remain.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func OffDisksIn(l lang.Lang, view func(func(*fsm.State))) string {
 	return texts.ErasureDeadlineNotice(l, view)
 }
 
 // LooksLikeIn returns the error text for a room that cannot be created because its name is confusable with another.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func LooksLikeIn(l lang.Lang, typed, other string) string {
 	return texts.ExplainLookAlikeRoom(l, typed, other)
 }
 
 // UnlikeIn returns a parenthesized hint with a letter that distinguishes two confusable names.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func UnlikeIn(l lang.Lang, typed, other string) string { return texts.LookAlikeHint(l, typed, other) }
 
 // Connected reports whether a user is online.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Connected(st *fsm.State, who id.Identity) bool { return online.Connected(st, who) }
 
 // InUse reports whether the owner of a nickname is connected under that nickname.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func InUse(st *fsm.State, n lease.Name) bool { return online.InUse(st, n) }
 
 // Name parses and validates a new nickname that a user wants to claim.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Name(typed string) (lease.Nick, error) { return ops.ParseNewNick(typed) }
 
 // NameFor parses a nickname that a user wants to claim and may already own.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 	return ops.ParseNickToClaim(st, who, typed)
 }
 
 // HasOther reports whether n, or a nickname confusable with it, belongs to a user other than the given one.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func HasOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
 	return ops.IsOwnedByOther(st, who, n)
 }
 
 // Partner returns the other identity in a direct conversation. It returns false for a room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Partner(place string, who id.Identity) (id.Identity, bool) { return ops.Partner(place, who) }
 
 // With returns the current nickname of the other user in a direct conversation.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func With(st *fsm.State, place string, who id.Identity) string {
 	return ops.PartnerNick(st, place, who)
 }
 
 // Inside reports whether a user may see a room's members and bans.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Inside(st *fsm.State, room string, who id.Identity) bool {
 	return ops.IsMemberOrOperator(st, room, who)
 }
 
 // ConnectedTo returns the nicknames of a room's connected members, sorted by key.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func ConnectedTo(c Call, place string) (all []online.Name) { return c.actor().ConnectedMembers(place) }
 
 // Bans returns the bans and mutes that apply in the user's current room, and the cluster time.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) { return c.actor().Bans() }
 
 // JoinRoom returns the command to join a room. The name must have been normalized by Room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func JoinRoom(name string) fsm.Join { return ops.JoinCommand(name) }
 
 // JoinOrMake returns the command to join a room, creating the room if it does not exist.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
 	return ops.JoinOrCreateCommand(view, name)
 }
 
 // OneLine collapses line breaks and runs of spaces in text to single spaces.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func OneLine(text string) string { return words.CollapseWhitespace(text) }
 
 // Present reports whether text is the nickname of a member of a room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Present(st *fsm.State, place, text string) bool { return mention.IsMemberNick(st, place, text) }
 
 // Zone returns the name of the time zone that a user typed.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Zone(typed string) (name string, ok bool) { return zone.Parse(typed) }
 
 // Location returns the time.Location for a zone name returned by Zone.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Location(name string) (*time.Location, error) { return zone.Location(name) }
 
 // IsOffset reports whether a zone is an offset from UTC such as UTC+8.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func IsOffset(name string) bool { return zone.IsOffset(name) }
 
 // FormerConversation returns the conversation with the last owner of @NAME, if that nickname is currently unowned.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func FormerConversation(c Call, typed string) (place string, is bool) {
 	return c.actor().FormerConversation(typed)
 }
 
 // Owner looks up a typed nickname and returns its lease status. It fails if the nickname has no owner.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Owner(view func(func(*fsm.State)), typed string) (lease.Status, error) {
 	return OwnerFor(Call{View: view}, typed)
 }
@@ -232,12 +232,12 @@ func Owner(view func(func(*fsm.State)), typed string) (lease.Status, error) {
 // OwnerFor looks up a typed nickname on behalf of the calling user and returns its lease status. It fails if the
 // nickname has no owner.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func OwnerFor(c Call, typed string) (lease.Status, error) { return c.actor().ResolveOwner(typed) }
 
 // Person resolves a nickname that a room operator typed. It returns the user, or an error text.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Person(c Call, typed string) (who id.Identity, display, why string) {
 	u, err := c.actor().ResolveMember(typed)
 	return u.ID, u.Name, reasonOf(c, err)
@@ -245,7 +245,7 @@ func Person(c Call, typed string) (who id.Identity, display, why string) {
 
 // Banned looks up a nickname among the bans or the mutes of the user's current room.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
 	who, found := c.actor().ResolveBannedUser(kind, typed)
 	return who.ID, found
@@ -254,7 +254,7 @@ func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
 // Reaction parses a reaction, which is an emoji, its short code or a word. It returns an error text if the input is
 // invalid.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Reaction(c Call, typed string) (text, why string) {
 	text, err := ops.ParseReaction(typed)
 	return text, reasonOf(c, err)
@@ -262,17 +262,17 @@ func Reaction(c Call, typed string) (text, why string) {
 
 // CodeRefusal returns an error text if text contains a "/key add" code that is still valid. Otherwise it returns "".
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func CodeRefusal(c Call, text string) string { return reasonOf(c, c.actor().CheckNoKeyCodeLeak(text)) }
 
 // Delete deletes a message of any age.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func Delete(c Call, m Said) Outcome { return c.toOutcome(c.actor().Delete(m), nil) }
 
 // LobbyIsOpen returns the refusal for an attempt to remove a user from the lobby.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: This function exists only for programs that were written against earlier releases.
 func LobbyIsOpen(c Call) Outcome { return c.errorOutcome(ops.LobbyRemovalError()) }
 
 func reasonOf(c Call, err error) string {

@@ -6,8 +6,8 @@
 //
 // # Adding a command
 //
-// Add an entry to the table of its topic. /help, completion and the hints for mistyped names read
-// the tables. .github/CONTRIBUTING.md has the other steps.
+// To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for
+// mistyped commands are generated from these tables. .github/CONTRIBUTING.md describes the other steps.
 //
 //	messageCommands     messages.go     posting, editing and reacting
 //	roomCommands        rooms.go        joining, leaving and describing rooms
@@ -16,6 +16,6 @@
 //	infoCommands        find.go         history, cluster status, help; /search is in search.go
 //	moderationCommands  moderation.go   commands for room operators
 //
-// See Command for the fields of an entry. TestStory writes each command's help to testdata/story.golden. Run it with
-// -update and review the diff.
+// See Command for the fields of a table entry. TestStory writes each command's help to testdata/story.golden. Run
+// that test with -update and review the diff.
 package chat

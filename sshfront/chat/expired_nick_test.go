@@ -26,7 +26,7 @@ func newDevRoom(t *testing.T, names ...string) *testCluster {
 	return w
 }
 
-func TestExpiredNickRefusalReportsWhenOwnerLeft(t *testing.T) {
+func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	w := newDevRoom(t, "alice", "dave")
 	w.sendDirectMessage("dave", "alice", "bye")
 	w.disconnectAndExpireNick("dave")
@@ -63,7 +63,7 @@ func TestConversationStaysReadableAfterPartnerNickExpires(t *testing.T) {
 	}
 }
 
-func TestExpiredNickRefusalDoesNotSuggestReadOnlyRoom(t *testing.T) {
+func TestErrorForExpiredNickDoesNotSuggestReadOnlyRoom(t *testing.T) {
 	w := newDevRoom(t, "dave", "alice")
 	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.mustApplyAsUser("dave", fsm.SetReadOnly{Room: "#dev", On: true}.By)
@@ -85,7 +85,7 @@ func TestFormerNickOwnerIsHiddenFromUnrelatedUser(t *testing.T) {
 	}
 }
 
-func TestExpiredNickRefusalHidesOwnersNewNick(t *testing.T) {
+func TestErrorForExpiredNickDoesNotRevealNewNick(t *testing.T) {
 	w := newDevRoom(t, "alice", "dave")
 	w.setSetting(setting.LeaseGrace, 0)
 	w.rename("dave", "david")

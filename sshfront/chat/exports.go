@@ -13,7 +13,8 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// The admin commands and the bridges cannot import package ops, so they call it through these functions.
+// The functions in this file wrap package ops for the admin commands and the bridges, which cannot import that
+// internal package.
 
 // Room parses a room name, with or without the leading #, and returns its canonical form.
 func Room(typed string) (string, error) { return ops.ParseRoom(typed) }
@@ -30,8 +31,8 @@ func ToldApart(st *fsm.State, who id.Identity, name string) string {
 	return ops.DisambiguateNick(st, who, name)
 }
 
-// EmptiedBy returns the rooms whose messages would all be erased if the user left. These rooms have a retention
-// period and would close.
+// EmptiedBy returns the rooms whose messages would all be erased if the user left. These are the rooms that have a
+// retention period and would close because the user is their last member.
 func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) {
 	return ops.RoomsErasedOnLeave(st, who)
 }
@@ -42,8 +43,9 @@ func OpenCode(c Call, text string) (keycode.Code, bool) { return c.actor().FindP
 // Unlike returns a parenthesized English hint with a letter that distinguishes two confusable names.
 func Unlike(typed, other string) string { return texts.LookAlikeHint(lang.English, typed, other) }
 
-// Owners returns the status of the owned nickname that equals n or is confusable with it, and the last entry in the
-// ownership log of n. Each result is zero if it does not exist.
+// Owners looks up the current and the last recorded owner of nickname n. The first result is the status of n, or of
+// an owned look-alike. The second is the last entry in the ownership log of n. Each result is zero if it does not
+// exist.
 func Owners(st *fsm.State, n lease.Nick) (owned lease.Status, last ownerlog.Entry) {
 	owned, _ = lookup.Owner(st, n)
 	last, _ = lookup.LastOwner(st, n.Key)

@@ -20,7 +20,7 @@ const (
 
 	maxBotCommandsListed = 50 // maximum number of bot commands in /help
 	maxEdits             = 2  // maximum edit distance between a mistyped name and a suggestion
-	minLenForTwoEdits    = 6  // minimum name length in bytes for two edits, which would turn a shorter name into a different word
+	minLenForTwoEdits    = 6  // minimum name length in bytes at which two edits are allowed; two edits would turn a shorter name into a different word
 	maxLenForSuggestion  = 32 // names longer than this many bytes get no suggestion
 )
 
@@ -155,8 +155,8 @@ func unknownCommandText(c Call, name string) string {
 	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), suggestion)
 }
 
-// ircCommandHint is the advice shown for an IRC command that has no direct equivalent. Unlike a synonym, its name is
-// not reserved, so a bot may offer it.
+// ircCommandHint is the advice shown for an IRC command that has no direct equivalent. The IRC command's name is not
+// reserved, so a bot may offer a command with that name.
 type ircCommandHint struct {
 	names   []string
 	instead *lang.Phrase

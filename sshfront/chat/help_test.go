@@ -82,7 +82,7 @@ func TestHelpWrapsOnNarrowTerminal(t *testing.T) {
 	}
 }
 
-func TestUnknownCommandSuggestsNearest(t *testing.T) {
+func TestUnknownCommandErrorSuggestsMostSimilarCommand(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
@@ -105,7 +105,7 @@ func TestUnrelatedWordGetsNoCommandSuggestion(t *testing.T) {
 	}
 }
 
-func TestUnknownCommandSuggestsSynonym(t *testing.T) {
+func TestIntendedCommandIsSuggestedForTypoOrSynonym(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for typed, want := range map[string]string{

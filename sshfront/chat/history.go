@@ -38,7 +38,7 @@ type Bookmark struct {
 	shown []id.Event // messages on the first page of /mentions, which may be older than the cursor's position
 }
 
-// firstPageNotice returns a notice for a user who asked for "more" but gets the first page because there is nothing
+// firstPageNotice returns a notice that the first page is shown, if the user typed "more" without an earlier listing
 // to continue. Otherwise it returns nil.
 func firstPageNotice(c Call, first bool) *lang.Phrase {
 	if !first || !slices.ContainsFunc(c.words, func(w string) bool { return strings.EqualFold(w, moreWord) }) {
@@ -180,9 +180,9 @@ func showHistory(c Call) Outcome {
 // hasPeriod reports whether the listing is restricted to a time period, in which case it is paged oldest first.
 func (b *Bookmark) hasPeriod() bool { return b.period != search.Period{} }
 
-// filterMissing reduces missing to the parts that a page should report. It drops gaps from before the room was
-// created and gaps in a conversation that has not started. Lost messages are reported on every page, and everything
-// else only on the oldest page.
+// filterMissing returns the gaps that a page of /history should report. It omits gaps from before the room was
+// created and gaps in a conversation that has not started. Gaps from data loss are reported on every page. Other
+// missing messages are reported only on the oldest page.
 func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool) chathistory.Missing {
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)

@@ -28,7 +28,8 @@ func newRoomWithArchivedHistory(t *testing.T) *testCluster {
 	return w
 }
 
-// wantPage runs a line as alice and checks the first and last message shown, and the prefix of the reply.
+// wantPage runs a line as alice. It checks the first and the last message of the page that is shown, and the
+// beginning of the reply.
 func (w *testCluster) wantPage(line, ends, answer string) {
 	w.t.Helper()
 	out, _ := w.runAndApply("alice", line)
@@ -41,7 +42,7 @@ func (w *testCluster) wantPage(line, ends, answer string) {
 	}
 }
 
-func TestHistoryPagesThroughTheArchive(t *testing.T) {
+func TestHistoryCommandPagesThroughArchive(t *testing.T) {
 	w := newRoomWithArchivedHistory(t)
 	w.wantPage("/history more", "70-119", "There is no /history to continue here, so this is the first page.\n"+olderPageHint)
 	w.wantPage("/history more 60", "10-69", olderPageHint)

@@ -15,7 +15,7 @@ type HostKey struct {
 	Print        id.Fingerprint
 }
 
-// HostKeys is what a node knows about the SSH host keys of one connection.
+// HostKeys holds the SSH host key that a connection uses, and the key that is planned to replace it.
 type HostKeys struct {
 	Shown  HostKey // key that the client accepted
 	New    HostKey // key that will replace the current key; zero if no rotation is planned
@@ -68,7 +68,8 @@ func runHostKey(c Call) Outcome {
 
 var keyMayBeKnownHint = lang.New("It does no harm if you have the key already, which the chat cannot remember.")
 
-// HostKeyNotice returns the text for a user whose client may lack the new host key, and "" for other users.
+// HostKeyNotice returns a notice about the planned host key rotation if the user's SSH client may lack the new key.
+// Otherwise it returns "".
 func HostKeyNotice(c Call) string {
 	if !c.HostKeys.Missed {
 		return ""
@@ -86,7 +87,7 @@ func HostKeyNotice(c Call) string {
 	return first + "\n" + c.HostKeys.addKeyInstructions(c.Lang) + c.Lang.Text("%s If sed fails or prints nothing, see /hostkey.", last)
 }
 
-// hostKeyRecord is what the cluster has recorded about a user's client and the new host key.
+// hostKeyRecord says whether, according to the cluster's state, a user's SSH client has learned the new host key.
 type hostKeyRecord struct {
 	recordable      bool // the cluster can keep a record for this user
 	knownOnAnyNode  bool // the client has learned the key
@@ -102,8 +103,8 @@ func (c Call) hostKeyRecord() (r hostKeyRecord) {
 }
 
 // addKeyInstructions returns instructions with a shell command that adds the new host key to known_hosts. The command
-// matches lines by the old key, because the node does not know which host names the user connects to, and these names
-// may be hashed.
+// finds the relevant lines by the old key. It cannot use host names, because the node does not know which names the
+// user connects to, and known_hosts may store them hashed.
 func (k HostKeys) addKeyInstructions(l lang.Lang) string {
 	old, next := k.Shown.Base64, k.New.Base64
 	if k.Shown.Type != k.New.Type {

@@ -90,8 +90,9 @@ func completeIgnored(c Call, before, word string) []string {
 	return filterByPrefix(names, word)
 }
 
-// WithoutDeleted collapses the tombstones of deleted messages. It retains at most one per author and one per
-// consecutive run, so that readers can see that messages are missing without tombstones filling the screen.
+// WithoutDeleted returns the messages with most tombstones of deleted messages omitted. It retains at most one
+// tombstone per author, and never two in a row. Readers can then see that messages were deleted, but tombstones do
+// not fill the screen.
 func WithoutDeleted(all []history.Message) []history.Message {
 	if !slices.ContainsFunc(all, history.Message.Deleted) {
 		return all

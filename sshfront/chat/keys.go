@@ -169,7 +169,7 @@ func removeKey(c Call, start string) Outcome {
 	}
 }
 
-// completeKey completes the arguments of /key. Matching is case-sensitive because fingerprints are.
+// completeKey completes the arguments of /key. Matching is case-sensitive, because case matters in key fingerprints.
 func completeKey(c Call, before, word string) (found []string) {
 	options := []string{"add", "list", "remove"}
 	switch strings.ToLower(before) {

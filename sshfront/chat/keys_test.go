@@ -19,7 +19,7 @@ func extractKeyCode(t *testing.T, answer string) keycode.Code {
 	return code
 }
 
-func TestKeyIsAddedByCodeAndRemoved(t *testing.T) {
+func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	w := newTestCluster(t, 2)
 	w.connect("alice", 1)
 	wantReply := func(line, want string) {
@@ -128,7 +128,7 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 	}
 }
 
-func TestKeyRemoveAcceptsKeygenOutputAndReportsRevokedCode(t *testing.T) {
+func TestKeyRemoveCommandAcceptsSSHKeygenOutput(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)

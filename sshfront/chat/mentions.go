@@ -14,7 +14,8 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// mentionsDefault is how many messages /mentions shows, unless more are unread.
+// mentionsDefault is how many messages /mentions shows by default. The command shows more if the user has more unread
+// mentions.
 const mentionsDefault = 15
 
 // Limits on the work done for one page of "/mentions more".
@@ -130,7 +131,7 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 	return found
 }
 
-// findOlderMentions returns a page other than the first and advances b to the next page.
+// findOlderMentions returns the second or a later page of /mentions, and advances cursor b to the next page.
 func findOlderMentions(r chathistory.Reader, rule *mention.Rule, places []mention.Place, b *Bookmark) (found mentionResults) {
 	q := rule.Query(places)
 	q.Forward, q.Before = false, b.next
@@ -157,7 +158,8 @@ func filterUnread(all []mention.Hit) []mention.Hit {
 	return slices.DeleteFunc(slices.Clone(all), func(h mention.Hit) bool { return !h.Unread })
 }
 
-// hitsWithinPageLimit returns the IDs of the leading hits that fit on one page. The list may contain duplicates.
+// hitsWithinPageLimit returns the IDs of as many hits from the start of the list as fit on one page. The input list
+// may contain duplicates.
 func hitsWithinPageLimit(list []mention.Hit) map[id.Event]bool {
 	fits, bytes := map[id.Event]bool{}, 0
 	for _, hit := range list {

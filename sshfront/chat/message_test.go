@@ -13,7 +13,8 @@ func TestEscapedMessageRoundTripsThroughParse(t *testing.T) {
 		text := strings.Join(rapid.SliceOfN(piece, 1, 6).Draw(t, "pieces"), "")
 		again := Parse(Message(text).Typed)
 		if rest := strings.TrimLeft(text, "/"); rest != text && isCommandWithoutSlash(rest) {
-			// Two slashes before such text may start a code comment, in which case Parse preserves both.
+			// If two slashes precede an indented or full-width command, Parse may treat the line as a code comment
+			// and preserve both slashes. The comparison therefore ignores leading slashes.
 			again.Text, text = strings.TrimLeft(again.Text, "/"), rest
 		}
 		if again.Command || again.Text != text {

@@ -129,8 +129,8 @@ func runMsg(c Call) Outcome {
 }
 
 // refuseRecipientWithHint converts a failed recipient lookup to a refusal that suggests what to type instead. The
-// self hint is shown to users who address themselves. The command function builds the suggestion for a similar
-// nickname.
+// self parameter is the hint for users who address themselves. If a similar nickname exists, the command callback
+// builds the suggested command line.
 func refuseRecipientWithHint(c Call, err error, self *lang.Phrase, command func(name string) string) Outcome {
 	r := ops.AsRefusal(err)
 	switch {
@@ -143,7 +143,7 @@ func refuseRecipientWithHint(c Call, err error, self *lang.Phrase, command func(
 }
 
 func runReply(c Call) Outcome {
-	if c.Target.Picked() && c.Args != "" { // ambiguous between the selected message and the last direct message
+	if c.Target.Picked() && c.Args != "" { // the user could mean a reply to the selected message or to the last direct message
 		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
 			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
 	}
@@ -157,7 +157,8 @@ func runReply(c Call) Outcome {
 	return c.toOutcome(c.actor().SendDirectMessage(to, ops.Message{Text: c.Args, Form: c.Form}))
 }
 
-// CutReply returns what follows "/reply " in a text. It reports false for other texts.
+// CutReply returns the text that follows a leading "/reply ". It reports false if text does not begin with that
+// command.
 func CutReply(text string) (rest string, ok bool) {
 	text = strings.TrimLeftFunc(text, words.IsSpace)
 	end := strings.IndexFunc(text, words.IsSpace)

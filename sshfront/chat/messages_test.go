@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/lease"
 )
 
-func TestMsgProposesDirectMessage(t *testing.T) {
+func TestMsgCommandProposesDirectMessage(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -22,7 +22,7 @@ func TestMsgProposesDirectMessage(t *testing.T) {
 	}
 }
 
-func TestMsgReportsOfflineRecipient(t *testing.T) {
+func TestMsgCommandReportsOfflineRecipient(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -41,7 +41,7 @@ func TestMsgReportsOfflineRecipient(t *testing.T) {
 	}
 }
 
-func TestMsgNeedsExactName(t *testing.T) {
+func TestMsgCommandRequiresExactNick(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -159,7 +159,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	}
 }
 
-func TestQueryEntersAndLeavesConversation(t *testing.T) {
+func TestQueryCommandEntersAndLeavesConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

@@ -138,8 +138,8 @@ func runKick(c Call, who ops.User, rest string) Outcome {
 	return c.toOutcome(c.actor().Kick(who, reason))
 }
 
-// NewsIn returns what to show at login about kicks and bans that happened while the user
-// was away. Reasons given by ignored users are left out.
+// NewsIn returns the login notices about kicks and bans that the user received while offline. Reasons given by
+// ignored users are omitted.
 func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	for _, n := range st.News(who) {
 		var text string

@@ -90,7 +90,7 @@ func TestKickBanAndPrivateCommandsAreRefusedInLobby(t *testing.T) {
 	w.mustRunAndApply("carol", "/slow 1m")
 }
 
-func TestModerationFindsFormerNames(t *testing.T) {
+func TestModerationCommandsFindUserByFormerNick(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustRunAndApply("alice", "/ban bob 1h")
 	w.quit("bob")
@@ -109,7 +109,7 @@ func TestModerationFindsFormerNames(t *testing.T) {
 	w.wantAnswer("alice", "/mute :(", `":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.`)
 }
 
-func TestRenamedUserIsBannedByFormerName(t *testing.T) {
+func TestRenamedUserCanBeBannedUsingFormerNick(t *testing.T) {
 	w := newOpsRoom(t)
 	w.post("bob", "#ops", "spam")
 	w.runAndApply("bob", "/part")
@@ -122,7 +122,7 @@ func TestRenamedUserIsBannedByFormerName(t *testing.T) {
 	}
 }
 
-func TestNoOpRoomChangeReportsCurrentState(t *testing.T) {
+func TestRedundantRoomChangeReportsCurrentState(t *testing.T) {
 	w := newOpsRoom(t)
 	w.wantAnswer("alice", "/topic -", "#ops has no topic.")
 	w.mustRunAndApply("alice", "/topic #ops disks")

@@ -31,7 +31,7 @@ func TestConfusableRoomNameIsRefused(t *testing.T) {
 		"#l0bby":    "#lobby",
 		"#0ps":      "#ops",
 		"#ор\u0455": "#ops", // Cyrillic
-		"#i\u0307x": "#ix",  // with two dots that look like one
+		"#i\u0307x": "#ix",  // an i with a combining dot, which looks like a plain i
 	} {
 		w.wantAnswer("bob", "/join "+typed, LooksLike(typed, other))
 		if a := w.propose(p.session.Incarnation, JoinRoom(typed).By(p.session, p.token)); a.Code != fsm.Alike || a.Refusal.Room != other {
@@ -83,15 +83,15 @@ func TestNickErrorDescribesLineBreakInWords(t *testing.T) {
 	}
 }
 
-func TestLobbySkeletonsMatchParsedName(t *testing.T) {
+func TestBuiltInLobbyHasSameSkeletonsAsParserComputes(t *testing.T) {
 	n, err := ops.ParseUser(strings.TrimPrefix(room.Lobby, "#"))
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)
 	}
 }
 
-// Owners retain nicknames that they claimed before a validation rule was added, or before two nicknames became
-// confusable.
+// A user keeps a nickname that they already own, even if a later release considers that nickname invalid or
+// confusable with another nickname.
 func TestOwnedNickIsExemptFromNewerRules(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("p\u0430ypal", 1)

@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/profile"
 )
 
-func TestNotifyAndKeywordsRefuseInvalidArguments(t *testing.T) {
+func TestInvalidNotifyArgumentsAndKeywordsAreRefused(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
@@ -30,7 +30,7 @@ func TestNotifyAndKeywordsRefuseInvalidArguments(t *testing.T) {
 	}
 }
 
-func TestNotifyAcceptsRoomAndLevelInEitherOrder(t *testing.T) {
+func TestNotifyCommandAcceptsRoomAndLevelInEitherOrder(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]profile.Notify{

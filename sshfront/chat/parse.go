@@ -83,8 +83,9 @@ func splitNameAndArgs(line string) (name, args string) {
 	return name, args
 }
 
-// cutWord splits off the first word, normalizes its width and removes its quotes. An unclosed quote stays in the word
-// so that an error message shows it. The rest is not normalized, because it may be free text.
+// cutWord splits off the first word of s, converts its full-width characters and removes its quotes. An unclosed
+// quote stays in the word, so that the user sees the quote in an error message. The rest of s is not converted,
+// because it may be free text.
 func cutWord(s string) (word, rest string) {
 	word, rest, _ = words.Cut(s)
 	return foldWidth(word), words.Trim(rest)
@@ -98,15 +99,16 @@ func splitWords(args string) (all []string) {
 	return all
 }
 
-// startsWithAny reports whether text begins with one of chars, ignoring character width. Commands check this before
-// taking an argument from free text, because a quoted first word is part of the text.
+// startsWithAny reports whether text begins with one of chars or its full-width form. Commands use it to detect an
+// argument, such as #room, before free text. They check the raw text, because a first word in quotes is not an
+// argument.
 func startsWithAny(text, chars string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
 	return strings.ContainsAny(foldWidth(string(r)), chars)
 }
 
-// CodeOf extracts the code from "/key CODE", typed by a user who has no nickname yet. The slash is optional if the
-// line contains a space, because such a line cannot be a nickname.
+// CodeOf extracts the code from "/key CODE", typed by a user who has no nickname yet. The form "key CODE" is accepted
+// too, because a line with a space cannot be mistaken for a nickname.
 func CodeOf(line string) (keycode.Code, bool) {
 	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsSpace) {
 		return "", false

@@ -69,8 +69,8 @@ func runKeep(c Call) Outcome {
 	return c.toOutcome(c.actor().SetRetention(period, c.Args))
 }
 
-// Cutoff returns the time before which a retention period erases messages, for use in a query's Until field. The
-// period must be positive or room.KeepsNothing.
+// Cutoff returns the Query.Until value that selects the messages older than a retention period. The period must be
+// positive or room.KeepsNothing.
 func Cutoff(now id.Wall, period id.Duration) id.Wall { return ops.RetentionCutoff(now, period) }
 
 // ErasedWith returns queries for the messages of other users that are also erased when a user is erased. The

@@ -142,8 +142,8 @@ func notInRoomText(c Call, name string) string {
 	return c.Lang.Text("You are not in %s. /join %s", name, name)
 }
 
-// runPart implements /part. As in IRC, a parting message may follow a room name that has its #. A first word without
-// # is never treated as a parting message, because it may be a mistyped room.
+// runPart implements /part. As in IRC, a parting message may follow the room name, but only if the name is written
+// with #. A first word without # is never treated as a parting message, because it may be a mistyped room.
 func runPart(c Call) Outcome {
 	switch errText := multipleRoomsHint(c); {
 	case errText != "":
@@ -388,8 +388,9 @@ func runInvite(c Call) Outcome {
 	return c.toOutcome(c.actor().Invite(who))
 }
 
-// Invitees splits the arguments of /invite into nicknames and rooms. Nicknames may be separated by commas. A room
-// must start with #, unless it follows a single nickname and isRoom returns true for it.
+// Invitees splits the arguments of /invite into nicknames and rooms. Nicknames may be separated by commas. A word is
+// a room if it starts with #. A word without # is a room only if it follows a single nickname and isRoom accepts the
+// word.
 func Invitees(args []string, isRoom func(word string) bool) (names, rooms []string) {
 	for _, word := range args {
 		if strings.HasPrefix(word, "#") {
@@ -425,8 +426,8 @@ func InvitationsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 // Focus is a change to a user's focus mode, which hides activity in other places.
 type Focus byte
 
-// Focus changes. The zero value means no change, although focus mode always ends when the user switches to another
-// place.
+// These are the values of Focus. The zero value leaves focus mode unchanged. Regardless of the value, focus mode ends
+// when the user switches to another place.
 const (
 	FocusOn Focus = iota + 1
 	FocusOff

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/setting"
 )
 
-func TestJoinAndPartSwitchRooms(t *testing.T) {
+func TestJoinAndPartCommandsSwitchRooms(t *testing.T) {
 	w := newOpsRoom(t)
 	session := id.Session{Incarnation: w.incs[0], Number: 1}
 	got := w.run("carol", "/join DEV")
@@ -36,7 +36,7 @@ func TestJoinAndPartSwitchRooms(t *testing.T) {
 	}
 }
 
-func TestJoinAndPartWorkAfterRemovalFromCurrentRoom(t *testing.T) {
+func TestUserRemovedFromCurrentRoomCanStillJoinAndPart(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	p := w.users["alice"]
@@ -65,7 +65,7 @@ func TestJoinAndPartWorkAfterRemovalFromCurrentRoom(t *testing.T) {
 	}
 }
 
-func TestPartReportsDeletionOfEmptyRoom(t *testing.T) {
+func TestPartCommandReportsDeletionOfEmptyRoom(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -193,7 +193,7 @@ func TestInvitationsAtLoginAreBoundedAndOmitIgnoredUsers(t *testing.T) {
 	}
 }
 
-func TestFocusRequiresJoinedRoomOrConversation(t *testing.T) {
+func TestFocusCommandRequiresJoinedRoomOrConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// contextLines is how many messages /context shows before a hit, and after it.
+// contextLines is how many messages /context shows on each side of a search hit.
 const contextLines = 5
 
 // hitsShown is the value of Outcome.Warned after a reply that shows numbered search hits.
@@ -38,9 +38,9 @@ func resolveReadablePlace(c Call, typed string) (string, error) {
 	return a.Place, nil
 }
 
-// buildSearchQueries returns up to two interpretations of a search. The first parses filters and phrases. The second
-// treats all words literally, so that a message containing the text "from:bob" is also found. The error explains why
-// the first interpretation failed. If both fail, there are no queries.
+// buildSearchQueries returns up to two queries for the text of a search. The first query interprets filters and
+// phrases. The second treats all words literally, so that a message containing the text "from:bob" is also found. The
+// error explains why the first query could not be built. The list is empty if neither query could be built.
 func buildSearchQueries(c Call, r *search.Recall) (all []search.Query, err error) {
 	places := []string{r.Place}
 	typed, everywhere := search.CutAllKeyword(r.Typed)

@@ -255,7 +255,7 @@ func TestSearchWithoutArgumentsShowsNextPage(t *testing.T) {
 	w.wantRefusal("alice", "/context 7", "Your last search has the numbers 8 to 207.")
 }
 
-func TestSearchMoreShowsTheNextPage(t *testing.T) {
+func TestSearchMoreCommandShowsNextPage(t *testing.T) {
 	w := newBusyRoom(t)
 	for n := range search.PageHits + 1 {
 		w.post("bob", "#crew", fmt.Sprint("line ", n))

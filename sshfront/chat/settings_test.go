@@ -94,7 +94,7 @@ func TestSetCommandRefusesInvalidValues(t *testing.T) {
 	}
 }
 
-func TestRendererAndProfileHaveSameValues(t *testing.T) {
+func TestRendererAndProfileAgreeOnThemesAndClockStyles(t *testing.T) {
 	clock, _ := profile.Define(profile.Clock)
 	if !slices.Equal(clock.Words, render.ClockStyles()) {
 		t.Errorf("the profile has the clocks %v, the renderer %v", clock.Words, render.ClockStyles())

@@ -25,7 +25,7 @@ func (s *transcript) printHeading(text string) {
 	s.out = append(s.out, "\n## "+text+"\n"...)
 }
 
-// enterLine runs a line of a user and records what the user then sees.
+// enterLine runs an input line as the named user and records the output that the user sees.
 func (s *transcript) enterLine(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
@@ -70,7 +70,8 @@ func (s *transcript) enterLine(name, line string) {
 	}
 }
 
-// lastMessage returns the last message of a user's place and conversations, if there is one.
+// lastMessage returns the newest message across a user's current place and direct conversations. The result is empty
+// if they have no messages.
 func (s *transcript) lastMessage(p *testUser) []history.Message {
 	r := chathistory.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
 	rows, _ := r.Open(chathistory.Query{Places: chathistory.SpansOf(p.place), Conversations: true}).Next(chathistory.Budget{Rows: 1})

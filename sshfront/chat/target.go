@@ -17,7 +17,8 @@ type Wrote = ops.Wrote
 func (l Line) Points() bool { return l.Plain() || l.command.Points }
 
 // findOwnMessage returns the user's nth last message. If n is 0, it returns the selected message, or the last message
-// if none is selected. If displayOnly is set, it skips the ambiguity check.
+// if none is selected. If displayOnly is set, it does not check whether the user may mean a message from another
+// place.
 func findOwnMessage(c Call, n int, displayOnly bool) (history.Message, error) {
 	a := c.actor()
 	if n == 0 && c.Target.Picked() {

@@ -16,8 +16,8 @@ import (
 	"moniker/test/memlog"
 )
 
-// testCluster is one replica of a cluster with the nodes n1, n2 and so on, its users, and a
-// clock that begins at 10:30 on 6 January 2026.
+// testCluster simulates a cluster with a single copy of the state machine. Its nodes are named n1, n2 and so on. Its
+// clock starts at 10:30 on 6 January 2026.
 type testCluster struct {
 	*memlog.Log
 	t     testing.TB
@@ -62,7 +62,7 @@ func (w *testCluster) addNode(role member.Role) {
 	w.restart(n)
 }
 
-// restart registers the next incarnation of a node.
+// restart simulates a restart of node n by registering a new incarnation.
 func (w *testCluster) restart(n int) {
 	prev := w.incs[n-1]
 	w.incs[n-1] = max(prev, id.Incarnation(n)<<60) + 1
@@ -97,7 +97,7 @@ func (w *testCluster) mustApply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	return a
 }
 
-// setClock sets the clock. No node renews its lease meanwhile.
+// setClock advances the cluster's clock to the given time without renewing any node's lease.
 func (w *testCluster) setClock(clock string) {
 	w.t.Helper()
 	to, err := time.Parse("2006-01-02 15:04:05.999", "2026-01-06 "+clock)
@@ -268,7 +268,7 @@ func (w *testCluster) runAndGetReply(name, line string) string {
 	return out.Answer
 }
 
-// wantAnswer checks the answer to a line that proposes nothing.
+// wantAnswer runs an input line as the named user. It checks the reply, and that the line proposes nothing.
 func (w *testCluster) wantAnswer(name, line, want string) {
 	w.t.Helper()
 	if got := w.run(name, line); got.Answer != want || got.Propose != nil {
@@ -276,7 +276,7 @@ func (w *testCluster) wantAnswer(name, line, want string) {
 	}
 }
 
-// wantRefusal checks the answer to a line that is refused.
+// wantRefusal runs an input line as the named user and checks that it is refused with the given text.
 func (w *testCluster) wantRefusal(name, line, want string) {
 	w.t.Helper()
 	if got := w.run(name, line); got.Answer != want || !got.Refused || got.Propose != nil {

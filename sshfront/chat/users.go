@@ -166,8 +166,8 @@ func Silence(st *fsm.State, sid id.Session) id.Duration {
 	return overdueRenewalAge(st, inc, renewalSlack)
 }
 
-// overdueRenewalAge returns the time since an incarnation last renewed its lease. It returns zero unless the renewal
-// is more than slack overdue. Renewals are due every third of the lease's TTL.
+// overdueRenewalAge returns the time since an incarnation last renewed its lease, if the next renewal is late by more
+// than the slack duration. Otherwise it returns zero. Renewals are due at intervals of one third of the lease's TTL.
 func overdueRenewalAge(st *fsm.State, inc lease.Incarnation, slack id.Duration) id.Duration {
 	silent := st.Time().Sub(inc.Renewed)
 	if silent <= st.Settings().Span(setting.LeaseTTL)/fsm.RenewalsPerTTL+slack {
@@ -239,7 +239,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.now, n.present = st.Time(), online.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
 	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
-		p, _ := st.People().Get(n.Owner) // skipped after an operator's reservation, which also sets this last-seen time
+		p, _ := st.People().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
 		n.leftAt = p.Wall
 	}
 	n.noAccess = online.IsLockedOut(st, n.Owner)

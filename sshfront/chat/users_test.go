@@ -86,7 +86,7 @@ func TestWhoCommandOutputIsBounded(t *testing.T) {
 }
 
 // Long lists are built in batches, because no log entry can be applied while the state is locked.
-func TestLongListsReadStateInBatches(t *testing.T) {
+func TestLongListsAreBuiltInBatchesToReleaseStateLock(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.join("alice", "#ops")
@@ -154,7 +154,7 @@ func TestWhoisShowsProfile(t *testing.T) {
 	}
 }
 
-func TestWhoisShowsLastHeardWhenRenewalIsOverdue(t *testing.T) {
+func TestWhoisShowsLastHeardTimeIfNodeRenewalIsOverdue(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LeaseTTL, int64(9*id.Second))
 	w.connect("alice", 1)
@@ -190,7 +190,7 @@ func TestWhoisShowsLeaseAndGracePeriod(t *testing.T) {
 	}
 }
 
-func TestWhoisFormatsTimesForReader(t *testing.T) {
+func TestWhoisUsesTimeFormatOfCallingUser(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")

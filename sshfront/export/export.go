@@ -33,7 +33,7 @@ const (
 	pageBytes = 64 << 10
 )
 
-// Archive is the node's archive.
+// Archive is the interface through which an export queries the node's message archive.
 type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 }
@@ -99,8 +99,9 @@ func (x Export) Person(ctx context.Context, who id.Identity) (Result, error) {
 	return x.writeUser(ctx, who, Authors)
 }
 
-// Own writes the export that users get about themselves. It omits messages that were posted with their additional
-// keys before those keys were added, because another user may have typed the code that added the keys.
+// Own writes the export that a user gets of their own data. If the user has added a key, the messages that the key
+// posted before it was added are omitted. Those messages may belong to another user, who typed the code that added
+// the key.
 func (x Export) Own(ctx context.Context, who id.Identity) (Result, error) {
 	return x.writeUser(ctx, who, func(*fsm.State, id.Identity) []id.Identity { return []id.Identity{who} })
 }

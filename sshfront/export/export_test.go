@@ -29,7 +29,7 @@ func TestUserExportContainsOnlyOwnMessages(t *testing.T) {
 	})
 }
 
-func TestSendPrintsMessageWhenRoomRetainsNothing(t *testing.T) {
+func TestSendCommandPrintsMessageEvenIfRoomHasNoHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("send"))
 		s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})

@@ -110,7 +110,8 @@ func (r *Feed) Since(e id.Event) (cursor uint64, complete bool) {
 	return r.lost + uint64(before), before > 0
 }
 
-// Watch registers a function that Wake calls to signal new events. It returns a function that unregisters it.
+// Watch registers a callback that the Wake method calls to signal new events. The returned function unregisters the
+// callback.
 func (r *Feed) Watch(wake func()) (stop func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -52,8 +52,8 @@ func (l *Listener) Dial(from netip.Addr) (*Conn, error) {
 	}
 }
 
-// Conn is one end of a connection in memory. A write never blocks, because SSH holds a mutex
-// while it writes, and a goroutine that waits for a mutex stops virtual time.
+// Conn is one end of an in-memory connection. Its writes never block. The SSH library holds a mutex while it writes,
+// so a blocked write would leave other goroutines waiting for that mutex, which stops virtual time from advancing.
 type Conn struct {
 	in, out       *stream
 	local, remote net.Addr

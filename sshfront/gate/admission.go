@@ -9,17 +9,18 @@ import (
 const (
 	// unauthenticatedPerSlot is how many unauthenticated connections are admitted per handshake slot.
 	unauthenticatedPerSlot = 128
-	// keyExchangeSlot is the number of the slot in which a connection does its key exchange. In the connection's
-	// first slot, the server sends its version.
+	// keyExchangeSlot says which of the handshake slots granted to a connection is used for the key exchange. It is
+	// the second, because the server sends its version during the first.
 	keyExchangeSlot = 2
-	// maxHandshakeSlots is the maximum number of slots that an ordinary handshake needs. After its key exchange, a
-	// connection has priority until it has used this many.
+	// maxHandshakeSlots is the maximum number of times that an ordinary handshake needs a slot. After its key
+	// exchange, a connection has priority in the queue until it has been granted maxHandshakeSlots slots.
 	maxHandshakeSlots = 12
 	// stallTimeout is how long a handshake must have made no progress before it can be evicted for a new connection.
 	// It is longer than any network round trip.
 	stallTimeout = 1500 * time.Millisecond
-	// userPromptTimeout replaces stallTimeout at the total and per-address connection limits, once the key exchange
-	// has begun. It is longer because the user may be confirming the host key or typing a passphrase.
+	// userPromptTimeout is how long a handshake that has begun its key exchange must stall before it can be evicted
+	// to satisfy the total or per-address connection limit. It is longer than stallTimeout, because the user may be
+	// confirming the host key or typing a passphrase.
 	userPromptTimeout = 15 * time.Second
 	// spareSockets is how many sockets beyond Limits.Sockets may be held by evicted connections that are still
 	// closing.
@@ -62,10 +63,10 @@ func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthen
 //     unauthenticated connections than the new connection's address. An address that exceeds its fair share therefore
 //     cannot lock out others.
 //
-// A user who is typing a passphrase is thus never evicted while there is capacity, and otherwise only in favour of
-// the same address or an address with fewer connections. At the total and per-address connection limits, which
-// established sessions count towards, a connection that has begun its key exchange is evicted only after
-// userPromptTimeout.
+// A user who is typing a passphrase is therefore never evicted while there is capacity. Without capacity, the user is
+// evicted only in favour of the same address or an address with fewer connections. The total and per-address
+// connection limits also count established sessions. At those two limits, a connection that has begun its key
+// exchange is evicted only after userPromptTimeout.
 //
 // A load balancer's connection is tracked separately until its PROXY header has been read. It does not count against
 // Limits.Connections, and is not evicted to satisfy that limit.
@@ -116,8 +117,8 @@ type Connection struct {
 
 func newAdmission() *admission { return &admission{addresses: map[addressKey]*addressState{}} }
 
-// admit admits or refuses c. If it evicts another connection to admit c, it stops counting that connection and
-// returns it for the caller to close.
+// admit admits or refuses the connection c. If another connection is evicted in favour of c, admit stops counting the
+// evicted connection and returns it for the caller to close.
 func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (refusal Refusal, evicted *Connection) {
 	source := addressKey{from, c.awaitingHeader}
 	addr := a.addresses[source]

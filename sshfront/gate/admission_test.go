@@ -168,7 +168,7 @@ func TestWaitingForSlotDoesNotCountAsStalling(t *testing.T) {
 	}
 }
 
-func TestPriorityAfterKeyExchangeIsBounded(t *testing.T) {
+func TestHandshakeHasPriorityForLimitedNumberOfSlots(t *testing.T) {
 	l := newAdmissionFixture(t, defaultLimits)
 	endless, _ := l.mustAdmit("10.0.0.1")
 	other, _ := l.mustAdmit("10.0.0.2")
@@ -275,7 +275,7 @@ func (f *admissionFixture) checkInvariants() {
 	}
 }
 
-func TestSourceGroupsByIPv4AddressOrIPv6Prefix(t *testing.T) {
+func TestClientsAreGroupedByIPv4AddressOrIPv6Prefix(t *testing.T) {
 	same := [][2]string{
 		{"192.0.2.1", "::ffff:192.0.2.1"},
 		{"2001:db8:1:2::1", "2001:db8:1:2:ffff:ffff:ffff:ffff"},
@@ -335,7 +335,7 @@ func TestFullNodeEvictsActiveHandshakesOnlyBeforeKeyExchange(t *testing.T) {
 	l.assertRefused("10.0.0.3", TooMany)
 }
 
-func TestBalancerBacklogIsExemptFromConnectionLimitAndEviction(t *testing.T) {
+func TestConnectionLimitIgnoresConnectionsAwaitingProxyHeader(t *testing.T) {
 	g := New(func() Limits { return Limits{Connections: 2, Address: 9, Handshakes: 1, PerAddress: 1, Sockets: 20} })
 	closeIt := func() { t.Error("a connection was closed") }
 	var backlog []*Connection

@@ -18,15 +18,16 @@ import (
 // this check, the SSH library would skip a version 1 header and the load balancer would be mistaken for the client.
 var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
-// maxSlotHoldTime is how long a connection may hold a slot after the scheduler has woken it. The work takes about a
-// millisecond, but a slot is normally released by the next read, and the SSH library stops reading while a write is
-// blocked.
+// maxSlotHoldTime is how long a connection may hold a handshake slot after the scheduler has woken the connection.
+// Normally the SSH library's next read releases the slot after about a millisecond. The limit is needed because the
+// library stops reading while a write is blocked, and would then never release the slot.
 const maxSlotHoldTime = 100 * time.Millisecond
 
-// Conn wraps an admitted connection for the SSH library. During the handshake, it passes input to the library only
-// while the connection holds a slot, and it reports progress to the gate. The client's version and algorithm lists
-// are exempt, because they are cheap and the first write has already waited for a slot. After SetDone, only the end
-// of the connection waits for the scheduler, so that a mass disconnect does not delay Raft.
+// Conn wraps an admitted connection for the SSH library. During the handshake, Conn reports progress to the gate, and
+// passes input to the library only while the connection holds a slot. Reading the client's version and algorithm
+// lists needs no slot, because they are cheap to process and the server's first write has already waited for a slot.
+// After SetDone, input is not delayed. Only the connection's teardown then waits for the scheduler, so that a mass
+// disconnect does not delay Raft.
 type Conn struct {
 	net.Conn
 	ctx  context.Context // the handshake's context
@@ -88,8 +89,8 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// acquireSlot waits for a slot and then for the scheduler. It returns false if the handshake ends first. The slots
-// decide which address goes next, and the scheduler decides when.
+// acquireSlot waits for a handshake slot and then for the scheduler. It returns false if the handshake ends first.
+// The slots determine the order in which addresses are served, and the scheduler determines when the work runs.
 func (c *Conn) acquireSlot() bool {
 	if !c.gate.acquireSlot(c.ctx, c.c) {
 		return false
@@ -111,7 +112,7 @@ func (c *Conn) releaseSlot() {
 // so that a burst of handshakes does not start all at once.
 func (c *Conn) Write(b []byte) (int, error) {
 	if !c.done.Load() && !c.greeted.Swap(true) {
-		c.acquireSlot() // write even without a slot, because a refusal must follow the version; the next read will fail
+		c.acquireSlot() // write the version even if no slot was granted, because the version must precede a refusal; the next read will fail
 	}
 	if !c.done.Load() {
 		c.gate.recordProgress(c.c)
@@ -127,7 +128,7 @@ func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.wasEvictedBef
 // server can still send the refusal.
 func (c *Conn) Close() error {
 	if c.Refusable() {
-		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // only once, because the server drains the socket afterwards
+		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // interrupt reading only once, because a second deadline would disturb the server while it drains the socket
 		return nil
 	}
 	return c.Conn.Close()

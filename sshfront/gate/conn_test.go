@@ -92,7 +92,7 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 	})
 }
 
-func TestVersionWritesRespectSlotLimits(t *testing.T) {
+func TestServerWaitsForSlotBeforeSendingItsVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		few := defaultLimits
 		few.Handshakes, few.PerAddress = 4, 2

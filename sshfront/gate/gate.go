@@ -53,8 +53,8 @@ func (g *Gate) AdmitBalancer(from Source, onEvict func()) (*Connection, Refusal,
 	return g.admit(l, wide, from, &Connection{onEvict: onEvict, awaitingHeader: true})
 }
 
-// admit admits or refuses c according to the limits in the applied parameter. It stores l as the gate's current
-// limits and returns it.
+// admit admits or refuses the connection c. It checks c against the second set of limits (applied). It stores the
+// first set (l) as the gate's current limits and returns that set.
 func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection, Refusal, Limits) {
 	c.granted = make(chan struct{}, 1)
 	g.mu.Lock()
@@ -70,7 +70,7 @@ func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection
 
 // acquireSlot waits until c is granted a slot. It returns false if ctx ends first.
 func (g *Gate) acquireSlot(ctx context.Context, c *Connection) bool {
-	if ctx.Err() != nil { // c may still be in the queue, and a second grant would block under the lock
+	if ctx.Err() != nil { // do not queue c again, because it may still be queued, and granting it two slots would block while the lock is held
 		return false
 	}
 	g.update(func(a *admission) { a.enqueue(c, time.Now()) })
@@ -114,8 +114,8 @@ func (g *Gate) update(f func(*admission)) {
 	g.grantLocked()
 }
 
-// grantLocked grants all free slots to queued connections. It does not block, because a connection that holds a slot
-// never waits for another.
+// grantLocked grants all free slots to queued connections. Signalling a grant never blocks, because each connection
+// has at most one grant outstanding.
 func (g *Gate) grantLocked() {
 	now := time.Now()
 	for c := g.admission.grantNextSlot(g.current, now); c != nil; c = g.admission.grantNextSlot(g.current, now) {

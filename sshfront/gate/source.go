@@ -5,8 +5,9 @@ import (
 	"net/netip"
 )
 
-// Source is the unit to which per-address limits apply: an IPv4 address (mapped or not) or an IPv6 /64. A whole /64
-// counts as one, because a client that has one of its addresses has all of them. Source is comparable.
+// Source is the unit to which per-address limits apply: an IPv4 address (plain or IPv4-mapped) or an IPv6 /64
+// network. A whole /64 counts as one source, because a client that controls one address in a /64 controls all of
+// them. Source is comparable.
 type Source struct{ netip.Prefix }
 
 // SourceOf returns the Source for a connection's remote address. All non-TCP connections, which real users never

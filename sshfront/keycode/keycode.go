@@ -17,8 +17,8 @@ import (
 	"golang.org/x/text/width"
 )
 
-// A code has 60 bits of entropy. An attacker who has the log must compute a proof for each guess, so an exhaustive
-// search costs 2^74 hashes. A code is valid for ten minutes.
+// A code has 60 bits of entropy and is valid for ten minutes. An attacker who reads the hash of a code from the Raft
+// log needs 2^14 hash iterations to test each guess, so an exhaustive search costs 2^74 hashes.
 const (
 	Symbols    = 12 // number of symbols in a code
 	groupSize  = 4  // number of symbols in each space-separated group
@@ -51,8 +51,8 @@ func (c Code) String() string {
 	return string(c[:groupSize]) + " " + string(c[groupSize:2*groupSize]) + " " + string(c[2*groupSize:])
 }
 
-// Proof returns the PBKDF2 hash that represents the code in the given cluster's log. It is deliberately slow and
-// takes several milliseconds.
+// Proof returns the PBKDF2 hash of the code, which the given cluster stores in its Raft log instead of the code
+// itself. Hashing is deliberately slow and takes several milliseconds.
 func (c Code) Proof(cluster string) (p [32]byte) {
 	b, err := pbkdf2.Key(sha256.New, string(c), []byte("moniker key code "+cluster), iterations, len(p))
 	if err != nil {
@@ -167,9 +167,9 @@ func Looks(input string) (Code, bool) {
 	return c, changes >= 3
 }
 
-// Said reports whether an outgoing chat message consists only of a code, and returns the code. Because an ordinary
-// message can also be three four-letter words, one group must mix letters and digits, or the line must be in upper
-// case.
+// Said reports whether an outgoing chat message consists only of a one-time code, and returns the code. An ordinary
+// message of three four-letter words has the same shape as a code. The message therefore counts as a code only if it
+// is in upper case or one of its words mixes letters and digits.
 func Said(line string) (Code, bool) {
 	c, ok := Looks(line)
 	if !ok {

@@ -98,7 +98,7 @@ func TestMessagesAreDistinguishedFromCodes(t *testing.T) {
 	}
 }
 
-func TestCandidateCodeCountIsLimited(t *testing.T) {
+func TestNumberOfCodesFoundInTextIsLimited(t *testing.T) {
 	text := strings.Repeat("a1b2c3d4e5f6 0123456789ab that they have ", 90) + "K7QM 2XWD 9FHT"
 	if got := In(text); len(got) == 0 || len(got) > maxCandidates || slices.Contains(got, "") {
 		t.Errorf("%q", got)

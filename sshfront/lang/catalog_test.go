@@ -64,7 +64,7 @@ func TestCatalogMatchesSourceStrings(t *testing.T) {
 		want = append(want, e)
 		delete(unused, key)
 	}
-	for key, e := range unused { // print the translation too, so that it can be reused for a reworded string
+	for key, e := range unused { // report each unused entry with its translation, which the developer can reuse if the English text was only reworded
 		t.Errorf("the program no longer says %q: %q", key, e.translation)
 	}
 	if *update {

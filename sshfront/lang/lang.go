@@ -81,7 +81,7 @@ func (l Lang) Error(err error) string { return l.Text("%s", err) }
 // used as an error or printed with package fmt.
 type Phrase struct {
 	english       string // English format string, which is the catalog key
-	englishPlural string // English plural form to show instead of the key, if any
+	englishPlural string // if set, English output uses this plural format string instead of the singular catalog key
 	args          []any
 }
 

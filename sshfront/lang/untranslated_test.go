@@ -92,7 +92,7 @@ func TestAllUserFacingStringsUseCatalog(t *testing.T) {
 		}
 	}
 	for _, s := range loadSourcePackages(t) {
-		if !strings.HasPrefix(s.dir, "sshfront") && s.dir != "cmd/moniker/chat" { // the other commands are for operators
+		if !strings.HasPrefix(s.dir, "sshfront") && s.dir != "cmd/moniker/chat" { // the other subcommands are for operators and are not translated
 			continue
 		}
 		translated := s.translatedNodes()

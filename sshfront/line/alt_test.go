@@ -40,7 +40,7 @@ func TestEscAndNextKeyInOneReadAreBothHandled(t *testing.T) {
 	}
 }
 
-func TestPasteEndsDespitePauseMarkerInEndSequence(t *testing.T) {
+func TestPasteEndsEvenIfNULByteInterruptsItsEndSequence(t *testing.T) {
 	e := New(80, 24)
 	e.Feed([]byte("\x1b[200~pasted\x1b\x00[201~"), func(Action) {})
 	if e.Pasting() || e.Draft() != "pasted" {
@@ -48,7 +48,7 @@ func TestPasteEndsDespitePauseMarkerInEndSequence(t *testing.T) {
 	}
 }
 
-func TestAltKeysInPastedOrPipedTextDoNotNavigate(t *testing.T) {
+func TestAltShortcutsAreIgnoredInPastedOrPipedText(t *testing.T) {
 	for keys, e := range map[string]*Editor{"\x1b[200~\x1ba\x1b1": New(80, 24), "\x1ba\x1b1": NewPlain()} {
 		got := ""
 		e.Feed([]byte(keys+"\x1b[201~\r\n"), func(a Action) { got += a.Text + "." })

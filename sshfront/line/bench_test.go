@@ -79,7 +79,7 @@ func TestIdleEditorUsesLittleMemory(t *testing.T) {
 }
 
 // A key press must cause only a few allocations, regardless of the draft's contents.
-func TestKeysOnFullDraftAllocateLittle(t *testing.T) {
+func TestKeyPressesAllocateLittleWhenDraftIsFull(t *testing.T) {
 	for _, fill := range []string{"a", "世", "क्", "e\u0301", "word "} {
 		e := New(80, 24)
 		e.SetDraft(strings.Repeat(fill, DefaultLimit/len(fill)))
@@ -92,7 +92,7 @@ func TestKeysOnFullDraftAllocateLittle(t *testing.T) {
 }
 
 // A word-movement key must not scan the whole draft when the draft is one long word.
-func TestWordJumpIsBounded(t *testing.T) {
+func TestMovingCursorByWordScansLimitedDistance(t *testing.T) {
 	for _, fill := range []string{"a", "世", "！"} {
 		e := New(80, 24)
 		e.SetDraft(strings.Repeat(fill, DefaultLimit/len(fill)))

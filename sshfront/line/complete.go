@@ -8,11 +8,11 @@ import (
 
 const maxCandidates = 256 // max number of completion candidates; any further candidates are ignored
 
-// completion holds the candidates that Tab cycles through, until another key accepts one. No completion is active if
-// the words slice is empty.
+// completion holds the candidates that Tab cycles through. Any other key accepts the current candidate and ends the
+// completion. The words slice is empty when no completion is active.
 type completion struct {
 	words       []string // the candidates, followed by the text that the user originally typed
-	current     int      // index of the word that is in the draft
+	current     int      // index in the words slice of the candidate that the draft currently shows
 	from        int      // byte offset of the current word in the draft
 	dir         int      // direction of the last completion: 1 for Tab, -1 for Shift-Tab
 	endsInSpace bool     // a space was appended to each candidate

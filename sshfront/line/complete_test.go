@@ -38,7 +38,7 @@ func TestTabCyclesThroughCandidates(t *testing.T) {
 	}
 }
 
-func TestSingleCandidateIsCompletedWithSuffix(t *testing.T) {
+func TestCompletionInsertsSoleCandidateAndAppendsSuffix(t *testing.T) {
 	e := New(80, 24)
 	acts := feedWithCompletions(e, []string{"alice"}, ": ", "al\t")
 	if got := e.Draft(); got != "alice: " {
@@ -184,7 +184,7 @@ func TestPageUpSearchesHistoryForDraft(t *testing.T) {
 	}
 }
 
-func TestCandidateCyclingReusesExistingSpace(t *testing.T) {
+func TestCyclingThroughCompletionsDoesNotDuplicateSpace(t *testing.T) {
 	for _, c := range []struct{ typed, after, keys, want string }{
 		{"al| what", " ", "\t", "alice| what"},
 		{"al| what", ": ", "\t\t", "albert:| what"},

@@ -22,7 +22,7 @@ const (
 	stateSS3                    // after ESC O
 	stateString                 // inside OSC, DCS, SOS, PM or APC
 	stateStringEsc              // after an ESC inside a control string
-	stateSkipByte               // one more byte belongs to the sequence, as after the ESC [ [ of the Linux console
+	stateSkipByte               // the next byte ends the sequence and is discarded, such as the byte that follows ESC [ [ on the Linux console
 )
 
 // decoder holds the state of the parser for control sequences (ECMA-48) and UTF-8. The state persists between calls,
@@ -30,11 +30,11 @@ const (
 type decoder struct {
 	state     decoderState
 	paste     bool // a bracketed paste is in progress (between ESC[200~ and ESC[201~)
-	cr        bool // the last byte was CR, so LF is not a second Enter
+	cr        bool // the last byte was CR, so an LF that follows must not count as a second Enter
 	runeN     uint8
 	rune      [utf8.UTFMax]byte
 	n         int  // number of bytes in the current sequence
-	invalid   bool // the draft's input had invalid UTF-8
+	invalid   bool // invalid UTF-8 was received while the user entered the current draft
 	doubleEsc bool // the current sequence began with ESC twice
 	osc       bool // the current string is an operating system command
 	pressed   bool // a key was pressed since the last TakePressed
@@ -94,8 +94,8 @@ func (e *Editor) TakePressed() (pressed bool) {
 // start of a sequence. It returns false inside a paste.
 func (e *Editor) PendingEsc() bool { return e.dec.state == stateEscape && !e.dec.paste }
 
-// FlushEsc handles a pending ESC as a key of its own, so that the next bytes are text. Esc
-// cancels a search.
+// FlushEsc treats a pending ESC byte as a press of the Esc key, so that the next bytes are read as text and not as a
+// control sequence. The Esc key cancels an open history search.
 func (e *Editor) FlushEsc() { e.FeedPause(func(Action) {}) }
 
 // FeedPause signals that the input has paused. A pending ESC is handled as the Esc key. Unlike FlushEsc, FeedPause
@@ -127,7 +127,7 @@ func (e *Editor) decodeByte(b byte, emit func(Action)) {
 	case stateStringEsc:
 		e.dec.state = stateGround
 		switch b {
-		case '\\': // ESC \ terminates the string; Enter or a new sequence aborts it
+		case '\\': // ESC \ completes the control string; ESC followed by any other byte aborts the string
 			e.dispatchControlString(e.dec.n, emit)
 		case '\r':
 			e.decodeGroundByte(b, emit)
@@ -174,8 +174,8 @@ func (e *Editor) decodeGroundByte(b byte, emit func(Action)) {
 	}
 }
 
-// markInvalid records that the input had invalid UTF-8. A plain editor also inserts a
-// replacement character, because its user does not see the draft.
+// markInvalid records that the input had invalid UTF-8. An editor created by NewPlain also inserts a replacement
+// character into the draft, because such an editor has no echo in which the user could notice the missing text.
 func (e *Editor) markInvalid(emit func(Action)) {
 	e.dec.invalid, e.dec.runeN = true, 0
 	if e.plain {
@@ -232,7 +232,7 @@ func (e *Editor) decodeEscapeByte(b byte, emit func(Action)) {
 			e.decodeGroundByte(b, emit)
 		case b == '$': // ISO 2022 switch to a double-byte character set
 			e.markInvalid(emit)
-		default: // character set selection, which tput emits after a colour
+		default: // skip a sequence that selects a character set, such as the ESC ( B that tput emits when it resets colours
 			d.state = stateSkipByte
 		}
 	case '\r':
@@ -320,7 +320,7 @@ func (e *Editor) decodeSS3Byte(b byte, emit func(Action)) {
 	default:
 		d.state = stateGround
 		first := 0
-		if (d.n == 1 || d.n == 3) && d.param[0] >= '0' && d.param[0] <= '9' { // the modifier, alone or after "1;"
+		if (d.n == 1 || d.n == 3) && d.param[0] >= '0' && d.param[0] <= '9' { // the parameter is a modifier digit, either alone or preceded by "1;"
 			first = int(d.param[0] - '0')
 		}
 		if !d.paste {

@@ -6,8 +6,9 @@ const (
 	newlineSymbol = "⏎" // displayed for a line break in the draft
 	tabSymbol     = "⇥" // displayed for a tab in the draft
 
-	// On terminals that truncate long rows on resize, the editor draws with auto-wrap off. If the terminal shrinks
-	// before the output arrives, the new rows are then truncated just like the existing ones.
+	// wrapOff and wrapOn disable and enable auto-wrap. The editor draws with auto-wrap off on terminals that truncate
+	// long rows when resized. If such a terminal shrinks while output is in flight, it truncates the new rows just as
+	// it truncated the existing rows.
 	wrapOff = "\x1b[?7l"
 	wrapOn  = "\x1b[?7h"
 
@@ -92,7 +93,7 @@ func (e *Editor) AppendRedraw(dst, finishedLines []byte) []byte {
 	if s.probe.needsQuery {
 		dst = s.probe.appendPositionQuery(dst)
 		if len(finishedLines) == 0 {
-			s.dirty = clean // postpone drawing until the terminal replies or something else changes
+			s.dirty = clean // postpone drawing until the terminal reports the cursor position or the contents change again
 			return dst
 		}
 	}

@@ -15,16 +15,17 @@ type dumbTerminal struct {
 // draft, because the cursor always stays there. Enter ends the line, and so does Ctrl-C after
 // printing ^C.
 //
-// If a finished line arrives while the user types, it is printed on a line of its own,
-// followed by prompt and draft again. A prompt without a draft is overwritten. Such an editor
-// shows neither status nor pending lines.
+// If a line of output arrives while the user types, the editor prints the output on a new line and then reprints the
+// prompt and the draft. If the draft is empty, the output overwrites the prompt instead. The editor shows neither the
+// status row nor unsent lines.
 func NewDumb() *Editor {
 	e := New(0, 0)
 	e.dumb = &dumbTerminal{}
 	return e
 }
 
-// finishDumbLine prints the rest of the draft, suffix and a line break. It does nothing unless the terminal is dumb.
+// finishDumbLine ends the input line on a dumb terminal. It prints the part of the draft that has not been echoed
+// yet, then suffix, then a line break. On other terminals it does nothing.
 func (e *Editor) finishDumbLine(suffix string) {
 	if e.dumb == nil {
 		return

@@ -81,7 +81,7 @@ func TestDumbTerminalStartsNewLineWhenErasingIsImpossible(t *testing.T) {
 	d.expectScreen(3, 9, "> 01234567", "8", "> abd", "#ops> abd")
 }
 
-func TestDumbTerminalSupportsCompletionAndRecall(t *testing.T) {
+func TestDumbTerminalSupportsCompletionAndInputHistory(t *testing.T) {
 	e := NewDumb()
 	e.SetPrompt("> ")
 	var got []Action

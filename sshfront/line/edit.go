@@ -9,8 +9,8 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// closingPunctuation lists the characters that follow a word without a space. Typing one replaces the space that
-// completion added.
+// closingPunctuation lists the characters that follow a word without a space. If the user types such a character
+// right after tab completion, the character replaces the space that the completion added.
 const closingPunctuation = ".,;:!?)，。、；：！？）"
 
 // insert inserts r at the cursor, unless r is not allowed there (see Sanitize) or the draft is
@@ -136,8 +136,8 @@ func (e *Editor) prevGraphemeBoundary(i int) int {
 }
 
 // backspaceOffset returns the offset within a grapheme cluster from which Backspace deletes. In scripts such as Thai,
-// Devanagari and Hangul jamo, one cluster is typed as several characters, so Backspace deletes only the last one. In
-// other scripts and in emoji, it deletes the whole cluster.
+// Devanagari and Hangul jamo, a cluster is typed as several characters, so Backspace deletes only the last character.
+// In other scripts and in emoji, Backspace deletes the whole cluster.
 func backspaceOffset(cluster []byte) int {
 	r, _ := utf8.DecodeRune(cluster)
 	if !unicode.IsLetter(r) || unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Han, unicode.Hiragana, unicode.Katakana) {

@@ -10,8 +10,8 @@
 // resize. See resizeProbe for the mechanism and for the one case that it cannot detect. An Editor is not safe for
 // concurrent use.
 //
-// Ctrl-R opens a search in the history. While it is open, the editor shows a prompt of its
-// own.
+// Ctrl-R opens a search of the input history. During the search, the editor replaces the caller's prompt with a
+// search prompt.
 //
 // The caller has two duties. First, the editor has no clock and cannot distinguish a lone Esc from the start of a
 // control sequence, so call FlushEsc after about 50 ms without input while PendingEsc reports true. Second, enable
@@ -44,7 +44,7 @@ const (
 	DefaultLimit = 16 << 10
 
 	maxWord        = 256    // maximum bytes of a word in a Complete action, and of a search query
-	maxRetainedCap = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
+	maxRetainedCap = 1 << 9 // an emptied buffer is reused only if its capacity is at most this many bytes
 )
 
 // Kind identifies the type of an Action.
@@ -61,9 +61,9 @@ const (
 	Garbled                    // the user submitted a line with invalid UTF-8, and the draft was cleared; Action.Text holds the readable part
 	Measured                   // the terminal replied to the AppendMeasure query; Editor.Wide and Editor.NotUTF8 return the results
 	Background                 // the terminal replied to AskBackground; Action.Text holds the colour, such as rgb:0000/0000/0000
-	Go                         // Alt-A or Alt-1 to Alt-9, which switch places; Action.Text is "a" or the digit; the draft is unchanged
+	Go                         // the user pressed Alt-A or Alt-1 to Alt-9 to switch to another room or conversation; Action.Text is "a" or the digit; the draft is unchanged
 	Pick                       // selects an older message (Alt-Up, Alt-P, Ctrl-O; Action.Dir is -1) or a newer one (Alt-Down, Alt-N; Action.Dir is 1)
-	Escape                     // Esc, except when it cancels a search
+	Escape                     // the user pressed Esc; this action is not emitted if the key cancelled a history search
 )
 
 // Action is an input event that the caller must handle, such as Enter or Tab.
@@ -137,8 +137,8 @@ func (e *Editor) SetLimit(n int) {
 // Draft returns the text after the prompt. A pasted line break is '\n'.
 func (e *Editor) Draft() string { return string(e.draft) }
 
-// Typed returns the draft. While a search is open, it returns the draft from before the
-// search.
+// Typed returns the draft as the user typed it. During a history search, it returns the draft from before the search
+// and not the matching history line.
 func (e *Editor) Typed() string {
 	if e.search.draft != "" {
 		return e.search.draft

@@ -15,11 +15,11 @@ func genUnboundControlSequence(t *rapid.T) string {
 		return rapid.StringOfN(rapid.RuneFrom(nil, runeRange(low, high)), minLen, maxLen, -1).Draw(t, "bytes")
 	}
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
-	case 0: // private parameters
+	case 0: // a sequence with private parameters
 		return "\x1b[" + of('<', '?', 1, 1) + of('0', '?', 0, 30) + of(' ', '/', 0, 3) + of('@', '~', 1, 1)
-	case 1: // final bytes that no key uses
+	case 1: // a sequence whose final byte belongs to no key
 		return "\x1b[" + of('0', ';', 1, 40) + rapid.SampledFrom([]string{"S", "T", "c", "h", "n", "t", "x", "y", "|", "}", "I", "P", "Q"}).Draw(t, "final")
-	case 2: // intermediate bytes
+	case 2: // a sequence with intermediate bytes
 		return "\x1b[" + of('0', ';', 0, 30) + of(' ', '#', 1, 3) + of('@', '~', 1, 1)
 	case 3:
 		return "\x1bO" + rapid.SampledFrom([]string{"P", "Q", "R", "S", "j", "p", "y", "X", "I", "2P"}).Draw(t, "final")

@@ -12,7 +12,7 @@ type history struct {
 	back  int    // position of the displayed line: 1 is the newest history line, and 0 is the unfinished draft
 	saved string // the unfinished draft, saved while the user browses the history
 
-	searching bool // the last key was Page Up, and it found a line
+	searching bool // the last key was Page Up, and its search found a matching history line
 	query     string
 }
 

@@ -93,7 +93,7 @@ func altKey(b byte) key {
 // screen and the Linux console.
 func csiKey(first, mod int, final byte) key {
 	word := modifierBits(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
-	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // xterm's Meta uses the same bit as kitty's Super
+	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // treat Super like Alt, because xterm reports Meta in the bit that kitty uses for Super
 	switch final {
 	case 'A':
 		return chooseKey(alt, keySelectOlder, keyUp)
@@ -109,7 +109,7 @@ func csiKey(first, mod int, final byte) key {
 		return keyEnd
 	case 'Z':
 		return keyBackTab
-	case '~', '$': // rxvt: $ with Shift, ^ with Ctrl, @ with both
+	case '~', '$': // rxvt replaces the final ~ with $ if Shift is held, with ^ if Ctrl is held, and with @ if both are held
 		return tildeKey(first, mod)
 	case '^', '@':
 		return tildeKey(first, 1+modCtrl)
@@ -151,7 +151,7 @@ func ss3Key(first int, final byte) key {
 		return keyWordRight
 	case 'd':
 		return keyWordLeft
-	case 'w': // PuTTY in rxvt mode
+	case 'w': // PuTTY in rxvt mode sends ESC O w for the End key
 		return keyEnd
 	case 'M':
 		return keyEnter
@@ -172,7 +172,7 @@ func (e *Editor) handleModifiedKey(code, mod int, emit func(Action)) {
 	switch {
 	case mods&(modSuper|modHyper|modMeta) != 0:
 	case code == '\r' && mods != 0:
-		e.handleControlByte('\n', emit) // a line break; does not send the draft
+		e.handleControlByte('\n', emit) // insert a line break instead of submitting the draft
 	case code == '\t' && mods == modShift:
 		e.handleKey(keyBackTab, emit)
 	case code == '\r', code == '\t' && mods == 0:
@@ -186,7 +186,7 @@ func (e *Editor) handleModifiedKey(code, mod int, emit func(Action)) {
 		e.handleCtrlKey(unicode.ToLower(rune(code)), emit)
 	case alt && !ctrl && code < del:
 		e.handleAltKey(byte(code), emit)
-	case alt || ctrl || unicode.In(rune(code), unicode.Co): // kitty sends its other keys as private use characters
+	case alt || ctrl || unicode.In(rune(code), unicode.Co): // kitty encodes special keys that produce no text as Unicode private use characters
 	case mods == modShift:
 		e.insert(unicode.ToUpper(rune(code)), emit)
 	default:
@@ -198,7 +198,7 @@ func (e *Editor) handleModifiedKey(code, mod int, emit func(Action)) {
 func (e *Editor) handleCtrlKey(r rune, emit func(Action)) {
 	switch {
 	case r == '/' || r == '-':
-		e.handleControlByte(0x1f, emit) // the byte that other terminals send for this key
+		e.handleControlByte(0x1f, emit) // traditional terminals send 0x1f for Ctrl-/ and Ctrl-minus
 	case r >= '@' && r < del:
 		e.handleControlByte(byte(r)&0x1f, emit)
 	}

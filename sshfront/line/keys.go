@@ -52,7 +52,7 @@ func (e *Editor) handleControlByte(b byte, emit func(Action)) {
 		return
 	case 0:
 		if e.plain {
-			e.markInvalid(emit) // NUL does not occur in text
+			e.markInvalid(emit) // valid text contains no NUL bytes, so treat the line as wrongly encoded
 			return
 		}
 	case 0x04:

@@ -10,7 +10,7 @@ type layout struct {
 	row, col   int  // position of the cursor
 	top        int  // first row that is shown
 	draftRows  int  // maximum number of rows that are shown
-	latest     int  // this field and the next two hold the heights of the sections above the prompt
+	latest     int  // number of rows for the newest output line; the next field is the number of rows for unsent lines
 	pending    int
 	status     int // height of the status row: 0 or 1
 	promptFrom int // promptFrom and draftFrom are the byte offsets at which the first shown row starts
@@ -23,7 +23,7 @@ type rowWriter struct {
 	width, row, col int
 	wide            bool     // the terminal draws ambiguous-width characters in two cells
 	inline          bool     // line breaks in the text do not start a new row
-	stopRow         int      // first row that is not written
+	stopRow         int      // writing stops before the row with this index
 	softWrapRow     int      // index of the row that soft-wraps into the next row; negative if there is none
 	rowEnds         []uint16 // column at which the text ends in each finished row
 }
@@ -62,7 +62,7 @@ func (p *rowWriter) write(dst, text []byte, from int) []byte {
 			if p.row+1 >= p.stopRow {
 				return dst
 			}
-			if p.row == p.softWrapRow { // use a hard break, because some terminals drop the spaces that would pad the row
+			if p.row == p.softWrapRow { // do not soft-wrap this row: that would require padding it with spaces, which some terminals drop
 				p.softWrapRow = -1
 			}
 			dst = p.endRow(dst)
@@ -194,8 +194,8 @@ func asciiPrefixLen(text []byte, limit int) int {
 	return n
 }
 
-// appendTruncated appends the part of text that fits into width cells and returns its width. Colour
-// sequences after the cut are still appended.
+// appendTruncated appends as much of text as fits into width cells, and also returns the number of cells used. It
+// appends all colour sequences, even those in the part of text that does not fit.
 func appendTruncated(dst, text []byte, width int, wide bool) ([]byte, int) {
 	used := 0
 	for i := 0; i < len(text); {

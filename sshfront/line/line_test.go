@@ -51,7 +51,7 @@ func TestBackspaceDeletesCodePointOrGraphemeDependingOnScript(t *testing.T) {
 	}
 }
 
-func TestEnterReportsWhetherLineBeginsWithPaste(t *testing.T) {
+func TestEnterActionReportsWhetherLineBeginsWithPastedText(t *testing.T) {
 	const paste = "\x1b[200~/x\x1b[201~"
 	for keys, want := range map[string]bool{
 		paste: true, paste + "typed": true, "/x" + paste: false, paste + "\x15/x": false, paste + "\x01/": false, "a\x7f" + paste: true, paste + "\r/x": false,
@@ -66,7 +66,7 @@ func TestEnterReportsWhetherLineBeginsWithPaste(t *testing.T) {
 	}
 }
 
-func TestEnterEmitsWrappedLineAndClearsIt(t *testing.T) {
+func TestEnterKeySubmitsAndErasesDraftThatSpansSeveralRows(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
 	text := strings.Repeat("界", 40)
@@ -187,7 +187,7 @@ func TestEditingKeysMoveAndDeleteByWord(t *testing.T) {
 	}
 }
 
-func TestLoneEscDropsNoText(t *testing.T) {
+func TestTextTypedAfterEscKeyIsNotLost(t *testing.T) {
 	for _, text := range []string{"bob", "Oh", "[x]", "d", "]p", "Pf"} {
 		e := New(80, 24)
 		e.Feed([]byte{esc}, func(Action) {})
@@ -217,7 +217,7 @@ func TestUnknownSequencesAreDroppedWhole(t *testing.T) {
 	}
 }
 
-func TestEnterAndCtrlCAbortIncompleteSequence(t *testing.T) {
+func TestIncompleteSequenceIsAbortedByEnterKeyOrCtrlC(t *testing.T) {
 	for _, open := range []string{"\x1b]0;x\x1b", "\x1b[", "\x1b[1;", "\x1bO", "\x1b]0;title", "\x1bP", "\xe4\xbd", "\x1b[["} {
 		e := New(80, 24)
 		var acts []Action
@@ -273,7 +273,7 @@ func TestDraftTallerThanScreenShowsItsEnd(t *testing.T) {
 	d.expectScreen(1, 2, " 1", ">")
 }
 
-func TestAppendClearRemovesLiveArea(t *testing.T) {
+func TestAppendClearMethodErasesLiveArea(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
 	d.e.SetStatus(" #ops 3")
@@ -305,7 +305,7 @@ func TestTypingAtEndSendsOnlyNewCharacters(t *testing.T) {
 	}
 }
 
-func TestHistoryKeepsUnfinishedDraft(t *testing.T) {
+func TestBrowsingHistoryPreservesUnfinishedDraft(t *testing.T) {
 	e := New(80, 24)
 	var kinds []Kind
 	step := func(in, want string) {

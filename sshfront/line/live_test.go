@@ -50,9 +50,9 @@ func TestEditorReportsIncompleteInputAfterPartialSequence(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 draws a draft's line breaks inline. An editor that takes over from such a node must not erase one row
-// per line break, because that would erase messages.
-func TestRestoredEditorErasesOnlyRowsDrawnByOlderRelease(t *testing.T) {
+// Release 0.2.0 draws a draft's line breaks as symbols, without starting new rows. An editor that takes over the
+// terminal from a 0.2.0 node must not erase an extra row per line break, because those rows hold chat messages.
+func TestEditorRestoredFromOlderReleaseDoesNotEraseExtraRows(t *testing.T) {
 	e := Follow(Live{Width: 40, Height: 10, Prompt: "> ", Draft: "a\nb\nc", Cursor: 5})
 	if got := string(e.AppendClear(nil)); got != "\r"+eraseBelow {
 		t.Errorf("it erases by %q", got)

@@ -20,8 +20,9 @@ func (e *Editor) AppendMeasure(dst []byte) []byte {
 // terminal has replied to the AppendMeasure query.
 func (e *Editor) Wide() bool { return e.screen.wide }
 
-// NotUTF8 reports whether the terminal uses a character set other than UTF-8. If so, every line with non-ASCII input
-// is reported as Garbled, because its bytes could be misread as different UTF-8 characters.
+// NotUTF8 reports whether the terminal uses a character set other than UTF-8. On such a terminal, every submitted
+// line with non-ASCII input produces a Garbled action, because decoding the line as UTF-8 could yield the wrong
+// characters.
 func (e *Editor) NotUTF8() bool { return e.notUTF8 }
 
 // handleCharWidthReply handles the terminal's reply to charWidthProbe. cells is the measured width of the probe text.

@@ -29,7 +29,7 @@ func TestProbeReplyDeterminesCharWidthAndCharset(t *testing.T) {
 }
 
 // The test inspects the raw output, because the emulator always draws ambiguous-width characters in one cell.
-func TestAmbiguousCharactersWrapEarlierWhenDoubleWidth(t *testing.T) {
+func TestRowWrapsEarlierIfTerminalDrawsAmbiguousWidthCharactersWide(t *testing.T) {
 	e := New(12, 5)
 	e.SetPrompt("> ")
 	e.AppendMeasure(nil)
@@ -44,7 +44,7 @@ func TestNonASCIIInputOnNonUTF8TerminalIsReportedAsGarbled(t *testing.T) {
 	e.AppendMeasure(nil)
 	var last Action
 	emit := func(a Action) { last = a }
-	e.Feed([]byte("\x1b[1;5R/nick \xd0\xa1\r"), emit) // 小 in GB18030, and С in UTF-8
+	e.Feed([]byte("\x1b[1;5R/nick \xd0\xa1\r"), emit) // the last two bytes of the nickname mean 小 in GB18030, but are also valid UTF-8 for the Cyrillic letter С
 	if want := (Action{Kind: Garbled, Text: "/nick "}); last != want {
 		t.Errorf("%+v, want %+v", last, want)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxPending         = 64      // maximum number of rows kept; older ones are only counted
+	maxPending         = 64      // maximum number of unsent lines stored for display; for older lines only a count is stored
 	maxPendingRowBytes = 1 << 10 // maximum bytes of one row
 	ellipsis           = "..."
 )
@@ -17,12 +17,12 @@ const (
 // pendingLines holds the lines that are not sent yet. They are shown above the status row.
 type pendingLines struct {
 	rows  [][]byte // the newest rows, oldest first
-	older int      // number of older rows that are not kept
+	older int      // number of older unsent lines that were omitted from the rows field
 }
 
-// SetPending replaces the rows above the status row. They are lines that the user entered and
-// that are not sent yet, oldest first. Each is shown on one row and ends in "..." if it is
-// wider than the terminal.
+// SetPending sets the unsent lines that are displayed above the status row, oldest first. These are lines that the
+// user has entered but that have not been sent yet. Each line takes one row and ends in "..." if the line is wider
+// than the terminal.
 //
 // The rows use at most half of the terminal's height, and never displace the draft or the status row. If they do not
 // all fit, the first row shows how many are hidden. If only one row fits, it shows the newest line. Rows are
@@ -108,8 +108,8 @@ func (p *rowWriter) appendRow(dst, text []byte) []byte {
 	return p.endRow(dst)
 }
 
-// fitCells returns how many bytes of text fit into width cells, how many cells they take, and
-// whether that is all of text.
+// fitCells finds the longest prefix of text that fits into width cells. It returns the length of the prefix in bytes
+// and in cells, and reports whether the prefix is the entire text.
 func fitCells(text []byte, width int, wide bool) (n, used int, all bool) {
 	for n < len(text) {
 		if k := asciiPrefixLen(text[n:], width-used); k > 0 {

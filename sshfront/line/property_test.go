@@ -55,7 +55,7 @@ func TestScreenMatchesModel(t *testing.T) {
 		prompt := rapid.SampledFrom([]string{"> ", "#lobby a> ", "世> "}).Draw(rt, "prompt")
 		d := newTerminal(t, w, p.h, prompt)
 		defer d.close()
-		d.e.screen.probe.truncates = true // resize_test.go covers terminals of unknown kind
+		d.e.screen.probe.truncates = true // tell the editor that the terminal truncates rows; resize_test.go tests how the editor detects that behaviour
 		status := ""
 		for i := range rapid.IntRange(1, 40).Draw(rt, "steps") {
 			switch rapid.IntRange(0, 10).Draw(rt, "what") {

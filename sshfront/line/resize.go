@@ -9,7 +9,7 @@ const cursorPositionQuery = "\x1b[6n\x1b7\x1b[9999C\x1b[6n\x1b8"
 // drawnCursor records the cursor position after the last draw, and the information needed to predict how a resize
 // changes the live area.
 type drawnCursor struct {
-	row, col       int      // counted from the top of the live area
+	row, col       int      // cursor position, measured from the top left corner of the live area
 	softWrapWidth  int      // width of the row above if it soft-wraps into the cursor's row, else 0
 	atEnd          bool     // there are only spaces at and after the cursor
 	trailingSpaces int      // number of spaces at the end of the text, on either side of the cursor
@@ -27,36 +27,39 @@ type drawnCursor struct {
 // print something earlier, or no reply is conclusive, it erases only the rows that belong to the live area on both
 // kinds of terminal. A stale row may then remain visible.
 //
-// One case cannot be detected: the terminal replies, and then shrinks and grows back while the editor's next output
-// is still in flight.
+// The editor cannot detect one case: after reporting the cursor position, the terminal shrinks and grows back while
+// the editor's next output is still in flight.
 //
-// While the kind of terminal is unknown, the editor lets the previous row soft-wrap into the cursor's row. A
-// reflowing terminal then moves the cursor to a different column, which shows in the reply. Once the kind is known,
-// every row ends in a hard line break, so that widening the terminal changes nothing.
+// Until the editor knows whether the terminal truncates or reflows, it joins the cursor's row to the previous row
+// with a soft wrap. On a resize, a reflowing terminal then moves the cursor to a different column, and the cursor
+// position report reveals the move. Once the behaviour is known, the editor ends every row with a hard line break, so
+// that widening the terminal changes nothing.
 type resizeProbe struct {
-	truncates, reflows      bool // behaviour observed so far; truncation wins if both were seen
+	truncates, reflows      bool // how the terminal has treated long rows on earlier resizes; if both fields are set, the editor assumes truncation
 	expectReflow            bool // assume reflow if a reply is consistent with both kinds of terminal
 	resized                 bool // the width has changed since the last redraw
 	needsQuery              bool // the next redraw must query the cursor position
 	pendingReplies          int  // number of outstanding replies, two per query
 	firstColumn             int  // cursor column from the first of a query's two replies
-	valid                   bool // the reply to the latest query will still match the screen contents
+	valid                   bool // the latest cursor position query still applies to the screen, so its reply can be used
 	width                   int
 	narrowest               int // the smallest width since the last redraw
 	ifTruncated, ifReflowed resizePrediction
-	widePadding             int  // wide characters may have moved the cursor this many cells past ifReflowed.col
-	trailingSpaces          int  // trimmed spaces may have moved the cursor this many cells back
+	widePadding             int  // after a reflow, double-width characters may put the cursor up to this many cells right of the predicted column
+	trailingSpaces          int  // a terminal that trims trailing spaces may put the cursor up to this many cells left of the predicted column
 	mayDeferWrap            bool // the cursor may remain at the end of the previous row, with its wrap deferred
 }
 
-// resizePrediction is the expected state after a resize on either a truncating or a reflowing terminal. col is the
-// cursor column. stale is the number of live-area rows left above the rows that are safe to erase on both kinds.
+// resizePrediction is the screen state that the editor expects after a resize, for one kind of terminal (truncating
+// or reflowing). The col field is the cursor column. At first the editor erases only the rows that are safe to erase
+// on both kinds. The stale field is the number of old live-area rows that remain above the erased rows.
 type resizePrediction struct{ col, stale int }
 
 func (t *resizeProbe) isTerminalKindKnown() bool { return t.truncates || t.reflows }
 
-// ExpectRewrap tells the editor that the terminal reflows its rows on resize. The editor cannot detect this by itself
-// when the old width is a multiple of the new width.
+// ExpectRewrap tells the editor that the terminal reflows its rows on resize. The editor needs this hint when the old
+// width is a multiple of the new width, because truncating and reflowing terminals can then report the same cursor
+// column.
 func (e *Editor) ExpectRewrap() { e.screen.probe.expectReflow = true }
 
 // Resize sets the terminal size. After a width change, an AppendRedraw with no finished lines may do nothing but
@@ -173,7 +176,8 @@ func (s *screen) handlePositionReply(col int) {
 	}
 }
 
-// forgetStaleRows records that the rows above the live area no longer belong to the editor.
+// forgetStaleRows stops tracking the leftover rows that a resize put above the live area, so that the editor never
+// tries to erase them.
 func (t *resizeProbe) forgetStaleRows() { t.ifTruncated.stale, t.ifReflowed.stale = 0, 0 }
 
 // invalidateQuery cancels any position query, so that outstanding replies are ignored.

@@ -25,7 +25,7 @@ type scrollbackTerminal struct {
 // terminalKind describes how a terminal behaves when it is resized or cleared.
 type terminalKind struct {
 	reflows            bool // rows that no longer fit are reflowed instead of truncated
-	defersWrap         bool // a cursor after a full row stays there; otherwise it moves to the next row
+	defersWrap         bool // the cursor stays at the end of a completely filled row instead of moving to the next row
 	trimsSpaces        bool // trailing spaces are dropped when a row is reflowed
 	pullsScrollback    bool // a taller screen shows more rows of the scrollback
 	savesClearedScreen bool // a screen that is erased from its first cell goes to the scrollback
@@ -178,7 +178,7 @@ type resizeFixture struct {
 	latest       []string
 	strict       bool // no old row may remain on the screen
 	silent       bool // the terminal does not reply to queries
-	cursorAtEdge bool // the last resize moved the cursor to the edge, perhaps to a row of its own
+	cursorAtEdge bool // the last resize left the cursor at the right edge, where some terminals move it to a new row
 }
 
 func newResizeFixture(w, h int, k terminalKind) *resizeFixture {

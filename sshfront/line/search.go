@@ -26,7 +26,7 @@ func (e *Editor) openSearch() {
 	switch {
 	case was == "":
 		e.updateSearchPrompt()
-	case len(was) > maxWord || strings.Contains(was, "\n"): // does not fit into the prompt, so start with an empty query
+	case len(was) > maxWord || strings.Contains(was, "\n"): // the draft does not fit into the search prompt, so start with an empty query
 		e.showMatch(0)
 	default:
 		e.search.query = []byte(was)
@@ -76,8 +76,8 @@ func (e *Editor) updateSearchPrompt() {
 	e.screen.markDirty(changed)
 }
 
-// handleSearchKey handles k if it is a search control key, and reports whether it was. For any other key, the caller
-// accepts the match as the draft and handles the key normally.
+// handleSearchKey handles the keys that control an open history search, and reports whether it handled k. If it
+// returns false, the caller accepts the match as the draft and handles the key normally.
 func (e *Editor) handleSearchKey(k key) bool {
 	switch k {
 	case keySearch, keySearchOlder:

@@ -34,7 +34,7 @@ func TestCtrlRSearchNarrowsWhileTyping(t *testing.T) {
 	}
 }
 
-func TestCtrlRSearchStartsWithDraft(t *testing.T) {
+func TestHistorySearchUsesDraftAsInitialQuery(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
 	e.SetHistory([]string{"the disk on n3", "disk", "lunch", "the disk on n1", "bye"})
@@ -56,8 +56,8 @@ func TestCtrlRSearchStartsWithDraft(t *testing.T) {
 	}
 }
 
-// A draft that is too long for a query is not searched for.
-func TestCtrlRSearchAfterLongDraftStartsEmpty(t *testing.T) {
+// If the draft is too long to serve as a search query, Ctrl-R starts with an empty query.
+func TestHistorySearchStartsWithEmptyQueryIfDraftIsTooLong(t *testing.T) {
 	long := strings.Repeat("a word ", 60)
 	e := New(80, 24)
 	e.SetPrompt("> ")
@@ -76,7 +76,7 @@ func TestCtrlRSearchAfterLongDraftStartsEmpty(t *testing.T) {
 
 // If text pasted during a search does not fit in the query, it goes into the draft, after the text that was typed
 // before the search.
-func TestPasteIntoSearchIsKept(t *testing.T) {
+func TestTextPastedDuringHistorySearchIsNotLost(t *testing.T) {
 	long := strings.Repeat("a word ", 60)
 	for _, c := range [][2]string{
 		{"dra\x12\x1b[200~line a\nline b\x1b[201~", "draline a\nline b"},
@@ -112,7 +112,7 @@ func TestEnterSendsSearchMatch(t *testing.T) {
 	}
 }
 
-func TestSearchIsClosedByEscTabOrSetDraft(t *testing.T) {
+func TestHistorySearchEndsOnEscOrTabOrWhenDraftIsReplaced(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
 	e.SetHistory([]string{"lunch"})

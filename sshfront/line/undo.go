@@ -4,18 +4,17 @@ import "slices"
 
 const (
 	maxUndo      = 50
-	maxUndoBytes = 32 << 10 // maximum size of all replaced text that is kept
+	maxUndoBytes = 32 << 10 // maximum total size of the replaced text that the undo log stores
 	maxUndoRun   = 20       // maximum number of typed characters that one undo reverts
 )
 
-// undoLog holds the last changes of the draft, oldest first. It stores only the text that each
-// change replaced, not the whole draft. A key therefore costs the same on a full draft as on a
-// short one.
+// undoLog holds the most recent changes to the draft, oldest first. It stores only the text that each change
+// replaced, so the cost of recording a key press does not grow with the length of the draft.
 type undoLog struct {
 	changes []draftChange
 	bytes   int
 	run     int // number of characters typed in the newest change
-	next    int // offset at which a typed character extends the newest change
+	next    int // a character typed at this draft offset is merged into the newest change
 }
 
 // draftChange is one undoable edit. It records the old text that draft[at:at+n] replaced.
@@ -61,7 +60,7 @@ func (e *Editor) undo() {
 	u.run = 0
 	u.bytes -= len(c.old)
 	if len(e.draft)-c.n+len(c.old) > e.limit {
-		*u = undoLog{} // SetLimit lowered the limit after this change was recorded
+		*u = undoLog{} // discard the undo log, because the restored draft would exceed a size limit that SetLimit has since lowered
 		return
 	}
 	e.draft = slices.Replace(e.draft, c.at, c.at+c.n, []byte(c.old)...)

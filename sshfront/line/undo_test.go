@@ -50,7 +50,7 @@ func TestUndoIsBounded(t *testing.T) {
 	}
 }
 
-// A copy of the whole draft for each change would mean 16 KiB of work for each typed byte.
+// If the undo log copied the whole draft for each change, every typed byte could cost a 16 KiB copy.
 func TestUndoStoresOnlyReplacedText(t *testing.T) {
 	e := New(80, 24)
 	e.SetDraft(strings.Repeat("a ", DefaultLimit/2-100))
@@ -74,7 +74,7 @@ func TestUndoRestoresEveryEarlierDraft(t *testing.T) {
 			for _, b := range []byte(k) {
 				was := len(e.undoLog.changes)
 				e.Feed([]byte{b}, func(Action) {})
-				for n := was + 1; n < len(e.undoLog.changes); n++ { // one key may change the draft twice
+				for n := was + 1; n < len(e.undoLog.changes); n++ { // one key may make two changes; the draft between them was never observed, so it is not checked
 					delete(drafts, n)
 				}
 				drafts[len(e.undoLog.changes)] = e.Draft()

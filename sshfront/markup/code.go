@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// Highlighting uses regular expressions with backtracking, and the author of a message
-	// controls the input. Therefore the size of the code, the time for one block and the
-	// share of a node's time are limited.
+	// These constants limit the size of highlighted code, the time spent on one code block, and the fraction of a
+	// node's time spent on highlighting. The limits are needed because highlighting runs backtracking regular
+	// expressions on input that a message's author controls.
 	maxCodeBytes = 2 << 10
 	maxCodeLine  = 200
 	maxBlockTime = 100 * time.Millisecond // time limit per code block, checked after each token
-	maxBudget    = time.Second            // cap on accumulated unused budget
+	maxBudget    = time.Second            // maximum unused highlighting time that can accumulate
 	budgetShare  = 20                     // the budget grows by 1/20 of the elapsed time
 )
 
@@ -55,8 +55,9 @@ func lexerName(name string) string {
 	return ""
 }
 
-// formatCodeBlock returns the lines of a code block without its fences. If the language tag is unknown, the fences
-// are retained, because the tag may really be part of the message.
+// formatCodeBlock returns the lines of a code block without its ``` fence lines. If the word after the opening fence
+// is not a known language, the fence lines are retained, because that word may be message text that must stay
+// visible.
 func (r *Reader) formatCodeBlock(f fencedBlock) []Line {
 	lexer := lexerName(f.language)
 	if lexer == "" && f.language != "" && f.language != "text" && f.language != "txt" {
@@ -107,15 +108,15 @@ func (r *Reader) highlight(out []Line, lexer string, code []string) {
 
 // tokenFaces tokenizes text and returns its style runs. It stops early if the time limit is reached.
 func (r *Reader) tokenFaces(l chroma.Lexer, text string) (runs []Run) {
-	defer func() { _ = recover() }() // if a lexer panics, the rest stays plain
+	defer func() { _ = recover() }() // if a lexer panics, the remaining code is shown without highlighting
 	it, err := l.Tokenise(&chroma.TokeniseOptions{State: "root"}, text)
 	if err != nil {
 		return nil
 	}
-	end, began := 0, r.now() // start timing here, because the first use of a lexer compiles its regular expressions
+	end, began := 0, r.now() // start timing only now, to exclude the time that a lexer spends compiling its regular expressions on first use
 	for t := it(); t != chroma.EOF; t = it() {
 		if end+len(t.Value) > len(text) || text[end:end+len(t.Value)] != t.Value || r.now().Sub(began) > maxBlockTime {
-			return runs // some lexers add a line break at the end
+			return runs // time is up, or the token is not in the text, such as the final line break that some lexers add
 		}
 		end += len(t.Value)
 		face := faceForToken(t.Type)

@@ -6,8 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// Forms returns the renderings of text, across all display modes, that differ from the raw text. Most messages have
-// none. To bound the work, only emoji are replaced in a text with more than maxMarks markup characters.
+// Forms renders text in every display mode and returns the renderings that differ from the raw text. For most
+// messages the result is empty. If text has more than maxMarks markup characters, Forms limits its work by replacing
+// only emoji shortcodes.
 func (r *Reader) Forms(text string) (forms []string) {
 	add := func(m Mode) {
 		var lines []string
@@ -41,8 +42,8 @@ func (r *Reader) Forms(text string) (forms []string) {
 	return forms
 }
 
-// hasEmphasisOpener reports whether text contains a * or _ that could open emphasis. One inside a word, as in
-// job_name, cannot.
+// hasEmphasisOpener reports whether text contains a * or _ that could open emphasis. A delimiter inside a word, such
+// as the underscore in job_name, does not count.
 func hasEmphasisOpener(text string) bool {
 	for i := range len(text) {
 		if (text[i] == '*' || text[i] == '_') && (i == 0 || !isWordOrPathByte(text[i-1])) {

@@ -17,8 +17,8 @@ const (
 	maxLineBytes = 4 << 10
 )
 
-// newParser returns a parser for paragraphs, code, links and emphasis. The rest of Markdown is
-// not useful in a line of chat, or hides text.
+// newParser returns a Markdown parser that recognizes only paragraphs, code, links and emphasis. The other Markdown
+// features are either useless in a chat line or could hide text from the reader.
 func newParser() parser.Parser {
 	return parser.NewParser(
 		parser.WithBlockParsers(util.Prioritized(parser.NewParagraphParser(), 1)),
@@ -327,8 +327,8 @@ func startsLink(s string) bool {
 func isLinkTarget(s string, i int) bool { return strings.HasSuffix(s[:i], "](") }
 
 // canOpenEmphasis reports whether the delimiter run s[i:i+n] may open emphasis. The run must follow a word boundary
-// and precede a word. emphasisOpen means that the run could instead close emphasis of the same kind. In that case, a
-// preceding non-ASCII letter or punctuation mark does not count as a word boundary.
+// and precede a word. The caller sets emphasisOpen if an earlier run of the same delimiter is still unclosed. If
+// emphasisOpen is set, a non-ASCII letter or punctuation mark before the run does not count as a word boundary.
 func canOpenEmphasis(s string, i, n int, emphasisOpen bool) bool {
 	if isLiteralDelimiterRun(s[i : i+n]) {
 		return false

@@ -199,7 +199,7 @@ func isLanguageName(s string) bool {
 type lineBuilder struct {
 	text []byte
 	runs []Run
-	face Face // applies to the whole line
+	face Face // base style that is combined with the style of every part of the line
 }
 
 // add appends s, styled with face combined with the line's base face.
@@ -216,7 +216,7 @@ func (b *lineBuilder) add(s string, face Face) {
 	b.runs = append(b.runs, Run{len(b.text), face})
 }
 
-// truncate removes all but the first n bytes, which must have a single face.
+// truncate shortens the line to its first n bytes. Those bytes must all have the same style.
 func (b *lineBuilder) truncate(n int) {
 	b.text = b.text[:n]
 	b.runs = b.runs[:min(len(b.runs), 1)]

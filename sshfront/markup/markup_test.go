@@ -10,7 +10,8 @@ import (
 // newReaderWithFrozenClock returns a Reader whose clock never advances, so that highlighting never times out.
 func newReaderWithFrozenClock() *Reader { return NewReader(func() time.Time { return time.Time{} }) }
 
-// describeLines formats lines with visible indents and faces: |4+2|b{bold} plain.
+// describeLines formats lines so that tests can see their indentation and styles. In "|4+2|b{bold} plain", the indent
+// is 4, the hanging indent is 2, and b{} encloses bold text.
 func describeLines(lines []Line) string {
 	var rows []string
 	for _, l := range lines {
@@ -122,7 +123,7 @@ func TestNonMarkupTextIsUnchanged(t *testing.T) {
 	}
 }
 
-func TestModeControlsDelimiterRemovalAndEmoji(t *testing.T) {
+func TestDisplayModeDecidesHowDelimitersAndEmojiAreShown(t *testing.T) {
 	r := newReaderWithFrozenClock()
 	in := "**b** and *i* and `c` [d](https://x.org) :+1:\n```go\nx\n```"
 	want := "b{b} and i{i} and c{`c`} d (https://x.org) 👍\n|4+0|x"
@@ -145,7 +146,7 @@ func TestFencesAreRetainedForUnknownLanguage(t *testing.T) {
 	}
 }
 
-func TestMarkupPrecheckRejectsPlainTextWithoutAllocating(t *testing.T) {
+func TestTextWithoutMarkupIsRecognizedWithoutAllocating(t *testing.T) {
 	m := Mode{Emoji: true}
 	for _, s := range []string{"morning. the backup finished at four", "@alice the disk on n3 is at 80 %: look", "你好世界\nzwei"} {
 		if May(s, m) {
@@ -181,7 +182,7 @@ func TestHostileTextHasBoundedOutput(t *testing.T) {
 		for _, l := range lines {
 			size += len(l.Text) + 1
 		}
-		t.Logf("%s: %v", what, time.Since(began)) // only logged, because unbounded work would make the test time out
+		t.Logf("%s: %v", what, time.Since(began)) // the duration is not asserted, because unbounded work would already fail the test by timeout
 		if size > 3*len(in)+100 {
 			t.Errorf("%s: %d bytes became %d", what, len(in), size)
 		}
@@ -233,7 +234,7 @@ func stripEmphasisDelimiters(s string) string {
 	return strings.NewReplacer("*", "", "_", "").Replace(s)
 }
 
-// Common emoji must not be hidden behind rare ones with long names.
+// Completion lists short shortcodes first, so that rare emoji with long names do not push common emoji off the list.
 func TestShortcodesAreListedShortestFirst(t *testing.T) {
 	for prefix, want := range map[string]string{":ta": ":taco: :tada: :taxi:", ":heart": ":heart: :hearts: :heartbeat:", ":+": ":+1:"} {
 		if got := strings.Join(Codes(prefix, 3), " "); got != want {

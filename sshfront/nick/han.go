@@ -40,7 +40,8 @@ func parseHanTable(text, heading string) (pairs []hanPair) {
 	return pairs
 }
 
-// FoldHan returns the form that a Chinese character has in skeletons. Other characters stay as they are.
+// FoldHan maps a Chinese character to the canonical form that is used to detect look-alike nicknames. It returns
+// other characters unchanged.
 func FoldHan(r rune) rune { return commonVariant(toSimplified(r)) }
 
 // toSimplified returns the simplified form of a Chinese character.
@@ -63,8 +64,9 @@ func lookupHanForm(table func() []hanPair, r rune) rune {
 	return pairs[at].to
 }
 
-// Unfolded returns n with its skeletons computed as in release 0.2.0, which does not fold variants such as 靑 and
-// 青. Nodes running that release, and state written by them, use these skeletons.
+// Unfolded returns n with its skeletons (the forms used to detect look-alikes) computed by the rules of release
+// 0.2.0. That release treats variants such as 靑 and 青 as different characters. The result matches the skeletons
+// that 0.2.0 nodes compute and have stored.
 func Unfolded(n Name) Name {
 	n.Skeletons = computeSkeletons(n.Display, n.Key, unfoldedSkeleton)
 	return n

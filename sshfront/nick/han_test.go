@@ -9,8 +9,9 @@ import (
 	"unicode"
 )
 
-// Skeletons are stored in the replicated state. If the folding changed, a stored nickname would stop blocking its
-// look-alikes.
+// The mapping of Chinese characters to canonical forms must not change, because the replicated state stores skeletons
+// computed with it. After a change, a look-alike of an existing nickname would no longer match the stored skeleton
+// and could be claimed.
 func TestHanFoldingIsStable(t *testing.T) {
 	const want = "a4e7138d0abd97c977e2af48b67328ce61f2f0ef1d6108b7d4149882da9136b4"
 	hash := sha256.New()

@@ -28,7 +28,7 @@ func isSeparator(r rune) bool { return r == '-' || r == '_' || r == '.' }
 // Other scripts have letters that resemble the markers in server output, such as Coptic ⲻⲻ and Lisu ꓺ.
 func recommendedScript(r rune) *unicode.RangeTable {
 	switch {
-	case ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z'): // by far the most common
+	case ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z'): // fast path for ASCII letters, which are by far the most common
 		return unicode.Latin
 	case r == '〆': // a Japanese letter without a script in Unicode
 		return unicode.Han
@@ -47,20 +47,20 @@ func recommendedScript(r rune) *unicode.RangeTable {
 	return nil
 }
 
-// isSpecialistNotation reports whether r belongs to a recommended script but does not occur in personal
-// names: letters of phonetics and old manuscripts, many of which look like punctuation, and
-// marks for reading scripture aloud, which are easily overlooked.
+// isSpecialistNotation reports whether r belongs to an allowed script but does not occur in personal names. It covers
+// letters used in phonetics and old manuscripts, which often look like punctuation. It also covers marks for reciting
+// scripture, which are easily overlooked.
 func isSpecialistNotation(r rune) bool {
 	return inRanges(r,
-		0x01C0, 0x01C3, // ǀ ǁ ǂ ǃ
-		0x0241, 0x0242, // Ɂ ɂ
-		0x025A, 0x025A, 0x025D, 0x025D, 0x0294, 0x02AF, // ɚ ɝ ʔ ʕ ʘ
+		0x01C0, 0x01C3, // the click letters ǀ ǁ ǂ ǃ
+		0x0241, 0x0242, // the glottal stop letters Ɂ and ɂ
+		0x025A, 0x025A, 0x025D, 0x025D, 0x0294, 0x02AF, // phonetic letters such as ɚ ɝ ʔ ʕ ʘ
 		0x0591, 0x05AF, 0x05BD, 0x05BD, 0x05C4, 0x05C5, // Hebrew accents
 		0x0610, 0x061A, 0x06D6, 0x06ED, 0x0898, 0x089F, 0x08CA, 0x08FF, // Quranic annotation marks
-		0x097D, 0x097D, // ॽ
+		0x097D, 0x097D, // the Devanagari glottal stop ॽ
 		0x1C80, 0x1C8F, // liturgical Cyrillic
 		0x1D00, 0x1DBF, // phonetic extensions
-		0x2132, 0x2132, 0x214E, 0x214E, 0x2183, 0x2184, // Ⅎ ⅎ Ↄ ↄ
+		0x2132, 0x2132, 0x214E, 0x214E, 0x2183, 0x2184, // the ancient Roman letters Ⅎ ⅎ Ↄ ↄ
 		0xA640, 0xA69F, // historic Cyrillic
 		0xA720, 0xA7FF, // historic Latin: ꞌ ꞏ ꟷ
 		0xA8E0, 0xA8FF, // Vedic marks
@@ -82,10 +82,10 @@ func canFollowScript(r rune, prevScript *unicode.RangeTable) bool {
 	switch prevScript {
 	case nil:
 		return false
-	case unicode.Latin, unicode.Greek, unicode.Cyrillic: // ἑ, ῶ, ᾳ and others are already composed here
+	case unicode.Latin, unicode.Greek, unicode.Cyrillic: // Greek letters such as ἑ, ῶ and ᾳ need no rule, because normalization has already merged them with their marks
 		return isAccent(r)
 	case unicode.Arabic:
-		return unicode.Is(prevScript, r) || inRanges(r, 0x064B, 0x0655, 0x0670, 0x0670) // vowels
+		return unicode.Is(prevScript, r) || inRanges(r, 0x064B, 0x0655, 0x0670, 0x0670) // the two ranges are the Arabic vowel marks
 	case unicode.Hiragana, unicode.Katakana:
 		return unicode.Is(prevScript, r) || strings.ContainsRune("ーゝゞヽヾ\u3099\u309A", r)
 	case unicode.Han:

@@ -93,7 +93,7 @@ func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 	for s, want := range map[string]string{
 		"ⲻⲻ": in(`"ⲻ"`), "ᐨᐨ": in(`"ᐨ"`), "ꓺ": in(`"ꓺ"`), "ꓺꓺ": in(`"ꓺ"`), "aᐨb": in(`"ᐨ"`), "a᭒": in(`"᭒"`), // rarely used scripts
 		"ǃbob": in(`"ǃ"`), "ǀbob": in(`"ǀ"`), "bobʔ": in(`"ʔ"`), "bobɁ": in(`"Ɂ"`), "ꟷꟷ": in(`"ꟷ"`), "aꞌ": in(`"ꞌ"`), "ꞏa": in(`"ꞏ"`), "कॽ": in(`"ॽ"`), // phonetic and historic letters
-		"aliceː": in(`"ː"`), "aliceʼ": in(`"ʼ"`), "ʻalice": in(`"ʻ"`), "ˉˉ": in(`"ˉ"`), "՚ա": in(`"՚"`), "ՙա": in(`"ՙ"`), "بـب": in(`"ـ"`), "бꙿ": in(`"ꙿ"`), "カ〱": in(`"〱"`), // modifiers
+		"aliceː": in(`"ː"`), "aliceʼ": in(`"ʼ"`), "ʻalice": in(`"ʻ"`), "ˉˉ": in(`"ˉ"`), "՚ա": in(`"՚"`), "ՙա": in(`"ՙ"`), "بـب": in(`"ـ"`), "бꙿ": in(`"ꙿ"`), "カ〱": in(`"〱"`), // modifier letters that look like punctuation
 		"一": all(`"一"`), "一一": all(`"一"`), "一-一": all(`"一"`), "一ー": all(`"一"`), "ノノ": all(`"ノ"`), "丨": all(`"丨"`), "ㄧㄧ": all(`"ㄧ"`), "ノ\u3099ノ\u3099": all(`"ノ"`), "一ヽ": all(`"一"`), "丶_丿": all(`"丶"`), "۰۰": all(`"۰"`),
 		"ーー": first(`"ー"`), "ｰｰ": first(`"ー"`), "々": first(`"々"`), "ヽヽ": first(`"ヽ"`), "ๆ": first(`"ๆ"`),
 		"aー": `"ー" cannot follow "a" in a name` + hint, "ラ-ー": `"ー" cannot follow "-" in a name` + hint, "bobะ": `"ะ" cannot follow "b" in a name` + hint, "bobๆ": `"ๆ" cannot follow "b" in a name` + hint, "김々": `"々" cannot follow "김" in a name` + hint,
@@ -106,7 +106,7 @@ func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 	}
 }
 
-func TestNotationLettersAreRejected(t *testing.T) {
+func TestLettersOfSpecialistNotationsAreRejectedInNicknames(t *testing.T) {
 	for _, r := range "ǀǁǂǃɁɂɚɝʔʕʘʬ॓ॽᲀᴀᴖᶐⅎℲↃↄꙀꚙꜢꞌꞏꟷꣲꬰꭠ\U0001B002\U0001AFF0\U0001DF00\U0001D173\u05C4\u05C5\u0898\u08CA\u08F0\uFB1E\U00010EFD" {
 		for _, before := range []string{"a", "б", "क", "ب", "א"} {
 			if n, err := Parse(before + string(r)); err == nil || before == "a" && !strings.Contains(err.Error(), quoteRune(r)) {
@@ -205,9 +205,10 @@ func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 	})
 }
 
-// If this checksum changes with a new version of Go or a library, two nodes may disagree about nicknames. This
-// package must then compensate for the difference, as it does by pinning the set of assigned characters.
-func TestAllowedLettersAndFormsArePinned(t *testing.T) {
+// The test pins a checksum of all allowed characters and their canonical forms. If a new version of Go or of a
+// library changes the checksum, nodes built with different versions may disagree about nicknames. In that case,
+// change this package to restore the old results.
+func TestAllowedLettersAndTheirCanonicalFormsDoNotChange(t *testing.T) {
 	h, unfolded, letters := crc32.NewIEEE(), crc32.NewIEEE(), 0
 	forEachAllowedRune(func(r rune, n Name) {
 		letters++

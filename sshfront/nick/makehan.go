@@ -118,7 +118,7 @@ func (db unihan) variantForms(simplified map[rune]rune) map[rune]rune {
 	for i, p := range pairs {
 		pairs[i] = [2]rune{cmp.Or(simplified[p[0]], p[0]), cmp.Or(simplified[p[1]], p[1])}
 	}
-	return canonicalForms(pairs, func(r rune) bool { return strings.HasPrefix(db["kIRG_GSource"][r], "G0-") }) // in GB 2312
+	return canonicalForms(pairs, func(r rune) bool { return strings.HasPrefix(db["kIRG_GSource"][r], "G0-") }) // prefer characters from the basic Chinese character set, GB 2312
 }
 
 // newAndOldForms returns pairs of the new and old form of a character, such as 青 and 靑. In Morohashi's
@@ -175,7 +175,7 @@ func (db unihan) haveSameValue(field string, a, b rune) bool {
 	return db.firstValue(field, a) != "" && db.firstValue(field, a) == db.firstValue(field, b)
 }
 
-// first returns the first value of a field.
+// firstValue returns the first of the values that the given Unihan field has for the character r.
 func (db unihan) firstValue(field string, r rune) string {
 	value, _, _ := strings.Cut(db[field][r], " ")
 	return value

@@ -43,7 +43,7 @@ const (
 type Name struct {
 	Display   string    // as typed, in composed form (NFC) and normal width
 	Key       string    // PRECIS UsernameCaseMapped form; two nicknames are the same if their keys are equal
-	Skeletons [2]string // look-alike forms of the display form and of the case-folded key (ς folds to σ, ß to ss)
+	Skeletons [2]string // forms in which look-alike nicknames compare equal; the first is computed from the Display field, and the second from the case-folded Key field (ς becomes σ, ß becomes ss)
 }
 
 // Alike reports whether a and b are the same nickname or look the same. That is the case if their keys are equal or
@@ -164,9 +164,9 @@ func unfoldedSkeleton(s string) string {
 	return strings.Map(toSimplified, dropHiddenMarks(strings.Map(foldLookAlike, cases.Fold().String(confusables.SkeletonTweaked(s)))))
 }
 
-// foldLookAlike folds characters that look the same in a terminal but are distinct in Unicode's confusables table,
-// such as ȷ and j, or Yoruba e̩ and ẹ. It also folds small capitals to Latin letters. The table equates Cyrillic
-// м and т only with small capitals, so they would otherwise differ from m and t.
+// foldLookAlike maps characters that look the same in a terminal to one character, in cases that Unicode's
+// confusables table misses. Examples are ȷ and j, and Yoruba e̩ and ẹ. It also maps small capitals to Latin
+// letters. The table maps Cyrillic м and т to small capitals, so this extra step makes м and т match m and t.
 func foldLookAlike(r rune) rune {
 	const small, letters = "ᴀʙᴄᴅᴇꜰɢʜɪᴊᴋʟᴍɴᴏᴘʀꜱᴛᴜᴠᴡʏᴢĸʍȷ", "abcdefghijklmnoprstuvwyzkmj"
 	if r == '\u0329' {
@@ -182,8 +182,8 @@ func foldLookAlike(r rune) rune {
 	return r
 }
 
-// dropHiddenMarks removes marks that cannot be seen: a dot above i and j, which already have
-// one, and a repeated mark. The lower case of İ also has such a dot.
+// dropHiddenMarks removes combining marks that cannot be seen. It removes repeated marks. It also removes a combining
+// dot above i or j, because those letters already have a dot. Lower-casing İ produces such a combining dot.
 func dropHiddenMarks(s string) string {
 	var prev rune
 	dotted := false
@@ -322,8 +322,8 @@ func Suggest(name Name, taken func(Name) bool) (Name, bool) {
 	return Name{}, false
 }
 
-// splitNumericSuffix removes a number from 2 to 99 from the end of s and returns the next number to
-// try.
+// splitNumericSuffix splits a trailing number from 2 to 99 off the nickname s. It returns the rest of s and the first
+// number to append when suggesting an alternative nickname.
 func splitNumericSuffix(s string) (base string, next int) {
 	base = strings.TrimRight(s, "0123456789")
 	tail := s[len(base):]

@@ -18,7 +18,7 @@ func mustParse(t testing.TB, s string) Name {
 	return n
 }
 
-func TestAlikeMatchesConfusableNicknames(t *testing.T) {
+func TestConfusableNicknamesAreDetectedAsLookAlikes(t *testing.T) {
 	for base, alike := range map[string][]string{
 		"alice":   {"alice", "ALICE", "Alice", "аlice", "аLICE", "АLICE", "ａｌｉｃｅ", "ＡＬＩＣＥ", "a1ice", "aIice", "alicе", "аliсе"},
 		"Bob":     {"bob", "BOB", "b0b", "Воb", "воb"},
@@ -128,7 +128,7 @@ func TestSuggestIncrementsNumericSuffix(t *testing.T) {
 	for _, c := range []struct{ name, want string }{
 		{"alice", "alice2"}, {"Alice2", "Alice3"}, {"alice9", "alice10"}, {"bob1999", "bob19992"}, {"7", "72"},
 		{long, strings.Repeat("a", MaxLetters-2) + "2"}, {strings.Repeat("界", MaxLetters), strings.Repeat("界", MaxLetters-1) + "2"}, {"אלון", "אלון2"},
-		{strings.Repeat("0", MaxLetters-1) + "2", strings.Repeat("0", MaxLetters-1) + "3"}, // truncating and appending 2 would give the original nickname
+		{strings.Repeat("0", MaxLetters-1) + "2", strings.Repeat("0", MaxLetters-1) + "3"}, // the suffix 2 is skipped, because shortening the nickname and appending 2 would reproduce the original
 	} {
 		n, ok := Suggest(mustParse(t, c.name), func(Name) bool { return false })
 		if !ok || n.Display != c.want {

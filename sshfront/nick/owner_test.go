@@ -57,7 +57,7 @@ func aliceLookAlikes() []string {
 	return []string{
 		"аlice", "аLICE", "АLICE", // a Cyrillic а
 		"ALICE", "aLiCe", "ａｌｉｃｅ", "ＡＬＩＣＥ", // full width
-		"a1ice", "aIice", "alicе", "аliсе", "аlісе", "ɑlice", // 1, I, Cyrillic е, с and і, Latin alpha
+		"a1ice", "aIice", "alicе", "аliсе", "аlісе", "ɑlice", // spelled with the digit 1, a capital I, the Cyrillic letters е, с and і, or a Latin alpha
 		"ali\u0307ce", "alі\u0307ce", "ali\u0307\u0307ce", "alİce", // combining dots that overlap the dot of the i
 	}
 }
@@ -180,7 +180,7 @@ func (h *testState) logIn(who id.Identity, typed string) fsm.Code {
 	return h.applyCommand(fsm.Attach{Session: sessionID(100 + h.next), Identity: who, Nick: n}).Code
 }
 
-func TestLegacyVariantNicknamesKeepTheirOwners(t *testing.T) {
+func TestLookAlikeNicknamesGrantedByOldReleaseKeepTheirOwners(t *testing.T) {
 	for level := uint64(1); level <= fsm.Newest; level++ {
 		for _, pair := range [][2]string{{"Al清青", "Al淸靑"}, {"Al淸青", "Al清靑"}} {
 			h := newTestState(t)
@@ -204,7 +204,7 @@ func TestLegacyVariantNicknamesKeepTheirOwners(t *testing.T) {
 	}
 }
 
-func TestLegacyNicknamesAndRoomsBlockNewVariants(t *testing.T) {
+func TestLookAlikesOfNamesStoredByOldReleaseAreRefused(t *testing.T) {
 	forms := []string{"清青", "淸青", "清靑", "淸靑"}
 	for _, old := range forms {
 		h := newTestState(t)
@@ -233,7 +233,7 @@ func TestLegacyNodeCannotClaimLookAlikeOfNewNickname(t *testing.T) {
 	}
 }
 
-func TestOwnerLookupErrorSuggestsLegacyVariant(t *testing.T) {
+func TestFailedNicknameLookupSuggestsLookAlikeStoredByOldRelease(t *testing.T) {
 	h := newTestState(t)
 	h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: alice, Nick: legacyNick(t, "小靑")})
 	_, err := chat.Owner(func(f func(*fsm.State)) { f(h.s) }, "小青")

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-func TestCheckScriptsRejectsMixedAlphabets(t *testing.T) {
+func TestNicknameThatMixesAlphabetsIsRejected(t *testing.T) {
 	for _, s := range []string{
 		"pаypal", "paypaӏ", "алиce", "ανna", "αлфа", "김ゆき", "ㄇゆ", "שλ", "анна-dev", "Ꭺnna", "गa",
 	} {
@@ -80,7 +80,7 @@ func TestVariantCountIsBounded(t *testing.T) {
 	}
 }
 
-func TestSimplifiedTableIsSortedAndEveryEntryResolves(t *testing.T) {
+func TestSimplifiedChineseMappingIsSortedAndIdempotent(t *testing.T) {
 	pairs := simplifiedForms()
 	if len(pairs) < 6000 {
 		t.Fatalf("only %d pairs", len(pairs))

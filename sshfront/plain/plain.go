@@ -36,7 +36,7 @@ const (
 // The zero Decoder is ready for use.
 type Decoder struct {
 	charset     charset.Decoder
-	crModeKnown bool   // it has been decided whether a carriage return ends a line
+	crModeKnown bool   // the decoder has decided whether a carriage return ends a line or overwrites it
 	undecided   []byte // input buffered until crModeKnown is set
 	terminal    terminal
 }

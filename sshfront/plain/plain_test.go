@@ -96,7 +96,7 @@ func TestOverwrittenLineIsBufferedUntilNewline(t *testing.T) {
 	}
 }
 
-func TestLongLeadingProgressBarCollapsesToOneLine(t *testing.T) {
+func TestLongProgressBarAtStartOfInputCollapsesToOneLine(t *testing.T) {
 	bar := "\x1b[?25l" + strings.Repeat("\r###    50.0%", maxUndecided/4) + "\r###### 100.0%\n"
 	for _, size := range []int{13, len(bar)} {
 		if got := decodeInChunks([]byte(bar), size); got != "###### 100.0%\n" {

@@ -44,10 +44,11 @@ type terminal struct {
 	erasePending bool
 	coloured     bool // a colour was set since the last carriage return
 
-	// A value read from a CRLF file can put a stray carriage return in the middle of a line. If a separator follows
-	// the carriage return and nothing else overwrites the line, the text on both sides is retained.
+	// The next two fields handle a stray carriage return in the middle of a line, as printed by a script that read a
+	// value from a CRLF file. A carriage return counts as stray if a space, tab, colon, comma or semicolon follows it
+	// and nothing else overwrites the line. The text on both sides of a stray carriage return is retained.
 	redraws int    // number of times that the line was overwritten from the first column
-	joined  []rune // the line with the stray carriage return removed, or nil if there is none
+	joined  []rune // the line as it reads without its stray carriage return; nil if the line has no stray carriage return
 	out     []byte
 }
 

@@ -90,9 +90,9 @@ func splitLines(text string) ([]string, error) {
 }
 
 // ParseWords parses keys from command arguments, in which a shell or ssh may have discarded the line breaks. It
-// assumes that a new line starts at each argument that begins another key. It returns an error if that split is
-// ambiguous, which happens in two cases. The preceding words may be options for the key or may comment it out. Or the
-// argument is a fingerprint that may belong to the previous key's comment.
+// assumes that a new line starts at each argument that begins another key. It returns an error in two ambiguous
+// cases. In the first, the words before a key could be options or a comment marker for that key. In the second, a
+// fingerprint could be either a separate key or part of the previous key's comment.
 func ParseWords(args []string) ([]Key, error) {
 	var text strings.Builder
 	hasKey := false

@@ -21,7 +21,7 @@ const minRSABits = 2048
 
 // Key is a public key, or only its fingerprint.
 type Key struct {
-	Print       id.Fingerprint // fingerprint of the key; for a certificate, of the key that it contains
+	Print       id.Fingerprint // fingerprint of the key; for a certificate, this is the fingerprint of the key inside the certificate
 	Certificate id.Fingerprint // fingerprint of the whole certificate; empty for a plain key
 	Comment     string
 
@@ -71,8 +71,8 @@ func describeWeakKey(kind string, bits int) string {
 	return ""
 }
 
-// harmlessOptions lists the authorized_keys options (see sshd(8)) that are safe to ignore, because they restrict
-// nothing that a node offers. A node does no forwarding and runs no user files.
+// harmlessOptions lists the authorized_keys options (see sshd(8)) that are safe to ignore. They control features that
+// a node does not offer anyway, such as forwarding and running a user's rc file, or they impose no restriction.
 var harmlessOptions = []string{
 	"no-agent-forwarding", "no-port-forwarding", "no-x11-forwarding", "no-user-rc", "permitlisten", "permitopen", "tunnel",
 	"agent-forwarding", "port-forwarding", "x11-forwarding", "user-rc", "pty", "no-touch-required",
@@ -81,9 +81,9 @@ var harmlessOptions = []string{
 // restrictingOptions lists the authorized_keys options that impose a restriction that moniker does not enforce.
 var restrictingOptions = []string{"cert-authority", "command", "environment", "expiry-time", "from", "no-pty", "principals", "restrict", "verify-required"}
 
-// Check returns an *Error if the key must not be granted a permission, either because it is too weak to log in or
-// because it has an authorized_keys restriction that would not be enforced. Permissions can still be revoked from
-// such a key.
+// Check returns an *Error if the key must not be granted permissions. It rejects keys that are too weak to log in,
+// and keys with an authorized_keys restriction that moniker would not enforce. A rejected key can still have its
+// existing permissions revoked.
 func (k Key) Check() error {
 	label := string(k.Print)
 	if k.Comment != "" {
@@ -93,8 +93,8 @@ func (k Key) Check() error {
 		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To make a new key: ssh-keygen -t ed25519"}
 	}
 	for i, name := range k.options {
-		// "restrict" followed by "pty" is acceptable, because no-pty is the only implied restriction that a node does
-		// not already satisfy.
+		// The "restrict" option is acceptable if "pty" follows it. A node satisfies every restriction that "restrict"
+		// implies except no-pty, and "pty" lifts that restriction.
 		if !slices.Contains(harmlessOptions, name) && (name != "restrict" || !slices.Contains(k.options[i:], "pty")) {
 			return &Error{
 				What: fmt.Sprintf("%s has the option %s, which moniker does not enforce", label, name),
@@ -105,9 +105,9 @@ func (k Key) Check() error {
 	return nil
 }
 
-// In returns the fingerprint that identifies a login with this key in the cluster state st. This is normally k.Print.
-// It is k.Certificate if the cluster already knows the user by this exact certificate, but not by the key that the
-// certificate contains.
+// In returns the fingerprint under which the cluster state st identifies a user who logs in with this key. The result
+// is normally the key's fingerprint, k.Print. The result is k.Certificate if the state knows the fingerprint of the
+// whole certificate but not the fingerprint of the key inside it.
 func (k Key) In(st *fsm.State) id.Fingerprint {
 	if k.Certificate == "" {
 		return k.Print

@@ -121,14 +121,14 @@ func TestParseIgnoresLineEndingsBOMsColoursAndWhitespace(t *testing.T) {
 
 // Unquoted shell expansion, xargs and ssh all split a key file into words. ParseWords must then either return the
 // same keys as Parse or fail.
-func TestParseWordsAgreesWithParseOrFails(t *testing.T) {
+func TestKeyFileSplitIntoArgumentsYieldsSameKeysOrError(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var lines []string
 		seeds := rapid.SliceOfN(rapid.Byte(), 1, 3).Draw(t, "keys")
 		for i, seed := range seeds {
 			s := newEd25519TestKey(seed)
 			forms := append(s.allFormats("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
-			if slices.Contains(seeds[:i], seed) { // a key's own fingerprint is a valid part of its comment
+			if slices.Contains(seeds[:i], seed) { // do not repeat a key as a fingerprint, because the fingerprint would be parsed as that key's comment
 				forms = slices.DeleteFunc(forms, func(form string) bool { return strings.Contains(form, s.print) })
 			}
 			lines = append(lines, rapid.SampledFrom(forms).Draw(t, "form"))
@@ -143,7 +143,7 @@ func TestParseWordsAgreesWithParseOrFails(t *testing.T) {
 	})
 }
 
-func TestParseWordsSplitsArgumentsIntoKeys(t *testing.T) {
+func TestCommandArgumentsAreParsedIntoSeparateKeys(t *testing.T) {
 	a, b := newEd25519TestKey(1), newEd25519TestKey(2)
 	for _, c := range []struct {
 		args []string
@@ -213,7 +213,7 @@ func TestCheckRejectsWeakKeysAndUnenforcedOptions(t *testing.T) {
 	}
 }
 
-func TestParsedCertificateMatchesLoginKey(t *testing.T) {
+func TestCertificateHasSameFingerprintsWhetherParsedOrUsedAtLogin(t *testing.T) {
 	cert := newEd25519TestKey(1).certificate()
 	keys, err := Parse(cert.line)
 	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) || string(want.Print) != newEd25519TestKey(1).print || string(want.Certificate) != cert.print {

@@ -7,12 +7,13 @@ import (
 	"moniker/fsm/turn"
 )
 
-// These are the values of the Event field. Their comments refer to the other fields of the Event type.
+// These are the event types, as they appear in Event.Event. The fields that their comments mention belong to the
+// Event struct.
 const (
 	Message      = "message"         // a room message, or a direct message if the To field is set; in history it may be edited or deleted
 	Edited       = "edited"          // a message was edited; the Of field has its ID, and the Text field its new text
 	Deleted      = "deleted"         // the message in the Of field was deleted; the By field is set unless its author deleted it
-	Cleared      = "cleared"         // an operator deleted the user's newest messages in the room (all since feature level 3); the Text field has the count
+	Cleared      = "cleared"         // an operator deleted the user's messages in the room (below feature level 3, only the newest); the Text field has the count
 	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
 	RoomDeleted  = "room deleted"    // an operator erased all messages in the room
 	Reacted      = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author
@@ -30,7 +31,7 @@ const (
 	ReadOnly     = "read-only"       // only room operators may post in the room
 	Writable     = "writable"        // the room is not read-only
 	Slow         = "slow"            // the room's slow mode interval (For field) changed; zero turns slow mode off
-	Retention    = "retention"       // the room's retention period (For field) changed; if absent, the cluster default applies unless the Text field is "nothing"
+	Retention    = "retention"       // the room's retention period changed to the For field; if For is absent, the cluster default applies unless the Text field is "nothing"
 	RoomGiven    = "room given"      // the user became an operator of the room
 	RoomTaken    = "room taken"      // the user is no longer an operator of the room
 	Invited      = "invited"         // the user in the To field was invited to the room
@@ -44,8 +45,8 @@ const (
 	Skipped      = "skipped"         // events were lost because the reader or its node was too slow
 )
 
-// Event is the JSON form of an event that the reader may see. The Nick and Owner fields identify the user who acted.
-// If the By field is set, they identify the user who was affected instead.
+// Event is the JSON form of an event that the reader may see. The Nick and Owner fields normally identify the user
+// who acted. For an operator's action, By identifies the operator, and Nick and Owner identify the affected user.
 type Event struct {
 	Event     string      `json:"event"`
 	ID        ID          `json:"id,omitzero"`
@@ -92,7 +93,7 @@ const (
 	NotKept = "not kept" // the quoted message is no longer retained
 )
 
-// Reaction is a reaction to a message, and who reacted with it.
+// Reaction holds one emoji or word that was added to a message, and the users who added it.
 type Reaction struct {
 	Text   string        `json:"text"`
 	Owners []id.Identity `json:"owners"`
@@ -115,8 +116,8 @@ func OfMessage(place string, m history.Message) Event {
 }
 
 // OfEvent converts a state machine event into the Event that the given reader receives. It returns false if the event
-// is not exposed to the reader. The caller must have checked that the reader may read the event's place, or that the
-// event is about the reader and is not a message.
+// is not exposed to the reader. The caller must check access first. Either the reader may read the event's place, or
+// the event is about the reader and is not a message.
 func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	name := eventName(e, reader)
 	if name == "" {
@@ -177,7 +178,8 @@ func eventName(e *turn.Event, reader id.Identity) string {
 	return eventNames[e.Kind]
 }
 
-// eventNames has the JSON names of the events that do not depend on the reader.
+// eventNames maps event kinds to their JSON names. It lists only the kinds that are reported in the same way to every
+// reader.
 var eventNames = map[turn.Kind]string{
 	turn.Said:              Message,
 	turn.Amended:           Edited,

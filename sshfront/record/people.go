@@ -58,8 +58,8 @@ type Person struct {
 	NoAccess bool           `json:"no_access,omitempty"` // the allowlist locks the owner out
 }
 
-// ExpiresInMS returns the minimum number of milliseconds until a nickname's current state expires. The reservation of
-// a team nickname starts counting down only when the nickname is removed from the team.
+// ExpiresInMS returns a lower bound on the milliseconds until a nickname's current state (held, grace or reserved)
+// expires. The reservation of a team nickname starts counting down only when the nickname is removed from the team.
 func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 	if n.Team && n.State == lease.Reserved {
 		return st.Settings().Span(setting.RegistrationTTL).Milliseconds()

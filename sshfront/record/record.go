@@ -1,9 +1,9 @@
 // Package record defines the JSON objects that programs receive for messages, other events, rooms and users. Exec
 // commands and bots use the same objects.
 //
-// The names of fields and events are a stable API. New names may be added, but existing names never change. A field
-// with the same meaning as in `admin watch --json` has the same name. Fields that do not apply to an object are
-// omitted.
+// The names of fields and events are a stable API. New names may be added, but existing names never change. Field
+// names match those of `admin watch --json` wherever the meaning is the same. Fields that do not apply to an object
+// are omitted.
 //
 // The package does not check who may read a place. Callers must check access against the state before they output an
 // event.

@@ -10,9 +10,9 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// addressSpans returns the byte ranges of the links in text and, separately, those of its paths, e-mail addresses and
-// host:port pairs. Both lists are in order. isNickname recognizes existing nicknames, so that bob/alice is not
-// mistaken for a path.
+// addressSpans returns two sorted lists of byte ranges in text. The first list holds the links. The second holds the
+// paths, e-mail addresses and host:port pairs. The isNickname callback recognizes existing nicknames, so that
+// bob/alice is not mistaken for a path.
 func addressSpans(text string, isNickname func(string) bool) (links, others []markup.Span) {
 	for at := 0; at < len(text); {
 		r, size := utf8.DecodeRuneInString(text[at:])
@@ -44,7 +44,7 @@ var (
 // isAtSignPartOfAddress reports whether an @nickname is really part of an address, as in @bob@social.example,
 // social.example/@bob or root@bob:/srv. An existing nickname is never treated as a domain.
 func (o occurrence) isAtSignPartOfAddress(isNickname func(string) bool) bool {
-	const maxContext = 100 // bytes that are examined on each side
+	const maxContext = 100 // number of bytes examined before and after the nickname
 	isHost := func(s string) bool { return s != "" && !isNickname(s) }
 	if rest, is := strings.CutPrefix(o.after, "@"); is && isHost(domain.FindString(rest[:min(len(rest), maxContext)])) {
 		return true
@@ -95,7 +95,7 @@ func findAddressInWord(word string, isNickname func(string) bool) (from, to int)
 		if isPort(rest) {
 			return 0, len(word)
 		}
-		from = len(label) + 1 // as in "bob:see/this"
+		from = len(label) + 1 // skip a leading label, such as "bob:" in "bob:see/this"
 	}
 	rest := trimmed[from:]
 	if !isPath(rest, isNickname) && !isUserAtHost(rest) {
@@ -103,7 +103,7 @@ func findAddressInWord(word string, isNickname func(string) bool) (from, to int)
 	}
 	to = len(word)
 	first := strings.IndexAny(rest, `/\@`)
-	if !isUserAtHost(rest) { // without a host, any @ starts a mention
+	if !isUserAtHost(rest) { // the word is not of the form user@host, so an @ in it starts a mention
 		first = strings.IndexAny(rest, `/\`)
 	}
 	start := len(strings.TrimRightFunc(rest[:first], isSpacedScript)) // in 请小青看src/main.go, the path begins at src
@@ -127,7 +127,7 @@ func isPath(word string, isNickname func(string) bool) bool {
 	for i := 1; i < len(parts); i++ {
 		isAlternatives = isAlternatives && !isSpacedScript(lastRune(parts[i-1])) && !isSpacedScript(firstRune(parts[i]))
 	}
-	if isAlternatives { // also true if the word has no slash
+	if isAlternatives { // Chinese alternatives such as 是/否 are not a path; a word without a slash also takes this branch
 		return false
 	}
 	for i, part := range parts {

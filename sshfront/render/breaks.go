@@ -62,8 +62,8 @@ func isBetweenIdeographs(s string, i int) bool {
 	return min(before, after) >= 0x4e00 && max(before, after) <= 0x9fff
 }
 
-// isNextToWideRune reports whether offset i of s is next to a double-width character. A UAX 14 break opportunity is
-// used only at such an offset.
+// isNextToWideRune reports whether offset i of s is next to a double-width character. Inside a word, the renderer
+// follows Unicode's line breaking rules (UAX 14) only next to such characters.
 func isNextToWideRune(s string, i int) bool {
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
 	after, _ := utf8.DecodeRuneInString(s[i:])
@@ -73,10 +73,10 @@ func isNextToWideRune(s string, i int) bool {
 // isWide reports whether r takes two cells on every terminal.
 func isWide(r rune) bool { return r >= 0x1100 && displaywidth.Rune(r) == 2 }
 
-// canSoftWrap reports whether a word longer than a row, such as a URL or path, may be left for the terminal to wrap,
-// so that users can click and copy it. The wrapped part starts in the first column, where it could imitate the start
-// of a message. The word must therefore be printable ASCII apart from surrounding punctuation, and must contain
-// neither a time of day nor the '>' that marks mentions and prompts.
+// canSoftWrap reports whether the renderer may let the terminal wrap a word that is longer than a row. Wrapping by
+// the terminal keeps a URL or path clickable and easy to copy. However, the rest of the word then starts in the first
+// column, where it could imitate the start of a message. The word must therefore be printable ASCII apart from
+// surrounding punctuation. It must also contain neither a time of day nor the '>' that marks mentions and prompts.
 func canSoftWrap(word string) bool {
 	word = strings.TrimFunc(word, func(r rune) bool { return isWide(r) && unicode.IsPunct(r) })
 	for i := range len(word) {

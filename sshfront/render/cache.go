@@ -145,7 +145,7 @@ type cacheSet[K comparable, V any] struct {
 
 type cacheEntry[K comparable, V any] struct {
 	key   K
-	value V // must not be changed
+	value V // must not be modified, because all readers of the cache share the value
 }
 
 func (t *cacheTable[K, V]) setForKey(k K) *cacheSet[K, V] {

@@ -16,8 +16,8 @@ import (
 	"moniker/test/long"
 )
 
-// randomField returns a random value for a field of Style. A new field needs a case here.
-// Otherwise the tests fail, because they check that the Cache takes it into account.
+// randomField returns a random value for the named field of Style. Add a case here for every new Style field, so that
+// the tests can check that the Cache takes the field into account. The tests fail if a case is missing.
 func randomField(r *rand.Rand, name string) any {
 	zones := []*time.Location{nil, time.UTC, time.FixedZone("E", 3600), time.FixedZone("LMT", -1234)}
 	flag := r.IntN(2) == 0
@@ -129,7 +129,7 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	var names []string
 	for i := range reflect.TypeFor[Style]().NumField() {
 		switch name := reflect.TypeFor[Style]().Field(i).Name; name {
-		case "Name", "Keywords", "Words": // only matter for messages that are not cached
+		case "Name", "Keywords", "Words": // these fields need not be in the cache key, because the messages that they affect are never cached
 		case "Zone", "Lang": // these fields affect only the timestamp, which is in the cache key as Said.Clock
 		default:
 			names = append(names, strings.ToLower(name))
@@ -194,7 +194,7 @@ func TestCachedMessageAllocatesNothing(t *testing.T) {
 }
 
 // findFolded skips most offsets as an optimization. The test compares it with a naive search that tries every offset.
-func TestFindFoldedMatchesNaiveSearch(t *testing.T) {
+func TestOptimizedFoldedSearchAgreesWithNaiveSearch(t *testing.T) {
 	letters := []string{"k", "K", "\u212a", "i", "I", "\u0130", "ı", "é", "É", " ", ".", "_", "1", "你", "伱", "ｋ", "\xff", "\u0301"}
 	r := rand.New(rand.NewPCG(1, 1))
 	some := func(n int) string {

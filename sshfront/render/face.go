@@ -41,9 +41,9 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 	return dst
 }
 
-// highlightMatches returns a copy of lines in which the mentions found by search and all occurrences of words are
-// bold. It does not modify its input, which is shared between users. The cost depends on the length of the lines, not
-// on the number of matches.
+// highlightMatches returns a copy of lines with the user's mentions and the given search words in bold. It does not
+// modify its input, which is shared between users. The cost depends on the length of the lines, not on the number of
+// matches.
 func highlightMatches(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
 	for i := range lines {

@@ -27,7 +27,7 @@ func findFolded(text, word string, at int) (from, to int) {
 			continue
 		}
 		switch f := table.lookup(r); {
-		case f.attachesToPrevious() && letter >= 0 && composed: // the skipped letter and this mark may compose into the word's first rune, as カ and ゛ do
+		case f.attachesToPrevious() && letter >= 0 && composed: // this combining mark and the letter skipped before it may together form the first character of the word, as カ and ゛ form ガ
 			from, letter = letter, -1
 		case f.attachesToPrevious():
 			continue
@@ -49,7 +49,7 @@ func skipToCandidate(text string, at int, lead rune) int {
 		switch c := text[at]; {
 		case c < utf8.RuneSelf && rune(c)|0x20 != lead|0x20:
 			at++
-		case lead < utf8.RuneSelf && ((c >= 0xe4 && c <= 0xe9) || !utf8.RuneStart(c)): // the bytes of U+4000 to U+9FFF
+		case lead < utf8.RuneSelf && ((c >= 0xe4 && c <= 0xe9) || !utf8.RuneStart(c)): // skip common Chinese characters (U+4000 to U+9FFF) and UTF-8 continuation bytes
 			at++
 		default:
 			return at
@@ -103,12 +103,13 @@ func (t *foldTable) matchPrefixLen(text, word string) int {
 		}
 		have, want = have[n:], want[n:]
 	}
-	isInvisible := func(r rune) bool { return unicode.Is(unicode.Cf, r) } // exclude trailing format characters, because they can end a word, as the Persian half space does
+	isInvisible := func(r rune) bool { return unicode.Is(unicode.Cf, r) } // leave trailing invisible characters out of the match, because some of them, such as the Persian half space, mark the end of a word
 	return len(strings.TrimRightFunc(text[:len(text)-len(rest)], isInvisible))
 }
 
-// isShortWordWithOtherAccents reports whether word has at most three letters and spelling has different accents. Such
-// a match is probably an unrelated word, like "the" for the nickname Thế.
+// isShortWordWithOtherAccents reports whether the searched word has at most three letters and the matched text has
+// different accents. Such a match is probably an unrelated word. For example, the English "the" matches the nickname
+// Thế once accents are removed.
 func isShortWordWithOtherAccents(spelling, word string) bool {
 	const short = 3 // maximum number of letters in a short word
 	return utf8.RuneCountInString(word) <= short && spelling != word && extractAccents(spelling) != extractAccents(word)

@@ -22,7 +22,7 @@ var loadFoldTable = sync.OnceValue(newFoldTable)
 type foldRule struct {
 	text     string // the replacement for the character; used only if the changes field is true
 	changes  bool
-	composes bool // NFC may compose the result with the preceding letter or reorder it with another mark
+	composes bool // NFC normalization may merge the folded character into the preceding letter, or reorder it among other combining marks
 }
 
 // foldTable holds precomputed fold rules for the first two Unicode planes. Rules for the other planes are rarely
@@ -92,7 +92,7 @@ func decompose(r rune) string {
 	canonical := norm.NFD.String(width.Fold.String(string(r)))
 	parts := norm.NFKD.String(canonical)
 	switch {
-	case unicode.Is(unicode.Hangul, r): // with NFKD, ㅋㅠ would later compose into one syllable
+	case unicode.Is(unicode.Hangul, r): // avoid NFKD for Hangul, because separate letters such as ㅋㅠ would later be merged into one syllable
 		return canonical
 	case parts != " " && strings.Contains(parts, " "): // a symbol such as ´ must not decompose to a space, which would split a word
 		return canonical
@@ -103,7 +103,7 @@ func decompose(r rune) string {
 // isIgnoredByFold reports whether Fold removes r, as it does for accents and invisible formatting characters.
 func isIgnoredByFold(r rune) bool {
 	switch {
-	case r == '\u0338': // the stroke of ≠
+	case r == '\u0338': // retain the combining stroke that distinguishes ≠ from =
 		return false
 	case r >= '\u0300' && r <= '\u036f', r >= '\u1ab0' && r <= '\u1aff', r >= '\u1dc0' && r <= '\u1dff': // accents
 		return true

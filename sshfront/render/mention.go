@@ -14,12 +14,13 @@ import (
 // Work limits for one MentionSearch.
 const (
 	maxLookups       = 1_000   // max number of nickname lookups, each of which locks the state machine
-	maxExaminedBytes = 1 << 20 // max total size of the texts that contain a candidate match
+	maxExaminedBytes = 1 << 20 // maximum total bytes of text to examine in detail; only texts with a possible mention count towards the limit
 )
 
-// MentionSearch finds mentions of one user in many texts, within a shared work budget. Once the budget is exhausted,
-// it prefers false positives to missed mentions. After maxLookups lookups, it assumes that no other nicknames exist.
-// After maxExaminedBytes bytes, every match counts unless it is inside a Latin word.
+// MentionSearch finds mentions of one user in many texts, and limits the total work. Once a limit is reached, it
+// prefers false positives to missed mentions. After maxLookups nickname lookups, it assumes that no other nicknames
+// exist. After examining maxExaminedBytes bytes, it counts every match as a mention unless the match is inside a
+// Latin word.
 type MentionSearch struct {
 	Name       string
 	OtherNames string // the user's other nicknames, separated by spaces
@@ -30,9 +31,11 @@ type MentionSearch struct {
 	lookups, examined int
 }
 
-// Rivals distinguishes users whose nicknames conflict after folding, such as José and Jose.
+// Rivals lets a mention search distinguish users whose nicknames become equal once case and accents are removed, such
+// as José and Jose.
 type Rivals interface {
-	// Own reports whether name belongs to a user other than the one being searched for.
+	// Own reports whether the given nickname is owned by another user, not by the user whose mentions are being
+	// searched for.
 	Own(name string) bool
 }
 
@@ -43,8 +46,9 @@ func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 // be a separate word, and must not be part of a link or an address. Without a leading @, it must not be part of a
 // path or of code either. A verbatim text has no markup, so it contains no code.
 //
-// Chinese and Japanese have no spaces around a nickname, and Korean appends particles. In these scripts the nickname
-// counts unless it is part of a longer nickname for which isPresent returns true. isPresent may be nil.
+// Chinese and Japanese have no spaces around a nickname, and Korean appends particles. In these scripts, a match
+// counts as a mention unless the match is part of a longer nickname. The isPresent callback reports whether such a
+// longer nickname exists, and may be nil.
 func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer string) bool) bool {
 	for range s.allMentions(text, verbatim, isPresent) {
 		return true
@@ -54,8 +58,8 @@ func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer str
 
 func (s *MentionSearch) isOverBudget() bool { return s.examined > maxExaminedBytes }
 
-// allMentions yields the byte range of each mention in text, first for the nicknames and then for the keywords. The
-// search for each one takes time linear in the length of text.
+// allMentions yields the byte range of each mention in text. It yields matches of the user's nicknames first, and
+// then matches of the user's keywords. Searching for one nickname or keyword takes time linear in the length of text.
 func (s *MentionSearch) allMentions(text string, verbatim bool, isPresent func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
 		more := s.yieldNicknameMentions(s.Name, text, verbatim, isPresent, yield)
@@ -82,8 +86,8 @@ func yieldKeywordMatches(word, text string, yield func(from, to int) bool) bool 
 	return true
 }
 
-// isOtherUsersNickname reports whether spelling, which matches name after folding, is actually another user's
-// nickname.
+// isOtherUsersNickname reports whether the text that matched the user's nickname is actually the nickname of another
+// user. For example, Jose matches José because matching ignores accents.
 func (s *MentionSearch) isOtherUsersNickname(spelling, name string) bool {
 	if s.Rivals == nil || strings.EqualFold(spelling, name) {
 		return false

@@ -92,7 +92,7 @@ func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
 	})
 }
 
-func TestMentionRangesMatchNicknameAndAreOrdered(t *testing.T) {
+func TestMentionSearchYieldsByteRangesOfNicknameInOrder(t *testing.T) {
 	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
 	rapid.Check(t, func(t *rapid.T) {
 		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
@@ -105,7 +105,7 @@ func TestMentionRangesMatchNicknameAndAreOrdered(t *testing.T) {
 	})
 }
 
-func TestMentionNicknameLookupsAreBounded(t *testing.T) {
+func TestMentionSearchLimitsNumberOfNicknameLookups(t *testing.T) {
 	for _, text := range []string{strings.Repeat("小红帽", 1_300), strings.Repeat("bob/", 2_000) + "小红"} {
 		lookups := 0
 		Mentions(text, "小红", func(name string) bool { lookups++; return isTestNickname(name) })
@@ -161,7 +161,7 @@ func TestKeywordsMatchOnlyWholeWords(t *testing.T) {
 	}
 }
 
-func TestKeywordInsideLongerWordsDoesNotConsumeBudget(t *testing.T) {
+func TestKeywordInsideLongerWordDoesNotCountTowardSearchWorkLimit(t *testing.T) {
 	s, text := MentionSearch{Name: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
 	for range 2 * maxExaminedBytes / len(text) {
 		if s.In(text, false, nil) {
@@ -170,7 +170,7 @@ func TestKeywordInsideLongerWordsDoesNotConsumeBudget(t *testing.T) {
 	}
 }
 
-func TestFindFoldedAgreesWithFold(t *testing.T) {
+func TestSearchFindsEveryEquivalentSpellingOfWord(t *testing.T) {
 	letters := rapid.SampledFrom([][]string{
 		{"e", "É", "e\u0301", "ｅ"}, {"ss", "ß", "SS"}, {"ı", "I", "İ"}, {"ガ", "ｶﾞ", "カ\u3099"}, {"カ"}, {"민", "\u1106\u1175\u11ab"},
 		{"会", "會"}, {"ς", "Σ"}, {"น้"}, {"น"}, {"أ", "ا"}, {"-", "–"},

@@ -20,7 +20,7 @@ func TestQuoteTakesOneRowAtEveryWidth(t *testing.T) {
 	}
 }
 
-func TestTextCannotImitateAQuoteWithoutColours(t *testing.T) {
+func TestMessageCannotImitateReplyQuoteEvenIfColoursAreOff(t *testing.T) {
 	column := func(st Style, s Said) int {
 		s.Clock, s.Name = st.Stamp(time.Time{}, time.Time{}), "alice"
 		before, _, _ := strings.Cut(string(NewCache().Message(nil, &st, s, ' ', false)), QuoteSign)

@@ -1,9 +1,9 @@
 // Package render formats chat lines as terminal output for a given width. It does not depend on SSH, connections or
 // the state machine. Each function appends to the caller's buffer, and only Cache has state.
 //
-// All text passes through package safe, and no row is wider than the terminal, except a long
-// address or path, which the terminal wraps. The text of one user can therefore not move another
-// user's cursor, or look like a message of the server or of another user.
+// All text is sanitized by package safe. No row is wider than the terminal, except for a long address or path, which
+// the terminal wraps. A user's text therefore cannot move another user's cursor or imitate a message from the server
+// or from another user.
 package render
 
 import (
@@ -128,8 +128,8 @@ func appendQuoteRow(dst []byte, st Style, clock, text string) []byte {
 	return st.endRow(st.resetSGR(append(dst, st.Excerpt(text, available)...)))
 }
 
-// Excerpt collapses text to one line and truncates it to the given number of cells. A truncated result ends in "
-// ...".
+// Excerpt collapses text to one line and truncates it to the given number of cells. A truncated result ends in a
+// space and three dots.
 func (st Style) Excerpt(text string, cells int) string {
 	const more = " ..."
 	head := text[:min(len(text), 8*max(cells, 0))]
@@ -299,7 +299,7 @@ func (w *lineWrapper) startText(text string) {
 		w.hang = w.st.textIndent()
 		w.startRow(w.hang)
 	case w.st.Width > 0 && w.st.NoMarkdown && w.col+2 > w.hang && strings.Contains(text, "\n"):
-		w.startRow(w.hang) // a long name would shift the first row of a table
+		w.startRow(w.hang) // start multi-line text in a new row, because a long nickname would push the first line out of alignment with the others
 	default:
 		w.dst = append(w.dst, "  "...)
 		w.col += 2

@@ -310,7 +310,7 @@ func BenchmarkMentions(b *testing.B) {
 	}
 }
 
-func TestSearchWordsAreBoldInsideLongerWordsButNamesAreNot(t *testing.T) {
+func TestPartialWordMatchIsHighlightedForSearchTermButNotForNickname(t *testing.T) {
 	st := Style{Width: 80, Color: true, Theme: Mono, Name: "al", Words: []string{"RESTORE", "test", "tests"}}
 	got := string(Message(nil, st, "", '>', "bob", -1, "al: restored also the testset", "", false))
 	if want := "\x1b[1mal\x1b[m: \x1b[1mrestore\x1b[md also the \x1b[1mtests\x1b[met"; !strings.Contains(got, want) {
@@ -394,7 +394,7 @@ func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 
 // A message of one repeated letter has thousands of matches. If each match copied all style runs of the line, a
 // search for 8 words would take seconds.
-func TestBoldWordsAllocateNothingPerMatch(t *testing.T) {
+func TestHighlightingSearchWordsDoesNotAllocatePerMatch(t *testing.T) {
 	st := Style{Width: 80, Color: true, Words: []string{"a", "a", "b", "ab", "界", "a", "a", "a"}}
 	for _, text := range []string{"a", "a ", "ab", "b a", "界"} {
 		allocations := func(matches int) float64 {
@@ -412,7 +412,7 @@ func BenchmarkMessageInChinese(b *testing.B) {
 	benchmarkMessage(b, strings.Repeat("我们昨天晚上升级了整个集群，", 250), "")
 }
 
-func TestSearchWordIsBoldInEachSpelling(t *testing.T) {
+func TestEquivalentSpellingsOfSearchWordAreHighlighted(t *testing.T) {
 	for _, text := range []string{"", "Abc", "CAFE\u0301 ｃａｆé", "ｶﾞｽ ﾊﾟ", "Σοφός", "ﾞ", "e\u0301\u0301x", "각 각", "\xff"} {
 		if got := newFoldedText(text); got.text != Fold(text) {
 			t.Errorf("%q: %q, and %q", text, got.text, Fold(text))

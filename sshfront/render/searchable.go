@@ -2,9 +2,9 @@ package render
 
 import "moniker/sshfront/markup"
 
-// Searchable converts a message to the folded text that search terms are matched against. The result contains the raw
-// message and each of its rendered forms, separated by NUL so that a phrase cannot match across two forms. The
-// archive builds its index with a Searchable.
+// Searchable is a function that converts a message to the folded text against which search terms are matched. The
+// result contains the message as typed and each way of displaying its markup. NUL bytes separate these versions, so
+// that a phrase cannot match across two of them. The archive uses the function to build its search index.
 type Searchable func(text string) string
 
 // NewSearchable returns a Searchable that is safe for concurrent use.

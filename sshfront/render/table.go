@@ -31,8 +31,8 @@ type Column struct {
 }
 
 // Text formats the table as lines that each end in '\n'. It shows as many of the leftmost columns as fit into width,
-// and always at least one. Lines exceed width only if the first column cannot be truncated. If width is 0, all
-// columns are shown. Cells are sanitized by package safe. Bold is applied only if color is true.
+// and always at least one column. Lines exceed width only if the first column cannot be truncated. If width is 0, all
+// columns are shown. Cells are sanitized by package safe. Cells are shown in bold only if color is true.
 func (t Table) Text(width int, color bool) string {
 	titles := make([]string, len(t.Columns))
 	for i, col := range t.Columns {

@@ -30,7 +30,7 @@ func TestTableDropsColumnsAndNeverWraps(t *testing.T) {
 	}
 }
 
-func TestWideColumnIsTruncatedOrDroppedBelowMinWidth(t *testing.T) {
+func TestWideColumnIsTruncatedToMinimumWidthAndThenDropped(t *testing.T) {
 	table := Table{
 		Columns: []Column{{Title: "KEY"}, {Title: "NOTE", Cut: true}, {Title: "BY"}},
 		Rows:    [][]string{{"1234567890", "a note of 23 characters", "bob"}},

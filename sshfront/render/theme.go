@@ -33,8 +33,8 @@ type Stamps uint8
 
 // The timestamp formats. The zero value is StampsOn.
 const (
-	StampsOn      Stamps = iota // 10:31
-	StampsSeconds               // 10:31:07
+	StampsOn      Stamps = iota // hours and minutes, as in 10:31
+	StampsSeconds               // hours, minutes and seconds, as in 10:31:07
 	StampsOff                   // no timestamp column
 )
 
@@ -70,7 +70,7 @@ func GroundOf(color string) Ground {
 	if len(parts) < 3 {
 		return Unknown
 	}
-	light := 0.0 // approximate luminance; mid-range values are treated as Unknown anyway
+	light := 0.0 // an approximate luminance is enough, because borderline colours are classified as Unknown
 	for i, weight := range [...]float64{0.2126, 0.7152, 0.0722} {
 		v, err := strconv.ParseUint(parts[i], 16, 16)
 		if err != nil {
@@ -130,8 +130,9 @@ func (g Ground) colors256() [Colors]int {
 	return [Colors]int{28, 30, 33, 63, 64, 67, 99, 133, 136, 161, 166, 170}
 }
 
-// colors16 returns the subset of the 16 basic colours that has at least 3:1 contrast on this background in the
-// default xterm and VGA palettes. It returns nil for an unknown background, because nicknames must stay readable.
+// colors16 returns the nickname colours for a 16-colour terminal. Each has at least 3:1 contrast on this background
+// in the default xterm and VGA palettes. It returns nil if the background is unknown, so that nicknames are shown
+// without colour instead of in a colour that may be unreadable.
 func (g Ground) colors16() []int {
 	switch g {
 	case OnLight:

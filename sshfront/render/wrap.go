@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	minTextCells = 8 // minimum width that an indent leaves for text, if possible
+	minTextCells = 8 // indentation is limited so that, if possible, at least this many cells remain for text
 	codeIndent   = 4 // indent that marks a line as a command or key for the user to copy
 )
 
@@ -56,9 +56,10 @@ func (w *lineWrapper) writeSystemLines(text string) {
 	}
 }
 
-// writeNextSystemLine appends a line of server-generated text in a new row. A line that is indented like code is a
-// command or key for the user to copy, and is shifted left if necessary to fit in one row. If it is still too long,
-// it is left for the terminal to wrap, because a shell would treat an inserted line break as the end of the command.
+// writeNextSystemLine appends a line of server-generated text in a new row. A line that is indented like code holds a
+// command or key for the user to copy. Such a line is shifted left if necessary to fit in one row. If the line is
+// still too long, the terminal is left to wrap it, because an inserted line break would end the command when it is
+// pasted into a shell.
 func (w *lineWrapper) writeNextSystemLine(line string) {
 	code := strings.TrimLeft(line, " ")
 	indent, spare := len(line)-len(code), w.st.Width-w.st.maxDisplayWidth(code)

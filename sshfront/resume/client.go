@@ -47,8 +47,9 @@ func (t *Terminal) lang() lang.Lang { return lang.Choose("", t.Env) }
 // Config configures Run.
 type Config struct {
 	Nodes []string // node addresses, in the order in which they are tried at startup
-	// Learned returns the addresses of additional nodes to try during a failover. The client may be unable to reach
-	// them, so their network errors are not shown. Learned may be nil.
+	// Learned returns node addresses that the client has learned from the cluster, to be tried in addition to Nodes
+	// during a failover. These addresses may be unreachable from the client's network, so their network errors are
+	// not shown. Learned may be nil.
 	Learned func() []string
 	// Dial connects to a node and authenticates. Several nodes may be dialled at a time.
 	Dial func(ctx context.Context, address string) (*ssh.Client, error)
@@ -78,8 +79,8 @@ type client struct {
 	next             *node              // the node to switch to once the current session ends
 	stopSearch       context.CancelFunc // cancels the search for a new node; nil if no search is running
 	refusal          error              // set once all configured nodes permanently refuse the client in the current search
-	learnedMayAccept bool               // a learned node may still accept the terminal in the current search
-	learnedErr       error              // non-network errors from learned nodes in the current search
+	learnedMayAccept bool               // a node from Config.Learned may still accept the terminal in the current search
+	learnedErr       error              // non-network errors that nodes from Config.Learned returned in the current search
 	timeoutTicks     int
 	local            *offlineEditor // echoes input while there is no node
 	finished         bool
@@ -284,9 +285,9 @@ func (c *client) learnedNodes() []string {
 	return c.Learned()
 }
 
-// beginSearch starts looking for a new node. The previous node, given by last, is tried after the others. Learned
-// nodes are searched separately, so that unreachable addresses never delay the configured nodes. Their search starts
-// when all configured nodes have failed once, or after dialStagger.
+// beginSearch starts looking for a new node. The previous node, whose address is the argument, is tried last. Nodes
+// from Config.Learned are searched separately, so that unreachable addresses never delay the configured nodes. That
+// separate search starts when all configured nodes have failed once, or after dialStagger.
 func (c *client) beginSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
@@ -424,9 +425,9 @@ func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
 	c.sendUnackedInput()
 }
 
-// tick sends keepalives, and closes the connection if the node does not reply in time. It counts ticks instead of
-// elapsed time, so that time spent suspended does not count. It sends a keepalive immediately if input is
-// unacknowledged, and otherwise rarely, because a node has to reply to all its idle users.
+// tick sends keepalives, and closes the connection if the node does not reply in time. The timeout is counted in
+// ticks, so that it does not advance while the client process is suspended. A keepalive is sent immediately if input
+// is unacknowledged. Otherwise keepalives are rare, to limit the load that idle users put on a node.
 func (c *client) tick() {
 	if c.local != nil {
 		c.local.tick(time.Now(), c.learnedErr)

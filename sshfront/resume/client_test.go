@@ -64,7 +64,7 @@ func startScriptedNode(t *testing.T, frames []byte) string {
 
 // A node dies after sending output but before sending the matching state. The next node writes that output again, and
 // it must appear only once.
-func TestOutputAfterLastStateIsDiscardedOnFailover(t *testing.T) {
+func TestFailoverDiscardsOutputReceivedAfterLastStateUpdate(t *testing.T) {
 	output := func(dst []byte, text string) []byte { return AppendFrame(dst, Output, []byte(text)) }
 	state := func(dst []byte) []byte { return AppendJSON(dst, Fields, State{Typed: &Typed{}}) }
 	dies := startScriptedNode(t, output(state(output(nil, "first line")), "second line"))
@@ -91,7 +91,8 @@ func TestOutputAfterLastStateIsDiscardedOnFailover(t *testing.T) {
 	}
 }
 
-// The configured node dies. Each case sets the results of redialling it and of dialling a learned node.
+// The configured node dies. Each test case specifies what happens when the client redials that node and when it dials
+// a node from Config.Learned.
 func TestFailoverUsesLearnedNodesWithoutBlockingOnThem(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	down, refusal := errors.New("down"), &RefusedError{errors.New("another host key")}
@@ -174,7 +175,7 @@ func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 	}
 }
 
-func TestLearnedNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
+func TestOnlyNonNetworkErrorsOfLearnedNodesAreShown(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	t.Parallel()
 	dies := startScriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))

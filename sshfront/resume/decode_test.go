@@ -51,7 +51,7 @@ func marshal(v any) []byte {
 // jsonArray returns a JSON list of n items.
 func jsonArray(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 
-func TestFullStateIsDecoded(t *testing.T) {
+func TestDecodeAcceptsLargestStateThatSessionProduces(t *testing.T) {
 	want := fullState()
 	data := append([]byte(`{"later":{"field":[1,2]},`), marshal(want)[1:]...)
 	if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, want) {

@@ -10,9 +10,9 @@
 //
 // No output is duplicated or lost, because the client writes output to the terminal only once the matching State has
 // arrived. No line is posted twice, because each line's idempotency key is derived from its end offset in the input,
-// and the cluster remembers a user's recent keys. A state-changing command has no idempotency key, so the node runs
-// it only after the client knows that it is about to run. If the node dies at that point, the client reports that the
-// command's outcome is unknown.
+// and the cluster remembers a user's recent keys. A state-changing command has no idempotency key. The node therefore
+// notifies the client before it runs such a command. If the node then dies, the client reports that the command's
+// outcome is unknown.
 //
 // # The protocol
 //

@@ -111,7 +111,7 @@ func (s rawState) decodeField(name string, v any) error {
 	return json.Unmarshal(s[name], v)
 }
 
-// Pause is a byte that the client inserts to mark a pause after Esc or Enter. A node cannot see timing when it gets
-// many keys at once, and would otherwise read Esc and A as Alt-A, and typed lines as a paste. No release interprets
-// this byte as a key.
+// Pause is a byte that the client inserts into the input to mark a pause after Esc or Enter. A node that receives
+// many keys at once cannot see their timing. Without this byte, the node would mistake Esc followed by A for Alt-A,
+// and typed lines for a paste. No release interprets this byte as a key.
 const Pause = 0

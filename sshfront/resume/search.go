@@ -61,8 +61,8 @@ type notReadyError string
 
 func (e notReadyError) Error() string { return string(e) }
 
-// In translates the most common reason, a lost majority. The node cannot translate it, because it does not know the
-// client's language yet.
+// In returns the error message in the given language. Only the most common reason, a lost majority, is translated.
+// The node sends the reason in English, because it does not know the client's language yet.
 func (e notReadyError) In(l lang.Lang) string {
 	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
 		return l.Text("%s cannot reach a majority", node)

@@ -48,7 +48,7 @@ type Shown struct {
 	Reads []Read   `json:"reads"`
 
 	Keyed id.Event `json:"keyed,omitzero"` // the last event shown before the user's last keystroke
-	Sight Target   `json:"sight,omitzero"` // the messages that a line started now would refer to
+	Sight Target   `json:"sight,omitzero"` // the messages that a command such as /edit or /reply would refer to if the user began typing it now
 }
 
 // Read is this terminal's read position in one place.
@@ -69,7 +69,7 @@ type Search struct {
 	Typed string   `json:"typed"`
 	Place string   `json:"place"` // the place in which the search was typed
 	At    id.Wall  `json:"at"`
-	Next  id.Event `json:"next"` // the next page is older than this event
+	Next  id.Event `json:"next"` // the next page of search results contains only messages older than this event
 
 	Hits      []id.Event `json:"hits"`
 	Forgotten int        `json:"forgotten,omitempty"` // number of earlier search results that were shown and are no longer in the Hits field
@@ -87,8 +87,8 @@ type Typed struct {
 	Lines []Line   `json:"lines"` // lines that are in flight or queued, oldest first
 	Back  []string `json:"back"`  // lines returned to the user to resend or discard
 
-	// Pick is the message selection. It is nested in Typed so that a 0.2.0 node drops it, which prevents a later node
-	// from restoring a stale selection.
+	// Pick is the message selection. It is nested in Typed because a node running 0.2.0 rewrites Typed and thereby
+	// drops the selection. Otherwise a newer node could restore a stale selection after the next failover.
 	Pick Pick `json:"pick,omitzero"`
 
 	Ahead Ahead `json:"ahead,omitzero"`
@@ -99,7 +99,7 @@ type Typed struct {
 type Ahead struct {
 	Doubt Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
 	Why   byte   `json:"why,omitempty"`
-	Next  bool   `json:"next,omitempty"` // the next line is held back no matter when it is started
+	Next  bool   `json:"next,omitempty"` // the next line is returned to the user unsent, regardless of when the user starts typing it
 
 	Paste   Window `json:"paste,omitzero"`    // lines that follow a direct message in a paste
 	Address string `json:"address,omitempty"` // the prefix of the pasted direct message, such as "/msg bob "
@@ -118,7 +118,7 @@ type Window struct {
 // Pick records which messages the draft and the unsent texts refer to.
 type Pick struct {
 	Target          // the messages that the draft refers to
-	OfText bool     `json:"of_text,omitempty"` // the selection was restored together with the draft's text
+	OfText bool     `json:"of_text,omitempty"` // the selection came back to the prompt together with the draft's text
 	Sent   id.Event `json:"sent,omitzero"`     // the last message that the terminal has sent
 	Tied   []Tie    `json:"tied,omitempty"`
 
@@ -162,18 +162,19 @@ type Line struct {
 	// Key is set if the entry is a place-switching key or /next. In that case the Text field holds the KeyText
 	// constant.
 	Key     string `json:"key,omitempty"`
-	Drafted bool   `json:"drafted,omitempty"` // the key set aside a draft from the prompt; such drafts are at the end of Typed.Back
+	Drafted bool   `json:"drafted,omitempty"` // the place-switching key moved a draft from the prompt to the end of Typed.Back
 
 	Verbatim bool `json:"verbatim,omitempty"` // the line is a message without markup
 	Begun    bool `json:"begun,omitempty"`    // the line may already have run, and must not run twice
 
-	// Waits is true if the line has not run even though the Begun field is set. Begun is set on a line with a
-	// selected message so that a 0.2.0 node does not run it, because such a node would apply it to the wrong message.
+	// Waits is true if the line has not run even though its Begun field is set. A node running 0.2.0 would apply a
+	// line with a selected message to the wrong message. Such a line is therefore marked as Begun, which stops the
+	// old node from running it.
 	Waits bool `json:"waits,omitempty"`
 }
 
-// KeyText is the text that a 0.2.0 node sees instead of a place-switching key. Such a node treats it as a failed
-// switch, and therefore returns the following lines to the user.
+// KeyText is the text that a node running 0.2.0 sees instead of a place-switching key. The old node treats this text
+// as a failed attempt to switch places, and therefore returns the following lines to the user.
 const KeyText = "/join"
 
 // Draft is unsent text for a place that the user is not currently viewing.

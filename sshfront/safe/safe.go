@@ -71,8 +71,8 @@ type sanitizer struct {
 	joiners int  // number of joiners in the current emoji
 }
 
-// rewriteFromFirstChange builds the sanitized string once a first change has been found. The result consists of the
-// unchanged prefix, out as the replacement for s[:n], and the sanitized remainder of s.
+// rewriteFromFirstChange builds the sanitized string after the caller has found the first character that must change.
+// It concatenates the unchanged prefix, the out argument (which replaces s[:n]), and the sanitized form of s[n:].
 func (w *sanitizer) rewriteFromFirstChange(prefix, s, out string, n int) string {
 	var b strings.Builder
 	b.Grow(len(prefix) + len(s))
@@ -113,8 +113,8 @@ func (w *sanitizer) acceptReplacement(r rune, out string) string {
 	return out
 }
 
-// canAddJoiner reports whether the joiner r has a character to act on before it and, where needed,
-// after it.
+// canAddJoiner reports whether the joiner r is allowed at this position. The preceding character must be one that the
+// joiner can modify. Some joiners also need a suitable following character.
 func (w *sanitizer) canAddJoiner(r rune, after string) bool {
 	if !Joins(w.prev, r) {
 		return false

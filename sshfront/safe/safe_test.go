@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestTextRemovesUnsafeCharacters(t *testing.T) {
+func TestSanitizingRemovesUnsafeCharacters(t *testing.T) {
 	for _, c := range []struct{ what, in, want string }{
 		{"plain text", "plain\ntext", "plain\ntext"},
 		{"line breaks and tabs", "a\r\nb\rc\td", "a\nb\nc\td"},
@@ -50,7 +50,7 @@ func TestTextRemovesUnsafeCharacters(t *testing.T) {
 	}
 }
 
-func TestCleanTextAllocatesNothing(t *testing.T) {
+func TestSanitizingSafeTextDoesNotAllocate(t *testing.T) {
 	for _, s := range []string{"morning. the backup finished at four", "你好，世界 naïve 👨\u200d👩\u200d👧"} {
 		if n := testing.AllocsPerRun(10, func() { _ = Text(s) }); n > 0 {
 			t.Errorf("%q: %v allocations", s, n)

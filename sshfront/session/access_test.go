@@ -91,7 +91,7 @@ func TestRoomContentIsHiddenAfterBan(t *testing.T) {
 	}
 }
 
-func TestRemovedKeyReceivesNothing(t *testing.T) {
+func TestSessionReceivesNoMessagesAfterItsKeyIsRemoved(t *testing.T) {
 	for _, how := range []fakecluster.CatchUpMode{fakecluster.CatchUpWithAllEvents, fakecluster.CatchUpWithHalfOfEvents, fakecluster.CatchUpFromSnapshot} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			phone := r.all[1]
@@ -125,7 +125,7 @@ func TestSessionWithoutNicknameReceivesNoMessages(t *testing.T) {
 	}
 }
 
-func TestUserBannedWhileJoiningDoesNotEnter(t *testing.T) {
+func TestUserWhoIsBannedWhileJoiningDoesNotEnterRoom(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		alice.typeInput("/part\r")
 		synctest.Wait()
@@ -298,8 +298,9 @@ func TestSessionSurvivesNodeLeaseExpiry(t *testing.T) {
 	})
 }
 
-// The session reads its backlog in several batches, and the first one has only messages.
-func TestKickEndsAccessInALongBacklog(t *testing.T) {
+// A kicked user's session reads its backlog of events in several batches. The first batch contains only messages, and
+// not the kick.
+func TestKickEndsAccessEvenIfSessionHasLongBacklog(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.cluster.FallBehind()
 		for range 300 {

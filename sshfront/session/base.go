@@ -68,7 +68,7 @@ type base struct {
 	suggestedNick       string      // the nickname that is claimed if the user enters an empty line
 	restorePending      bool        // a returned line may be put into the prompt once the queue is idle
 	cycleStart          string      // the place where /next started cycling through the unread places
-	pendingConfirmation string      // the warning from the previous line, which the next line may confirm
+	pendingConfirmation string      // the warning that the previous line produced; the next line may confirm the action that the warning was about
 }
 
 // callAsync runs the given function on another goroutine with a timeout of Limits.Commit. If the function returns a
@@ -127,8 +127,9 @@ func (b *base) restoreReturnedLine() {
 // hasTypeAhead reports whether the user has started another line after the one being run.
 func (b *base) hasTypeAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
 
-// returnQueuedLines returns all queued lines to the prompt, so that the user can decide whether to resend them. Lines
-// from "moniker chat" stay queued, because its user is still at this terminal and the lines have idempotency keys.
+// returnQueuedLines puts all queued lines back into the prompt, so that the user can decide whether to resend them.
+// It leaves the lines of a "moniker chat" client queued. They are safe to send later, because they have idempotency
+// keys and the user is still at this terminal.
 func (b *base) returnQueuedLines() {
 	if b.kind != resumable {
 		b.queue.ReturnAfterOutage(b.host.NodeName, unreachedPlaceTitle.In(b.screen.Prefs.Lang))

@@ -174,7 +174,7 @@ func TestMentionSentJustBeforeSuspensionIsListedOnResume(t *testing.T) {
 	})
 }
 
-func TestResumeRingsForMissedMentionAndShowsInvitationsLast(t *testing.T) {
+func TestResumedSessionRingsBellForMissedMentionAndShowsInvitationsLast(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		alice.session.StandStill()
 		synctest.Wait()
@@ -212,7 +212,7 @@ func TestMentionsMatchEveryOwnedNickname(t *testing.T) {
 	})
 }
 
-func TestClusterWideEvictionIsReportedOnlyForUnreadMessages(t *testing.T) {
+func TestEvictedMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.apply(fsm.SetSetting{Name: setting.LimitAllMessages, Value: 100})
 		r.postFiller("#ops", 120)
@@ -310,7 +310,7 @@ func TestMentionsInFeedGapAreListed(t *testing.T) {
 	})
 }
 
-func TestFeedGapCountsMessagesOnceEvenIfReadElsewhere(t *testing.T) {
+func TestMessagesInFeedGapAreCountedOnceEvenIfReadOnAnotherTerminal(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		synctest.Wait()
 		r.cluster.FallBehind()
@@ -328,8 +328,8 @@ func TestFeedGapCountsMessagesOnceEvenIfReadElsewhere(t *testing.T) {
 	})
 }
 
-// A history search reads at most 2 MiB. Later messages must not use up that budget, and a larger gap is reported as a
-// lower bound.
+// Counting the messages in a feed gap reads at most 2 MiB of history. Messages after the gap must not use up that
+// budget. If the gap itself exceeds the budget, the reported count is a lower bound.
 func TestFeedGapIsReportedInBusyRoom(t *testing.T) {
 	for _, c := range []struct {
 		lost, later int

@@ -63,7 +63,7 @@ func (c codeRedeemer) codeFromUsername() (keycode.Code, bool) {
 func (c codeRedeemer) redeemAtLogin(code keycode.Code) {
 	actor := c.user.Actor()
 	actor.PendingConfirmation = c.pendingConfirmation
-	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // A removed key has no account to lose, so it needs no confirmation.
+	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // No confirmation is needed if the key was removed from its user, because redeeming the code then abandons no account.
 		c.pendingConfirmation = ops.AsRefusal(err).ConfirmationKey
 		c.refuseAndReprompt(actor.Lang.Error(err))
 		return

@@ -32,7 +32,7 @@ func TestReplyIsHeldBackIfNewSenderWasNotYetShown(t *testing.T) {
 	}
 }
 
-func TestLineIsHeldBackIfRoomBecamePublicUnnoticed(t *testing.T) {
+func TestLineIsHeldBackIfUserHasNotSeenRoomBecomePublic(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
 		r.apply(fsm.SetPrivate{Session: bobSession, Token: r.token("bob"), Room: "#ops", On: true})
 		carol.typeAndWait("/join #ops\r", settleTime)
@@ -68,7 +68,7 @@ func TestIncomingDirectMessageLeavesRestoredLineInPrompt(t *testing.T) {
 	})
 }
 
-func TestReplyStartedBeforeNewDirectMessageKeepsRecipient(t *testing.T) {
+func TestNewDirectMessageDoesNotChangeRecipientOfReplyBeingTyped(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
 		sendFromBobToCarol(r)
 		carol.typeAndWait("/re", time.Second)
@@ -119,7 +119,7 @@ func TestReplyAfterResumeGoesToLastVisibleSender(t *testing.T) {
 	}
 }
 
-func TestSecondTypedAheadReplyDoesNotSendHeldBackReply(t *testing.T) {
+func TestHeldBackReplyStaysUnsentWhenUserTypesAnotherReply(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 		r.all[0].typeAndWait("/msg carol lunch?\r", 0)
 		carol.typeAndWait("/reply secret\r", 300*time.Millisecond)

@@ -291,7 +291,7 @@ func TestPipedLinesAreThrottledAndAllSent(t *testing.T) {
 	})
 }
 
-func TestWelcomeMentionsTerminalOnDeadNode(t *testing.T) {
+func TestWelcomeTextReportsOtherTerminalOnDeadNode(t *testing.T) {
 	w := fakecluster.New(t)
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	h.LogInToLobby("alice")
@@ -302,8 +302,9 @@ func TestWelcomeMentionsTerminalOnDeadNode(t *testing.T) {
 	again.WaitForText("\r\n reconnected to n2 ")
 }
 
-// A user may reconnect before the cluster has detected the loss of their node. They are notified when it does.
-func TestPreviousNodeLossIsShownWhenDetected(t *testing.T) {
+// A user may reconnect before the cluster has detected the loss of their previous node. The user is notified once the
+// cluster detects the loss.
+func TestUserIsNotifiedWhenLossOfPreviousNodeIsDetected(t *testing.T) {
 	w := fakecluster.New(t)
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	h.LogInToLobby("alice")
@@ -324,7 +325,7 @@ func TestPreviousNodeLossIsShownWhenDetected(t *testing.T) {
 }
 
 // A second terminal that was opened while the first node was healthy does not count as a reconnect.
-func TestSecondTerminalDoesNotShowReconnected(t *testing.T) {
+func TestSecondTerminalDoesNotShowReconnectedStatus(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	other := fronttest.StartServer(t, w.N2, func(c *sshfront.Config) { c.Limits.Return = time.Hour })
@@ -343,7 +344,8 @@ func TestSecondTerminalDoesNotShowReconnected(t *testing.T) {
 	again.AssertNotShown("reconnected")
 }
 
-// After a node is lost, its users briefly see "reconnected" on their new node. A user who logged out does not.
+// After a node is lost, its users briefly see "reconnected" on their new node. A user who had logged out does not see
+// this status.
 func TestReconnectedStatusIsShownBrieflyAfterNodeLoss(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -364,7 +366,7 @@ func TestReconnectedStatusIsShownBrieflyAfterNodeLoss(t *testing.T) {
 	carol.WaitForText("#lobby carol> ")
 	w.AdvanceAndRenew(11 * id.Minute)
 	w.Apply(0, fsm.Tick{})
-	bob := other.LogIn("bob") // His nickname has expired, so this is not a reconnect.
+	bob := other.LogIn("bob") // Bob's nickname has expired, so his login does not count as a reconnect.
 	bob.WaitForText("#lobby bob> ")
 	for _, p := range []*fronttest.User{carol, bob} {
 		p.AssertNotShown("reconnected")

@@ -15,7 +15,8 @@
 // # Components
 //
 // One goroutine runs the session loop. In each iteration it wakes up, lets the components make progress, and redraws
-// the screen. A component uses only the components below it in this list, and none refers to the Session.
+// the screen. A component uses the shared base and the components below it in this list. It reaches the Session
+// only through callbacks.
 //
 //	session.go     runs the loop; standby.go runs it while a write is blocked
 //	shutdown.go    detaches, releases the nickname on /release, and sets the exit status

@@ -48,7 +48,7 @@ func (d *draftManager) parkReturnedLines() {
 		if picked || !isMessageCommand(text) {
 			return false
 		}
-		d.queue.SaveToHistory(d.timeline.Title(), text) // If the command ran later, it would act on a different message.
+		d.queue.SaveToHistory(d.timeline.Title(), text) // Save the command in the prompt history instead of as a draft, because it could act on a different message if it ran later.
 		return true
 	})
 	if len(lines) == 0 {
@@ -126,8 +126,8 @@ func (d *draftManager) unsentLines() (lines []string) {
 	return lines
 }
 
-// saveToCluster stores drafts in the cluster. Below feature level 3, the cluster retains only the last one. It must
-// be called before the session leaves its seat.
+// saveToCluster stores drafts in the cluster. Below feature level 3, the cluster retains only the last draft.
+// saveToCluster must be called before the session leaves its seat.
 func (d *draftManager) saveToCluster(all []queue.Draft) {
 	if !d.user.Named() || d.kind == pipe || d.client.Identity().Guest() {
 		return
@@ -153,7 +153,7 @@ func (d *draftManager) saveToCluster(all []queue.Draft) {
 type savedDraft struct {
 	draft.Draft
 	with       string       // the partner's nickname, if the draft is for a direct conversation
-	accessible bool         // the user can enter the place, and it has not been recreated since
+	accessible bool         // the user can enter the draft's place, and the place has not been recreated since the draft was saved
 	selections []resume.Tie // the selected message of each line
 }
 
@@ -238,8 +238,8 @@ func (d *draftManager) restoreSaved() {
 	}
 }
 
-// deleteOwnSavedDrafts deletes the drafts that earlier sessions of this terminal saved in the cluster. It recognizes
-// them by their text, which the terminal still has, possibly with more characters appended.
+// deleteOwnSavedDrafts deletes the drafts that earlier sessions of this terminal saved in the cluster. A saved draft
+// belongs to this terminal if the terminal still has the same text, possibly with more characters appended.
 func (d *draftManager) deleteOwnSavedDrafts() {
 	own := slices.Concat(d.unsentAtDisconnect, d.unsentLines())
 	for _, text := range slices.Backward(d.screen.Editor.History()) {

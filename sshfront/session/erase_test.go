@@ -24,7 +24,7 @@ func evictOpsHistory(s *fronttest.Fixture) {
 	s.WaitIdle()
 }
 
-func TestForgetAcceptsConfirmationCodeOnlyOnNextLine(t *testing.T) {
+func TestForgetCommandAcceptsConfirmationCodeOnlyOnNextLine(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAsUser("alice", fsm.Post{Room: "#spare", Text: "mine"})
 		p.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
@@ -72,8 +72,8 @@ func TestMembersAreNotifiedOfRoomDeletion(t *testing.T) {
 	}, "terminal")
 }
 
-// The erased messages are no longer in the history, so the reader must use the later erasure events to filter them
-// out.
+// A lagging reader still finds erased messages in the feed. They are no longer in the history, so the reader must use
+// the later erasure events to filter them out.
 func TestLaggingReaderGetsNoTextFromErasedUserOrRoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestOthersSeeWhoDeletedArchivedMessage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestBareSearchResultNumberDoesNotChangeWrongMessage(t *testing.T) {
+func TestEditAndDeleteCommandsWarnIfNumberMayMeanSearchResult(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("my password\n", "precious\n")
 		p.PressKeys("/search password\n", "/edit 1 other\n", "/edit [1] other\n", "/context 1\n", "/delete 1\n")
@@ -142,7 +142,7 @@ func TestBareSearchResultNumberDoesNotChangeWrongMessage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestLastMemberIsWarnedWhetherPartErasesMessages(t *testing.T) {
+func TestPartCommandTellsLastMemberWhetherMessagesWillBeErased(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/join #diary\n", "mine\n", "/part\n", "/part\n")
 		p.AssertShown("can export them until.*can still export")
@@ -162,7 +162,7 @@ func TestDeletingSearchResultReportsUnreadableArchive(t *testing.T) {
 	}, "terminal")
 }
 
-func TestTailFollowReceivesUserErasureEvent(t *testing.T) {
+func TestTailCommandInFollowModeReportsErasureOfUser(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		v := s.Open(fronttest.InterfaceByName("tail -f --after"), s.MustDial(), "ops")
 		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")})

@@ -20,12 +20,12 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, // events about nodes
 		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // events for operators
 		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted,
-		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // the command's own response confirms these
+		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // not shown, because the response to the command already confirms the change
 		turn.Banned,        // the user's departure is shown instead
-		turn.Unreacted,     // the reaction's line stays on the screen
-		turn.BotCalled,     // only the bot receives it
+		turn.Unreacted,     // not shown; the line that showed the reaction stays on the screen
+		turn.BotCalled,     // not shown, because only the bot receives this event
 		turn.Forgotten,     // the user's departure is shown instead
-		turn.ClosedDeleted, // no user could read the deleted messages
+		turn.ClosedDeleted, // not shown, because no user could read the deleted messages
 		turn.Expired,       // expired messages stay on the screen
 	}
 	for _, kind := range turn.Kinds() {

@@ -177,7 +177,7 @@ func TestBlockedTerminalsDoNotDelayOthers(t *testing.T) {
 	})
 }
 
-func TestLoginWakeupsAndLogoutWaitForScheduler(t *testing.T) {
+func TestSessionWaitsForSchedulerAtLoginAtWakeupAndAtLogout(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		var seat, events, returned atomic.Bool
 		client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})

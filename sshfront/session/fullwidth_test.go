@@ -50,7 +50,7 @@ func TestCommandWithFullWidthSlashIsNotPostedToRoom(t *testing.T) {
 	alice.Type("the code is " + code + "\r")
 	alice.WaitForText("That has a code of /key add in it")
 	alice.Type("\x15、你好\r")
-	read := bob.WaitForText("alice  、你好") // Capture bob's output first, because after becoming alice he can read her messages.
+	read := bob.WaitForText("alice  、你好") // Capture bob's output now. Once his key has been added to alice's identity, he can read her messages.
 	bob.Type("、key " + code + "\r")       // This is bob's only key, so his identity and nickname cease to exist.
 	bob.WaitForText("This key is one of alice's now")
 	if s := read + carol.Out.String(); strings.Count(s, "secret") != 3 || strings.Contains(s, "the code is") {

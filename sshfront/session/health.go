@@ -42,7 +42,7 @@ func (n outageNotifier) showOutage(removed bool) {
 		}
 		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
 		n.lifecycle.finish(endNodeLost)
-	case n.kind == resumable: // This client fails over by itself, so the status row is enough.
+	case n.kind == resumable: // "moniker chat" fails over by itself, so showing the outage in the status row is enough.
 	case level == Waiting:
 		n.screen.ShowSystem(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:

@@ -87,7 +87,7 @@ func (k *keyboard) handleInput(p []byte) {
 		}
 		p = p[n:]
 	}
-	if ed.Replaced() == replaced { // A line recalled from the history is not expanded.
+	if ed.Replaced() == replaced { // Do not expand /reply in a line that was recalled from the prompt history.
 		k.expandReplyInDraft(before)
 	}
 	k.selector.afterInput()
@@ -143,7 +143,7 @@ func (k *keyboard) expandReply(text string, target chat.Target) string {
 func (k *keyboard) handleEOF() {
 	k.ended = true
 	switch k.kind {
-	case resumable: // This client never closes its input, so the connection must have been lost.
+	case resumable: // "moniker chat" never closes its input, so EOF means that the connection was lost.
 		k.lifecycle.finish(endLinkLost)
 	case pipe: // the last line may have no newline
 		k.screen.Editor.End(func(a line.Action) { k.handleAction(a, false) })
@@ -248,7 +248,7 @@ func (k *keyboard) handleEnter(a line.Action, more bool) {
 	k.detectPaste(l, more)
 }
 
-// detectPaste passes the queue the signs that an entered line is part of an unbracketed paste.
+// detectPaste tells the queue how an entered line arrived, so that the queue can recognize an unbracketed paste.
 func (k *keyboard) detectPaste(l chat.Line, more bool) {
 	if k.kind != pipe {
 		k.queue.DetectPaste(l, more && !k.paste.enterWasTyped, k.paste.endsLine && !k.paste.enterWasTyped)
@@ -281,9 +281,9 @@ func (k *keyboard) enqueueLines(lines ...chat.Line) {
 	k.paste.truncated = false
 }
 
-// offerToSplit puts an overlong line back into the prompt and offers to send it as several messages. The offer also
-// appears in the status row, because the draft may fill the screen. If more input follows, the line is held until the
-// prompt is empty, so that the input is not appended to it.
+// offerToSplit puts an overlong line back into the prompt and offers to send the line as several messages. The offer
+// also appears in the status row, because the line may fill the screen. If more input follows, the line goes back
+// only once the prompt is empty, so that the new input is not appended to the line.
 func (k *keyboard) offerToSplit(text string, l chat.Line, explanation string, followed bool) {
 	freeSlots := k.queue.FreeSlots()
 	if followed {
@@ -324,13 +324,13 @@ func (k *keyboard) tryEnqueueSplitParts(text string, original chat.Line) bool {
 	}
 	parts[0].Target = original.Target
 	k.enqueueLines(parts...)
-	k.runner.retry.unacked = people.FewLines // Wait until "moniker chat" has received the parts, because another node would not know about the offer.
+	k.runner.retry.unacked = people.FewLines // Do not send the parts until "moniker chat" has received them in its resume state. After a failover, the next node would not know that the user had agreed to split the line.
 	return true
 }
 
-// canBypassQueue reports whether a command may run immediately while the messages before it cannot be sent. If so,
-// the command is charged to the rate limit. A command that switches places never bypasses the queue, because it
-// separates the lines for the old place from those for the new one.
+// canBypassQueue reports whether a command may run immediately although the messages queued before it cannot be sent
+// yet. If it returns true, the command has been charged to the rate limit. A command that switches places never
+// bypasses the queue, because its position in the queue separates the old place's lines from the new place's lines.
 func (k *keyboard) canBypassQueue(l chat.Line) bool {
 	if !k.user.Named() || !k.mustHoldInput() || l.Says() || l.Moves() {
 		return false
@@ -338,8 +338,8 @@ func (k *keyboard) canBypassQueue(l chat.Line) bool {
 	return l.Run(k.commandContext()).Go == "" && !k.runner.throttleLine(l) // /focus can also switch to a room.
 }
 
-// explainTooLong explains why a line is too long, or returns "" if it is not. A command gets extra room here and
-// checks the length of its own text.
+// explainTooLong returns an explanation if a line exceeds the length limit, and "" otherwise. A slash command gets a
+// higher limit here, because the command checks the length of its text argument itself.
 func explainTooLong(in lang.Lang, l chat.Line, limit int) string {
 	size, allowed := utf8.RuneCountInString(l.Typed), limit
 	if l.Command {
@@ -358,9 +358,9 @@ func explainTooLong(in lang.Lang, l chat.Line, limit int) string {
 // cannot show other languages.
 const notUTF8 = "Your terminal does not send UTF-8. Set its character set to UTF-8 and log in again. Until then you can send only ASCII text."
 
-// rejectNonUTF8Line refuses a line that was not valid UTF-8, because characters were dropped from it. text is what
-// remains. The first time, it explains how to fix the problem. The explanation is in English, because every character
-// set includes ASCII.
+// rejectNonUTF8Line refuses a line that was not valid UTF-8. text is the line with the invalid bytes removed. The
+// first refusal also explains how to fix the terminal. The explanation is in English, because every character set can
+// display ASCII.
 func (k *keyboard) rejectNonUTF8Line(text string) {
 	first := !k.warnedNotUTF8
 	k.warnedNotUTF8 = true
@@ -378,8 +378,8 @@ func (k *keyboard) rejectNonUTF8Line(text string) {
 	k.queue.StatusHint = "not sent: not UTF-8"
 }
 
-// maxUsersForFreeCompletion is the number of known users up to which tab completion is cheap enough not to be rate
-// limited.
+// maxUsersForFreeCompletion is the largest number of known users for which tab completion is exempt from the rate
+// limit.
 const maxUsersForFreeCompletion = 500
 
 // completeWord offers completions for the word before the cursor. On a server with many users, completion is rate

@@ -112,7 +112,7 @@ func TestKeyCodeTypedInRoomIsNotPosted(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	bob.WaitForText("#lobby bob> ")
-	requestKeyCode(bob) // While a code is valid, the next line could be a mistyped copy of it.
+	requestKeyCode(bob) // While a /key add code is valid, the next line could be a mistyped copy of that code.
 	alice.Type("K7QM 2XWD 9FHT\r")
 	alice.WaitForText("That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT")
 	alice.WaitForText("What you typed is back in your\r\nprompt.")

@@ -20,9 +20,9 @@ const reattachRetryDelay = time.Second
 // inputDelay is how long input that has arrived at the node may take to reach its session.
 const inputDelay = 10 * time.Millisecond
 
-// slowRoundTrip is the round-trip time above which the login assumes that input arriving after the first prompt was
-// typed before it. On a faster link, a line is accepted as soon as the prompt is sent, because scripts respond to a
-// prompt immediately.
+// slowRoundTrip is the round-trip time above which a link counts as slow during login. On a slow link, input that
+// arrives just after the first prompt is assumed to have been typed before the user saw the prompt. On a faster link
+// such input is accepted, because scripts respond to a prompt immediately.
 const slowRoundTrip = 500 * time.Millisecond
 
 // loginFlow claims a nickname for the session, at login and on /nick. A login runs through start, claimTypedNick,
@@ -102,11 +102,11 @@ func (l *loginFlow) reclaimNick() {
 }
 
 // claimNick proposes a claim of nickname n. No other command is sent until the result arrives.
-func (l *loginFlow) claimNick(n lease.Nick) { l.claimNickForCommand(chat.Line{}, n) }
+func (l *loginFlow) claimNick(n lease.Nick) { l.startClaim(chat.Line{}, n) }
 
-// claimNickForCommand proposes a claim of nickname n and records line as the command in flight. line is the user's
+// startClaim proposes a claim of nickname n and records line as the command in flight. line is the user's
 // /nick command, or zero at login.
-func (l *loginFlow) claimNickForCommand(line chat.Line, n lease.Nick) {
+func (l *loginFlow) startClaim(line chat.Line, n lease.Nick) {
 	if l.lifecycle.lastActivePhase() == reattaching {
 		if end := l.user.ErasedSince(l.timeline.LastShownEvent()); end != nil {
 			l.screen.ShowSystem(end.Text, true)
@@ -128,7 +128,7 @@ func (l *loginFlow) claimNickForCommand(line chat.Line, n lease.Nick) {
 		stalled := awaitKeys && !l.waitForTypeAhead(ctx)
 		a, err := request(ctx)
 		return func() {
-			if seat == l.user.Seat() { // If the seat has changed, a code has switched the identity, and the new identity makes its own claim.
+			if seat == l.user.Seat() { // Ignore the result if the seat has changed. In that case a /key add code has switched the session to another identity, which makes its own claim.
 				l.stalled = stalled
 				l.handleClaimResult(n, a, err)
 			}

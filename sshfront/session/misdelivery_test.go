@@ -191,7 +191,7 @@ func TestTypeAheadDoesNotConfirmWarning(t *testing.T) {
 	})
 }
 
-func TestOtherUsersKeyCodeNeedsConfirmationAndLeaksNoMessages(t *testing.T) {
+func TestRedeemingKeyCodeOfAnotherUserNeedsConfirmationAndLeaksNoMessages(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice, mal := o.H1.LogInToLobby("alice"), o.H1.LogInToLobby("mal")
 		line := "/key " + requestKeyCode(mal) + "\r"
@@ -245,7 +245,7 @@ func TestRestOfPastedDirectMessageKeepsMsgPrefix(t *testing.T) {
 	}
 }
 
-func TestScriptEditTargetsMostRecentlyJoinedRoom(t *testing.T) {
+func TestPipedEditCommandAppliesToMostRecentlyJoinedRoom(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		script := o.H1.LogInWithKey("alice", "alice", false)
 		o.Press(script, "one\n/msg bob five\n/edit six\n")
@@ -255,7 +255,7 @@ func TestScriptEditTargetsMostRecentlyJoinedRoom(t *testing.T) {
 	})
 }
 
-func TestTerminalJoinsLobbyWhenOtherClientPartsLastRoom(t *testing.T) {
+func TestTerminalJoinsLobbyWhenUserLeavesLastRoomFromAnotherClient(t *testing.T) {
 	forBothClients(t, func(o fronttest.TwoNodeFixture, alice fronttest.Terminal, _ *fake.Tape, _ *fronttest.User) {
 		o.Press(alice, "/join #ops\r/part #dev\r/part #lobby\r")
 		client := o.H1.LogInBot("alice", "")
@@ -266,7 +266,7 @@ func TestTerminalJoinsLobbyWhenOtherClientPartsLastRoom(t *testing.T) {
 	})
 }
 
-func TestLineAfterAltAIsHeldBackOnStalledLink(t *testing.T) {
+func TestLineTypedAfterAltAShortcutIsHeldBackIfLinkIsStalled(t *testing.T) {
 	for _, keys := range []string{"secret\r", "secret\r/join #dev\r"} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			alice, tap := o.H1.LogInPausable("alice")

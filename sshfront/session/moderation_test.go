@@ -122,7 +122,7 @@ func TestKickedUserIsNotifiedAndMovedToLobby(t *testing.T) {
 	carol.WaitForText("bob  hear me")
 }
 
-func TestOfflineKickIsShownAtLogin(t *testing.T) {
+func TestUserKickedWhileOfflineIsNotifiedAtLogin(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob, carol := h.LogInToOps("alice"), h.LogInToOps("bob"), h.LogInToOps("carol")
@@ -388,7 +388,7 @@ func TestKickDuringHistorySearchMovesDraftToHistory(t *testing.T) {
 	})
 }
 
-func TestOfflineBanIsShownWithRemainingTimeAtLogin(t *testing.T) {
+func TestUserBannedWhileOfflineSeesRemainingBanTimeAtLogin(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice := h.LogInToOps("alice")
 	for _, name := range []string{"bob", "carol"} {

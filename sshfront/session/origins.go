@@ -7,12 +7,13 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// draftOrigins records, for each unsent private text outside the prompt, what the user had been shown when they
-// started typing it. This keeps the audience of a draft from changing while it waits. The oldest record comes first.
+// draftOrigins has one record for each unsent private text that is not in the prompt, oldest first. A record says
+// what the user had been shown when they started typing the text. It prevents the text's audience from changing
+// before the text is sent.
 type draftOrigins []resume.Origin
 
-// add records the origin of a direct message or of text for a private room, because their audience can change. It
-// ignores other text.
+// add records what the user had been shown when they started typing a text. Only direct messages and texts for
+// private rooms are recorded, because only their audience can change.
 func (o *draftOrigins) add(place, text string, t chat.Target) {
 	l := chat.Parse(text)
 	if text == "" || !(l.Private() || (l.NeedsPlace() && !t.PrivateRoom.IsZero())) {

@@ -45,8 +45,9 @@ type splitOffer struct {
 	parts []string
 }
 
-// isEndMarkerLost reports whether an open bracketed paste has lost its end marker, so that p is really a keystroke.
-// That is assumed if p is short, starts with a control character, and arrives long after the last pasted byte.
+// isEndMarkerLost reports whether an unfinished bracketed paste has lost its end marker, in which case the input p is
+// a keystroke and not pasted text. The marker is assumed lost if p is short, starts with a control character, and
+// arrives long after the last pasted byte.
 func (s *pasteState) isEndMarkerLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
 	if open && len(p) <= maxKeyBytes && len(p) > 0 {
 		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(s.lastByteAt) >= pause

@@ -39,7 +39,7 @@ const (
 	endNoNick                                  // the user did not choose a free nickname in time
 	endClusterUnreachable                      // the node could not send the nickname claim to the cluster
 	endOutcomeUnknown                          // a request was sent, but its result did not arrive in time
-	endByCluster                               // an operator or another terminal ended the session in the log
+	endByCluster                               // an operator or another terminal ended the session through a committed command
 	endNodeLost                                // the node has been cut off for so long that the nickname may have expired
 )
 
@@ -73,7 +73,7 @@ func (r endReason) detachMode() fsm.Parting {
 	return fsm.LinkLost
 }
 
-// maxLinger is how long a session waits for the answer to each line after the end of its input.
+// maxLinger is how long a session whose input has ended waits for the cluster to answer each remaining line.
 const maxLinger = 5 * time.Second
 
 // lifecycle holds the phase of a session and the reason why it ends.

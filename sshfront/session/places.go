@@ -18,7 +18,7 @@ import (
 // minReportedAbsence is the shortest disconnection whose duration is shown to a user of "moniker chat".
 const minReportedAbsence = time.Minute
 
-// unreachedPlaceTitle is the title of a place that the user has asked for and not reached.
+// unreachedPlaceTitle is the placeholder name for a place that the user tried to switch to but has not entered.
 var unreachedPlaceTitle = lang.New("another place")
 
 // navigator switches the user between places, and ensures that text typed for one place is never posted in another.
@@ -64,7 +64,7 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 	n.timeline.Resume(away, fromLostNode)
 	n.drafts.deleteOwnSavedDrafts()
 	if fromLostNode {
-		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts) // Check again after the client has resent the last input that the previous node received.
+		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts) // Look for this terminal's saved drafts again once the client has resent its last input, because a saved draft may include that input.
 	}
 }
 
@@ -74,8 +74,9 @@ func (n navigator) divertInputUntilNoticed(title string) {
 	n.afterOutputReceived(func() { n.queue.MarkLossNoticeReceived(time.Now()) })
 }
 
-// checkCurrentPlace reports whether the user may still read the current place, and whether it is certainly the same
-// place. A room that the user joined after the last shown event may be a new room with the same name.
+// checkCurrentPlace reports whether the user may still read the current place, and whether that place is certainly
+// the one that the terminal last showed. If the user joined the room after the last shown event, it may be a new room
+// with the same name.
 func (n navigator) checkCurrentPlace() (open, same bool) {
 	place := n.timeline.Place
 	n.host.View(func(st *fsm.State) {

@@ -106,7 +106,7 @@ func TestColourRequiresSettingAndTerminalSupport(t *testing.T) {
 	}
 }
 
-// The zone is not known to this node, and the theme belongs to a later version.
+// The user's settings name a time zone that this node does not know and a theme from a later release.
 func TestUnknownSettingsAreHarmless(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

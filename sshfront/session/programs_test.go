@@ -69,7 +69,7 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 	})
 }
 
-func TestPipeAtSessionLimitDoesNotEvictTerminalBelowLevel3(t *testing.T) {
+func TestBelowFeatureLevel3PipeDoesNotEvictTerminalAtSessionLimit(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		r.apply(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
 		script := connectWithTerminal(r.host, "alice", idOf("alice").First(), &Terminal{})
@@ -81,7 +81,7 @@ func TestPipeAtSessionLimitDoesNotEvictTerminalBelowLevel3(t *testing.T) {
 	})
 }
 
-func TestReaderFallbackNicknameIsNotUsedForPosting(t *testing.T) {
+func TestNicknameGeneratedForReadOnlyCommandIsNotUsedForPosting(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		as := func(name string) *Client {
 			c := r.host.NewClient(idOf("ci").First(), name, &net.TCPAddr{})

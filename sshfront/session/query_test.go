@@ -92,7 +92,7 @@ func TestInFlightDirectMessageReturnsToPromptIfNicknameIsReleased(t *testing.T) 
 	})
 }
 
-func TestFocusHidesOtherPlaces(t *testing.T) {
+func TestFocusModeHidesMessagesFromOtherPlaces(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice, bob, carol := h.LogIn("alice"), h.LogIn("bob"), h.LogIn("carol")
 	for _, p := range []*fronttest.User{alice, bob} {

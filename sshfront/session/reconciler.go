@@ -8,7 +8,7 @@ import (
 )
 
 // reconciler keeps a logged-in session consistent with the cluster state. It defers its work while a request is in
-// flight, because the result may bring the same change.
+// flight, because the request's result may report the same state change.
 type reconciler struct {
 	*base
 	health outageNotifier
@@ -25,8 +25,8 @@ func (r reconciler) reconcileSeat() {
 	}
 	h := r.user.Seat().Holds()
 	if h.Attached && h.Session != r.id {
-		// The node has reattached the session, because the previous one ended in the log. Lines typed before that are
-		// not sent, because the user may have moved to another terminal.
+		// The previous session ended in the Raft log, and the node has attached a new one. Lines typed during the
+		// previous session are not sent, because the user may have moved to another terminal.
 		r.id = h.Session
 		r.idle.resetAfterReattach(time.Now())
 		r.health.check(time.Now()) // Show first that the node is back.
@@ -66,8 +66,8 @@ func (r reconciler) verifyCurrentPlace() bool {
 	return r.lifecycle.phase == attached && r.timeline.Place == place && r.user.Access.Reads(place)
 }
 
-// refreshAndEndIfRemoved refreshes the user's access and ends the session if the cluster has removed it for a known
-// reason. It reports whether it did so.
+// refreshAndEndIfRemoved refreshes the user's access, and ends the session if the cluster has removed the session for
+// a known reason. It reports whether the session had been removed for such a reason.
 func (r reconciler) refreshAndEndIfRemoved() bool {
 	r.timeline.RefreshAccess()
 	return !r.user.Access.Live && r.user.Named() && r.endIfRemoved()

@@ -134,7 +134,7 @@ func (r *resumeState) restoreLines(saved *resume.Typed) {
 			l.Form = fsm.Verbatim
 		}
 		switch {
-		case waited.Begun && !waited.Waits && !l.Moves(): // A switch of places is retried instead, because the following lines depend on it.
+		case waited.Begun && !waited.Waits && !l.Moves(): // A command that may already have run is not run again. A switch of places is the exception, because the following lines depend on it.
 			r.login.absence.unconfirmedCommands = append(r.login.absence.unconfirmedCommands, l.Typed)
 		case strings.TrimSpace(l.Typed) == "":
 		case explainTooLong(lang.English, l, limit) != "":

@@ -63,7 +63,7 @@ You have a draft in @bob and #dev.
 	})
 }
 
-func TestSwitchKeyRunsInOrderWithQueuedLines(t *testing.T) {
+func TestRoomSwitchShortcutRunsInOrderWithQueuedLines(t *testing.T) {
 	for _, dies := range []bool{false, true} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
@@ -86,7 +86,7 @@ func TestSwitchKeyRunsInOrderWithQueuedLines(t *testing.T) {
 	}
 }
 
-func TestInputReplayedAfterFailoverIsNotPostedInUnseenPlace(t *testing.T) {
+func TestLineTypedDuringFailoverIsHeldBackIfUserCouldNotSeeCurrentRoom(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
 		alice.WaitForText("#lobby alice> ")
@@ -134,7 +134,7 @@ func TestResumeOnLaggingNodeDoesNotSelectWrongMessage(t *testing.T) {
 	})
 }
 
-func TestFailoverPreservesOtherTerminalsSavedDraft(t *testing.T) {
+func TestFailoverPreservesDraftSavedByAnotherTerminal(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice, other := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2), o.H2.LogInToLobby("alice")
 		o.Press(alice, "", "ok, see you\r")
@@ -150,7 +150,7 @@ func TestFailoverPreservesOtherTerminalsSavedDraft(t *testing.T) {
 	})
 }
 
-func TestJoinReportsWhenItCreatesRoom(t *testing.T) {
+func TestJoinCommandReportsThatItCreatedRoom(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(o.Bob, "/join #secret\r/private\r/join #design\r")
@@ -168,7 +168,7 @@ func TestJoinReportsWhenItCreatesRoom(t *testing.T) {
 	})
 }
 
-func TestPartByLastMemberRequiresConfirmation(t *testing.T) {
+func TestLastMemberMustConfirmLeavingRoom(t *testing.T) {
 	const warning = "You are the last member of #ops, so leaving closes it"
 	t.Run("at a terminal", func(t *testing.T) {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {

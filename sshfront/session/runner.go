@@ -96,9 +96,10 @@ type retryState struct {
 	awaitingAck bool   // the client has been asked to acknowledge the resume state
 }
 
-// ensureRetrySafe reports whether l can run now without being applied twice if "moniker chat" resends it to another
-// node. Read-only commands are safe, and so are messages while the cluster remembers their idempotency keys. Any
-// other line waits until the client has acknowledged that the line has started.
+// ensureRetrySafe reports whether the line l can run now without the risk of running twice if "moniker chat" resends
+// it to another node. Read-only commands can always run. Messages can run as long as the cluster remembers their
+// idempotency keys. Any other line must wait until the client has acknowledged a resume state that marks the line as
+// started.
 func (r *lineRunner) ensureRetrySafe(l chat.Line) bool {
 	p := &r.retry
 	switch {
@@ -148,8 +149,8 @@ func (r *lineRunner) updatePartnerNick(with string) {
 	}
 }
 
-// returnRefusedLine puts a line that was refused back into the prompt. The lines after it come back as
-// well, because their author expected it to be sent.
+// returnRefusedLine puts a refused line back into the prompt. The lines queued after it go back too, because the user
+// typed them on the assumption that the refused line had been sent.
 func (r *lineRunner) returnRefusedLine(l chat.Line, explanation string) {
 	if r.kind == pipe {
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
@@ -183,7 +184,7 @@ func (r *lineRunner) runCommand(l chat.Line) {
 	}
 	out := l.Run(r.commandContext())
 	r.pendingConfirmation = out.Warned
-	if out.Refused && r.hasTypeAhead() { // Only a line started after a warning can confirm it.
+	if out.Refused && r.hasTypeAhead() { // A line can confirm a warning only if the user started typing the line after the warning was shown.
 		r.pendingConfirmation = ""
 	}
 	if r.pendingConfirmation != "" {
@@ -203,7 +204,7 @@ func (r *lineRunner) runCommand(l chat.Line) {
 	case out.Code != "":
 		r.codes.redeem(l, out.Code)
 	case out.Take != nil:
-		r.login.claimNickForCommand(l, *out.Take)
+		r.login.startClaim(l, *out.Take)
 	case out.Propose != nil:
 		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), nextRoom: out.Go})
 	}
@@ -249,7 +250,7 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 
 // fillPrompt puts text into the prompt. If the prompt or the queue is in use, the text waits until they are empty.
 func (r *lineRunner) fillPrompt(text string) {
-	if r.screen.Editor.Blank() && r.queue.Idle() { // A queued line might switch places.
+	if r.screen.Editor.Blank() && r.queue.Idle() { // The queue must be empty too, because a queued line might switch to a place that the text is not intended for.
 		r.screen.Editor.SetDraft(text)
 	} else {
 		r.queue.ReturnToPrompt(text)

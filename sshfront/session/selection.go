@@ -31,10 +31,10 @@ const (
 // messageSelector tracks which message the line in the prompt refers to. This is the message that the user has
 // selected. Without a selection, the target depends on what the user had been shown when they started the line.
 //
-// A line can leave the prompt and come back as plain text from the queue, from another place or from the history. The
-// selector therefore binds the selection to the line's text. The binding of a message is removed when the message is
-// sent. The binding of a command remains, because repeating the command from the history would otherwise act on a
-// different message.
+// A line can leave the prompt and come back as plain text, from the queue, from another place or from the prompt
+// history. The selector therefore stores a binding from the line's text to its selected message. If the line is a
+// chat message, its binding is removed once it is sent. If the line is a command, its binding remains, so that
+// repeating the command from the history acts on the same message.
 type messageSelector struct {
 	host     *host.Host
 	client   *Client
@@ -45,7 +45,7 @@ type messageSelector struct {
 	place       string          // place of the selected message
 	message     history.Message // the selected message, as of the last refresh
 	fromBinding bool            // the selection was restored with the draft's text, and ends when that text leaves the prompt
-	lost        bool            // the selected message is gone; it stays selected so that the next line for it is refused
+	lost        bool            // the selected message no longer exists; it stays selected so that the next line that refers to it is refused
 	bindings    []resume.Tie    // selections bound to line texts, oldest first
 	origins     draftOrigins
 
@@ -85,7 +85,8 @@ func (p *messageSelector) isInputStale() bool {
 	return !p.staleTarget.Shown.IsZero() && (p.caughtUpAt.IsZero() || time.Now().Before(p.caughtUpAt))
 }
 
-// visibleTarget returns a target that describes what the user can have seen. It has no selected message.
+// visibleTarget returns the default target of a command, based only on the output that the user can have seen. The
+// result includes no selected message.
 func (p *messageSelector) visibleTarget() chat.Target {
 	if p.isInputStale() {
 		return p.staleTarget
@@ -96,15 +97,16 @@ func (p *messageSelector) visibleTarget() chat.Target {
 	return p.timeline.DefaultTarget()
 }
 
-// markInputStale is called before a reconnected client is shown what it has missed, because its first input was typed
-// without seeing that output. The caller must call onReceived once the client has the output. Input stays stale for
-// only half of Limits.Glance after that, because a fast reader reacts in less than the full time.
+// markInputStale records that the next input was typed before the user saw the output missed during a disconnection.
+// It is called before that output is shown. The caller must call the returned function once the client has received
+// the output. Input then stays stale for half of Limits.Glance, because a fast reader reacts in less than the full
+// Limits.Glance.
 func (p *messageSelector) markInputStale() (onReceived func()) {
 	p.staleTarget, p.caughtUpAt = p.visibleTarget(), time.Time{}
 	return func() { p.caughtUpAt = time.Now().Add(p.host.Limits.Glance / 2) }
 }
 
-// beforeInput captures the target if the next input starts a new line.
+// beforeInput records which messages a line will refer to, if the next input starts a new line.
 func (p *messageSelector) beforeInput() {
 	if p.screen.Editor.Blank() || p.target.Shown.IsZero() {
 		p.beginLine()
@@ -122,9 +124,10 @@ func (p *messageSelector) setVisibleTarget(t chat.Target) {
 // afterInput updates the selection after input has changed the draft.
 func (p *messageSelector) afterInput() { p.syncWithDraft(p.screen.Editor.Draft, true) }
 
-// syncWithDraft stashes and restores selections as their texts leave and enter the prompt. A draft that the session
-// replaced starts a new line, but browsing the history does not. The selection of an edit is also restored after undo
-// or yank.
+// syncWithDraft saves the message selection when its text leaves the prompt, and restores the selection when the text
+// comes back. If the session replaced the draft, the new draft counts as a newly started line. A draft recalled from
+// the prompt history does not count as newly started. The selection of an edit is also restored after an undo or a
+// yank.
 func (p *messageSelector) syncWithDraft(draft func() string, byKey bool) {
 	n := p.screen.Editor.Replaced()
 	if n == p.replaced && !p.target.Picked() && len(p.bindings) == 0 {
@@ -187,8 +190,9 @@ func (p *messageSelector) addBinding(t resume.Tie) {
 	}
 }
 
-// findBinding returns the oldest selection bound to a text in a place. The binding of an edit matches in every place,
-// so that the edit is refused outside its own place.
+// findBinding returns the oldest message selection that is bound to a text in a place. The binding of an /edit
+// command is found from every place. An edit that is entered in the wrong place thus keeps its selection and is
+// refused.
 func (p *messageSelector) findBinding(place, text string) (resume.Tie, bool) {
 	if i := p.bindingIndex(place, text); i >= 0 {
 		return p.bindings[i], true
@@ -327,7 +331,7 @@ func (p *messageSelector) refreshSelection() {
 	if !p.target.Picked() || p.lost {
 		return
 	}
-	quiet := p.fromBinding && p.message.ID != p.target.Pick // The user may just be browsing the prompt history.
+	quiet := p.fromBinding && p.message.ID != p.target.Pick // Show no notice for a selection that was just restored, because the user may only be browsing the prompt history.
 	var found bool
 	p.message, found = p.findMessage(p.target.Pick)
 	if found {
@@ -390,7 +394,7 @@ func (p *messageSelector) onLineQueued(l chat.Line) {
 	if !l.Target.Picked() || !l.Points() {
 		return
 	}
-	if !p.lost || command { // A reply to a lost message is not bound, because its refusal notifies the user again.
+	if !p.lost || command { // If the selected message no longer exists, a reply is not bound to it. The reply will be refused, and the refusal tells the user that the message is gone.
 		p.addBinding(resume.Tie{Sum: checksum(l.Typed), In: checksum(p.place), Pick: l.Target.Pick, Whole: l.Target.Whole})
 	}
 	p.clearSelection()
@@ -408,7 +412,7 @@ func (p *messageSelector) onLineSent(l chat.Line) {
 // forgotten, because the user has been notified. Otherwise it is restored for the next attempt. returnsToPrompt is
 // true if the line goes back into the prompt, which restores the selection through its binding.
 func (p *messageSelector) onLineRefused(l chat.Line, returnsToPrompt bool) {
-	p.origins.remove(p.timeline.Place, l.Typed) // Resending the line is a new decision about its audience.
+	p.origins.remove(p.timeline.Place, l.Typed) // Forget the line's recorded audience. If the user resends the line, the audience shown at that time applies.
 	if !l.Target.Picked() || !l.Points() {
 		return
 	}
@@ -447,9 +451,9 @@ func (p *messageSelector) restore(saved resume.Pick) {
 	p.draftKind = classifyLine(ed.Draft())
 }
 
-// The cluster stores drafts as text. A line with a selected message starts with one of these prefixes, which cannot
-// be typed, followed by the message ID. A node running 0.2.0 shows the ID as text, so it does not run the line as a
-// command.
+// These prefixes mark a saved draft line that has a selected message, because the cluster stores drafts only as text.
+// The prefix, which users cannot type, is followed by the message ID. A node running 0.2.0 shows the ID as part of
+// the text, and therefore does not run the line as a command.
 const (
 	savedSelectionPrefix = "\x01"
 	savedEditPrefix      = "\x02"

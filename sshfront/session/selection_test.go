@@ -156,7 +156,7 @@ func TestEscAndTheNextLineMayArriveTogether(t *testing.T) {
 	})
 }
 
-func TestEditPutsTheOldTextIntoThePrompt(t *testing.T) {
+func TestEditCommandPutsOldTextIntoPrompt(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("s/a/b/ is sed\n", "2 servers are dwn\n", "/edit\n")
 		p.AssertShown(`editing 10:30: 2 servers are dwn \(Esc\)`, "> /edit 2 servers are dwn")
@@ -172,7 +172,7 @@ func TestEditPutsTheOldTextIntoThePrompt(t *testing.T) {
 	})
 }
 
-func TestRecalledEditKeepsItsTargetMessage(t *testing.T) {
+func TestEditCommandKeepsItsTargetWhenBroughtBackIntoPrompt(t *testing.T) {
 	for name, keys := range map[string][]string{
 		"sent":      {"\n", fronttest.KeyUp},
 		"passed":    {"\n", fronttest.KeyUp, "\x03", fronttest.KeyUp, fronttest.KeyUp, "\x1b[B"},
@@ -324,7 +324,7 @@ func TestMaxSizeDraftIsSavedWhileMessageIsSelected(t *testing.T) {
 	}, "terminal")
 }
 
-func TestEditFollowedBySwitchKeyStaysDraftOfOriginalRoom(t *testing.T) {
+func TestUnfinishedEditStaysInItsRoomWhenUserSwitchesRooms(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("mine\n")
 		p.Post("bob", "spare", "news")

@@ -33,8 +33,8 @@ func (s *failingSeat) Do(_ func(id.Session, id.Token) fsm.Command, done func(fsm
 	s.err = ErrUnsent
 }
 
-// A script may resend a message that is reported as unsent. If the outcome of the first attempt is unknown, Send must
-// therefore not return ErrUnsent from a later retry.
+// A script may resend a message that is reported as unsent. If the first attempt may have succeeded, Send must
+// therefore not return ErrUnsent, even if a later retry fails with that error.
 func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 	for first, wrong := range map[error]error{ErrUnknown: ErrUnsent, ErrUnsent: ErrUnknown} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {

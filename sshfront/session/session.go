@@ -225,7 +225,7 @@ func (s *Session) updateAndRedraw() {
 	}
 	s.reconciler.reconcileAccess()
 	if b.lifecycle.phase == attached {
-		b.queue.TakeMoveFailed() // Clear the flag, because an attached client sees the failure.
+		b.queue.TakeMoveFailed() // Clear the failed-move flag, because the user of an attached client sees the failure on the screen.
 	}
 	b.queue.RequestReceipts(b.afterOutputReceived)
 	s.drafts.syncWithCurrentPlace()
@@ -234,7 +234,7 @@ func (s *Session) updateAndRedraw() {
 		b.screen.ShowSystem(chat.HostKeyNotice(b.commandContext()), true)
 	}
 	if b.restorePending && b.queue.Idle() {
-		b.restoreReturnedLine() // This is done here because all input that came with the last key has been processed.
+		b.restoreReturnedLine() // Restore the returned line only now, after all input that arrived with the last key has been processed.
 	}
 	if b.lifecycle.phase == attached {
 		b.selector.refreshSelection()
@@ -246,9 +246,9 @@ func (s *Session) updateAndRedraw() {
 	b.screen.Flush()
 }
 
-// waitForWork waits for the next wake-up and processes its causes. All sources signal a single channel, because one
-// message can wake a thousand sessions and a select on several channels costs several times as much. Neither input
-// nor other work can starve the other.
+// waitForWork waits for the next wake-up and processes its causes. All wake-up sources signal a single channel. A
+// select on several channels would cost several times as much, which matters because one message can wake a thousand
+// sessions. Input and other work cannot starve each other.
 func (s *Session) waitForWork() {
 	if wake := s.base.inbox.wake; s.canReadInput() {
 		select {
@@ -290,7 +290,7 @@ func (s *Session) hasBufferedInput() bool { return len(s.in) > 0 }
 func (s *Session) handleWakeup() {
 	b := &s.base
 	n := b.inbox.takeReasons()
-	if n&wakeInput != 0 && s.hasBufferedInput() { // EOF skips the scheduler, because a lost connection has already waited for it.
+	if n&wakeInput != 0 && s.hasBufferedInput() { // EOF does not wait for the scheduler here, because the teardown of a lost connection has already waited for the scheduler.
 		b.host.Scheduler.Wait(scheduler.Input, b.timeline.Place)
 	}
 	if n&wakeCallback != 0 {

@@ -29,7 +29,7 @@ func TestOwnMessagesAreNotUnread(t *testing.T) {
 	})
 }
 
-// The reported wait is never shorter than the actual wait.
+// The waiting time that slow mode reports to the user is never shorter than the actual waiting time.
 func TestSlowModeWaitIsRoundedUp(t *testing.T) {
 	for left, want := range map[id.Duration]string{
 		id.Second / 2:                "send again in 1 s.",

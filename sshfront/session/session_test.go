@@ -288,7 +288,7 @@ func TestLargeBurstIsShownCompletely(t *testing.T) {
 	alice.WaitForText(fmt.Sprint("line ", lines-1, " "))
 }
 
-func TestUppercaseLoginPreservesNicknameCase(t *testing.T) {
+func TestLoggingInWithDifferentCaseDoesNotChangeNickname(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice").Client.Close()
@@ -439,7 +439,7 @@ func TestLoginAfterLeavingTheLobbyBeginsInAnotherRoom(t *testing.T) {
 }
 
 // The new-messages marker does not count messages that the user has seen or written.
-func TestMarkerCountsNewMessages(t *testing.T) {
+func TestNewMessagesMarkerExcludesSeenAndOwnMessages(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	alice.WaitForText("#lobby alice> ")

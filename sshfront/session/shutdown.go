@@ -16,8 +16,8 @@ const (
 	exitUnreachable = 3
 	exitUnknown     = 4
 
-	// exitBroken is the status for a terminal whose node is stopping. ssh uses the same status for a broken
-	// connection, so scripts that reconnect on it also reconnect in this case.
+	// exitBroken is the exit status for a terminal whose node is stopping. It equals the status that ssh returns for
+	// a broken connection, so that scripts that reconnect after a broken connection also reconnect when a node stops.
 	exitBroken = 255
 )
 
@@ -130,8 +130,8 @@ func (s *shutdown) showUnsent() {
 }
 
 // reportFinalReadPositions marks the delivered messages as read when the user leaves or the node stops. Only a reply
-// to a ping proves delivery. Input does not, because it may have been in flight for a long time, and a broken
-// connection also ends the input.
+// to a ping proves that messages were delivered. Input from the client is no proof, because it may have been sent
+// long ago. EOF is no proof either, because a broken connection also causes EOF.
 func (s *shutdown) reportFinalReadPositions() {
 	if !s.reason.isUserInitiated() && (s.reason != endServerStopping || !s.user.Named()) {
 		return

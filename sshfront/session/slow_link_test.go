@@ -134,7 +134,7 @@ func TestLinesAreHeldBackUntilUserCanReadNotice(t *testing.T) {
 	}
 }
 
-func TestDelayedRestOfPastedDirectMessageStaysPrivate(t *testing.T) {
+func TestPastedDirectMessageStaysPrivateIfItsLaterLinesAreDelayed(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob ", 0)
 		carol.typeAndWait("user\r", time.Second)
@@ -252,7 +252,7 @@ func TestPasteProtectionEndsWhenDraftIsCleared(t *testing.T) {
 	})
 }
 
-func TestPastedLineAfterAPauseGetsItsOwnNotice(t *testing.T) {
+func TestHeldBackPasteIsReportedAgainIfItContinuesAfterPause(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(_ *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob one\rtwo\rthree\r", pastReactionTime)
 		carol.typeAndWait("four\r", settleTime)
@@ -262,7 +262,7 @@ func TestPastedLineAfterAPauseGetsItsOwnNotice(t *testing.T) {
 	})
 }
 
-func TestHeldBackLinesDoNotWaitForAcknowledgement(t *testing.T) {
+func TestHeldBackLineIsShownBeforeClientAcknowledgesOutput(t *testing.T) {
 	withSlowLink(t, 90*time.Millisecond, func(_ *testEnv, carol *client) {
 		carol.typeAndWait("/join #a,#b\r", 0)
 		carol.typeAndWait("walrus\r", 0)

@@ -37,7 +37,7 @@ func TestTerminalResumesAfterClientStall(t *testing.T) {
 	bob.Type("under way\r") // This message is written to alice's connection, and she reads it after the stall.
 	fakecluster.WaitUntil(t, "gone here", func() bool { return len(w.NickStatus("alice").Live) == 1 })
 	missed := []string{"bob  before", "bob  under way", "bob  while she is away", "[bob]  psst"}
-	for i := range 2 * 20 { // Post more messages than the minimum that a login shows.
+	for i := range 2 * 20 { // Post more messages than the minimum number that is shown at login.
 		line := fmt.Sprintf("number %d.", i)
 		bob.Type(line + "\r")
 		bob.WaitForText("bob  " + line)

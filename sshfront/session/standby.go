@@ -22,8 +22,9 @@ type standbyLoop struct {
 	done      chan bool   // receives the standby goroutine's result, which is true if the session continues
 }
 
-// writeOutput writes the pending output and reports whether the session continues. If inputPending is true, it writes
-// in the background, because input that has already arrived causes no further wake-up.
+// writeOutput writes the pending output and reports whether the session continues. If inputPending is true, the write
+// runs in the background. Otherwise a blocked write would leave the pending input unprocessed, because input that has
+// already arrived causes no further wake-up.
 func (l *standbyLoop) writeOutput(inputPending bool) bool {
 	if inputPending {
 		l.out.StartWriter()

@@ -74,8 +74,8 @@ func (s *suspender) resumeSession() {
 	}
 }
 
-// reattach reclaims the nickname on a new seat. While the node is cut off it keeps retrying, because the user's draft
-// is in this session.
+// reattach reclaims the nickname on a new seat. While the node is cut off, reattach keeps retrying instead of ending
+// the session, because the session holds the user's draft.
 func (s *suspender) reattach() {
 	away := &s.login.absence
 	away.retry = time.Time{}

@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 )
 
-// Alice is kicked while suspended. The lines that she typed in that time arrive both before and after the session
-// reclaims her nickname.
+// Alice is kicked from a room while her client is suspended. Some of the lines that she typed during the suspension
+// arrive before the session reclaims her nickname, and some arrive afterwards.
 func TestInputTypedWhileSuspendedIsNotPostedInOtherRoom(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		alice.session.StandStill()

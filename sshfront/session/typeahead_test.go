@@ -40,7 +40,7 @@ func TestTypeAheadAfterRefusedJoinReturnsToPrompt(t *testing.T) {
 	}
 }
 
-func TestLineAfterACorrectedJoinIsSent(t *testing.T) {
+func TestLineIsSentAfterUserCorrectsFailedJoinCommand(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		alice.typeInput("/join #a,#b\r")
 		alice.typeInput("/join #a\rhello\r")

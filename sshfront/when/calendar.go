@@ -8,9 +8,9 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// resolve converts the parsed fields to a Time. As in moniker's output, a missing year means this year and a missing
-// date means today. If either default gives a future time, the input is rejected, because the user may mean the most
-// recent past occurrence.
+// resolve converts the parsed fields to a Time. A missing year defaults to the current year and a missing date to
+// today, as in moniker's output. If a default gives a time in the future, resolve returns an error, because the user
+// may have meant last year or yesterday.
 func (f dateTimeFields) resolve(now time.Time) (Time, error) {
 	today := dateOf(now.In(f.zone))
 	first, next, err := f.dateRange(today)
@@ -108,8 +108,9 @@ func dayStart(date time.Time, z *time.Location) time.Time {
 	return change
 }
 
-// wallClockInstants interprets the UTC date and time of wallClock as local time in z, and returns the matching
-// instants, earliest first. There is normally one, but there can be none or two around a clock change.
+// wallClockInstants returns the instants, earliest first, at which clocks in zone z show the date and time of
+// wallClock. wallClock holds that date and time as a UTC value. There is normally one such instant, but a daylight
+// saving change can result in none or two.
 func wallClockInstants(wallClock time.Time, z *time.Location) (all []time.Time) {
 	for _, side := range []int{-1, 1} {
 		_, offset := wallClock.AddDate(0, 0, side).In(z).Zone()

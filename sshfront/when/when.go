@@ -36,8 +36,8 @@ var (
 	unixTime       = regexp.MustCompile(`^[12]\d{9}(?:\d{3}){0,2}$`) // matches a Unix time in seconds, milliseconds or microseconds
 )
 
-// Time is the half-open interval [Start, End) of a year, a month or a day, or a single instant. For an instant, End
-// equals Start.
+// Time represents either a calendar period (a year, a month or a day) or a single instant. A period is the half-open
+// interval [Start, End). For an instant, End equals Start.
 type Time struct {
 	Start, End time.Time
 
@@ -49,7 +49,8 @@ func newInstant(at time.Time, precision time.Duration) Time { return Time{at, at
 // IsInstant reports whether t is a single point in time, such as "08:00" or "3 min ago".
 func (t Time) IsInstant() bool { return t.Start.Equal(t.End) }
 
-// Bound converts t to a query bound. The result is never zero, because zero means unbounded.
+// Bound converts t to a timestamp for the start or end of a query's time range. The result is never zero, because
+// queries treat zero as no limit.
 func Bound(t time.Time) id.Wall { return max(fsmtime.FromTime(t), 1) }
 
 // NotTimeError is returned for input that does not resemble a date or time at all.
@@ -77,8 +78,9 @@ func Parse(input string, now time.Time) (Time, error) {
 	}
 }
 
-// During parses input as a non-empty interval. A time of day covers its whole minute or second. A number of days ago
-// covers that calendar day, so 2d is the day before yesterday. Other relative times are rejected.
+// During parses input as a non-empty time interval. A time of day such as 08:00 covers that whole minute, or that
+// second if seconds are given. A count of days covers one calendar day in the past, so "2d" means the day before
+// yesterday. Other relative times are rejected.
 func During(input string, now time.Time) (Time, error) {
 	text := normalizeInput(input)
 	if m := wholeDays.FindStringSubmatch(agoSuffix.ReplaceAllString(text, "")); m != nil {
@@ -93,8 +95,9 @@ func During(input string, now time.Time) (Time, error) {
 	return t, err
 }
 
-// Range parses the values of --since and --until. If --until is a day, the range includes that day. If it is an
-// instant, the range ends just before it. An empty value or "forever" gives zero, which means unbounded.
+// Range parses the values of the --since and --until flags. If --until names a day, the range includes that day. If
+// --until names an instant, the range excludes that instant. For an empty value or "forever", the returned bound is
+// zero, which means no limit.
 func Range(since, until string, now time.Time) (from, to id.Wall, err error) {
 	if !isOpenBound(since) {
 		t, err := Parse(since, now)

@@ -35,8 +35,9 @@ func TestClusterPackagesFollowDocumentedImportOrder(t *testing.T) {
 	}
 }
 
-// In a slow cluster, raftguard reports a heartbeat as acknowledged before the follower has replied. VerifyLeader
-// would treat that as a confirmation of leadership, and a deposed leader would serve reads.
+// Raft's VerifyLeader must not be used. In a slow cluster, package raftguard tells Raft that a heartbeat was
+// acknowledged before the follower has replied. VerifyLeader would take that as proof of leadership, so a deposed
+// leader could serve stale reads.
 func TestNothingCallsVerifyLeader(t *testing.T) {
 	const reason = "cluster/internal/raftguard/heartbeats.go"
 	files := repoFiles(t)

@@ -151,7 +151,7 @@ func TestDocsDirHasOnlyPagesAndImagesLinkedFromReadme(t *testing.T) {
 	}
 }
 
-func TestDeadReferencesAreFound(t *testing.T) {
+func TestDocsCheckerDetectsDeadReferences(t *testing.T) {
 	for text, want := range map[string]string{
 		"[a](../README.md#a-nodes-log) [b](#own) [c](a.go) [d](https://example.org/x#y)\n# Own": "",
 		"`a.go` `fsm/*.go` `go test ./fsm/... -run TestKe` `TestKept/part` `[no](link)`":        "",

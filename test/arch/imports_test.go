@@ -9,8 +9,9 @@ import (
 )
 
 // allowedImports maps each top-level directory to the directories that its packages may import. A package may import
-// only its own layer and lower ones. Packages in test may import everything. No other package may import them, except
-// that tests may import test/long, test/memarchive, test/memlog, test/ports, test/rig and test/sources.
+// only its own layer and lower layers. Packages under test/ may import everything. Code outside test/ must not import
+// packages under test/, except that test files may import test/long, test/memarchive, test/memlog, test/ports,
+// test/rig and test/sources.
 var allowedImports = map[string][]string{
 	"fsm":       {"fsm"},
 	"transport": {"transport"},
@@ -20,11 +21,12 @@ var allowedImports = map[string][]string{
 	"test":      {"test", "cmd", "cluster", "sshfront", "transport", "fsm"},
 }
 
-// frontendTestHelpers are the helper packages of the front end's tests. They are not in test, because the fake
-// cluster implements interfaces of sshfront/internal.
+// frontendTestHelpers lists the helper packages for the front end's tests. They cannot live under test/, because the
+// fake cluster must import sshfront/internal to implement its interfaces.
 var frontendTestHelpers = []string{"sshfront/internal/fakecluster", "sshfront/internal/fronttest", "sshfront/internal/testkey"}
 
-// bridgeTestHelper lets the front end's tests run the bridges, which are internal to cmd/moniker.
+// bridgeTestHelper is the helper package through which the front end's tests run the bridges. The tests cannot import
+// the bridges directly, because those are internal to cmd/moniker.
 const bridgeTestHelper = "cmd/moniker/bridge/bridgetest"
 
 // commandHelper holds the fixtures that the tests of cmd/moniker share.
@@ -152,8 +154,8 @@ func TestStateMachineIsPure(t *testing.T) {
 	}
 }
 
-// The versions must stay pinned, because raft v1.8.0 and raft-boltdb v2.3.1 do not build together and go get -u
-// selects the newest version of each. See the comment in go.mod.
+// The versions of raft and raft-boltdb must stay pinned. `go get -u` would select raft v1.8.0 and raft-boltdb v2.3.1,
+// which do not build together. See the comment in go.mod.
 func TestRaftVersionsAreCompatible(t *testing.T) {
 	pinnedIn := func(mod string) rule {
 		return func(_ []sourceFile, report reporter) {

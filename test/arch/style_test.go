@@ -147,7 +147,8 @@ func exampleFuncBody(name, text string) sourceFile {
 	return exampleFile(name, "func f() { "+text+" }")
 }
 
-// A switch over command kinds would repeat the table in fsm/command.go.
+// Code must not switch on the kind of a command, because such a switch would duplicate the command table in
+// fsm/command.go.
 func TestNoSwitchOverCommandKinds(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {

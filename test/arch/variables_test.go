@@ -130,8 +130,8 @@ func callee(e ast.Expr) string {
 
 // reportWrites reports each write to one of the variables in the files of their package.
 func reportWrites(files []sourceFile, variables []*ast.Ident, report reporter) {
-	// The type checker distinguishes the variables from local ones with the same names. It does not
-	// need the imported packages for that, so its errors are ignored.
+	// Use the type checker to tell package variables from local variables of the same name. That works without
+	// loading the imported packages, so the resulting type errors are ignored.
 	var trees []*ast.File
 	for _, f := range files {
 		if !strings.HasSuffix(f.ast.Name.Name, "_test") {

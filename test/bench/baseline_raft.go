@@ -67,8 +67,8 @@ func raftCommands(r *raft.Raft) commandHandlers {
 		return 0, nil
 	}}
 	all.addLoadCommands("post", func() error { return r.Apply([]byte(sampleMessage), 0).Error() })
-	// A raw Raft follower cannot accept commands, so the outage is measured until the new leader's first entry
-	// arrives.
+	// In plain hashicorp/raft, a follower cannot forward commands to the leader. The outage therefore counts as over
+	// when the follower receives the new leader's first log entry.
 	var began time.Time
 	var last uint64
 	all["gap-begin"] = func(string) (float64, error) {

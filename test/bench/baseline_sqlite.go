@@ -70,7 +70,7 @@ func runSQLiteBaseline(dir string) error {
 	}
 	all := commandHandlers{}
 	all.addSearchCommands(func(q searchCase) (int, error) {
-		q.words, q.author = nil, 0 // skip scans, which are slow and do not increase memory use
+		q.words, q.author = nil, 0 // drop the filters that need a table scan, because scans are slow and do not increase memory use
 		return q.runPlainSQL(db)
 	})
 	serveParent(all)

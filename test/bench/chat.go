@@ -71,7 +71,7 @@ func timeChatFailover(g *processGroup, config string, listener *clientPool) (flo
 		return 0, err
 	}
 	var wait float64
-	for _, kills := range []bool{false, true} { // the first message, without a kill, confirms that the new leader works
+	for _, kills := range []bool{false, true} { // the first round sends a message without killing a node, to confirm that the new leader works
 		line := listener.timestampedMessage()
 		if kills {
 			g.nodes[2].stop(syscall.SIGKILL)

@@ -186,7 +186,7 @@ func (u *interactiveUser) typeAndWait(keys, text string) error {
 // recordDeliveries scans a terminal's output for timestamps and records the latency of each message, until the
 // connection closes.
 func (c *clientPool) recordDeliveries(out io.Reader) {
-	sent := time.Duration(-1) // the timestamp being parsed; negative between timestamps
+	sent := time.Duration(-1) // the timestamp being parsed; negative while the parser is not inside a timestamp
 	for buf := make([]byte, 4<<10); ; {
 		n, err := out.Read(buf)
 		for _, b := range buf[:n] {
@@ -236,7 +236,7 @@ func (c *clientPool) postAtRate(perSecond, readers int, end <-chan time.Time) ([
 		if err := c.postMessage(); err != nil {
 			return nil, err
 		}
-		next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond)) // a ticker would skip messages when the sender falls behind
+		next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond)) // compute each send time from the start time, because a ticker would skip messages when the sender falls behind
 		select {
 		case <-time.After(time.Until(next)):
 		case <-end:

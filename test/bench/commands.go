@@ -136,7 +136,7 @@ func (g *processGroup) measureOutages(start func(*processGroup) error, times int
 			return nil, err
 		}
 		all[sig] = append(all[sig], gap)
-		nodes[0].stop(syscall.SIGKILL) // the old leader is still alive after SIGSTOP
+		nodes[0].stop(syscall.SIGKILL) // kill the old leader, because SIGSTOP only suspends it
 		if err := nodes[0].start(); err != nil {
 			return nil, err
 		}
@@ -177,9 +177,9 @@ func withDurationArg(f func(time.Duration) (float64, error)) func(string) (float
 	}
 }
 
-// addOutageCommands registers "gap-begin", which starts calling commit in a loop, and "gap-end", which stops the loop
-// and returns the duration of the longest call in milliseconds. "gap-end" allows a few more calls first, because the
-// next calls to finish may still have been committed by the old leader.
+// addOutageCommands registers two commands. "gap-begin" starts calling the commit callback in a loop. "gap-end" stops
+// the loop and returns the duration of the longest call in milliseconds. It first lets a few more calls finish,
+// because calls that the old leader committed do not show the outage.
 func (c commandHandlers) addOutageCommands(commit func() error) {
 	var ending atomic.Bool
 	var longest time.Duration

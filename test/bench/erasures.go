@@ -89,8 +89,8 @@ type archiveOp struct {
 	run  func(*archiveCopy) error
 }
 
-// archiveOps returns the operations to measure. The reads come first so that they see rows older than the erasures,
-// because only such rows require an erasure lookup.
+// archiveOps returns the operations to measure. Reads are listed before writes, so that the reads see rows that are
+// older than the erasures. Only such rows require an erasure lookup.
 func archiveOps() []archiveOp {
 	page := func(q archival.Query) func(*archiveCopy) error {
 		q.Limit = pageRows
@@ -119,7 +119,8 @@ func archiveOps() []archiveOp {
 	}
 }
 
-// measureErasures compares the CPU time of operations on two copies of the generated archive, with many erasures and with none.
+// measureErasures compares the CPU time of operations on two copies of the generated archive. One copy has many
+// erasures, and the other has none.
 func measureErasures(b *bench) error {
 	err := b.generateArchive()
 	for _, p := range erasurePatterns() {

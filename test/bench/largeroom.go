@@ -24,19 +24,21 @@ type largeRoomBench struct {
 	size       int      // users in the room
 	quarter    int      // number of users who leave the room
 	bystanders *process // child process whose clients measure latency during the load; see runBystanders
-	err        error    // first error; once it is set, the methods do nothing
+	err        error    // first error; after an error, the methods of largeRoomBench do nothing
 }
 
-// measureElsewhere runs the "elsewhere" scenario. It does nothing if "crowd" is selected too, because that scenario
-// then measures both, to avoid repeating the slow logins.
-func measureElsewhere(b *bench) error {
+// measureOutsideLargeRoom runs the "elsewhere" scenario, in which one user acts outside the large room. It does
+// nothing if the "crowd" scenario is selected too. In that case measureLargeRoom runs both scenarios together, so
+// that the slow logins happen only once.
+func measureOutsideLargeRoom(b *bench) error {
 	if slices.Contains(b.only, "crowd") {
 		return nil
 	}
 	return measureLargeRoom(b)
 }
 
-// measureLargeRoom runs the "crowd" and "elsewhere" scenarios, or whichever of the two is selected.
+// measureLargeRoom logs many users in to one room, and then runs the "crowd" scenario, the "elsewhere" scenario or
+// both, depending on which are selected.
 func measureLargeRoom(b *bench) error {
 	return b.withGroup(func(g *processGroup) error {
 		h := &largeRoomBench{bench: b, processGroup: g, size: 5 * b.users, quarter: 5 * b.users / 4}
@@ -109,8 +111,8 @@ func (h *largeRoomBench) readMetric(metric string) (value float64) {
 // nodeCost holds the CPU seconds and the goroutine wake-ups that the first node has used.
 type nodeCost struct{ cpu, wakeUps float64 }
 
-// measureCost runs f, waits until the node is idle again, and returns the node's cost minus its idle cost for the
-// same duration.
+// measureCost runs f and waits until the node is idle again. It returns the CPU time and goroutine wake-ups that the
+// node used, minus the amount that an idle node uses in the same time.
 func (h *largeRoomBench) measureCost(idlePerSecond nodeCost, f func() error) nodeCost {
 	began, before := time.Now(), nodeCost{h.callFirstNode("cpu"), h.callFirstNode("wake-ups")}
 	h.runUnlessFailed(f)
@@ -119,7 +121,7 @@ func (h *largeRoomBench) measureCost(idlePerSecond nodeCost, f func() error) nod
 	return nodeCost{after.cpu - before.cpu - took*idlePerSecond.cpu, after.wakeUps - before.wakeUps - took*idlePerSecond.wakeUps}
 }
 
-// measureIdleCost returns the node's cost per second while all users are idle.
+// measureIdleCost returns the node's CPU time and goroutine wake-ups per second while all users are idle.
 func (h *largeRoomBench) measureIdleCost(duration time.Duration) nodeCost {
 	h.callFirstNode("settle")
 	began := time.Now()
@@ -167,8 +169,8 @@ func (h *largeRoomBench) measureChurn(gone *clientPool, idle nodeCost) {
 	})
 }
 
-// endSessionsAndWait runs the callback that ends the sessions, and waits until the first node's session count has
-// dropped by h.quarter.
+// endSessionsAndWait runs a callback that ends a quarter of the room's sessions, and waits until the first node's
+// session count has dropped accordingly.
 func (h *largeRoomBench) endSessionsAndWait(end func()) error {
 	before, err := h.metric("moniker_sessions")
 	if err != nil {
@@ -184,8 +186,8 @@ func (h *largeRoomBench) endSessionsAndWait(end func()) error {
 	})
 }
 
-// measureDisruption makes the first node the leader and runs action. It records the impact on the cluster and on the
-// bystanders, who post ten messages per second.
+// measureDisruption makes the first node the leader and runs the given action. It records the action's impact on the
+// cluster and on the message latency of uninvolved users (the bystanders), who post ten messages per second.
 func (h *largeRoomBench) measureDisruption(name, what string, idle nodeCost, action func() error) {
 	h.runUnlessFailed(func() error { _, err := h.runAdmin("node lead " + nodeName(0)); return err })
 	if h.err != nil {
@@ -245,8 +247,8 @@ func runBystanders(firstUser string, addrs []string) error {
 	return nil
 }
 
-// measureSessionOverhead measures how much the large room's sessions add to the cost of actions that are not shown in
-// that room.
+// measureSessionOverhead measures how much more a login or a join outside the large room costs while the large room's
+// users are connected.
 func (h *largeRoomBench) measureSessionOverhead(emptyRoomCost [2]nodeCost) {
 	h.scenario = "elsewhere"
 	h.runUnlessFailed(h.slowDownKeepalives)

@@ -59,7 +59,8 @@ type bench struct {
 	report
 }
 
-// scenario is a named benchmark that starts and stops its own servers. The flags and the output call it a "part".
+// scenario is a named benchmark that starts and stops its own servers. The flags and the output refer to a scenario
+// as a "part".
 type scenario struct {
 	name string
 	run  func(*bench) error
@@ -68,7 +69,7 @@ type scenario struct {
 func scenarios() []scenario {
 	return []scenario{
 		{"commands", measureCommands}, {"failover", measureFailover}, {"chat", measureChatFailover}, {"front", measurePerUserCost},
-		{"room", measureRooms}, {"overload", measureOverload}, {"storm", measureReconnectStorm}, {"rush", measureLoginBurst}, {"crowd", measureLargeRoom}, {"elsewhere", measureElsewhere},
+		{"room", measureRooms}, {"overload", measureOverload}, {"storm", measureReconnectStorm}, {"rush", measureLoginBurst}, {"crowd", measureLargeRoom}, {"elsewhere", measureOutsideLargeRoom},
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair},

@@ -45,7 +45,7 @@ func addProbeCommands(all commandHandlers) {
 		return float64(m.HeapAlloc + m.StackInuse), nil
 	}
 	all["rss"] = func(string) (float64, error) { return residentMiB(), nil }
-	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return residentMiB(), nil } // SQLite's memory is not in Go's heap
+	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return residentMiB(), nil } // report the RSS, because Go's heap statistics do not include SQLite's memory
 	all["cpu"] = func(string) (float64, error) { return cpuUsed(), nil }
 	all["written"] = func(string) (float64, error) { return bytesWritten(), nil }
 	all["wake-ups"] = func(string) (float64, error) { return goroutineWakeUps(), nil }
@@ -105,10 +105,10 @@ func waitUntilIdle() {
 	}
 }
 
-// watchStateLockWaits starts a goroutine that records the longest time for which readers of the state lock blocked a
-// log entry from being applied. The goroutine runs until the process exits. It uses the mutex profile, which
-// attributes such a wait to the last reader. The profile only has cumulative totals, so it is sampled about as often
-// as entries arrive.
+// watchStateLockWaits starts a goroutine that records the longest time that applying a log entry had to wait for
+// readers to release the state lock. The goroutine runs until the process exits. It uses the mutex profile, which
+// attributes such a wait to the last reader. The profile only has cumulative totals. To tell individual waits apart,
+// the goroutine samples the profile about once per log entry.
 func watchStateLockWaits(longest *atomic.Int64) error {
 	var header bytes.Buffer
 	var perSecond float64

@@ -163,7 +163,7 @@ func (p *process) call(command string) (float64, error) {
 	if _, err := fmt.Fprintln(p.in, command); err != nil {
 		return 0, fmt.Errorf("%s: %w", p.name, err)
 	}
-	if command == "check" { // slow, because it waits for the startup check and then reads the entire archive
+	if command == "check" { // the "check" command needs a longer timeout, because it waits for the startup check and then reads the entire archive
 		return p.readReply(time.Hour)
 	}
 	return p.readReply(defaultTimeout)

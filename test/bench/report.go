@@ -54,8 +54,8 @@ func (r *report) add(name, unit string, value float64) *measurement {
 	return r.measurements[i]
 }
 
-// withBaseline records this run's value for the named baseline, and returns f. A zero value means that the baseline
-// was not measured, and is ignored.
+// withBaseline records this run's value for the named baseline, and returns the measurement for chaining. A zero
+// value means that the baseline was not measured, and is ignored.
 func (f *measurement) withBaseline(name string, value float64) *measurement {
 	if value == 0 {
 		return f

@@ -31,9 +31,9 @@ func (u userQuerier) Select(_ context.Context, q archival.Query) (archival.Page,
 	return u.querier.Select(u.ctx, q)
 }
 
-// measureSearchContention measures one user's search for the oldest message, first alone and then while other users
-// run expensive searches continuously. The expensive searches use a word that is too short for the index, in a room
-// with 3 MB of text that is slow to fold.
+// measureSearchContention measures how long one user's search for the oldest message takes, first without load and
+// then while other users run expensive searches continuously. The expensive searches use a word that is too short for
+// the index. They scan a room with 3 MB of text that is slow to normalize for matching.
 func measureSearchContention(b *bench) error {
 	if err := b.generateArchive(); err != nil {
 		return err

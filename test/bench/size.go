@@ -89,8 +89,8 @@ type intervalStats struct {
 	cores                         []float64 // average CPU cores per node in each interval without a snapshot
 }
 
-// measure calls measureInterval until every node has written a snapshot, up to a fixed number of times. The logins
-// and messages trigger a snapshot unless the run is short.
+// measure calls measureInterval until every node has written a snapshot, or until a fixed number of calls is reached.
+// A short benchmark run may produce too few log entries to trigger a snapshot.
 func (s *intervalStats) measure(g *processGroup, measureInterval func() (trafficStats, error)) error {
 	const minWithoutSnapshot, maxIntervals = 3, 40
 	defer pauseGC()()

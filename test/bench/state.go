@@ -31,8 +31,8 @@ func raisedLimits() []fsm.SetSetting {
 }
 
 // populatedState returns a state with the given number of online users, each with a distinct key and nickname. The
-// first poolUsers users have the keys that a clientPool logs in with, and are in rooms of roomSize. The rest are in
-// the lobby.
+// first poolUsers users have the keys that a clientPool logs in with, and are grouped into rooms with roomSize
+// members each. The other users are in the lobby.
 func populatedState(users, poolUsers, roomSize int) (*fsm.State, error) {
 	b := newPopulatedBuilder(users, poolUsers, roomSize)
 	return b.state, b.err

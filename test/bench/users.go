@@ -13,8 +13,9 @@ const (
 	lineBytes = 100 // approximate size of moniker's output for one message plus the prompt
 )
 
-// compareWithBareServer runs a measurement twice, on a moniker cluster and on a single bare SSH server. The client
-// pool already has speakers, which are connected to the first two nodes.
+// compareWithBareServer runs a measurement twice, on a moniker cluster and on a single bare SSH server. The callback
+// receives a client pool whose speakers (the clients that post messages) are already connected to the first two
+// nodes.
 func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGroup, *clientPool) (T, error)) (ours, bare T, err error) {
 	with := func(result *T, padTo int, start func(*processGroup) error) error {
 		return b.withGroup(func(g *processGroup) (err error) {
@@ -44,7 +45,7 @@ type perUserCost struct{ firstLoginCPU, loginCPU, deliveryCPU, memoryKiB, rssKiB
 // measurePerUserCost measures CPU and memory per user on a single node, with all users in one room.
 func measurePerUserCost(b *bench) error {
 	ours, bare, err := compareWithBareServer(b, 1, func(g *processGroup, c *clientPool) (cost perUserCost, err error) {
-		if c.padTo == 0 { // the bare server sends no keepalives, so exclude them for moniker too
+		if c.padTo == 0 { // exclude keepalives from moniker's measurement, because the bare server sends none
 			if err := g.slowDownKeepalives(); err != nil {
 				return cost, err
 			}

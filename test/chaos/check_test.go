@@ -8,7 +8,7 @@ import (
 )
 
 // TestUnrecoveredRunViolatesOnlyRecoveryInvariant checks the record of a run in which one node did not recover. The
-// record has nothing from the data directories, and the node still has a session that it could not end.
+// nodes' data directories were never read, and the failed node still has an open session.
 func TestUnrecoveredRunViolatesOnlyRecoveryInvariant(t *testing.T) {
 	run := &record.Run{End: record.FinalState{NotRecovered: "n2 reaches no leader", Sessions: map[string]int{"n2": 1}}}
 	findings, inconclusive := checkRun(run, "")

@@ -12,7 +12,7 @@ import (
 	"moniker/test/sources"
 )
 
-// quickBug is the planted bug that is visible without any fault.
+// quickBug is the name of a planted bug that can be detected without injecting any fault.
 const quickBug = "two-owners"
 
 // TestPlantedTwoOwnersBugIsDetected runs the whole harness, with real nodes on loopback and real clients, and checks
@@ -71,8 +71,8 @@ func startRun(t *testing.T, bugName string) (*harness, sabotage.Bug) {
 	return c, s
 }
 
-// isBugDetected reports whether the run violates an invariant that the bug is expected to violate, within the given
-// time.
+// isBugDetected reports whether the planted bug is detected within the given time. The bug is detected when the run
+// violates one of the invariants that the bug is expected to violate.
 func isBugDetected(t *testing.T, c *harness, s sabotage.Bug, within time.Duration) bool {
 	t.Helper()
 	return rig.WaitUntilWithInterval(within, 500*time.Millisecond, func() bool {

@@ -21,7 +21,7 @@ type injector struct {
 	faults    []fault
 	queue     []fault // faults not yet injected in the current pass over the fault list
 	quick     bool
-	end       time.Time // deadline for repairing all faults
+	end       time.Time // the time by which all faults must be repaired
 	start     time.Time // when the run began
 	logf      func(string, ...any)
 
@@ -32,8 +32,8 @@ type injector struct {
 	repairErrors []error
 }
 
-// run injects one to three faults at once, repairs them, pauses, and repeats that until the time
-// is over or ctx ends. No fault is in effect when it returns.
+// run injects one to three faults at once, repairs them and pauses. It repeats this cycle until s.end or until ctx is
+// done. No fault is in effect when run returns.
 func (s *injector) run(ctx context.Context) {
 	for round := 0; ctx.Err() == nil && time.Until(s.end) > 2*time.Second && len(s.faults) > 0; round++ {
 		width := []int{1, 1, 2, 3}[s.rng.IntN(4)]

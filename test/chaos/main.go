@@ -20,7 +20,7 @@ const (
 )
 
 func main() {
-	runtime.LockOSThread() // the child process is killed when this thread ends
+	runtime.LockOSThread() // Pin the thread, because Linux kills a child process when the thread that started it exits.
 	o, err := parseOptions(os.Args[1:])
 	if err == flag.ErrHelp {
 		os.Exit(exitOK)

@@ -47,9 +47,9 @@ func runPlantedBugs(ctx context.Context, o options) (int, error) {
 	return exit, nil
 }
 
-// detectingInvariants returns the violated invariants that the bug is expected to violate. Other violations do not
-// count, because they may have another cause. Invariants that could not be checked for lack of data do not count
-// either.
+// detectingInvariants returns the invariants that detected a planted bug. An invariant detects the bug if it was
+// violated and the bug is expected to violate it. Unexpected violations are omitted, because they may have another
+// cause. Invariants that could not be checked for lack of data are also omitted.
 func detectingInvariants(s sabotage.Bug, findings []report.Finding) []string {
 	var invariants []string
 	for _, f := range findings {

@@ -8,7 +8,7 @@ import (
 	"moniker/test/chaos/sabotage"
 )
 
-func TestOnlyExpectedViolationsCountAsBugDetection(t *testing.T) {
+func TestPlantedBugIsDetectedOnlyByExpectedInvariants(t *testing.T) {
 	s := sabotage.Bug{Invariants: []string{"Fenced", "Exactly once", "One owner", "Never late"}}
 	got := detectingInvariants(s, []report.Finding{
 		{Law: "Fenced"},

@@ -29,7 +29,7 @@ const (
 	keepaliveInterval = time.Second
 	keepaliveMisses   = 3
 	finalLoadDuration = 5 * time.Second  // how long the load continues after the cluster has recovered
-	recoveryTimeout   = 60 * time.Second // time to recover after all repairs
+	recoveryTimeout   = 60 * time.Second // how long the cluster may take to recover after all faults are repaired
 	eraseWithin       = "5s"
 )
 
@@ -175,8 +175,9 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("start the clients: %w", err)
 	}
-	// An erasure makes nodes take snapshots and truncate their logs. Scenarios need to control when snapshots are
-	// taken, so do not shorten erase.within if the run includes such a scenario.
+	// Do not shorten the erase.within setting if the run includes a multi-step fault scenario on the nodes. Such a
+	// scenario must control when snapshots are taken, but an erasure would make the nodes take snapshots and truncate
+	// their logs.
 	if slices.ContainsFunc(h.faults, func(f fault) bool { return f.kind.Exclusive && !f.kind.ClientsOnly }) {
 		return nil
 	}
@@ -221,8 +222,8 @@ func (h *harness) runWithSampling(do func()) {
 	wg.Wait()
 }
 
-// repairAll repairs all faults and waits until the cluster has recovered, still under load. It
-// returns an error if it did not recover in time.
+// repairAll repairs all faults and waits for the cluster to recover while the clients keep running. It returns an
+// error if the cluster does not recover in time.
 func (h *harness) repairAll(ctx context.Context) (notRecovered error) {
 	if ctx.Err() != nil {
 		h.log.print("interrupted: faults are repaired, then the run is judged")
@@ -292,8 +293,8 @@ func (h *harness) collectFinalState(notRecovered error) {
 	slices.SortFunc(h.run.Faults, func(a, b record.Fault) int { return int(a.From - b.From) })
 }
 
-// findErasedTexts searches the nodes' data directories for erased texts. The erase.within deadline has already passed
-// when it is called, but it allows some extra time for a busy machine.
+// findErasedTexts searches the nodes' data directories for the texts of erased messages. It is called after the
+// erase.within deadline, but gives the nodes some extra time in case the machine is busy.
 func (h *harness) findErasedTexts() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -12,9 +12,9 @@ import (
 	"moniker/fsm"
 )
 
-// TestUpgradePreservesAllowlistedKeys upgrades a 0.3.0 cluster, whose allowlist holds users, to the feature level at
-// which the allowlist holds keys. Each node must admit the same keys at every step, including after a rollback and
-// after restoring a backup.
+// TestUpgradePreservesAllowlistedKeys upgrades a 0.3.0 cluster that has an allowlist. In 0.3.0 the allowlist contains
+// users, but at the new feature level it contains keys. Each node must admit the same keys at every step, including
+// after a rollback and after restoring a backup.
 func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()

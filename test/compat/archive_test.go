@@ -17,8 +17,9 @@ import (
 // else.
 const secretEnvVar = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF0"
 
-// recordedNodes returns the three nodes whose data is recorded for a release. Their addresses are fixed by the data,
-// so recordedNodes waits until no other test uses them and reserves them until the test ends.
+// recordedNodes returns the three nodes of a release's recorded cluster. The recorded data contains the nodes'
+// addresses, so only one test at a time can run these nodes. recordedNodes waits until the addresses are free and
+// reserves them until the test ends.
 func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
 	var addrLock net.Listener
@@ -41,7 +42,8 @@ func recordedNodes(t *testing.T, r release) []*node {
 	return nodes
 }
 
-// isRuntimeFile reports whether a file belongs to a running process, and is not data.
+// isRuntimeFile reports whether a file in a data directory is used only by the running process and holds no
+// persistent data.
 func isRuntimeFile(name string) bool {
 	switch name {
 	case "admin.sock", "socket", "lock", "pid", "log", "log.old":

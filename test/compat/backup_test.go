@@ -10,8 +10,9 @@ import (
 	"moniker/fsm"
 )
 
-// TestRecordedBackupIsRestored creates a new cluster from the backup of each release. The cluster must have the same
-// host key and the same user data. The release must also be able to restore a backup of the new cluster.
+// TestRecordedBackupIsRestored restores each release's recorded backup with the current binary. The restored cluster
+// must have the original host key and user data. The old release must in turn be able to restore a backup of that
+// cluster.
 func TestRecordedBackupIsRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()

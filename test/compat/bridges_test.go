@@ -32,9 +32,9 @@ func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) {
 	})
 }
 
-// The IRC bridge must ask for confirmation of destructive commands itself, because a 0.3.0 node treats the bridge's
-// user as a bot and does not ask.
-func TestIRCBridgeAsksForConfirmationWithEachRelease(t *testing.T) {
+// The IRC bridge must itself ask the user to confirm a destructive command. A 0.3.0 node does not ask for
+// confirmation, because it treats the bridge's user as a bot.
+func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
@@ -58,7 +58,7 @@ func TestIRCBridgeAsksForConfirmationWithEachRelease(t *testing.T) {
 	})
 }
 
-func TestIRCBridgeMarksMessagesReadWithEachRelease(t *testing.T) {
+func TestIRCBridgeMarksMessagesReadRegardlessOfServerVersion(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {

@@ -15,14 +15,15 @@ const (
 	burstGapMax = 700 * time.Millisecond // about the length of an election
 )
 
-// faultBurst is a sequence of faults, repairs and admin commands that are less than one election apart.
+// faultBurst is a rapid sequence of faults, repairs and admin commands. The pause between two steps is shorter than
+// an election.
 type faultBurst struct {
 	t     *testing.T
 	rng   *rand.Rand
 	nodes []*node
 
-	// demotable is the only node that may be demoted, because demoting a 0.3.0 leader that is one of two voters can
-	// deadlock the cluster permanently.
+	// demotable is the only node that the burst may demote. Demotions are restricted because, in release 0.3.0,
+	// demoting the leader of a two-voter cluster can deadlock the cluster permanently.
 	demotable *node
 	faulty    []*node // killed or suspended nodes, oldest fault first
 	commands  []*rig.Process

@@ -17,10 +17,10 @@ import (
 	"moniker/test/rig"
 )
 
-// TestChatClientResumesOnNodesOfAnotherRelease runs both the released and the current `moniker chat`. The client logs
-// in to a node of the other version, resumes on a node of its own version, and then resumes on the other version
-// again. Each node is killed while a message is half typed, and every message must be posted in full and exactly
-// once.
+// TestChatClientResumesOnNodesOfAnotherRelease runs the released and the current `moniker chat` against a
+// mixed-version cluster. The client's node is killed twice, each time while a message is half typed. The client thus
+// moves from a node of the other version to a node of its own version, and back. Every message must be posted in full
+// and exactly once.
 func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()

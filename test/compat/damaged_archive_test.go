@@ -18,9 +18,10 @@ const (
 	damagedLine   = "line 07."
 )
 
-// newNodeWithDamagedArchive returns a stopped node whose archive has one damaged message that is neither in its log
-// nor in memory. It also returns two backups from before the damage: the backup that the node was restored from, and
-// a backup of the node itself. The node runs program, at the feature level of bootstrapProgram.
+// newNodeWithDamagedArchive returns a stopped node whose archive has one damaged message. The node has no other copy
+// of that message in its log or in memory. Both returned backups predate the damage. ancestorBackup is the backup
+// that the node was restored from, and ownBackup was taken on the node itself. The node runs the binary named by
+// program, at the feature level of bootstrapProgram.
 func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (n *node, ancestorBackup, ownBackup string) {
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
@@ -75,7 +76,7 @@ func (n *node) assertAdminOutput(t *testing.T, text string, args ...string) {
 
 // Release 0.3.0 marks all history as lost when one message is damaged. After an upgrade, the intact messages must
 // survive and a backup must restore the damaged one.
-func TestHistoryMarkedLostByOldReleaseIsKeptAndBackfilled(t *testing.T) {
+func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 	skipIfShort(t)
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -103,7 +104,7 @@ func TestHistoryMarkedLostByOldReleaseIsKeptAndBackfilled(t *testing.T) {
 	}
 }
 
-func TestOldReleaseOpensArchiveAndBackupWithLostMessage(t *testing.T) {
+func TestOldReleaseOpensArchiveAndBackupThatLackOneMessage(t *testing.T) {
 	skipIfShort(t)
 	requireReleaseBinaries(t)
 	t.Parallel()

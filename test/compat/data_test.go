@@ -171,7 +171,7 @@ type emptyCluster struct{ admin.Cluster }
 
 func (emptyCluster) Status(context.Context) cluster.Status { return cluster.Status{} }
 
-func TestJSONSupersetAllowsOnlyNewFieldsAndSettings(t *testing.T) {
+func TestJSONComparisonToleratesOnlyAddedFieldsAndSettings(t *testing.T) {
 	for _, c := range []struct {
 		command, before, now string
 		ok                   bool

@@ -18,9 +18,9 @@
 //	variables.txt  environment variables and their effects (from 0.3.0 on)
 //
 // TestInterfaceIsCompatibleWithEveryRelease compares the current binary with every release. New entries are allowed.
-// An entry that is missing or has a different type fails the test. If a release gave a wrong response, if an entry
-// depends on timing, or if a Go type was renamed and has an alias under its old name, correct the entry by hand and
-// give the reason in the commit message.
+// An entry that is missing or has a different type fails the test. A recorded entry may be corrected by hand in three
+// cases: the release's response was wrong, the entry depends on timing, or a Go type was renamed and its old name
+// remains as an alias. Give the reason in the commit message.
 //
 // data/ holds the data directories of three nodes, written by the release itself. They contain data of every kind, a
 // snapshot, and log entries after the snapshot. From 0.2.0 on there is also a backup. record_test.go generates these

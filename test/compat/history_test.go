@@ -18,8 +18,8 @@ import (
 	"moniker/test/rig"
 )
 
-// erasedWord marks the recorded messages that were erased, deleted or edited at feature level 3. No other message
-// contains it.
+// erasedWord is a word that appears only in those recorded messages that were later erased, deleted or edited at
+// feature level 3.
 const erasedWord = "shredded"
 
 // TestRecordedArchivesAreComplete reads the archives of the recorded nodes and of the backup without starting a node.

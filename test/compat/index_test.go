@@ -11,8 +11,8 @@ import (
 	"moniker/test/rig"
 )
 
-// TestSearchIndexIsRebuiltAfterUpgradeAndRollback searches for messages that exist only in the archive, before and
-// after each version has rebuilt the index that the other version wrote.
+// TestSearchIndexIsRebuiltAfterUpgradeAndRollback upgrades a node and rolls it back. Each change of version makes the
+// node rebuild its search index. Search must find archived messages both before and after each rebuild.
 func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -69,8 +69,8 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	search(n, program)
 }
 
-// awaitIndexRebuild waits until n has a search index in which every part has a number above oldLast. It returns the
-// highest part number.
+// awaitIndexRebuild waits until node n has rebuilt its search index, and returns the new index's highest part number.
+// The index counts as rebuilt when all its parts have numbers above oldLast.
 func awaitIndexRebuild(t *testing.T, n *node, oldLast int64) (last int64) {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(n.dir, archive.File)+"?mode=ro")

@@ -46,8 +46,8 @@ func listingKinds() []listingKind {
 // release. New entries are allowed. An entry that is missing or has a different type would break users' scripts,
 // habits or dashboards.
 //
-// The listings that need hundreds of logins and processes, or that wait for a node's timeout, are compared only with
-// MONIKER_LONG=1.
+// Some parts of the interface are compared only with MONIKER_LONG=1, because probing them needs hundreds of logins
+// and processes or waits for a node's timeout.
 func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
@@ -95,8 +95,9 @@ func findIncompatibilities(release, actual listing, isCompatible func(recorded, 
 	return broken
 }
 
-// isCompatibleJSONType reports whether the current types of a JSON field are a subset of its recorded types. A field
-// must not become always null. A field that was always null may have any type.
+// isCompatibleJSONType reports whether the current types of a JSON field are a subset of its recorded types. There
+// are two exceptions. A field that had values in the recording is incompatible if it is now always null. A field that
+// was always null in the recording may now have any type.
 func isCompatibleJSONType(recorded, current string) bool {
 	if recorded == "null" {
 		return true

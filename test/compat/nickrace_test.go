@@ -9,8 +9,8 @@ import (
 	"moniker/test/rig"
 )
 
-// nickRaces runs races for unclaimed nicknames. In each race, one new key per node logs in with the same nickname and
-// posts a message.
+// nickRaces makes users compete for unclaimed nicknames. In each race, a different new user connects to each node,
+// logs in with the same nickname and posts a message.
 type nickRaces struct {
 	count   int
 	running sync.WaitGroup
@@ -37,8 +37,8 @@ func (c *nickRaces) start(nodes []*node) {
 	}
 }
 
-// check verifies that n lists each winner as the owner of its nickname. It therefore fails if a nickname had two
-// winners.
+// check verifies that every user who won a nickname race owns that nickname according to node n. The check fails if
+// two users won the same race, because only one of them can be the owner.
 func (c *nickRaces) check(t *testing.T, n *node) {
 	t.Helper()
 	c.running.Wait()

@@ -66,8 +66,8 @@ func (n *node) awaitServing(t *testing.T) {
 	})
 }
 
-// awaitReadyMessage waits until the node has printed that it is ready. Until then, a client that knows several nodes
-// skips this one.
+// awaitReadyMessage waits until the node has printed that it is ready. Clients that know several nodes skip a node
+// that is not ready yet.
 func (n *node) awaitReadyMessage(t *testing.T) {
 	t.Helper()
 	must(t, n.AwaitOutput(n.name+" is ready", waitTimeout))

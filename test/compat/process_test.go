@@ -30,7 +30,7 @@ func cleanEnv(extra ...string) []string {
 		}
 		env = append(env, v)
 	}
-	env = append(env, "MONIKER_INIT_WAIT=0")       // No existing cluster uses the test's ports.
+	env = append(env, "MONIKER_INIT_WAIT=0")       // Skip the wait in which --init looks for an existing cluster, because no cluster uses the test's ports.
 	env = append(env, "XDG_DATA_HOME="+os.DevNull) // A test must never start the developer's own server.
 	return append(env, extra...)
 }

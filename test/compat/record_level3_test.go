@@ -20,7 +20,7 @@ const (
 	directLines = 1010
 )
 
-// expiryTimeout limits the wait for retention, which runs once a minute.
+// expiryTimeout is how long to wait for expired messages to be erased. The cluster checks for them once a minute.
 const expiryTimeout = 4 * time.Minute
 
 func (d clusterDriver) mustExec(user, command string) rig.Result {
@@ -36,8 +36,8 @@ func (d clusterDriver) sendMessage(user, args string) string {
 	return message.ID
 }
 
-// expireAllMessages lets the cluster's retention period erase the messages of all places. It must run first, because
-// no earlier message survives.
+// expireAllMessages makes the cluster-wide retention period erase every message. It must run before any other test
+// messages are created, because it would erase those too.
 func (d clusterDriver) expireAllMessages() {
 	d.sendLines("olga", "/register", erasedWord+" by the age of the cluster")
 	d.runSSHAdmin("setting set retention.age 1min --yes")
@@ -61,8 +61,9 @@ func (d clusterDriver) awaitExpiry(room string) {
 	})
 }
 
-// createArchiveOnlyMessages posts messages of every kind, and then enough filler messages to evict them from memory.
-// It returns the ID of an event between the two groups.
+// createArchiveOnlyMessages creates messages that exist only in the archive. It posts messages of every kind, and
+// then enough filler messages to evict them from memory. It returns an event ID that lies after the evicted messages
+// and before the filler.
 func (d clusterDriver) createArchiveOnlyMessages() (end string) {
 	d.runSSHAdmin("setting set rate.lines 600000")
 	d.sendLines("pete", "/register", "/join #attic", "/me opens the attic", erasedWord+" by an edit", "/edit an edited heirloom")
@@ -137,8 +138,9 @@ func (d clusterDriver) createErasures(prefix string) {
 	})
 }
 
-// scrubErasedText waits until the nodes have removed erased text from their files. Text that is erased afterwards
-// remains in the recorded files, so it is overdue for scrubbing when a test starts a node on them.
+// scrubErasedText waits until the nodes have removed all erased text from their files. Text that is erased after this
+// call stays in the recorded files. A node that a test later starts on those files must therefore scrub that text
+// itself.
 func (d clusterDriver) scrubErasedText(nodes []*node) {
 	d.runSSHAdmin("setting set erase.within 5s")
 	for _, n := range nodes {

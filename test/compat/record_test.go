@@ -178,8 +178,9 @@ func (d clusterDriver) createLogOnlyData() {
 	d.runSSHAdmin("setting set limit.keys 9")
 }
 
-// createLevel2Data creates a row in each table of feature level 2. It issues every command of that level except
-// ForgetMember, which takes 30 days. The names of the users, rooms and nodes that it creates begin with prefix.
+// createLevel2Data creates a row in each table that feature level 2 added. It issues every command of that level
+// except ForgetMember, which would require waiting 30 days. The names of the users, rooms and nodes that it creates
+// begin with prefix.
 func (d clusterDriver) createLevel2Data(prefix string) {
 	t, user, spammer, room := d.t, prefix+"-user", prefix+"-spammer", "#"+prefix
 	d.runSSHAdmin("setting set registered 1")

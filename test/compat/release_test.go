@@ -12,7 +12,7 @@ type release struct {
 	commit   string
 	level    uint64 // feature level of the recorded data, which is the highest that the release supports
 	network  string // prefix of the recorded nodes' loopback addresses
-	checksum string // checksum that detects changes to the recorded data, which represents existing installations
+	checksum string // checksum of the recorded data, which must never change because it stands for existing installations
 }
 
 // releases returns all releases, the oldest first.

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// recordRemainingBotRequests records the requests that recordBotTranscript omits, and the events of feature level 3.
-// It takes the result of recordBotTranscript, and fails the test if the node supports a request that neither
-// transcript covers.
+// recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature level
+// 3. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")

@@ -230,8 +230,8 @@ func (u *workloadUser) run(ctx context.Context, nodes []*node, at int) {
 }
 
 // tryPost posts a message and reports whether it may have been committed. It returns false if the node is unreachable
-// or rejects the message. A message counts as acknowledged only if it is echoed, because a node that shuts down can
-// end a session with exit status 0 without reading its input.
+// or rejects the message. It records the message as acknowledged only if the node echoes it. Exit status 0 is no
+// proof, because a node that is shutting down can end the session cleanly without reading its input.
 func (u *workloadUser) tryPost(addr, line string) bool {
 	client, err := dial(addr, u.name)
 	if err != nil {

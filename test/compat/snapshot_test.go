@@ -11,8 +11,8 @@ import (
 	"moniker/cluster"
 )
 
-// TestRecordedSnapshotRoundTripsUnchanged decodes and re-encodes the snapshots of each release. The bytes must not
-// change, because a node may be rolled back to that release, which can read only its own format.
+// TestRecordedSnapshotRoundTripsUnchanged decodes and re-encodes each release's snapshots, and checks that the bytes
+// do not change. This matters for rollbacks, because an old release can read only its own snapshot format.
 func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 	for _, r := range releases() {
 		for _, name := range []string{"n1", "n2", "n3"} {

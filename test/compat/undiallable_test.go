@@ -10,8 +10,9 @@ import (
 	"moniker/test/rig"
 )
 
-// Followers of 0.3.0 do not support the request to dial the leader back. The leader must therefore infer from their
-// missing lease renewals that they cannot reach it.
+// A leader normally tests whether it is reachable by asking its followers to dial it, but followers that run 0.3.0 do
+// not support that request. The leader must instead infer that it is unreachable when their lease renewals stop
+// arriving.
 func TestLeaderTransfersLeadershipWhenOldFollowersCannotDialIt(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -31,9 +32,10 @@ func TestLeaderTransfersLeadershipWhenOldFollowersCannotDialIt(t *testing.T) {
 	}
 }
 
-// The follower cannot win an election, because it cannot dial the leader to request its vote. A follower of 0.3.0
-// cannot report this, so the leader must stop nominating it.
-func TestUnelectableOldFollowerIsNotNominatedRepeatedly(t *testing.T) {
+// The leader tries to transfer leadership to a follower that runs 0.3.0. The follower cannot win, because it cannot
+// dial the leader to request its vote, and 0.3.0 has no way to report that problem. The leader must stop retrying the
+// transfer.
+func TestLeaderStopsRetryingTransferToOldFollowerThatCannotWin(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	base := t.TempDir()

@@ -28,8 +28,8 @@ func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
 	})
 }
 
-// TestBurstsOfFaultsDoNotBreakAdminUpgrade raises the feature level from 2 in the middle of a burst of faults. The
-// faults may prevent that, so it tries in up to five bursts.
+// TestBurstsOfFaultsDoNotBreakAdminUpgrade runs `admin upgrade` on a cluster at feature level 2 during a burst of
+// faults. The faults may make the command fail, so the test retries in up to five bursts.
 func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
 	runUpgradeRounds(t, releasesSince("0.2.0")[0], func(r *upgradeRound) {
 		t := r.t
@@ -95,8 +95,8 @@ func (r *upgradeRound) bootstrap(released string) {
 	r.users.awaitProgress(t)
 }
 
-// runDuringBurst runs a burst of faults, calls action during its first half, and waits until the cluster has
-// recovered.
+// runDuringBurst runs a burst of faults and calls action during the first half of the burst. It then waits until the
+// cluster has recovered.
 func (r *upgradeRound) runDuringBurst(action func(*faultBurst)) {
 	b := &faultBurst{t: r.t, rng: r.rng, nodes: r.nodes}
 	at := r.rng.IntN(burstSteps / 2)
@@ -109,7 +109,7 @@ func (r *upgradeRound) runDuringBurst(action func(*faultBurst)) {
 	r.restartOldNodesIfLeaderless()
 	for _, n := range r.nodes {
 		n.awaitServing(r.t)
-		n.retryAdmin(r.t, "node", "promote", b.demotable.name) // Promote through every node, so that a promotion comes after any demotion in flight.
+		n.retryAdmin(r.t, "node", "promote", b.demotable.name) // Send the promotion through every node, so that it is ordered after any demotion that a node still has in flight.
 	}
 	r.awaitVoters()
 	r.users.awaitProgress(r.t)

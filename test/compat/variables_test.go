@@ -60,8 +60,8 @@ func nodeAddressEnv(n *node) []string {
 	return []string{"MONIKER_NAME=" + n.name, "MONIKER_SSH=" + n.ssh, "MONIKER_PEER=" + n.peer}
 }
 
-// recordServe starts a node using only environment variables, and records their effects. requiredEnv holds the
-// variables without which the node cannot serve.
+// recordServe starts a node that is configured only through environment variables, and records the effect of each
+// variable. requiredEnv holds the variables that the node needs in order to start serving.
 func (v envVarRecorder) recordServe(n *node, options []string, requiredEnv ...string) {
 	v.t.Helper()
 	options = append(options, nodeAddressEnv(n)...)
@@ -73,7 +73,7 @@ func (v envVarRecorder) recordServe(n *node, options []string, requiredEnv ...st
 	v.recordPersistedVars("serve", n, options)
 }
 
-// recordPersistedVars records the variables whose values a command has stored in the data directory.
+// recordPersistedVars records which environment variables a command has saved in the node's data directory.
 func (v envVarRecorder) recordPersistedVars(command string, n *node, env []string) {
 	v.t.Helper()
 	files, err := filepath.Glob(filepath.Join(n.dir, "*.json"))

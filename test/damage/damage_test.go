@@ -63,8 +63,8 @@ func TestSeedsPreserveHistoryUnderDiskFaults(t *testing.T) {
 	}
 }
 
-// requireScenarioCoverage fails the test if some scenario occurred too rarely, or if too many false alarms were
-// tolerated.
+// requireScenarioCoverage fails the test if some scenario occurred too rarely, or if the oracle too often had to
+// tolerate an archive that reported a gap although no data was missing.
 func requireScenarioCoverage(t *testing.T, reached map[string]int) {
 	needed := []string{
 		"edits", "reactions", "deletions", "forgotten people", "deleted rooms", "cleared authors", "cut logs",

@@ -26,7 +26,7 @@ type diskState struct {
 	damageRecord
 }
 
-// damageRecord describes the damage to a file since a check last found it complete.
+// damageRecord describes the damage that an archive file has suffered since it was last checked and found complete.
 type damageRecord struct {
 	destroyed         map[*message]bool
 	destroyedErasures []archival.Erasure
@@ -225,8 +225,8 @@ func (h *harness) overwriteArchive(n *sim.Node, bad sqliteImage) {
 	if d.destroyed == nil {
 		d.destroyed = map[*message]bool{}
 	}
-	// A lost write can bring back a row that the node has already written off. The node cannot distinguish it from a
-	// spurious row.
+	// A lost page write can bring back a row that the node has already recorded as missing. The node cannot tell such
+	// a row from a row that should not be in the file.
 	lacking := h.model.missingEntries(after)
 	d.unverifiable = d.unverifiable || slices.ContainsFunc(h.model.missingEntries(before), func(entries []id.Index) bool {
 		return !slices.ContainsFunc(lacking, func(still []id.Index) bool { return slices.Equal(still, entries) })

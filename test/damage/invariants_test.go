@@ -145,8 +145,8 @@ func (h *harness) verifyLossesAreAccepted(n *sim.Node) {
 	}
 }
 
-// verifyMissingDataIsReported verifies that a node, after checking its archive, reports every entry with a record
-// missing from its file.
+// verifyMissingDataIsReported verifies that a node which has checked its archive knows what it has lost. For every
+// record missing from the file, the node must report the record's log entry as missing.
 func (h *harness) verifyMissingDataIsReported(n *sim.Node) {
 	lacking := h.model.missingEntries(h.readableRecords(n))
 	r := n.Archive().Report()
@@ -175,11 +175,12 @@ func (h *harness) verifyAfterCheck(n *sim.Node) {
 	}
 }
 
-// verifyNoFalseAlarms verifies that all archives become complete if every record survives on at least one node. Gaps
-// are tolerated if no member's file can verify that nothing is missing.
+// verifyNoFalseAlarms verifies that no archive keeps reporting missing data when every record survives on at least
+// one node. It tolerates a reported gap if every member's file has lost the ability to prove that it is complete.
 func (h *harness) verifyNoFalseAlarms() {
 	records := h.readableRecords(h.c.Nodes...)
-	// A row from the state has the right text, but the record that was destroyed is still missing.
+	// Ignore rows that were recovered from the state machine. They have the right text, but the original record is
+	// still missing.
 	records.Rows = slices.DeleteFunc(slices.Clone(records.Rows), func(r archival.Row) bool { return archival.IsMadeUp(r.Version) })
 	nothingMissing := len(h.model.missingEntries(records)) == 0
 	provable := slices.ContainsFunc(h.c.Nodes, func(n *sim.Node) bool { return !h.disks[n].unverifiable })

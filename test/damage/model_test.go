@@ -76,8 +76,8 @@ func (h *historyModel) find(at id.Event) *message {
 	return h.messages[i]
 }
 
-// ranksInBatch returns the highest rank of each message among the rows and erasures of b. It also records the rows'
-// versions, because a row recovered from the state machine gets a new version.
+// ranksInBatch returns the newest revision or erasure (see revisionRank) that b holds for each message. It also
+// records the rows' versions in the model, because a row recovered from the state machine gets a new version.
 func (h *historyModel) ranksInBatch(b archival.Batch) map[*message]revisionRank {
 	known := make(map[*message]revisionRank, len(h.messages))
 	for _, r := range b.Rows {
@@ -99,8 +99,8 @@ func (h *historyModel) ranksInBatch(b archival.Batch) map[*message]revisionRank 
 	return known
 }
 
-// requireCopies marks the up-to-date messages in b as required again, because the cluster has a copy of them. It
-// returns how many had been written off.
+// requireCopies records that the cluster again has the messages whose latest revision is in b, so nodes must serve
+// them. It returns how many of those messages the model had considered destroyed.
 func (h *historyModel) requireCopies(b archival.Batch) (regained int) {
 	for m, has := range h.ranksInBatch(b) {
 		if has == m.latest && m.required < has {
@@ -111,8 +111,9 @@ func (h *historyModel) requireCopies(b archival.Batch) (regained int) {
 	return regained
 }
 
-// tolerateDestroyedCopies lowers the required rank of each message whose best copy a fault has destroyed. It returns
-// the number of such messages.
+// tolerateDestroyedCopies compares the readable records before and after a fault. If the fault destroyed the newest
+// surviving revision of a message, nodes are no longer required to serve that revision. It returns the number of such
+// messages.
 func (h *historyModel) tolerateDestroyedCopies(before, after archival.Batch) (destroyed int) {
 	left := h.ranksInBatch(after)
 	for m, had := range h.ranksInBatch(before) {

@@ -90,8 +90,9 @@ func (h *harness) runRepairProcedure() {
 	h.verifyNoFalseAlarms()
 }
 
-// acceptLoss accepts the unfillable entries of n as lost. It skips a loss that another node has accepted, because n
-// must adopt it automatically. It returns nil if the archive of n is complete.
+// acceptLoss acts as the operator and marks the entries that node n cannot backfill as permanently lost. It skips
+// entries already marked on another node, because n must pick up that decision automatically. It returns nil if the
+// archive of n is complete.
 func (h *harness) acceptLoss(n *sim.Node) error {
 	h.verifyLossesAreAccepted(n)
 	r := n.Archive().Report()
@@ -168,8 +169,9 @@ func (h *harness) removeNode() {
 	h.catchUp()
 }
 
-// tolerateUndetectedLosses stops requiring messages that no remaining node has, if one of those nodes has not yet
-// detected that its copy was destroyed.
+// tolerateUndetectedLosses allows a node removal to lose messages that the cluster could not have known were at risk.
+// A message may be lost if none of the remaining nodes has it, but one of them has not yet detected that its own copy
+// was destroyed.
 func (h *harness) tolerateUndetectedLosses(rest []*sim.Node) {
 	left := h.model.ranksInBatch(h.readableRecords(rest...))
 	for _, n := range rest {

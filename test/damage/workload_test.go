@@ -145,8 +145,9 @@ func (w *workload) recordRevision(m *message, at id.Event, r revision) {
 	w.setLatestRank(m, revisionRank(len(m.revisions)))
 }
 
-// setLatestRank records that m was revised or erased. A file that lost the old row becomes unverifiable, because its
-// node cannot know that the row is obsolete.
+// setLatestRank records that the message m was revised or erased. If a node's file had already lost the previous row
+// of m, the file is marked as unable to prove its completeness, because the node cannot know that the lost row is
+// obsolete.
 func (w *workload) setLatestRank(m *message, latest revisionRank) {
 	m.latest = latest
 	m.required = latest

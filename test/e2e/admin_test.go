@@ -24,7 +24,7 @@ const (
 const (
 	// leaseLeft matches the remaining time of a node's 10 s lease. The full 10 s remain right after a renewal.
 	leaseLeft = `(10\.0|\d\.\d) s`
-	timeOfDay = `(\d+ [A-Z][a-z]+ )?\d\d:\d\d:\d\d` // matches a time of day, which is preceded by a date if midnight has passed since
+	timeOfDay = `(\d+ [A-Z][a-z]+ )?\d\d:\d\d:\d\d` // matches a time of day, with an optional date in case the test runs across midnight
 )
 
 func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {

@@ -41,9 +41,10 @@ func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 	long.Only(t, "it waits for Alertmanager and for the rate limit")
 	rig.RequireTools(t, "prometheus-alertmanager")
 	const count = 500
-	// The alerts resolve before Alertmanager's second group interval, so that a later notification cannot hide a
-	// rejected one. Alertmanager reports an alert as resolved only if the alert got HTTP 200 within the first
-	// interval, so the interval allows time for a failover and for the rate limit.
+	// Choose the alerts' lifetime so that they resolve before Alertmanager's second group interval. Otherwise a
+	// repeated notification could hide that the first notification was rejected. Alertmanager sends "resolved" only
+	// for alerts that it delivered within the first interval. That interval must therefore be long enough for a
+	// failover and for rate limiting.
 	lifetime := 10 * time.Second * slower
 	interval := lifetime + 30*time.Second
 	times := []string{"group_wait: 1s", fmt.Sprint("group_interval: ", interval)}
@@ -97,7 +98,7 @@ func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 	t.Logf("%d posts are doubled after %s", duplicates, time.Since(began))
 }
 
-func TestConcurrentPostsAppearWithoutRetries(t *testing.T) {
+func TestConcurrentWebhookPostsAreDeliveredWithoutClientRetries(t *testing.T) {
 	const count = 100
 	d := startDemo(t)
 	room, hook := tailOpsRoom(t, d), startWebhook(t, d)
@@ -119,9 +120,9 @@ func TestConcurrentPostsAppearWithoutRetries(t *testing.T) {
 	}
 }
 
-// TestFirstWebhookExampleWorksTwice runs the first two code blocks of docs/webhooks.md, each in its own shell. It
-// substitutes only the node names and the port. The room does not exist beforehand.
-func TestFirstWebhookExampleWorksTwice(t *testing.T) {
+// TestFirstExampleInWebhookDocsCanBeRunTwice runs the first two code blocks of docs/webhooks.md, each in its own
+// shell. It substitutes only the node names and the port. The room does not exist beforehand.
+func TestFirstExampleInWebhookDocsCanBeRunTwice(t *testing.T) {
 	rig.RequireTools(t, "curl")
 	d := startDemo(t)
 	addr, dir := ports.FreeAddr(t), t.TempDir()

@@ -14,8 +14,8 @@ import (
 	"moniker/test/rig"
 )
 
-// loadBalancedCluster has two nodes that trust PROXY headers from 127.0.0.1. They listen on 127.0.0.2 and 127.0.0.3,
-// and represent the second and third machines in docs/deploy.md. The first machine is down.
+// loadBalancedCluster reproduces the three-machine setup in docs/deploy.md, with the first machine down. The other
+// two nodes listen on 127.0.0.2 and 127.0.0.3, and trust PROXY headers from 127.0.0.1.
 type loadBalancedCluster struct {
 	*demoCluster
 	ssh, peer, metrics string // the port numbers that the nodes listen on

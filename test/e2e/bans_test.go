@@ -78,7 +78,8 @@ func TestBannedUserIsRefusedUntilUnbanned(t *testing.T) {
 }
 
 // TestAdminAsksForConfirmationOnlyOnTerminal checks the confirmation prompt over the admin socket and over OpenSSH.
-// Banning an address triggers the prompt, because all users of a demo share one address.
+// The test bans an address. That ban needs confirmation because it affects every user of the demo, as they all
+// connect from the same address.
 func TestAdminAsksForConfirmationOnlyOnTerminal(t *testing.T) {
 	d := startDemo(t)
 	d.logIn(t, "alice", "n2")

@@ -156,7 +156,7 @@ func TestBastionPromptTimeoutDoesNotLeakPassphraseIntoChat(t *testing.T) {
 	}
 }
 
-func TestBastionClientSkipsUnresponsiveNodeWithoutPrompt(t *testing.T) {
+func TestChatClientSkipsUnresponsiveNodeBehindBastion(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	silent, err := net.Listen("tcp", ports.FreeAddr(t))
 	if err != nil {

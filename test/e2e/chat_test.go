@@ -210,7 +210,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	d.awaitConvergence(t)
 	refusedAsAlice(grace)
 
-	// On a terminal, Enter accepts the suggested nickname, even during its grace period.
+	// On a terminal, pressing Enter accepts the suggested nickname, even if that nickname is in its grace period.
 	mallory = d.openTerminal(t, "mallory", "alice", "n3")
 	mallory.waitForPrompt("Another name [alice2]:")
 	assertMatches(t, mallory.screenText(), grace)

@@ -21,8 +21,8 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	alice.sendLine("yes")
 	bob.waitForMessage("alice", "yes", waitTimeout)
 	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
-	// A node sends read positions with its lease renewals, every 3.3 s. It learns a client's read position when the
-	// client answers a keepalive, which is sent after 3 s.
+	// A user's read position is saved in two steps. The node learns the position when the client answers a keepalive,
+	// which is sent after 3 s. The node then replicates the position with its next lease renewal, up to 3.3 s later.
 	const readPositionSaveDelay = 8000 // milliseconds of cluster time
 	positionSavedAt := d.awaitLeaderStatus(t).ClusterTime + readPositionSaveDelay
 	rig.Eventually(t, waitTimeout, "her node's lease is renewed", func() bool { return d.awaitLeaderStatus(t).ClusterTime > positionSavedAt })

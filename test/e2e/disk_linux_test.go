@@ -47,9 +47,9 @@ func (d *demoCluster) restartOnSmallDisks(t *testing.T, size string) {
 
 const ballastFile = "other-file"
 
-// fillDisks grows ballastFile until the free space on each disk is the node's reserve plus beyondReserve bytes. This
-// is faster than posting messages. The archive's write-ahead log counts as free space, because a checkpoint may empty
-// it at any time.
+// fillDisks nearly fills each node's disk with a dummy file, which is faster than posting messages. It leaves free
+// only the node's reserved space plus beyondReserve bytes. It counts the archive's write-ahead log as free space,
+// because a checkpoint may empty that log at any time.
 func (d *demoCluster) fillDisks(t *testing.T, beyondReserve int64) {
 	t.Helper()
 	for _, node := range nodeNames() {
@@ -93,7 +93,7 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 	}
 	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitOK)
 	send("bob", "logs", "too little to make room\n").Want(t, exitOK)
-	longLine := strings.Repeat("x", 3868) + "\n" // This text barely grows the search index, which may be built at any time.
+	longLine := strings.Repeat("x", 3868) + "\n" // Use text that adds almost nothing to the search index, so that building the index does not change the free space.
 	send("bob", "builds", strings.Repeat(longLine, 1400)).Want(t, exitOK)
 	checkHistory()
 

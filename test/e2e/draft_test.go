@@ -25,7 +25,7 @@ func TestDraftOutlivesKilledClient(t *testing.T) {
 	greta.waitForPrompt("#lobby greta>")
 }
 
-func TestAltASwitchesToUnreadRoomAndRestoresItsDraft(t *testing.T) {
+func TestAltAKeySwitchesToUnreadRoomAndRestoresItsDraft(t *testing.T) {
 	d := sharedDemo(t)
 	hedda := d.logIn(t, "hedda", "n1")
 	hedda.sendLine("/join #drafts")

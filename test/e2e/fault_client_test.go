@@ -12,7 +12,8 @@ import (
 	"moniker/test/rig"
 )
 
-// These are the time limits that the invariants guarantee with the default settings.
+// These are the time limits that moniker guarantees, with default settings, for ending the session of a disconnected
+// client.
 const (
 	closedConnReleaseLimit = 100 * time.Millisecond // allows for one commit after a connection has closed
 	deadConnReleaseLimit   = 15 * time.Second       // three missed keepalives of 3 s each, plus the invariant's tolerance
@@ -20,8 +21,8 @@ const (
 	// schedulingSlack is the tolerance for processes that wait for the CPU on a busy machine.
 	// Measurements are reported without it.
 	schedulingSlack = 900 * time.Millisecond * leeway
-	// loginTimeLimit is the maximum time from starting ssh to the prompt. It allows for a handshake and a commit, but
-	// not for waiting until a dead connection times out, which takes 9 s.
+	// loginTimeLimit is the maximum time from starting ssh until the prompt appears. It is long enough for a
+	// handshake and a commit. A login that waited the 9 s for the user's dead connection to time out would exceed it.
 	loginTimeLimit = 2 * time.Second * leeway
 )
 
@@ -121,10 +122,9 @@ func shutDownSharedCluster() error {
 	return nil
 }
 
-// TestOwnerReturnsWhileOldConnectionIsOpen applies every fault that leaves a client's connection open on the node,
-// and one fault that closes it. Each faulty machine has two users. The first reconnects immediately from another
-// machine while the old connection is still open. The second stays disconnected, and the node must release that
-// user's nickname in time.
+// TestOwnerReturnsWhileOldConnectionIsOpen breaks clients' connections in various ways, all but one of which leave
+// the connection open on the node. Each fault hits two users. The first user reconnects immediately from another
+// machine. The second user stays disconnected, and the node must release that user's nickname in time.
 func TestOwnerReturnsWhileOldConnectionIsOpen(t *testing.T) {
 	parallelUnlessMeasuring(t)
 	openSharedCluster(t)
@@ -193,8 +193,9 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 			typeOnDeadConnections()
 		}
 		for _, p := range []faultyUser{returning, absent} {
-			p.Keyboard.WriteString("x") // an idle connection does not notice that it was closed
-			// TCP retransmits lost data only after a pause as long as the previous silence.
+			p.Keyboard.WriteString("x") // Send a byte, because an idle ssh client does not notice that the server has closed the connection.
+			// Extend the timeout by the length of the outage, because TCP's retransmission backoff has grown to about
+			// that length.
 			p.waitForExitWithin(waitTimeout + time.Since(injectedAt))
 		}
 	}
@@ -277,7 +278,7 @@ func (w *faultCluster) watchRelease(t *testing.T, fault clientFault, p faultyUse
 }
 
 // testReconnect reconnects a user over several routes while the old connection is still open. The user then posts
-// more messages than the recap at login shows. The fault began between lastHealthyAt and injectedAt.
+// more messages than the server shows as history at login. The fault began between lastHealthyAt and injectedAt.
 func testReconnect(t *testing.T, fault clientFault, m *machine, p faultyUser, home, away string, lastHealthyAt, injectedAt time.Time) {
 	t.Helper()
 	w, observer := sharedCluster.cluster, sharedCluster.observer

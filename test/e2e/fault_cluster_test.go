@@ -78,7 +78,8 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	return w
 }
 
-// startDedicatedFaultCluster starts a cluster for one test, which may break it.
+// startDedicatedFaultCluster starts a cluster that only the calling test uses, so the test is free to damage the
+// cluster.
 func startDedicatedFaultCluster(t *testing.T, env ...string) *faultCluster {
 	t.Helper()
 	w := newFaultCluster(t, env...)
@@ -168,7 +169,7 @@ func (w *faultCluster) logInTimed(t *testing.T, from *machine, user, node string
 }
 
 // nickPollInterval returns the time between two reads of the nickname list. Each read starts a process, so the
-// interval is short only in a measurement run.
+// interval is long unless the -fault.runs flag requests precise measurements.
 func nickPollInterval() time.Duration {
 	if *faultRuns > 1 {
 		return 20 * time.Millisecond
@@ -193,8 +194,8 @@ func (w *faultCluster) mustSnapshotNicks(t *testing.T) nickSnapshot {
 	return g
 }
 
-// snapshotNicks returns a nickname snapshot taken after the call began, and is safe to call from any goroutine.
-// Concurrent callers share one read, so that many parallel tests cost no more than one.
+// snapshotNicks returns the state of all nicknames, read after the call began. It is safe for concurrent use.
+// Concurrent callers share a single read, to limit the load from parallel tests.
 func (w *faultCluster) snapshotNicks() nickSnapshot {
 	c := make(chan nickSnapshot, 1)
 	w.mu.Lock()
@@ -242,8 +243,8 @@ func (w *faultCluster) readNicks(at ...string) nickSnapshot {
 // timeBounds holds the earliest and the latest possible time of an event that was detected by polling.
 type timeBounds struct{ after, by time.Time }
 
-// since returns the upper and lower bounds of the time from t to the event. Assertions must use the lower bound,
-// because polling adds delay.
+// since returns upper and lower bounds on the time from t until the observed event. Checks of a time limit must use
+// the lower bound, because the upper bound includes the polling delay.
 func (b timeBounds) since(t time.Time) (upper, lower time.Duration) {
 	return b.by.Sub(t), max(b.after.Sub(t), 0)
 }

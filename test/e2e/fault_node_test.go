@@ -29,8 +29,8 @@ type periodicPoster struct {
 	last   chan int
 }
 
-// startPeriodicPoster posts a numbered message at each interval. The interval must be long enough that the messages
-// posted between two saves of the read positions fit on one screen.
+// startPeriodicPoster starts a client that posts a numbered message at each interval. The server saves read positions
+// only periodically. The interval must be long enough that all messages posted between two saves fit on one screen.
 func (w *faultCluster) startPeriodicPoster(t *testing.T, from *machine, who, node string, interval time.Duration) *periodicPoster {
 	t.Helper()
 	ssh, in := startPiped(t, newCommand(w.env, w.sshCommandLine(t, from, who, node, "-T")...))
@@ -86,8 +86,8 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	alice := w.startObserver(t, at, "alice", home, "-tt")
 	w.startObserver(t, at, "dora", home, "-T") // Dora never reconnects.
 	bob := w.startPeriodicPoster(t, w.net.addMachine(t, "bob"), "bob", away, time.Second)
-	// The read position is known after the client has answered a keepalive and its node has
-	// renewed its lease. That takes 6.4 s at most, and longer on a busy machine.
+	// The cluster saves alice's read position only after her client has answered a keepalive and her node has renewed
+	// its lease. That normally takes up to 6.4 s, but can take longer on a busy machine.
 	rig.Eventually(t, 2*waitTimeout, "alice hears some", func() bool { return len(alice.seqNumbers()) >= 15 })
 
 	term := w.awaitLeaderStatus(t).Term
@@ -116,7 +116,7 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	faultMeasurements.add(row, columnNickHeld, upperBound)
 	t.Logf("dora stayed held for %s", upperBound)
 	if s := w.awaitLeaderStatus(t, away); s.Term != term {
-		within = leaderReleaseLimit // On a busy machine, the leader may change at any time.
+		within = leaderReleaseLimit // Use the longer limit for a leader, because on a busy machine the leader may change at any time.
 	}
 	if lowerBound > within+schedulingSlack {
 		t.Errorf("dora stayed held for %s at least, want at most %s", lowerBound, within)
@@ -301,8 +301,8 @@ func testIsolatedNode(t *testing.T, isLeader bool) {
 	}
 }
 
-// testLongPartition partitions the node for longer than its lease. Pending messages must return to the prompt and be
-// sent only if the author presses Enter.
+// testLongPartition partitions the node until its lease expires. Unsent messages must be restored to the user's input
+// line, and must not be sent until the user presses Enter again.
 func (c *isolatedNode) testLongPartition(t *testing.T) {
 	t.Helper()
 	waiting := []string{"said while cut off", "typed under the banner"}
@@ -362,7 +362,7 @@ func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	upperBound, lowerBound := m.since(cutOff)
 	faultMeasurements.add(c.row, columnNickHeld, upperBound)
 	if s := c.awaitLeaderStatus(t, c.otherNode); s.Term != c.term {
-		within = leaderReleaseLimit // On a busy machine, the leader may change at any time.
+		within = leaderReleaseLimit // Use the longer limit for a leader, because on a busy machine the leader may change at any time.
 	}
 	t.Logf("dora stayed held for %s", upperBound)
 	if lowerBound > within+schedulingSlack {
@@ -376,8 +376,9 @@ func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	}
 }
 
-// testShortPartition partitions the node for less than its lease. Pending messages must be sent automatically and
-// only once. It retries if the machine was too slow.
+// testShortPartition partitions the node and heals the partition before the node's lease expires. Pending messages
+// must then be sent automatically and exactly once. The test retries if the machine was so slow that the lease
+// expired.
 func (c *isolatedNode) testShortPartition(t *testing.T) {
 	t.Helper()
 	const tries = 3

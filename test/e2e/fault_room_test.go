@@ -27,7 +27,7 @@ const (
 	// messages are posted before the nodes close the faulty connections.
 	postInterval = 8 * time.Millisecond
 	roomTries    = 3
-	// A blocked write ends a connection after this time.
+	// blockedWriteTimeout is how long a write to a client may block before the node closes the connection.
 	blockedWriteTimeout = 30 * time.Second
 	slowRow             = "the client reads 1 byte per second"
 	// maxMemoryGrowth limits the additional memory that faulty clients may cause.
@@ -47,9 +47,9 @@ type roomLatencyTest struct {
 }
 
 func TestBlockedClientDelaysNoOthers(t *testing.T) {
-	// By default, a node with a small heap accumulates garbage up to four times its heap size. The history of these
-	// messages alone would then raise its RSS by about maxMemoryGrowth. Measurement runs keep the default and only
-	// log the memory usage.
+	// By default, a node with a small heap lets garbage grow to four times its heap size. This test's messages alone
+	// would then raise the node's RSS by about maxMemoryGrowth, so the test overrides that default. With -fault.runs,
+	// the test keeps the default and only logs the memory usage.
 	var env []string
 	if *faultRuns == 1 {
 		env = []string{"GOGC=100"}
@@ -98,9 +98,9 @@ func (w *faultCluster) raiseRateLimits(t *testing.T) {
 	}
 }
 
-// maxAddedLatency returns the latency that faulty clients may add for other users. The invariant allows 50 ms, and
-// the rest is slack for other load on the machine. With the race detector, the limit catches only a room that stalls
-// on a blocked client.
+// maxAddedLatency returns how much latency faulty clients may add for other users. The product guarantees 50 ms, and
+// the result adds slack for a busy machine. With the race detector, the limit is so high that the test fails only if
+// a blocked client stalls the whole room.
 func maxAddedLatency() time.Duration {
 	if long.Race {
 		return 15 * time.Second
@@ -128,8 +128,8 @@ func (a *roomLatencyTest) postAndMeasure(t *testing.T, lines int, every time.Dur
 	defer tick.Stop()
 	for i := range lines {
 		<-tick.C
-		// Limit the messages in flight, so that bob slows down on a slow machine. A room that stalls on a blocked
-		// client still delays more than one percent of the messages.
+		// Limit the messages in flight, so that bob posts more slowly on a slow machine. The limit cannot hide a
+		// stall, because a stall still delays enough messages to raise the 99th percentile.
 		if behind := first + i - maxInFlight; behind >= first {
 			if !rig.WaitUntilWithInterval(3*waitTimeout, postInterval, func() bool { return len(a.observers["eve"].seqNumbers()) > behind }) {
 				t.Fatalf("eve has not heard line %d within %s", behind, 3*waitTimeout)
@@ -245,7 +245,7 @@ func (a *roomLatencyTest) awaitRelease(t *testing.T, gone []*terminal, d time.Du
 
 // measureWithSlowReader measures latency while one client reads only one byte per second.
 func (a *roomLatencyTest) measureWithSlowReader(t *testing.T, run int) {
-	a.mustAdmin(t, "setting", "set", "lease.grace", "2h") // The deferred check may not run until all serial tests have finished.
+	a.mustAdmin(t, "setting", "set", "lease.grace", "2h") // Use a long grace period, because the check of this nickname may be deferred until all serial tests have finished.
 	round := 0
 	a.compareLatency(t, slowRow, func() func() {
 		round++
@@ -268,9 +268,9 @@ func (a *roomLatencyTest) measureWithSlowReader(t *testing.T, run int) {
 	})
 }
 
-// reconnect connects a user who has missed many messages to another node, and returns the time until the prompt. It
-// uses no terminal emulator, because with the race detector, rendering those messages would keep ssh from answering
-// keepalives.
+// reconnect logs a user in to another node after the user has missed many messages, and returns the time until the
+// prompt appears. It uses no terminal emulator. Under the race detector, the emulator would render so slowly that ssh
+// could not answer keepalives.
 func (a *roomLatencyTest) reconnect(t *testing.T, name string) time.Duration {
 	t.Helper()
 	from, node := a.net.addMachine(t, "again"), otherNodes(a.home)[0]

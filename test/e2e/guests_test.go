@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestGuestsLogInWithoutKey uses OpenSSH, which first tries to log in without a key. A user with a key never becomes
-// a guest. A user without a key becomes a guest if guests are allowed, and otherwise sees how to create a key.
+// TestGuestsLogInWithoutKey checks guest logins with OpenSSH. A user who has a key must never become a guest, even
+// though OpenSSH first tries to log in without a key. A user without a key becomes a guest if guests are allowed, and
+// is otherwise shown how to create a key.
 func TestGuestsLogInWithoutKey(t *testing.T) {
 	d := startDemo(t)
 	keyless := func(name, node string) []string {

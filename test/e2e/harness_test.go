@@ -47,7 +47,8 @@ func newDemo(base string, withKey bool) *demoCluster {
 	return d
 }
 
-// startDemo waits for a free demo slot and starts a demo for one test. The test runs in parallel from then on.
+// startDemo marks the test as parallel and starts a demo cluster for it. It first waits if too many demo clusters are
+// running.
 func startDemo(t *testing.T) *demoCluster {
 	t.Helper()
 	d := prepareDemo(t)
@@ -57,7 +58,8 @@ func startDemo(t *testing.T) *demoCluster {
 	return d
 }
 
-// prepareDemo waits for a free demo slot and returns a demo that the test must start itself.
+// prepareDemo returns a demo cluster that the test must start itself. It first waits if too many demo clusters are
+// running.
 func prepareDemo(t *testing.T) *demoCluster {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen")
@@ -476,8 +478,9 @@ func (d *demoCluster) keyPath(t *testing.T, keyOwner string) string {
 	return path
 }
 
-// keylessConfig returns the path of a copy of the demo's ssh_config without the demo users' keys. Otherwise ssh would
-// offer those keys too, and the server looks for a nickname's owner among all offered keys.
+// keylessConfig returns the path of a copy of the demo's ssh_config that omits the demo users' keys. With the
+// original file, ssh would offer those keys in addition to the test's key, and the server would choose whichever key
+// owns the nickname.
 func (d *demoCluster) keylessConfig(t *testing.T) string {
 	t.Helper()
 	data, err := os.ReadFile(d.path("ssh_config"))

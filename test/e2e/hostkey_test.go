@@ -21,8 +21,9 @@ type sshUser struct {
 	name, home string
 }
 
-// newSSHUser returns a user who has logged in to the given nodes. Because ssh ignores $HOME, the configuration sets
-// the path of known_hosts. That setting disables UpdateHostKeys, so the configuration enables it again.
+// newSSHUser creates a user and logs that user in to each of the given nodes. The user's ssh_config sets the path of
+// known_hosts, because ssh ignores $HOME. It also enables UpdateHostKeys, which ssh turns off by default when that
+// path is set.
 func (d *demoCluster) newSSHUser(t *testing.T, name string, nodes ...int) sshUser {
 	t.Helper()
 	u := sshUser{t, d, name, t.TempDir()}
@@ -70,7 +71,7 @@ func (p *terminal) quitAndAssertNoHostKeyNotice() {
 	}
 }
 
-func TestHostKeyRotationWorksForSingleAndMultiNodeUsers(t *testing.T) {
+func TestHostKeyRotationWorksWhetherClientKnowsOneOrSeveralNodes(t *testing.T) {
 	d := startDemo(t)
 	var (
 		two    = d.newSSHUser(t, "two", 1, 2)

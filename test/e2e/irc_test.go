@@ -70,7 +70,7 @@ func (d *demoCluster) startIRCClient(t *testing.T, prompt string, line ...string
 
 // The test follows the documented IRC setup twice. In the second run, the bridge already has a password and the
 // client connects automatically with its saved settings.
-func TestFirstIRCExamplesWorkTwice(t *testing.T) {
+func TestDocumentedIRCSetupWorksOnFirstAndSecondRun(t *testing.T) {
 	for _, c := range []struct{ program, home, prompt, onEachConnection string }{
 		{"weechat", "--dir", "WeeChat", "/allserv "},
 		{"irssi", "--home", "(status)", "/foreach server "},

@@ -43,9 +43,10 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 	phone.waitForPrompt("Code:")
 }
 
-// TestNickOwnerKeyIsFoundAmongAgentKeys logs in with an SSH agent that offers unrelated keys before the key that owns
-// the nickname. A script that has none of the owner's keys must still get an explanation.
-func TestNickOwnerKeyIsFoundAmongAgentKeys(t *testing.T) {
+// TestServerSelectsTheAgentKeyThatOwnsTheNickname logs in with an SSH agent that offers unrelated keys before the key
+// that owns the nickname. If none of the offered keys owns the nickname, a client without a terminal must be told why
+// the login failed.
+func TestServerSelectsTheAgentKeyThatOwnsTheNickname(t *testing.T) {
 	d := sharedDemo(t)
 	rig.RequireTools(t, "ssh-agent", "ssh-add")
 	zelda := d.openTerminal(t, "zelda-laptop", "zelda", "n1")

@@ -27,8 +27,8 @@ var shared struct {
 // more demos would take CPU time from the fault tests, which check time limits.
 var demoSlots = make(chan struct{}, 3)
 
-// acquireDemoSlot marks the test as parallel and waits for a free demo slot. With the race detector or in a
-// measurement run, the test runs alone.
+// acquireDemoSlot marks the test as parallel and blocks until it may start a demo cluster (see demoSlots). With the
+// race detector or the -fault.runs flag, the test runs alone instead.
 func acquireDemoSlot(t *testing.T) {
 	if long.Race || *faultRuns > 1 {
 		return
@@ -56,7 +56,7 @@ func buildAndRunTests(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	long.Parallel(100) // The limit must cover all tests, because tests that wait for a demo slot count as running.
+	long.Parallel(100) // Allow all tests to run in parallel, because a test that is blocked in acquireDemoSlot still counts against this limit.
 	exit := sources.Run(m, rig.Moniker, "moniker/test/chaos/node")
 	if shared.demo != nil {
 		if err := shared.demo.shutdown(); err != nil {

@@ -151,8 +151,8 @@ func (f *fleet) crash(name string) {
 	f.running[name].Kill()
 }
 
-// startAndJoin starts a new node and waits until it serves. It restarts the node if it exits, because a join can fail
-// during an election and the same command line resumes it.
+// startAndJoin starts a new node and waits until the node serves users. If the node exits, startAndJoin restarts it
+// with the same command line. A join can fail during an election, and the restart resumes the join.
 func (f *fleet) startAndJoin(name string) {
 	f.start(name)
 	f.await(name+" is ready", func() bool {

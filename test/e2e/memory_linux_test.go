@@ -73,8 +73,9 @@ func floodPatterns() []floodPattern {
 	}
 }
 
-// floodChannels fills all channels of a connection, and returns when the node has read the input or closed the
-// channels. It increments the counter for each channel that receives the out-of-memory message.
+// floodChannels sends the flood input on every channel of an SSH connection. It returns when the node has read the
+// input or closed the channels. It increments the counter once for each channel that the node refuses for lack of
+// memory.
 func (p floodPattern) floodChannels(c *ssh.Client, refused *atomic.Int64) {
 	var writers sync.WaitGroup
 	for range channelCount {
@@ -110,7 +111,8 @@ func startMemoryCappedNode(t *testing.T, d *demoCluster, port int) *rig.Process 
 	if long.Race { // A race build would need many times more memory.
 		path = rig.BuildForTest(t, rig.Moniker)
 	}
-	// Each thread's stack counts against the cap, so the number of threads must not depend on the machine.
+	// Fix GOMAXPROCS, because thread stacks count against the memory cap and the number of threads would otherwise
+	// depend on the machine.
 	return d.launchAndAwaitOutput(t, "n1 is ready", "env", "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=",
 		"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, memoryCap>>10), path,
 		"serve", "--init", "--dir", d.path("n1"), "--name", "n1",

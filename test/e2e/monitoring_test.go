@@ -31,8 +31,8 @@ func readRepoFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// startPrometheus starts Prometheus with the configuration of the manual and the shipped rules. Only
-// the targets, the intervals and the waiting times differ.
+// startPrometheus starts Prometheus with the configuration from the manual and the alerting rules that ship with
+// moniker. It overrides only the targets, the intervals and the waiting times.
 func startPrometheus(t *testing.T, d *demoCluster, targets []string) prometheus {
 	t.Helper()
 	rig.RequireTools(t, "prometheus")
@@ -145,7 +145,8 @@ func (p panel) formatSample(s sample) string {
 	return text + color
 }
 
-// awaitPanels waits until the panels with these titles match their patterns. All queries must be valid.
+// awaitPanels waits until each Grafana panel named in want would display text that matches the panel's pattern. It
+// fails the test if any dashboard query is invalid.
 func (p prometheus) awaitPanels(t *testing.T, want map[string]string) {
 	t.Helper()
 	var dashboard struct{ Panels []panel }

@@ -13,7 +13,7 @@ func (p *tmuxPane) sendLineAndWait(line, want string) {
 	p.waitFor(want)
 }
 
-func TestNicknameIsFreedByReleaseButNotByQuitOrRename(t *testing.T) {
+func TestReleaseCommandFreesNicknameButQuittingOrRenamingDoesNot(t *testing.T) {
 	d := startDemo(t)
 	frank := d.logInWithTmux(t, "frank", "n1", 80, 24)
 	frank.sendLineAndWait("/nick frank-lunch", "#lobby frank-lunch>")
@@ -55,7 +55,7 @@ func TestPrivateRoomDistinguishesOldAndNewNickOwner(t *testing.T) {
 	lena.waitForPrompt("#crew lena>")
 }
 
-func TestKeyAddedByOperatorInheritsRoomsMessagesAndSettings(t *testing.T) {
+func TestUserKeepsTheirDataWhenOperatorAddsNewKey(t *testing.T) {
 	d := startDemo(t)
 	nora := d.logInWithTmux(t, "nora", "n1", 80, 24)
 	nora.sendLineAndWait("/set tz Europe/Berlin", " there\n")

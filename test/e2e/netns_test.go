@@ -175,8 +175,8 @@ func (m *machine) start(t *testing.T) {
 	}
 }
 
-// wrapCommand returns a command line that runs command in the machine's namespace. The started process has the
-// command's own process ID, because ip execs the command.
+// wrapCommand returns a command line that runs the given command in the machine's network namespace. The wrapper, `ip
+// netns exec`, replaces itself with the command, so the process ID that the caller sees is the command's.
 func (m *machine) wrapCommand(command ...string) []string {
 	return append([]string{"ip", "netns", "exec", m.ns}, command...)
 }
@@ -245,8 +245,8 @@ func (m *machine) cutPower(t *testing.T) {
 	}
 }
 
-// countConnections returns how many connections a process has open to a machine. Closed connections
-// that the kernel still lists have no inode and do not count.
+// countConnections returns how many connections a process has open to a machine. The kernel still lists recently
+// closed connections, but without an inode, so countConnections skips entries that have none.
 func countConnections(t *testing.T, pid int, to *machine) int {
 	t.Helper()
 	f, err := os.Open(fmt.Sprintf("/proc/%d/net/tcp", pid))

@@ -4,5 +4,5 @@ package e2e
 
 const (
 	slower = 1
-	leeway = 3 // multiplies the time limits that no invariant specifies, to allow for the load of parallel tests
+	leeway = 3 // multiplies time limits that are not product guarantees, to allow for the load from parallel tests
 )

@@ -100,7 +100,7 @@ func TestRunbookWorksOnPackagedInstall(t *testing.T) {
 	m.runShell("sudo moniker admin audit --by nobody").Want(t, exitOK, "restore (cluster ")
 }
 
-func TestEmptyRootOwnedDataDirSuggestsChownNotSudo(t *testing.T) {
+func TestErrorSuggestsChownIfEmptyDataDirBelongsToRoot(t *testing.T) {
 	m := newPackagedInstall(t, 0, 0o755)
 	for _, prepare := range []string{"", "mkdir /var/lib/moniker/lost+found; "} {
 		r := m.runShell(prepare+"sudo -u moniker moniker serve").Want(t, exitRefused, "sudo chown -R 65534 ")
@@ -110,7 +110,7 @@ func TestEmptyRootOwnedDataDirSuggestsChownNotSudo(t *testing.T) {
 	}
 }
 
-func TestSudoCanInitEmptyDataDirOwnedByInvokingUser(t *testing.T) {
+func TestUserCanInitializeOwnEmptyDataDirUnderSudo(t *testing.T) {
 	newPackagedInstall(t, nobodyUID, 0o700).start("env SUDO_UID=65534", "--name n1 --init")
 }
 
@@ -118,7 +118,7 @@ func TestVolumeIsUsableAfterTheUserIDHasChanged(t *testing.T) {
 	m := newPackagedInstall(t, 0, 0o775|os.ModeSetgid)
 	m.start("sudo -u moniker", "--name n1 --init")()
 	m.runShell("SUDO_UID=65534 moniker recover").Want(t, exitRefused, "belongs to the user nobody")
-	m.runShell("chmod -R g+rwX /var/lib/moniker").Want(t, exitOK) // Kubernetes does this for fsGroup.
+	m.runShell("chmod -R g+rwX /var/lib/moniker").Want(t, exitOK) // Kubernetes makes a volume group-writable in the same way when fsGroup is set.
 	m.start("setpriv --reuid 4711 --regid 65534 --clear-groups", "")
 }
 

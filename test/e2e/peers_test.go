@@ -122,8 +122,8 @@ func TestClusterWithPeerListSurvivesRollingDiskWipe(t *testing.T) {
 	e.mustAdmin(t, "n3", "audit").Want(t, exitOK, "the secret", "replace n1", "replace n2", "replace n3")
 	e.runAdmin(t, "n2", "hostkey", "show").Want(t, exitOK, hostKey)
 
-	// A wiped n1 must not bootstrap a new cluster while the other nodes are down. Two wiped nodes must not bootstrap
-	// one either while the third still has its data.
+	// After its disk is wiped, n1 must not bootstrap a new cluster while the other nodes are down. Even two wiped
+	// nodes must not bootstrap a new cluster while the third node still has its data.
 	e.stopNodes(t, syscall.SIGTERM, "n1")
 	e.stopNodes(t, syscall.SIGKILL, "n2", "n3")
 	e.wipeDataDir(t, "n1")

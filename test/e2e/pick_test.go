@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Bob, using OpenSSH, types a reaction while a newer message arrives. Alice, using `moniker chat`, types a reply
-// while her node is killed. Both must still refer to the original message.
+// Bob types a reaction in OpenSSH while a newer message arrives. Alice types a reply in `moniker chat` while her node
+// is killed. The reaction and the reply must still refer to the message that each user originally chose.
 func TestReactionAndReplyReferToIntendedMessage(t *testing.T) {
 	d := startDemo(t)
 	bob := d.logIn(t, "bob", "n3")

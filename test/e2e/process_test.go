@@ -83,7 +83,7 @@ func isolatedEnv(home, raceLogPath string, more ...string) []string {
 		env = append(env, v)
 	}
 	env = append(env, "LC_MESSAGES=C")       // the tests expect English
-	env = append(env, "MONIKER_INIT_WAIT=0") // No existing cluster uses the test's ports.
+	env = append(env, "MONIKER_INIT_WAIT=0") // Skip the wait in which --init looks for an existing cluster, because no cluster uses the test's ports.
 	// The go command needs its usual caches.
 	for _, v := range []string{"GOCACHE", "GOMODCACHE", "GOPATH"} {
 		if os.Getenv(v) != "" {
@@ -96,7 +96,7 @@ func isolatedEnv(home, raceLogPath string, more ...string) []string {
 	return append(append(env, "HOME="+home, "TERM=xterm-256color", "GORACE=atexit_sleep_ms=20 log_path="+raceLogPath), more...)
 }
 
-// isAlive reports whether a process runs. Zombies do not count.
+// isAlive reports whether a process is running. It returns false for a zombie process.
 func isAlive(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"moniker/test/rig"
 )
 
-// TestReadmeCommandsWork runs every command line in the sh blocks of the README and the manuals against a demo, except
-// the lines that are known to be tested elsewhere. An unknown line fails the test.
+// TestReadmeCommandsWork runs the shell commands in the README and the manuals against a demo cluster. It skips
+// commands that other tests cover, and fails on any command that it does not recognize.
 func TestReadmeCommandsWork(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	text := readDocs(t)
@@ -51,11 +51,11 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
-	case l == "moniker serve --init": // TestServeInitAloneStartsUsableServer runs it
+	case l == "moniker serve --init": // TestInitFlagAloneStartsUsableServer runs this command.
 		return "one server"
-	case slices.Contains(diskRunbook(t), l): // TestRunbookRecoversFromFullDisksOnAllNodes runs these
+	case slices.Contains(diskRunbook(t), l): // TestRunbookRecoversFromFullDisksOnAllNodes runs these commands.
 		return "package"
-	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these
+	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these commands.
 		return "package"
 	case l == "moniker admin team sync team":
 		d.runAdmin(t, "team", "sync", d.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
@@ -153,8 +153,8 @@ func newReadmeCluster(t *testing.T, d *demoCluster) *readmeCluster {
 	return &readmeCluster{demo: d, dir: t.TempDir(), port: ports.Free(t)}
 }
 
-// run runs a command line from the README. It runs a `moniker serve` line for all three nodes and waits until they
-// are ready. It runs any other line for the first node only.
+// run executes a command line from the README. If the command is `moniker serve`, run starts all three nodes with it
+// and waits until they are ready. Any other command runs only for the first node.
 func (c *readmeCluster) run(t *testing.T, line string) {
 	t.Helper()
 	on := func(machine int, line string) []string {

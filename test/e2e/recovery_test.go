@@ -46,8 +46,8 @@ func (d *demoCluster) awaitVoters(t *testing.T, node string, n int) {
 	})
 }
 
-// seedChatData posts messages as alice and bob that must survive the loss of the cluster. It returns the fencing
-// token of alice's nickname.
+// seedChatData posts messages as alice and bob, so that a test can check that the messages survive a disaster
+// recovery. It returns the fencing token of alice's nickname.
 func seedChatData(t *testing.T, d *demoCluster) uint64 {
 	t.Helper()
 	alice, bob := d.logIn(t, "alice", "n1"), d.logIn(t, "bob", "n2")

@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// runInNamespace calls f in the network namespace of the machine. Sockets that f opens stay there.
+// runInNamespace calls f in the machine's network namespace. Sockets that f opens remain in that namespace after f
+// returns.
 func (m *machine) runInNamespace(f func() error) error {
 	ns, err := os.Open("/run/netns/" + m.ns)
 	if err != nil {
@@ -24,7 +25,7 @@ func (m *machine) runInNamespace(f func() error) error {
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		if unix.Gettid() == unix.Getpid() { // Avoid the main thread, because the janitor kills any process whose main thread is in a machine's namespace.
+		if unix.Gettid() == unix.Getpid() { // Never move the main thread into the namespace. The cleanup script (janitorScript) kills every process whose main thread is in a machine's namespace, and would kill this test.
 			done <- m.runInNamespace(f)
 			return
 		}

@@ -54,7 +54,8 @@ func TestErasedTextIsScrubbedFromAllDataDirs(t *testing.T) {
 		}
 	}
 
-	// Trigger a scrub with an unrelated erasure, so that the words are also written to the snapshots.
+	// Erase an unrelated message. The erasure makes the nodes take snapshots, so the test's words end up in snapshot
+	// files too.
 	d.mustAdmin(t, "n1", "setting", "set", "erase.within", "5s")
 	d.mustAdmin(t, "n1", "motd", "set", "one")
 	d.mustAdmin(t, "n1", "motd", "set", "two")

@@ -101,7 +101,7 @@ func mustFindInOutput(t *testing.T, output, pattern string) string {
 	return found
 }
 
-func TestServeInitAloneStartsUsableServer(t *testing.T) {
+func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2")
 	server, friend := hosts[0], hosts[1]
 	line := shellLines(installSection(t, "One server"))[0]

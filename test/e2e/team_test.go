@@ -146,7 +146,8 @@ func (s *teamScenario) syncOverSSH() {
 	sync("bob-spare", "").Want(s.t, exitRefused, "operator")
 	sync("alice-laptop", "").Want(s.t, exitOK, "grace")
 
-	// The sync must finish even if it removes the caller's key or, further below, the caller's operator rights.
+	// `admin team sync` must run to completion even if it removes the key of the operator who runs it. A later step
+	// checks the same for a sync that revokes that operator's rights.
 	s.removeDevices("alice-laptop", "grace-laptop")
 	sync("alice-laptop", "").Want(s.t, exitRefused, "Your own", "--yes")
 	s.runSSH("grace-laptop", "n3", "who").Want(s.t, exitOK)

@@ -119,7 +119,7 @@ func TestWebhookKeepsNicknameAndPrivateRoomAfterOutage(t *testing.T) {
 	}
 }
 
-func TestRejectedWebhookReportsOnlyLoginError(t *testing.T) {
+func TestWebhookReportsOnlyTheLoginErrorWhenLoginIsRefused(t *testing.T) {
 	d := startDemo(t)
 	d.mustAdmin(t, "setting", "set", "registered", "1")
 	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}

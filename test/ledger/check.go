@@ -213,7 +213,8 @@ func (ver *version) markRemovedIf(ends bool, by *Op) {
 	}
 }
 
-// removes reports whether the operation, if it takes effect, may remove post, and whether it must.
+// removes reports whether the operation removes the message created by post, assuming that the operation takes
+// effect. may is true if the removal is possible, and must is true if it is certain.
 func (o *Op) removes(post *Op) (may, must bool) {
 	switch o.Kind {
 	case Delete:

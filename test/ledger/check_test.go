@@ -78,7 +78,7 @@ func TestCheckComparesObservationsWithAcknowledgedOps(t *testing.T) {
 	}
 }
 
-func TestRequireCoverageFailsWithoutObservationsOrErasures(t *testing.T) {
+func TestRunWithNoObservationsOrErasuresFailsCoverageCheck(t *testing.T) {
 	complete := []Observation{newObservation(20, 20, "kept new late")}
 	if err := (&Ledger{Acts: exampleOps(), Looks: complete}).Check().RequireCoverage(3, Edit, Forget); err != nil {
 		t.Error(err)

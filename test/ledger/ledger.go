@@ -9,7 +9,8 @@
 // code. An operation without a response may or may not have taken effect, until a reader observes its text.
 //
 // Operations and observations share one timeline, which is the log index in a simulation and real time for real
-// processes. One definitely precedes another if its interval ends before the other's begins.
+// processes. Each occupies an interval on that timeline. A definitely precedes B if A's interval ends before B's
+// interval begins.
 //
 // Package scribe generates the workload for simulated nodes, and package faulty provides archives with injected bugs.
 package ledger
@@ -102,8 +103,8 @@ type Ledger struct {
 	Looks []Observation
 }
 
-// DropAfter removes the operations that began after the given time, from which a new cluster continues. It also
-// removes all observations, because they belong to the old cluster.
+// DropAfter rewinds the ledger for a new cluster that continues from the state at the given time. It removes the
+// operations that began after that time. It also removes all observations, because they belong to the old cluster.
 func (l *Ledger) DropAfter(at int64) {
 	l.Acts, l.Looks = slices.DeleteFunc(l.Acts, func(a Op) bool { return a.From > at }), nil
 }

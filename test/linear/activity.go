@@ -34,7 +34,7 @@ func checkActivity(h *History) []Finding {
 	var found []Finding
 	e, required := h.Activity, minActivity()
 	if h.Bursts > 0 {
-		required.Expiries = 0 // Require no lease expiry, because a burst may be shorter than a lease.
+		required.Expiries = 0 // A plan of bursts need not cause any lease to expire, because a burst may be shorter than a lease.
 		required.Leaders = max(required.Leaders, h.Bursts/2)
 	}
 	for _, c := range []struct {

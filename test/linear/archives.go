@@ -20,7 +20,7 @@ import (
 const (
 	// backfillTimeout is the time within which every archive must be complete after all faults have ended.
 	backfillTimeout     = 60 * time.Second
-	minRetainedMessages = 100 // a run is inconclusive if the archives had to retain fewer messages
+	minRetainedMessages = 100 // a run is inconclusive unless it verifies that the archives retained at least this many messages
 )
 
 // checkArchives checks the invariants "History is kept" and "Nothing erased comes back".
@@ -90,8 +90,9 @@ func (a *archiveWorkload) maxAppliedIndex() (at id.Index) {
 	return at
 }
 
-// startClients starts two writers, a reader, and an operator who accepts data loss. The reader also queries nodes
-// that are isolated or lagging.
+// startClients starts the archive workload's clients: two writers, a reader and an operator. The reader also queries
+// nodes that are isolated or lagging. The operator tells nodes to stop waiting for entries that faults have
+// destroyed.
 func (a *archiveWorkload) startClients(all *sync.WaitGroup, seed uint64) {
 	every := func(clientID uint64, minPause, maxPause int, do func(*cluster.Node), end func()) {
 		c := &client{w: a.w, rand: rand.New(rand.NewPCG(seed, 200+clientID))}
@@ -112,8 +113,8 @@ func (a *archiveWorkload) startClients(all *sync.WaitGroup, seed uint64) {
 	every(3, 1000, 5000, a.acceptLoss, func() {})
 }
 
-// acceptLoss tells n to accept the loss of each unfillable archive gap that contains an entry whose last copy a fault
-// has destroyed.
+// acceptLoss tells node n to give up on archive gaps that no peer can backfill. It does so only for gaps that contain
+// an entry that injected faults have destroyed on every node.
 func (a *archiveWorkload) acceptLoss(n *cluster.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -133,8 +134,8 @@ func (a *archiveWorkload) hasEnoughActivity() bool {
 	})
 }
 
-// exclusiveEntries returns the log entries that are archived on the selected hosts and on no other host. Copies on
-// other hosts that are being removed do not count.
+// exclusiveEntries returns the log entries that only the selected hosts have archived. It ignores copies on
+// unselected hosts that are being removed from the cluster.
 func (a *archiveWorkload) exclusiveEntries(selected func(*hostNode) bool) (only archival.Ranges) {
 	var others []archival.Range
 	a.w.mu.Lock()
@@ -191,8 +192,8 @@ func (a *archiveWorkload) awaitComplete(hosts []*hostNode) (violations []string)
 			return err == nil
 		})
 		r := h.Archive().Report()
-		// A gap that no member can backfill remains open as long as some member does not respond, for example a
-		// member that was never started.
+		// A node keeps waiting to backfill a gap until every member has answered that it lacks the entries. A member
+		// that was never started never answers, so such a gap stays open.
 		waits := len(r.Gaps) > 0 && len(r.Gaps.Without(a.permittedLoss()...)) == 0 && len(a.w.c.Nodes) > len(a.w.allHosts())
 		if err != nil && !waits {
 			violations = append(violations, fmt.Sprintf("the archive of %s is not complete %v after all faults ended: %v; %+v", h.Name, backfillTimeout, err, r))
@@ -246,7 +247,8 @@ func damageArchive(w *testCluster, r *rand.Rand, _ time.Duration) (string, func(
 	return "the archive of " + h.Name + " is damaged", nil
 }
 
-// deleteAllArchives crashes all available hosts and deletes their archives. Only unavailable hosts retain a copy.
+// deleteAllArchives crashes all available hosts and deletes their archives. Archived messages then survive only on
+// hosts that were unavailable at the time.
 func deleteAllArchives(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
 	hosts := w.availableHosts()
 	desc, restart := crashAll(w, r, duration)

@@ -50,8 +50,8 @@ func newLifetimeBounds(h *History) *lifetimeBounds {
 	return b
 }
 
-// wasExecuted reports whether the state machine executed the operation in its incarnation's stream, which renews the
-// node's lease.
+// wasExecuted reports whether the state machine executed the operation as part of its node's command stream.
+// Executing such a command renews the node's lease.
 func (op Op) wasExecuted() bool {
 	return op.Inc != 0 && op.Kind != Read && (op.Outcome == OK || op.Outcome == Refused)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// burstBudget is divided by the number of nodes to give the number of bursts in a plan, so that small clusters get
-// more bursts at the same cost.
+// burstBudget determines how many fault bursts a plan has: burstBudget divided by the number of nodes. Small clusters
+// get more bursts because they are cheaper to simulate.
 const burstBudget = 30
 
 // Burst is a sequence of faults that are injected in such quick succession that they affect the same election.
@@ -26,7 +26,7 @@ type burstWeights struct {
 	speeds     map[string]int // network and disk speeds, set before any fault
 	first      map[string]int // faults that trigger an election
 	next       map[string]int
-	persistent map[string]int // faults that remain active after the burst, whether or not the burst also takes down a minority
+	persistent map[string]int // weights of the faults that remain active after the burst; a burst may take down a minority in addition
 	brief      bool           // whether some faults end before their burst does
 }
 

@@ -49,7 +49,7 @@ func (w *testCluster) injectBurst(b Burst) {
 	}
 }
 
-// promoteAll promotes the hosts that a burst has demoted back to voters.
+// promoteAll restores voter status to every host that a burst has demoted.
 func (w *testCluster) promoteAll() {
 	w.awaitMembership()
 	voters := w.voters()

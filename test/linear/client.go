@@ -13,7 +13,7 @@ import (
 
 const room = "#lobby"
 
-// throttleFactor multiplies the clients' pauses during rounds and bursts.
+// throttleFactor is the factor by which clients lengthen their pauses while a plan's fault rounds and bursts run.
 const throttleFactor = 12
 
 // client is a simulated user who claims nicknames, posts, reads and leaves through random nodes.

@@ -201,7 +201,7 @@ func hostNames() (names []string) {
 	return names
 }
 
-// addNode adds a node that was started for the first time.
+// addNode starts tracking a node after its first start, and returns the node's hostNode.
 func (w *testCluster) addNode(n *sim.Node) *hostNode {
 	h := &hostNode{Node: n}
 	w.mu.Lock()
@@ -226,7 +226,7 @@ func (w *testCluster) processStarted(h *hostNode) {
 	w.watchers.Go(func() { w.recordConfigurations(proc, inspector) })
 }
 
-// processEnded records that the process has ended or is about to.
+// processEnded records that the host's current process has exited or is about to exit.
 func (w *testCluster) processEnded(h *hostNode) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

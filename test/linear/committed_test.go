@@ -13,9 +13,10 @@ import (
 )
 
 // TestRestartedLeaderAppliesOnlyCommittedEntries reproduces a bug in hashicorp/raft v1.7.3. The leader's disk hangs
-// while writing an entry that no other node has, until the watchdog ends the process. The entry still reaches the
-// disk. The next leader's disk hangs at the start of its term, so it sends the restarted old leader the commit index
-// without the preceding entries. The old leader has different entries at these indexes and must not apply them.
+// while writing an entry that no other node has. The watchdog ends the process, but the entry reaches the disk. The
+// new leader's disk then hangs at the start of its term. As a result, the restarted old leader receives a commit
+// index without the entries that the index covers. The old leader must not apply its own, conflicting entries at
+// those indexes.
 func TestRestartedLeaderAppliesOnlyCommittedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := sim.New(t, 3)

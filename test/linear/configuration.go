@@ -42,8 +42,9 @@ func (s RaftSample) committedConfigurations() (all []sim.StoredConfiguration) {
 	return all
 }
 
-// recordConfigurations samples a process until it ends. It skips samples during slow disk writes, because Raft adopts
-// a snapshot's configuration only after the writes that follow the snapshot have finished.
+// recordConfigurations periodically records the Raft configuration of a process until the process exits. It takes no
+// sample during a slow disk write. After storing a snapshot, Raft performs more writes before it adopts the
+// snapshot's configuration, so such a sample could show a false mismatch.
 func (w *testCluster) recordConfigurations(proc process, in sim.Inspector) {
 	for {
 		select {
@@ -80,7 +81,7 @@ func checkConfigurations(h *History) []Finding {
 }
 
 // checkNewestConfigurationUsed reports the first process on which Raft does not use the newest stored configuration.
-// Samples are not atomic, so a mismatch counts only if two consecutive samples show it.
+// Samples are not atomic, so a mismatch is reported only if two consecutive samples show it.
 func checkNewestConfigurationUsed(samples []RaftSample) []Finding {
 	previous := map[string]RaftSample{}
 	for _, s := range samples {

@@ -15,10 +15,11 @@
 //   - The archives retain the chat history and return nothing that was erased (archives.go, package ledger). They are
 //     complete within a minute after the last fault, and lose an entry only if faults have destroyed it on every
 //     node.
-//   - A majority makes progress (progress.go). While the other nodes remain crashed, isolated, frozen or slow, each
-//     voter of the majority that has a fast disk accepts a command within 30 s plus 100 writes of the slowest disk. A
-//     node counts towards the majority if it can be dialled and its disk writes take at most 1 s. The only operator
-//     intervention is to restart a node with an address hint if it knows no live peer address (moves.go).
+//   - A majority makes progress (progress.go), even while the other nodes remain crashed, isolated, frozen or slow. A
+//     node counts towards the majority if it can be dialled and its disk writes take at most 1 s. Each voter in the
+//     majority whose disk is fast must accept a command. The time limit is 30 s plus the time that the slowest disk
+//     needs for 100 writes. The test intervenes only if a node knows no working peer address, and then restarts that
+//     node with an address hint (moves.go).
 //   - Raft configurations agree (configuration.go). Raft on each node uses the newest configuration in that node's
 //     log or snapshot, and all nodes have the same configuration at each committed index.
 //   - Raft's last index does not stay below its applied index (indexes.go).
@@ -31,11 +32,11 @@
 //
 // # Faults
 //
-// A seed determines a plan (plan.go). Half of the plans consist of steps and rounds. Steps are short, overlapping
-// faults under full client load. The faults of a round persist until a majority has made progress. In a round a voter
-// may go offline, the other nodes may take a snapshot, and nodes may change address, join or be replaced. Then the
-// voter returns, possibly over a connection that is delayed or whose sender freezes, and the leader may fail. Later
-// faults therefore hit a cluster whose snapshots contain outdated members and addresses.
+// A seed determines a plan of faults (plan.go). Half of all plans consist of steps and rounds. A step is a short
+// fault under full client load, and steps may overlap. A round is a group of faults that stay active until a majority
+// has made progress. In a round a voter may go offline while the other nodes take a snapshot, change address, join or
+// are replaced. The voter then returns. Its connection may be delayed, the node sending to it may freeze, and the
+// leader may fail. Rounds leave snapshots with outdated members and addresses, which later faults then exercise.
 //
 // The other plans consist of bursts (burstplan.go) in clusters of two to five voters. A burst triggers an election
 // and then injects further faults and role changes 0 to 700 ms apart, mostly aimed at the leader and the candidates

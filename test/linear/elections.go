@@ -75,8 +75,8 @@ func newestTerm(hosts []*hostNode) (term uint64) {
 	return term
 }
 
-// awaitVotingLeader reports whether a voter is the leader within recoveryTimeout. It records the result as a
-// Recovery.
+// awaitVotingLeader waits up to recoveryTimeout for the cluster to have a leader that is a voter, and reports whether
+// the wait succeeded. It records the result as a Recovery.
 func (w *testCluster) awaitVotingLeader() bool {
 	var recovery Recovery
 	votes := w.await(recoveryTimeout, func() bool {

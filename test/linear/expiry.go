@@ -11,16 +11,16 @@ import (
 // expirySlack is the tolerance that the invariant "Never late" adds to leases and grace periods.
 const expirySlack = time.Second
 
-// maxClusterTimeLead is how far the leader's cluster time may be ahead of all applied entries when a node's outage
-// starts.
+// maxClusterTimeLead bounds how far the leader's cluster time can be ahead of the newest applied entry's timestamp.
+// It is used to estimate the cluster time at which a node's outage starts.
 const maxClusterTimeLead = 3 * time.Second
 
 // clusterDuration converts a duration to cluster time.
 func clusterDuration(d time.Duration) id.Duration { return id.Duration(d / time.Microsecond) }
 
-// checkExpiry checks reads against the invariant "Never late", measured in cluster time. A nickname whose sessions
-// are all on unreachable nodes must stop being held within two TTLs plus one second. A grace period must end at most
-// one second late.
+// checkExpiry uses the recorded reads to check that leases and grace periods do not expire late, measured in cluster
+// time. If all sessions of a nickname are on unreachable nodes, the nickname must stop being held within two TTLs
+// plus one second. A grace period must end at most one second late.
 func checkExpiry(h *History) []Finding {
 	b := newLifetimeBounds(h)
 	var found []Finding
@@ -59,8 +59,8 @@ func (b *lifetimeBounds) areAllSessionsOverdue(op Op, s ObservedNick) (reason st
 	return reason, len(s.LiveSessions) > 0
 }
 
-// isLeaseOverdue reports whether, at the time of the read op, the node had been unreachable for so long that its
-// lease should have expired.
+// isLeaseOverdue reports whether a node's lease should have expired before the given read, because the node had been
+// unreachable for too long.
 func (b *lifetimeBounds) isLeaseOverdue(op Op, l incarnationLifetime) (string, bool) {
 	for _, q := range b.h.Outages {
 		deadline := q.ClusterTime.Add(clusterDuration(2*b.h.TTL + expirySlack + maxClusterTimeLead))

@@ -38,7 +38,7 @@ type Outcome byte
 
 // Outcomes.
 const (
-	Unknown Outcome = iota // the operation may take effect at any point before the sequence number History.Quiesced
+	Unknown Outcome = iota // the client got no result; the operation may take effect at any point until the cluster quiesces (History.Quiesced)
 	OK
 	Refused // definitely refused by the state machine
 	Unsent  // definitely not executed, and never will be
@@ -71,7 +71,7 @@ type Op struct {
 	Session          id.Session     // zero if unknown
 	Name             string         // the nickname that the operation claims, posts under or releases
 	PriorNicks       []string       // the nicknames that the seat may have held before a Claim or Leave operation
-	PriorNickCertain bool           // whether the seat certainly held the only nickname in PriorNicks; set only for claims
+	PriorNickCertain bool           // whether PriorNicks has exactly one entry and the seat is known to have held that nickname; set only for claims
 	Quit             bool
 	Text             string
 	Token            id.Token // fencing token that was granted or used for posting
@@ -110,8 +110,8 @@ type Outage struct {
 	ClusterTime id.Time       // upper bound on the cluster time at the start of the outage
 }
 
-// Termination is an event that may end an incarnation before its lease expires: the next process
-// registers, or the node is stopped or removed.
+// Termination is an event that may end a node's incarnation before its lease expires. The event is a graceful stop,
+// the node's removal, or the node's registration after a restart.
 type Termination struct {
 	Node    string
 	Process int

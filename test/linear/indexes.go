@@ -3,7 +3,7 @@ package linear
 import "fmt"
 
 // checkIndexes reports the first process on which Raft's last index is below its applied index. Samples are not
-// atomic, so a violation counts only if two consecutive samples show it.
+// atomic, so a violation is reported only if two consecutive samples show it.
 func checkIndexes(h *History) []Finding {
 	previous := map[string]RaftSample{}
 	for _, s := range h.Samples {

@@ -168,8 +168,8 @@ func (m *ownershipModel) porcupineModel(name string) porcupine.Model {
 	return nm.ToModel()
 }
 
-// statesAfterExpiry returns h and every state that the nickname can reach by the given time solely because leases and
-// grace periods expire.
+// statesAfterExpiry returns every state that a nickname in state h can be in at the given time if no client acts.
+// These are h itself and the states that result when leases and grace periods expire.
 func (m *ownershipModel) statesAfterExpiry(h nameState, until time.Duration) []nameState {
 	all := []nameState{h}
 	for i := 0; i < len(all); i++ {
@@ -199,8 +199,8 @@ func (m *ownershipModel) statesAfterExpiry(h nameState, until time.Duration) []n
 	return all
 }
 
-// expireIncarnation returns the state after the incarnation of op's session has expired, and the earliest time at
-// which it can expire.
+// expireIncarnation models the lease expiry of the node incarnation that hosts op's session. It returns the
+// nickname's resulting state and the earliest time at which the lease can expire.
 func (m *ownershipModel) expireIncarnation(h nameState, op Op) (nameState, time.Duration) {
 	var remaining []int
 	earliest := time.Duration(0)
@@ -223,7 +223,7 @@ func (m *ownershipModel) apply(h nameState, s modelInput) []nameState {
 		o := m.ops[i]
 		return o.Node == s.op.Node && o.Process < s.op.Process
 	}) {
-		return nil // the previous process's sessions must have ended when this process registered
+		return nil // This state is impossible, because a restarted node's registration ends all sessions of its previous process.
 	}
 	switch s.effect {
 	case effectClaim:
@@ -284,8 +284,8 @@ func (m *ownershipModel) addHolder(h nameState, op Op) nameState {
 	return h
 }
 
-// setToken records a grant's fencing token when the token is first observed. It returns no state unless the token is
-// larger than all earlier tokens.
+// setToken returns the model state with a newly observed fencing token recorded. It returns an empty slice, which
+// means that the history is illegal, unless the token is larger than all earlier tokens.
 func setToken(h nameState, token id.Token) []nameState {
 	if token <= h.lastToken {
 		return nil

@@ -72,8 +72,8 @@ func moveAll(w *testCluster, r *rand.Rand, duration time.Duration) (string, func
 	return fmt.Sprintf("%s crash and move to port %d", formatHostNames(movers), port), restart
 }
 
-// restartWithHints restarts the hosts that know no live peer address, as an operator would have to. Their hint is the
-// address of the host with the newest configuration.
+// restartWithHints restarts each host that knows no working peer address, as an operator would have to. It gives each
+// restarted host an address hint that points to the host with the newest Raft configuration.
 func (w *testCluster) restartWithHints(hosts []*hostNode) {
 	if len(hosts) == 0 {
 		return
@@ -93,8 +93,9 @@ func (w *testCluster) restartWithHints(hosts []*hostNode) {
 		_, member := a.findServer(known[b].Servers)
 		return member && (string(s.Address) == b.address() || slices.Contains(a.hinted, b.address()))
 	}
-	// A host that has missed a join may reject the leader as an unknown peer, and the leader's followers do not
-	// search for peers. Such a host therefore has to find the others by itself.
+	// A host that was offline while another node joined may not know the current leader, and then rejects the
+	// leader's connections. The other followers already have a leader, so they do not search for peers. The host
+	// therefore has to contact the cluster itself.
 	missedJoin := func(h *hostNode) bool {
 		return slices.ContainsFunc(hosts, func(o *hostNode) bool { _, in := o.findServer(known[h].Servers); return !in })
 	}

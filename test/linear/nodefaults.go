@@ -40,8 +40,8 @@ func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 	}
 }
 
-// restart starts a new process from the host's disk, unless one is running. A removed host is restarted only while
-// Raft may need its vote. The host's address hints are cleared after use.
+// restart starts a new process from the host's disk, unless the host is already running. A host that was removed from
+// the cluster is restarted only if Raft may still need its vote. Address hints apply to this start only.
 func (w *testCluster) restart(h *hostNode) {
 	if h.Running() || w.isFullyRemoved(h) {
 		return
@@ -85,8 +85,8 @@ func (w *testCluster) stop(h *hostNode) (string, func()) {
 	}
 }
 
-// transferLeadership asks a node to transfer leadership to another one, often to the one that
-// moved or joined last.
+// transferLeadership requests a leadership transfer. The target is often the node that most recently joined or
+// changed its address.
 func transferLeadership(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	via, to := w.randomAvailableHost(r), w.randomAvailableHost(r)
 	if via == nil {
@@ -121,7 +121,7 @@ func alternateLeaders(w *testCluster, _ *rand.Rand, _ time.Duration) (string, fu
 	hosts := w.allHosts()
 	return "two nodes lead in turn", w.repeat(3*time.Second, func() {
 		slices.Reverse(hosts)
-		_ = hosts[0].Lead(context.Background(), hosts[0].ID) // a failed transfer shows up in the number of terms
+		_ = hosts[0].Lead(context.Background(), hosts[0].ID) // The error is ignored, because the test counts terms and so notices failed transfers.
 	})
 }
 

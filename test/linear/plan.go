@@ -37,11 +37,12 @@ type Step struct {
 	AwaitsMembership bool // the next step waits for the membership change (rounds only)
 }
 
-// Round is a sequence of steps. After the last step, a majority must make progress while the persistent faults are
-// active. Then the faults end, and every node must serve.
+// Round is a sequence of faults followed by two checks. First, a majority must accept commands while the round's
+// persistent faults are still active. Then the faults end, and every node must serve clients again.
 type Round []Step
 
-// newPlan creates a plan from a seed. Half of the plans have bursts.
+// newPlan creates a fault plan from a seed. Half of the seeds yield rapid bursts of faults (newBurstPlan), and the
+// others yield steps and rounds (newStepPlan).
 func newPlan(seed uint64) Plan {
 	if seed%4 >= 2 {
 		return newBurstPlan(seed)
@@ -72,9 +73,9 @@ func newStepPlan(seed uint64) Plan {
 	return p
 }
 
-// addArchiveFaults adds archive faults that run concurrently with the steps and with some rounds, without extending
-// Plan.Length. It enables scrubbing in only half of the plans, because scrubbing replaces the outdated snapshots that
-// the rounds create on purpose.
+// addArchiveFaults adds archive faults that overlap with the plan's other faults, without extending Plan.Length. In
+// half of the plans it also sets Plan.Scrubs, which makes nodes take frequent snapshots. The other half leaves Scrubs
+// unset, because new snapshots would replace the outdated snapshots that the plan creates on purpose.
 func (p *Plan) addArchiveFaults(r *rand.Rand) {
 	p.Scrubs = p.Seed%2 == 1
 	weights := map[string]int{
@@ -149,7 +150,7 @@ func newRound(r *rand.Rand) (round Round) {
 	weights := map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3, "firewall": 2}
 	if r.IntN(5) < 2 {
 		failures = append(failures, step("slow disk", true))
-		weights["crash leader"] *= 4 // so that the quorum depends on the slow node
+		weights["crash leader"] *= 4 // crash the leader more often, so that the remaining quorum needs the slow node
 	}
 	if r.IntN(6) > 0 {
 		f := weightedChoice(r, weights)

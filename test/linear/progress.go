@@ -25,7 +25,8 @@ const (
 // maxQuorumWriteLatency is the highest disk write latency at which a node still counts towards a majority.
 const maxQuorumWriteLatency = time.Second
 
-// Probe is a command that had to be accepted, because a majority was running and connected.
+// Probe records a test command that was proposed while a majority was running and connected. The cluster must accept
+// such a command within a time limit.
 type Probe struct {
 	Node        string        // node through which the command was proposed
 	At          time.Duration // time since which the majority was connected
@@ -45,9 +46,9 @@ func checkProgress(h *History) (found []Finding) {
 	return found
 }
 
-// probeProgress proposes a command through each healthy voter with a fast disk while the persistent faults are
-// active. If the faults leave no majority, it first ends them, oldest first, until a majority is healthy. It reports
-// whether the progress invariant held.
+// probeProgress reports whether the cluster accepts commands while the persistent faults are active. It proposes a
+// command through each healthy voter that has a fast disk. If no majority is healthy, probeProgress first ends
+// faults, oldest first, until a healthy majority exists.
 func (w *testCluster) probeProgress() bool {
 	pause(w.delayedUntil - w.rec.now())
 	w.restartExitedProcesses()
@@ -145,7 +146,8 @@ func (w *testCluster) possibleConfigurations() [][]raft.Server {
 	return all
 }
 
-// isMajority reports whether the hosts are a majority in every possible configuration.
+// isMajority reports whether the hosts form a majority of the voters in every Raft configuration that an election
+// could currently use.
 func (w *testCluster) isMajority(hosts []*hostNode) bool {
 	for _, servers := range w.possibleConfigurations() {
 		voters, present := 0, 0
@@ -166,7 +168,7 @@ func (w *testCluster) isMajority(hosts []*hostNode) bool {
 	return true
 }
 
-// voters returns the voters of the committed configuration whose removal was not requested.
+// voters returns the voters in the committed Raft configuration, except for hosts that are being removed.
 func (w *testCluster) voters() []*hostNode {
 	all := w.allHosts()
 	w.mu.Lock()

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// checkRoom checks the final history of the room against the outcomes of all posts, the reads, and the order in which
-// each process applied the messages. The final order is the only possible linearization of a correct run, so no
-// search is needed.
+// checkRoom checks that the room's final history agrees with the outcome of every post, with every read, and with the
+// order in which each process applied the messages. No linearizability search is needed, because the final history
+// already fixes the order.
 func checkRoom(h *History) []Finding {
 	r := &roomChecker{h: h, position: map[string]int{}}
 	for i, l := range h.FinalRoom {
@@ -120,8 +120,8 @@ func (r *roomChecker) checkOrder() {
 	}
 }
 
-// checkReads checks that each read shows everything accepted before it and nothing posted after
-// it, and that reads agree with each other.
+// checkReads checks that each read returned all messages that were accepted before the read began, and no message
+// that was posted after the read ended. It also checks that the reads agree with each other.
 func (r *roomChecker) checkReads() {
 	type event struct {
 		order int64

@@ -73,16 +73,16 @@ func (w *testCluster) endPersistentFaults() {
 	}
 }
 
-// endOldestFault ends the oldest persistent fault. If a voter is absent, the voter returns, because its absence is
-// always the oldest fault.
+// endOldestFault ends the oldest persistent fault. If beginVoterAbsence has taken a voter offline, that fault is
+// always the oldest, so endOldestFault brings the voter back.
 func (w *testCluster) endOldestFault() {
 	f := w.persistent[0]
 	w.persistent, w.absentVoter = w.persistent[1:], nil
 	f.end()
 }
 
-// beginVoterAbsence crashes, stops or isolates a voter, so that it misses the following changes. It must be the first
-// persistent fault of its round.
+// beginVoterAbsence crashes, stops or isolates a voter, so that the voter misses the membership and address changes
+// that follow. This fault must be the first persistent fault of its round.
 func beginVoterAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (desc string, end func()) {
 	voters := slices.DeleteFunc(w.voters(), func(h *hostNode) bool { return !w.isAvailable(h) })
 	if len(voters) == 0 {

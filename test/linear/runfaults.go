@@ -33,7 +33,7 @@ func (w *testCluster) runUntil(s *schedule, until time.Duration) {
 	pause(until - w.rec.now())
 }
 
-// runFaults starts and ends the faults of a plan at their times. It does so in one goroutine.
+// runFaults starts and ends each fault of a plan at the scheduled time, all from a single goroutine.
 func (w *testCluster) runFaults(p Plan) {
 	var due schedule
 	began := w.rec.now()

@@ -81,8 +81,8 @@ func runCheckers(h *History, checker string) []Finding {
 	return found
 }
 
-// detectsViolation reports whether the checker finds an error in the history. If it finds none, undecided reports
-// whether a search has reached its time limit.
+// detectsViolation reports whether the named checker finds a violation in the history. undecided is true if the
+// checker found nothing but its search timed out.
 func detectsViolation(t *testing.T, h *History, checker string) (found, undecided bool) {
 	t.Helper()
 	for _, f := range runCheckers(h, checker) {
@@ -126,8 +126,8 @@ func mustDetectInSomeHistory(t *testing.T, checker string, sabotage func(*Histor
 	t.Errorf("%s found no error in %d histories, of which %d were undecided", checker, numHistories, timeouts)
 }
 
-// mustDetectOwnershipViolation fails unless porcupine finds an error in the first sabotaged history that it can check
-// without timing out.
+// mustDetectOwnershipViolation applies sabotage to a correct history and fails the test unless porcupine finds a
+// violation. If porcupine times out, it tries again with another history.
 func mustDetectOwnershipViolation(t *testing.T, sabotage func(*History)) {
 	t.Helper()
 	for seed := range uint64(numHistories) {
@@ -161,9 +161,9 @@ func middleOp(t *testing.T, h *History, match func(*Op) bool) *Op {
 
 func isAcceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
 
-// TestSaboteurStaleReadIsDetected uses clients that read without checking that the data is current, and
-// nodes that are cut off. It records a real run instead of changing a history.
-func TestSaboteurStaleReadIsDetected(t *testing.T) {
+// TestSaboteurIsCaughtReadingStaleState records a run in which clients read from partitioned nodes without a read
+// barrier. The checkers must detect the stale reads.
+func TestSaboteurIsCaughtReadingStaleState(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 11, Nodes: 3, Length: 30 * time.Second, StaleReads: true, Steps: []Step{
 		{At: time.Second, For: 6 * time.Second, Fault: "isolate", Seed: 1},
@@ -178,7 +178,7 @@ func TestSaboteurStaleReadIsDetected(t *testing.T) {
 	}
 }
 
-func TestSaboteurLosesAcceptedPost(t *testing.T) {
+func TestSaboteurIsCaughtLosingAcceptedPost(t *testing.T) {
 	h := correctHistory(t)
 	op := middleOp(t, h, isAcceptedPost)
 	lost := func(l Message) bool { return l.Text == op.Text }
@@ -189,7 +189,7 @@ func TestSaboteurLosesAcceptedPost(t *testing.T) {
 	mustDetect(t, h, "room")
 }
 
-func TestSaboteurLosesPostOnOneReplica(t *testing.T) {
+func TestSaboteurIsCaughtLosingPostOnOneReplica(t *testing.T) {
 	h := correctHistory(t)
 	read := middleOp(t, h, func(op *Op) bool { return len(op.Messages) == inMemoryMessages })
 	read.Messages = slices.Delete(read.Messages, 3, 4)
@@ -231,7 +231,7 @@ func TestSaboteurRunWithoutArchiveReadsIsInconclusive(t *testing.T) {
 	mustDetect(t, h, "effort")
 }
 
-func TestSaboteurDuplicatesPost(t *testing.T) {
+func TestSaboteurIsCaughtDuplicatingPost(t *testing.T) {
 	h := correctHistory(t)
 	l := h.FinalRoom[len(h.FinalRoom)/2]
 	l.ID = h.FinalRoom[len(h.FinalRoom)-1].ID
@@ -240,16 +240,16 @@ func TestSaboteurDuplicatesPost(t *testing.T) {
 	mustDetect(t, h, "room")
 }
 
-func TestSaboteurSwapsPostsOnOneNode(t *testing.T) {
+func TestSaboteurIsCaughtSwappingPostsOnOneNode(t *testing.T) {
 	h := correctHistory(t)
 	lines := h.Applied[1].Messages
 	lines[3], lines[4] = lines[4], lines[3]
 	mustDetect(t, h, "room")
 }
 
-// TestSaboteurSwapsPostsOnAllNodes swaps two messages on every node, so that only the real-time order of the posts
-// reveals the error.
-func TestSaboteurSwapsPostsOnAllNodes(t *testing.T) {
+// TestSaboteurIsCaughtSwappingPostsOnAllNodes swaps two messages on every node, so that only the real-time order of
+// the posts reveals the error.
+func TestSaboteurIsCaughtSwappingPostsOnAllNodes(t *testing.T) {
 	h := correctHistory(t)
 	i := slices.IndexFunc(h.FinalRoom, func(l Message) bool {
 		op := middleOp(t, h, func(op *Op) bool { return op.Kind == Post && op.Text == l.Text })
@@ -295,7 +295,7 @@ func messageAfter(h *History, l Message) Message {
 	return h.FinalRoom[min(i+1, len(h.FinalRoom)-1)]
 }
 
-func TestSaboteurGrantsNickHeldByAnotherUser(t *testing.T) {
+func TestSaboteurIsCaughtGrantingNickToSecondUser(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
 		op := middleOp(t, h, func(op *Op) bool {
 			return op.Kind == Claim && op.Code == fsm.Taken && len(op.ObservedNicks) == 1 && op.ObservedNicks[0].State == lease.Held
@@ -342,7 +342,7 @@ func replaceTokens(h *History, replacements map[id.Token]id.Token) {
 	}
 }
 
-func TestSaboteurReusesFencingToken(t *testing.T) {
+func TestSaboteurIsCaughtReusingFencingToken(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
 		op, before := findOwnerChange(t, h)
 		replaceTokens(h, map[id.Token]id.Token{op.Token: before})
@@ -350,9 +350,9 @@ func TestSaboteurReusesFencingToken(t *testing.T) {
 	})
 }
 
-// TestSaboteurGrantsDecreasingTokens swaps the tokens of two nicknames. The tokens of each nickname remain in order,
-// so only a comparison across nicknames reveals the error.
-func TestSaboteurGrantsDecreasingTokens(t *testing.T) {
+// TestSaboteurIsCaughtGrantingDecreasingTokens swaps the tokens of two nicknames. The tokens of each nickname remain
+// in order, so only a comparison across nicknames reveals the error.
+func TestSaboteurIsCaughtGrantingDecreasingTokens(t *testing.T) {
 	h := correctHistory(t)
 	first := middleOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK })
 	later := middleOp(t, h, func(op *Op) bool {
@@ -362,14 +362,14 @@ func TestSaboteurGrantsDecreasingTokens(t *testing.T) {
 	mustDetect(t, h, "tokens")
 }
 
-// TestSaboteurExpiresLeasesEarly gives the checker a longer TTL or grace period than the cluster used, so that
+// TestSaboteurIsCaughtExpiringLeasesEarly gives the checker a longer TTL or grace period than the cluster used, so that
 // expiries appear to be early.
-func TestSaboteurExpiresLeasesEarly(t *testing.T) {
+func TestSaboteurIsCaughtExpiringLeasesEarly(t *testing.T) {
 	mustDetectInSomeHistory(t, "names", func(h *History) { h.TTL = 5 * time.Second })
 	mustDetectInSomeHistory(t, "names", func(h *History) { h.Grace = 4 * time.Second })
 }
 
-func TestSaboteurExpiresLeaseLate(t *testing.T) {
+func TestSaboteurIsCaughtExpiringLeaseLate(t *testing.T) {
 	h := correctHistory(t)
 	dead := h.Outages[0]
 	var session id.Session
@@ -390,7 +390,7 @@ func TestSaboteurExpiresLeaseLate(t *testing.T) {
 	mustDetect(t, h, "late")
 }
 
-func TestSaboteurEndsGracePeriodLate(t *testing.T) {
+func TestSaboteurIsCaughtEndingGracePeriodLate(t *testing.T) {
 	keep := func(h *History) {
 		read := middleOp(t, h, func(op *Op) bool {
 			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.ObservedNicks, func(s ObservedNick) bool { return s.State == lease.Grace })
@@ -403,7 +403,7 @@ func TestSaboteurEndsGracePeriodLate(t *testing.T) {
 	t.Run("names", func(t *testing.T) { mustDetectInSomeHistory(t, "names", keep) })
 }
 
-func TestSaboteurAcceptsPostFromEndedSession(t *testing.T) {
+func TestSaboteurIsCaughtAcceptingPostFromEndedSession(t *testing.T) {
 	h := correctHistory(t)
 	op := middleOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
 	op.Outcome, op.Code = OK, 0
@@ -417,8 +417,8 @@ func TestSaboteurAcceptsPostFromEndedSession(t *testing.T) {
 	mustDetect(t, h, "room")
 }
 
-// TestSaboteurAcceptsPostAfterLeaving moves an accepted post to after the end of its session.
-func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
+// TestSaboteurIsCaughtAcceptingPostAfterAuthorLeft moves an accepted post to after the end of its session.
+func TestSaboteurIsCaughtAcceptingPostAfterAuthorLeft(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
 		left := middleOp(t, h, func(op *Op) bool {
 			return op.Kind == Leave && op.Outcome == OK && len(op.PriorNicks) == 1 &&
@@ -439,9 +439,9 @@ func TestSaboteurRunWithoutFaultsIsInconclusive(t *testing.T) {
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
 }
 
-// TestSaboteurStalledMajorityIsDetected records a real run. Its second round has a persistent partition that
-// probeProgress does not account for, so one node appears healthy but accepts no command.
-func TestSaboteurStalledMajorityIsDetected(t *testing.T) {
+// TestSaboteurIsCaughtStallingMajority records a run with a partition that the progress check does not know about.
+// One node therefore appears healthy but accepts no command, which the checker must report.
+func TestSaboteurIsCaughtStallingMajority(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 1, Nodes: 3, InitialRounds: []Round{{{Fault: "crash leader", Persistent: true}}, {{Fault: "halves", Persistent: true}}}})
 	mustDetect(t, h, "progress")
@@ -456,9 +456,9 @@ func TestSaboteurStalledMajorityIsDetected(t *testing.T) {
 	mustDetect(t, h, "progress")
 }
 
-// TestSaboteurRevertsRaftConfiguration makes Raft on one node appear to use an older configuration than its log
-// contains, as if it had installed a delayed snapshot.
-func TestSaboteurRevertsRaftConfiguration(t *testing.T) {
+// TestSaboteurIsCaughtRevertingRaftConfiguration makes Raft on one node appear to use an older configuration than its
+// log contains, as if it had installed a delayed snapshot.
+func TestSaboteurIsCaughtRevertingRaftConfiguration(t *testing.T) {
 	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	for i, s := range h.Samples {
@@ -469,9 +469,10 @@ func TestSaboteurRevertsRaftConfiguration(t *testing.T) {
 	mustDetect(t, h, "configuration")
 }
 
-// TestSaboteurStoresOldConfiguration gives one node a snapshot with the first configuration. Raft
-// uses that one, so only the comparison with other nodes shows the error.
-func TestSaboteurStoresOldConfiguration(t *testing.T) {
+// TestSaboteurIsCaughtStoringOldConfiguration edits a history so that one node's snapshot contains the cluster's
+// initial configuration, and Raft on that node uses it. The node is consistent with itself, so only a comparison with
+// the other nodes reveals the error.
+func TestSaboteurIsCaughtStoringOldConfiguration(t *testing.T) {
 	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	first, last := h.Samples[0].Stored[0], &h.Samples[len(h.Samples)-1]
@@ -480,7 +481,7 @@ func TestSaboteurStoresOldConfiguration(t *testing.T) {
 	mustDetect(t, h, "configuration")
 }
 
-func TestSaboteurRewindsLastIndex(t *testing.T) {
+func TestSaboteurIsCaughtRewindingLastLogIndex(t *testing.T) {
 	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	for i, s := range h.Samples {
@@ -491,7 +492,7 @@ func TestSaboteurRewindsLastIndex(t *testing.T) {
 	mustDetect(t, h, "indexes")
 }
 
-func TestSaboteurNonVotingLeaderIsDetected(t *testing.T) {
+func TestSaboteurIsCaughtLettingNonVoterLead(t *testing.T) {
 	h := correctHistory(t)
 	recovery := h.Recoveries[0]
 	recovery.Servers = slices.Clone(recovery.Servers)
@@ -501,16 +502,17 @@ func TestSaboteurNonVotingLeaderIsDetected(t *testing.T) {
 	mustDetect(t, h, "leader")
 }
 
-// TestSaboteurCausesRepeatedElections records a real run in which two healthy nodes keep transferring leadership to
-// each other.
-func TestSaboteurCausesRepeatedElections(t *testing.T) {
+// TestSaboteurIsCaughtCausingRepeatedElections records a real run in which two healthy nodes keep transferring
+// leadership to each other.
+func TestSaboteurIsCaughtCausingRepeatedElections(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	burst := Burst{Steps: []Step{{Fault: "lead in turn", Persistent: true}}, CountsElections: true}
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 2, Bursts: []Burst{burst}}), "elections")
 }
 
-// TestSaboteurHidesVoterFromStatus records a real run in which `status --strict` ignores a voter that is down.
-func TestSaboteurHidesVoterFromStatus(t *testing.T) {
+// TestSaboteurIsCaughtHidingFailedVoterFromStatus records a real run in which `status --strict` ignores a voter that
+// is down.
+func TestSaboteurIsCaughtHidingFailedVoterFromStatus(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	burst := Burst{Steps: []Step{{Fault: "crash", Persistent: true}}}
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, LenientStatus: true, Bursts: []Burst{burst}}), "status")

@@ -59,8 +59,8 @@ func makeFollowerRemote(w *testCluster, r *rand.Rand, _ time.Duration) (string, 
 	}), nil
 }
 
-// setSpeeds sets the network and disk latency of every host and returns a description. A link's latency is the larger
-// of its two hosts' distances.
+// setSpeeds sets the network latency and disk latency of every host, and returns a description of the settings. Each
+// link gets the higher of its two hosts' network latencies.
 func (w *testCluster) setSpeeds(speedsOf func(*hostNode) (distance, write time.Duration)) string {
 	distances := map[string]time.Duration{}
 	var descs []string

@@ -14,9 +14,9 @@ const (
 	stallMatchTimeout = 3 * time.Second // how long stallConnection waits for a matching message
 )
 
-// stallConnection brings the absent voter back and stalls the first connection that sends it a large message, such as
-// a snapshot. If no voter is absent, it stalls the next message to a random host. The returned hosts are nil if no
-// connection was stalled.
+// stallConnection stalls one connection and returns the hosts at its ends, which are nil if no connection was
+// stalled. If beginVoterAbsence has taken a voter offline, stallConnection brings the voter back and stalls the first
+// large message to that voter, such as a snapshot. Otherwise it stalls the next message to a random host.
 func (w *testCluster) stallConnection(r *rand.Rand, halfway bool) (s *memnet.Stall, from, to *hostNode) {
 	to, burst := w.absentVoter, largeMessageSize
 	if to == nil {

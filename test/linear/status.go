@@ -8,14 +8,16 @@ import (
 	"time"
 )
 
-// `status --strict` must detect a voter that accepts no command within statusTimeout plus statusWrites times the
-// highest write latency of any disk. It reports a node as lagging after 10 s.
+// These constants limit how long `status --strict` may keep passing while a voter accepts no commands. The limit is
+// statusTimeout plus statusWrites times the highest write latency of any disk. For comparison, the command reports a
+// node as lagging after 10 s.
 const (
 	statusTimeout = 15 * time.Second
 	statusWrites  = 20
 )
 
-// StatusMiss records that `status --strict` passed both before and after a voter failed a probe.
+// StatusMiss records a failure that `status --strict` overlooked. The command succeeded both before and after a voter
+// failed to accept a test command.
 type StatusMiss struct {
 	PassingNodes string // the nodes on which `status --strict` passed
 	Probe        Probe
@@ -30,8 +32,9 @@ func checkStatus(h *History) (found []Finding) {
 	return found
 }
 
-// probeStrictStatus probes every voter if `status --strict` passes on any host while the persistent faults are
-// active. It records a StatusMiss if a probe fails and the status still passes.
+// probeStrictStatus tests whether `status --strict` is accurate while faults are active. If the status check passes
+// on any host, probeStrictStatus proposes a command through every voter. It records a StatusMiss if a proposal fails
+// and the status check still passes.
 func (w *testCluster) probeStrictStatus() {
 	passing := w.hostsPassingStrictStatus(w.availableHosts())
 	if len(passing) == 0 {

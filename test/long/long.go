@@ -13,7 +13,8 @@ import (
 
 // Enabled reports whether long tests are enabled. The -short flag disables them.
 //
-// The go test cache tracks MONIKER_LONG only if a test reads it. A read in TestMain is not tracked.
+// Call Enabled from a test and not only from TestMain. The go test cache notices a change to MONIKER_LONG only if the
+// variable is read while a test is running.
 func Enabled() bool {
 	return os.Getenv("MONIKER_LONG") == "1" && !testing.Short()
 }
@@ -34,9 +35,9 @@ func SkipIfShort(t testing.TB, reason string) {
 	}
 }
 
-// Size selects the size of a test's workload, such as its number of seeds. It returns the first argument under
-// -short, the third if long tests are enabled, and the second otherwise. With the race detector, long tests also get
-// the second, because each repetition takes ten times as long.
+// Size selects the size of a test's workload, such as its number of seeds. It returns the short size under -short,
+// the full size if long tests are enabled, and the usual size otherwise. With the race detector it returns the usual
+// size instead of the full size, because tests run ten times slower.
 func Size[T any](short, usual, full T) T {
 	switch {
 	case testing.Short():
@@ -61,7 +62,7 @@ func FewerRandomCases() {
 // Parallel lets n tests run at a time, unless the -parallel flag is set. Call it from the TestMain of a package whose
 // tests mostly wait.
 //
-// With the race detector at most four run at a time, because more would starve each other.
+// With the race detector, at most four tests run at a time, because more tests would starve each other of CPU time.
 func Parallel(n int) {
 	if Race {
 		n = min(n, 4)

@@ -100,12 +100,13 @@ func (w *transition) applyNodeMove(m Move) {
 	}
 }
 
-// resumeNode resumes a suspended process. If it leads, its clock is updated.
+// resumeNode resumes the suspended process of node n. If that node is the leader, resumeNode also updates the
+// leader's clock.
 func (w *transition) resumeNode(n uint8) {
 	node := &w.Nodes[n]
 	node.Suspended, node.Asleep = false, false
 	if r := &w.Leader; r.Node == n && r.Phase == open && w.monotonicTime(n) != r.ClockUpdatedAt {
-		w.RenewTime++ // a stall may consume one second of a lease
+		w.RenewTime++ // the protocol allows a stall to use up one second of a lease's TTL
 		w.advanceLeaderClock()
 	}
 	w.replicate()

@@ -19,8 +19,8 @@ type Config struct {
 	OnlyInvariant string // if not empty, only this invariant is checked
 }
 
-// MoveLimits specifies how often each kind of move may occur. Unlisted faults and client actions never occur, and all
-// other unlisted moves are unlimited.
+// MoveLimits specifies how many times each kind of move may occur. If a kind is not in the map, the default applies:
+// faults and client actions never occur, and all other moves are unlimited.
 type MoveLimits map[MoveKind]uint8
 
 const margin = 1 // a node's lease safety margin; the real 2% plus 250 ms is rounded up to one time unit

@@ -49,37 +49,38 @@
 //   - Fractions of a second. Work that the real code does every 250 ms happens once per second, and a node's safety
 //     margin of 2% plus 250 ms becomes one second.
 //   - Permanent lag. A lagging node catches up in one step.
-//   - The leader's processing time. Time passes only while the leader is idle, suspended or stalled. "Never late"
-//     could not be checked without this simplification.
+//   - The leader's processing time. Time passes only while the leader is idle, suspended or stalled. Otherwise a
+//     leader could delay its Tick indefinitely, and the invariant "Never late" could not be checked.
 //   - Cleaning up an ended incarnation in batches of a thousand. The model cleans up in one step.
-//   - The sweep that detaches sessions without a client. It is a fallback for detachFollows, and is slower than the
-//     invariant allows.
+//   - The periodic sweep that detaches sessions without a client. In the real code, the sweep is only a fallback for
+//     the rule detachFollows, and it runs too late to satisfy the invariant "No ghosts".
 //   - Look-alike nicknames, guests, registration, rooms, all limits except the session limit, snapshots, restoring
-//     into a new epoch, node removal, admin commands, Exit, and idempotency keys, which are a fallback for
-//     unsentAfterEnd.
+//     into a new epoch, node removal, admin commands, Exit, and idempotency keys. In the real code, idempotency keys
+//     are only a fallback for the rule unsentAfterEnd.
 //   - Liveness. The model checks only time bounds, not that something eventually happens.
 //
 // # What the invariants mean here
 //
 // "Never early" is checked in two ways. First, a lease must last for its TTL in real time, counted from when its last
-// accepted renewal was sent. A leader could satisfy this and still leave a node no chance to renew. Second, a lease
-// must therefore also last for one TTL of time during which a leader is running, accepting commands and committing.
-// This time counts from the last renewal, or from when the first leader after that renewal began to accept commands.
-// A stall may consume one second of it. In addition, a renewal is on time if it reached the leader before the Tick
-// was proposed.
+// accepted renewal was sent. That check is not enough, because a node cannot renew while no leader is working.
+// Second, a lease must therefore last for one TTL of working time, in which a leader is running, accepting commands
+// and committing. Working time is counted from the last renewal or, after a leader change, from when the first new
+// leader began to accept commands. A stall may shorten this TTL by one second. In addition, a lease must not expire
+// if its renewal reached the leader before the Tick was proposed.
 //
-// "Never late" is checked in cluster time, where a lease may last TTL + 1, and another TTL + 1 from the start of the
-// first new leader. It is also checked against the time during which leaders were working, with one extra second
-// allowed per leader change. "Fenced" is checked in the log, where an ended session or a stale token must not post.
-// It is also checked on the nodes, which must stop relying on their lease before it expires.
+// "Never late" is checked against two clocks. In cluster time, a lease may last TTL + 1 seconds, and another TTL + 1
+// seconds from the start of the first new leader. In the time during which leaders were working, one extra second is
+// allowed per leader change. "Fenced" is checked in the log, where a post from an ended session or with a stale token
+// must be refused. "Fenced" is also checked on each node, which must stop relying on its lease before the lease
+// expires.
 //
 // # Rules found by the model
 //
-// neverShortens: a lease's deadline is the time of its last renewal plus the TTL in effect at that time. If the TTL
-// is reduced, the next renewal could set an earlier deadline than the previous renewal promised. A node that is
-// partitioned at that point learns of neither the new TTL nor the renewal. It would rely on the old deadline after
-// its lease has expired and, if the grace period is short, even after another user has claimed the nickname. The
-// later of the two deadlines therefore applies.
+// neverShortens: a renewal never moves a lease's deadline earlier. A deadline is normally the time of the last
+// renewal plus the current TTL. If the TTL is reduced, the next renewal could set an earlier deadline than the
+// previous renewal promised. A node that is partitioned at that point learns of neither the new TTL nor the renewal.
+// The node would keep relying on the old deadline after its lease has expired. With a short grace period, another
+// user could already own one of its nicknames by then.
 //
 // drainBeforeLeading: a node starts to lead a new term only after everything that it submitted to Raft in an earlier
 // term has been applied or rejected. Otherwise an old LeaderStart would use up a lease extension, and an old Register
@@ -90,8 +91,8 @@
 // With MONIKER_LONG=1, go test visits about 10,000 states per scenario and runs 10,000 random walks in each of
 // AllFaultsConfig and FlappingLeaderConfig, with all rules enabled. Without that variable, it does a fifth as much. A
 // larger run visited 200,000 states per scenario (8.0 million in total, exhaustive to a depth of 9 to 39 moves) and
-// ran a million walks per configuration (282 million states). It found no violation. 2,000 walks per configuration
-// detect the absence of every rule in the table below except drainBeforeLeading.
+// ran a million walks per configuration (282 million states). That run found no violation. If any rule in the table
+// below except drainBeforeLeading is disabled, 2,000 walks per configuration are enough to find a violation.
 //
 // # The rules
 //

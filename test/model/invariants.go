@@ -37,8 +37,9 @@ func (w *transition) recordLeaseGuarantee(c Cmd) {
 	v.WorkedTime, v.RenewWindowStart, v.RenewWindowLength, v.LeaderChanges = w.WorkedTime, w.entry.RenewTime, ttl, 0
 }
 
-// recordLeaderReady records that a new leader has started to accept commands. Earlier renewals may have been lost, so
-// each lease is guaranteed a full TTL from this point, at most once per renewal.
+// recordLeaderReady records that a new leader has started to accept commands. Renewals may have been lost with the
+// previous leader, so each lease is guaranteed a full TTL from this point. A lease gets this extra guarantee only
+// once between two renewals.
 func (w *transition) recordLeaderReady(renewTime uint8) {
 	for i := uint8(1); i <= w.Incs; i++ {
 		v := &w.Guarantees[i]
@@ -141,8 +142,8 @@ func (w *transition) checkGlobalInvariants() {
 	}
 }
 
-// maxLeaseLifetime returns how long an unrenewed lease may last, counting only time with a working leader. The limit
-// is one TTL plus a second or, if the leader changed, two TTLs plus a second per change.
+// maxLeaseLifetime returns how long an unrenewed lease may last, counting only time with a working leader. Without a
+// leader change, the limit is one TTL plus a second. Otherwise it is two TTLs plus a second per leader change.
 func (w *transition) maxLeaseLifetime(v LeaseGuarantee) uint8 {
 	longest := max(v.TTL, w.cfg.TTL[0], w.cfg.TTL[1])
 	if v.LeaderChanges == 0 {

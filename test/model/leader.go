@@ -122,15 +122,15 @@ func (w *transition) commitOldest() {
 		} else {
 			w.startAcceptingCommands(e.RenewTime)
 			if w.monotonicTime(r.Node) != r.ClockUpdatedAt {
-				w.RenewTime++ // the commit took time, and up to a second of that may be lost
+				w.RenewTime++ // the protocol allows a slow commit to use up one second of a lease's TTL
 			}
 		}
 	}
 	w.replicate()
 }
 
-// isTickDue reports whether the leader should propose a Tick. It should if something has expired, no other Tick is
-// pending, and no Renew is queued.
+// isTickDue reports whether the leader should propose a Tick. A Tick is due if a deadline has passed, no other Tick
+// is pending, and no Renew is queued.
 func (w *transition) isTickDue() bool {
 	r := &w.Leader
 	for _, e := range r.Pending[:r.PendingN] {
@@ -226,6 +226,6 @@ func (w *transition) advanceRealTime() {
 		w.WorkedTime++
 	}
 	if works || justProposed {
-		w.RenewTime++ // the first second that an entry is pending still counts against leases
+		w.RenewTime++ // leases keep running during the first second for which an entry is waiting to commit
 	}
 }

@@ -108,8 +108,8 @@ func TestInvariantsHoldOnRandomWalks(t *testing.T) {
 	}
 }
 
-// TestRandomWalksDetectDisabledRules checks that the random walks reach the relevant faults. With any necessary rule
-// disabled, a small number of walks must find a violation.
+// TestRandomWalksDetectDisabledRules checks that random walks are able to find bugs. When any necessary protocol rule
+// is disabled, a small number of walks must find an invariant violation.
 func TestRandomWalksDetectDisabledRules(t *testing.T) {
 	long.Only(t, "it makes many walks for each rule")
 	for r := range numRules {
@@ -137,7 +137,7 @@ func TestInvariantsHoldNearInitialState(t *testing.T) {
 }
 
 // TestDisablingRedundantRuleCausesNoViolation disables each rule in RedundantRules in turn. If an invariant is
-// violated, that rule needs a scenario.
+// violated, the disabled rule is not redundant and needs an entry in Scenarios.
 func TestDisablingRedundantRuleCausesNoViolation(t *testing.T) {
 	for r, reason := range RedundantRules() {
 		t.Run(r.String(), func(t *testing.T) {

@@ -3,8 +3,8 @@ package model
 // MoveKind is a kind of move.
 type MoveKind uint8
 
-// Kinds of moves. By default, the kinds up to message delivery are unlimited. Elections and all later kinds occur
-// only as often as the configuration allows.
+// Kinds of moves. The kinds declared before elect are unlimited by default. The remaining kinds, starting with elect,
+// occur only as often as Config.MoveLimits allows.
 const (
 	passTime MoveKind = iota
 	barrier
@@ -108,8 +108,8 @@ func (x *possibleMoves) addLeaderMoves() {
 	}
 }
 
-// canAdvanceTime reports whether real time may advance. A running leader must first finish its due work, because work
-// takes no time in the model. If Raft is stalled, the leader only needs to have proposed one entry.
+// canAdvanceTime reports whether real time may advance. Work takes no time in the model, so time cannot advance while
+// a running leader has work due. If Raft is stalled, time may advance as soon as the leader has proposed one entry.
 func (x *possibleMoves) canAdvanceTime() bool {
 	switch {
 	case !x.hasActiveLeader(starting):
@@ -157,8 +157,9 @@ func (x *possibleMoves) addSendMoves(n uint8) {
 	}
 }
 
-// canSend reports whether there is capacity for another message. If messages cannot be delayed, the leader must be
-// able to accept the message, because sending would otherwise have no effect.
+// canSend reports whether the model has capacity for a node to send another message. If Config.DelayMessages is
+// false, the leader must also be ready to accept the message, because the message would otherwise be lost without
+// changing the state.
 func (x *possibleMoves) canSend() bool {
 	if x.cfg.DelayMessages {
 		return x.Net[maxNet-1].Kind == nothing

@@ -83,8 +83,8 @@ func (w *transition) confirmAppliedCommands(n uint8) {
 	}
 }
 
-// counterInSlot returns the highest renewal counter that maps to the given slot of Node.SentAt and does not exceed
-// the given counter.
+// counterInSlot returns the most recent renewal counter, up to and including last, that maps to the given slot of the
+// ring buffer Node.SentAt.
 func counterInSlot(slot, last uint8) uint8 {
 	for c := last; c > 0 && c+maxUnconfirmed > last; c-- {
 		if c%maxUnconfirmed == slot {

@@ -20,8 +20,8 @@ func customizeConfig(c Config, limits MoveLimits, modify func(*Config)) Config {
 	return c
 }
 
-// Scenarios returns a scenario for every rule that is needed on its own, and for pairs of rules
-// that protect the same thing.
+// Scenarios returns a scenario for each rule whose removal alone violates an invariant. It also returns scenarios for
+// redundant pairs of rules, where only removing both violates an invariant.
 func Scenarios() []Scenario {
 	return append(append(append(timeScenarios(), leaseScenarios()...), nicknameScenarios()...), nodeScenarios()...)
 }

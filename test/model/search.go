@@ -110,8 +110,8 @@ func (c *Config) RandomWalk(seed uint64, walks, depth int) SearchResult {
 	return found
 }
 
-// randomMove returns a random move. Faults and actions of clients are chosen less often, because their
-// number is limited and would otherwise be used up at the start.
+// randomMove returns a random move. It chooses faults and client actions less often than other moves. A walk is
+// allowed only a few of them, and would otherwise use them all up in its first moves.
 func randomMove(rng *rand.Rand, moves []Move) Move {
 	for {
 		m := moves[rng.IntN(len(moves))]

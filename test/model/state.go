@@ -115,8 +115,8 @@ type Leadership struct {
 type Node struct {
 	Alive, Suspended, Asleep, Partitioned bool
 
-	Slept             uint8 // how far its monotonic clock is behind real time
-	Wall              uint8 // how far its wall clock is ahead
+	Slept             uint8 // how far the node's monotonic clock is behind real time
+	Wall              uint8 // how far the node's wall clock is ahead of real time
 	Incarnation       uint8 // the current incarnation, which may not be registered yet
 	Replaces          uint8
 	Live              bool // the node has applied its own registration
@@ -198,7 +198,7 @@ type State struct {
 	MovesLeft [numMoves]uint8 // how often each move is still allowed
 
 	WorkedTime uint8 // total time with a working leader
-	RenewTime  uint8 // time with a working leader, plus the lease time that stalls and fast clocks may consume
+	RenewTime  uint8 // the clock that measures how long nodes have had to renew. It counts time with a working leader, plus an allowance for stalls and fast clocks.
 	ClockDrift uint8 // total time by which leaders' clocks have run fast
 	Stamped    uint8 // real time of the latest valid timestamp
 	Guarantees [maxIncs + 1]LeaseGuarantee

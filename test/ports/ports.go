@@ -19,8 +19,8 @@ const (
 	low, high = 10_000, 30_000 // below the ephemeral ranges, which start at 32,768 or 49,152
 )
 
-// numBlocks is the number of blocks that can be reserved. The port range is divided into bands of PeerOffset ports,
-// which alternately hold blocks and their peer blocks.
+// numBlocks is the number of port blocks that can be reserved. Only half of the port range is available for blocks,
+// because each block also reserves the ports that lie PeerOffset above it.
 const numBlocks = (high - low) / 2 / BlockSize
 
 // Free reserves a free block on 127.0.0.1 until the test ends, and returns its first port. The reservation covers

@@ -61,7 +61,7 @@ func TestReservedBlockIsFreeAndExclusive(t *testing.T) {
 	}
 }
 
-func TestBlockWithListenerIsSkipped(t *testing.T) {
+func TestReservationSkipsBlockThatHasAPortInUse(t *testing.T) {
 	for _, above := range []int{0, PeerOffset} {
 		begin := Free(t)
 		n := 0

@@ -19,11 +19,11 @@ func Eventually(t testing.TB, timeout time.Duration, what string, ok func() bool
 	}
 }
 
-// WaitUntil calls ok until it returns true, and reports whether it did in time. The last call begins
-// after the deadline, so that a caller that got no CPU time does not fail for that reason.
+// WaitUntil polls ok and reports whether ok returned true before the timeout. It polls once more after the deadline,
+// so that a caller that was starved of CPU time does not fail spuriously.
 //
-// WaitUntil sleeps for three times as long as the last call took, bounded by minPause and maxPause. A call that
-// starts a process would otherwise take the CPU from the processes that the test waits for.
+// Between calls, WaitUntil sleeps for three times as long as the last call took, bounded by minPause and maxPause.
+// Without this pause, an expensive condition would take CPU time from the processes that the test is waiting for.
 func WaitUntil(timeout time.Duration, ok func() bool) bool {
 	for deadline := time.Now().Add(timeout); ; {
 		began := time.Now()
@@ -34,8 +34,8 @@ func WaitUntil(timeout time.Duration, ok func() bool) bool {
 	}
 }
 
-// WaitUntilWithInterval calls ok at a fixed interval until it returns true, and reports whether it did in time. The
-// fixed interval suits callers that measure the wait.
+// WaitUntilWithInterval polls ok at a fixed interval and reports whether ok returned true before the timeout. It is
+// meant for callers that measure how long the wait takes.
 func WaitUntilWithInterval(timeout, interval time.Duration, ok func() bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestWaitUntilSpendsQuarterOfTimeCheckingCondition(t *testing.T) {
+func TestPollingSpendsAQuarterOfItsTimeCheckingTheCondition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		if WaitUntil(10*time.Second, func() bool { calls++; time.Sleep(50 * time.Millisecond); return false }) || calls < 50 || calls > 52 {

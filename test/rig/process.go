@@ -43,7 +43,7 @@ func StartWithFunc(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error)
 	return p, nil
 }
 
-// start starts the process. It counts as ended when it has exited and readOutput has returned.
+// start starts the process. The Done channel is closed after the process has exited and readOutput has returned.
 func (p *Process) start(cmd *exec.Cmd, start func(*exec.Cmd) error, readOutput func()) error {
 	p.cmd, p.done = cmd, make(chan struct{})
 	if cmd.WaitDelay == 0 {

@@ -13,7 +13,7 @@ import (
 type Terminal struct {
 	*Process
 	Screen   *Screen
-	Keyboard *os.File // the process reads what is written here
+	Keyboard *os.File // bytes written to Keyboard become the input of the process
 }
 
 // StartInTerminal starts a command on a terminal of its own, which the caller must close.
@@ -32,7 +32,7 @@ func StartInTerminal(cmd *exec.Cmd, width, height int) (*Terminal, error) {
 	return t, nil
 }
 
-// Close kills the process and frees the terminal. It may be called again.
+// Close kills the process and frees the terminal. It is safe to call more than once.
 func (t *Terminal) Close() {
 	t.Kill()
 	t.Keyboard.Close()

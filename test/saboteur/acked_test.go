@@ -41,8 +41,8 @@ func (c *postingClient) acceptedPosts() []string {
 	return slices.Clone(c.accepted)
 }
 
-// postsLostInLeaderCrash posts through a leader that is isolated after some posts and then crashes. It returns the
-// accepted posts that are missing on any node.
+// postsLostInLeaderCrash posts messages through the leader, isolates the leader partway through, and then crashes it.
+// It returns the acknowledged posts that are missing on any node.
 func postsLostInLeaderCrash(t *testing.T, ackBeforeCommit bool) (lost []string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := sim.New(t, 3)

@@ -57,8 +57,8 @@ func (l *feedListener) drain() {
 	}
 }
 
-// start makes the listener read the feed in its own goroutine. If inline is set, it injects a bug instead, in which
-// the node writes to each listener synchronously.
+// start makes the listener read the node's feed in its own goroutine. Setting inline injects a bug: the node then
+// writes to the listener synchronously, so a blocked listener delays the others.
 func (l *feedListener) start(inline bool) (stop func()) {
 	if inline {
 		return l.node.Feed().Watch(l.drain)

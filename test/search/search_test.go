@@ -55,8 +55,8 @@ func randomText(r *rand.Rand, depth int) string {
 
 var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-// randomQueryFromScreen renders m in a random style and returns some consecutive words of the output. If no line can
-// have wrapped, it may quote the words as a phrase.
+// randomQueryFromScreen renders the message m in a random style and returns some consecutive words of the output as a
+// search query. It sometimes quotes the words as a phrase, but only if the output cannot contain wrapped lines.
 func randomQueryFromScreen(r *rand.Rand, m history.Message) string {
 	const wide = 1000
 	st := render.Style{Width: randomElement(r, 20, 40, 80, wide, wide, wide), Color: r.IntN(4) > 0, NoMarkdown: r.IntN(6) == 0, NoEmoji: r.IntN(4) == 0, Reader: markup.NewReader(nil)}

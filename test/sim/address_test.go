@@ -78,9 +78,9 @@ func TestAllNodesRestartAtNewAddresses(t *testing.T) {
 	}
 }
 
-// All peers of a node change their address while the node is down. The node then restarts with a hint, either at its
-// old address or at a new one.
-func TestNodeFindsPeersAfterAllChangedAddress(t *testing.T) {
+// All peers of a node change their addresses while the node is down. The node then restarts with an address hint. The
+// test covers both a restart at the node's old address and a restart at a new address.
+func TestNodeFindsPeersThatAllMovedWhileItWasDown(t *testing.T) {
 	t.Parallel()
 	for _, port := range []int{7201, 7301} {
 		synctest.Test(t, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestProcessWithDuplicateNodeKeyExits(t *testing.T) {
 
 // The nodes change address one at a time and then all restart without hints. Their snapshots contain the old
 // addresses, and they apply no later entries until a leader is elected.
-func TestClusterRestartsWithOldAddressesInSnapshots(t *testing.T) {
+func TestClusterRestartsAlthoughSnapshotsHaveOldAddresses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, manualSnapshots)
@@ -193,8 +193,8 @@ func TestNodeIsReachableAfterReturningToOldAddress(t *testing.T) {
 	})
 }
 
-// The nodes change address so quickly that the last node's Raft configuration contains none of the new addresses. The
-// node knows them only because its previous process learned them.
+// The nodes change address in quick succession. The Raft configuration of the last node to move contains none of its
+// peers' new addresses. That node must find its peers through the addresses that it learned before it restarted.
 func TestLastNodeToChangeAddressFindsPeers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -32,7 +32,7 @@ type ArchiveFile struct {
 // SetWriteLatency makes each write take d.
 func (f *ArchiveFile) SetWriteLatency(d time.Duration) { f.withLock(func() { f.writeLatency = d }) }
 
-// FailWrites makes each write return err, until it is called with nil.
+// FailWrites makes every write to the archive return err. FailWrites(nil) makes writes succeed again.
 func (f *ArchiveFile) FailWrites(err error) { f.withLock(func() { f.failure = err }) }
 
 // Damage makes each read and write return archival.ErrDamaged, until a process rebuilds the store.
@@ -71,7 +71,7 @@ type ArchiveCopy struct {
 
 // Copy returns the content of the file. If the cluster uses Options.OpenArchive, the node must be running.
 func (f *ArchiveFile) Copy() (c ArchiveCopy, err error) {
-	c.Coverage = f.node.ArchiveStore.Coverage() // read first, so that the batch contains everything that the coverage lists
+	c.Coverage = f.node.ArchiveStore.Coverage() // Read the coverage before the rows, so that the copy contains every row that its coverage lists.
 	c.Batch, _, err = f.node.ArchiveStore.Changes(context.Background(), id.Event{}, archival.End(math.MaxInt64), math.MaxInt)
 	return c, err
 }
@@ -86,8 +86,8 @@ func (f *ArchiveFile) Restore(c ArchiveCopy) {
 	f.withLock(func() { f.ranges = c.Coverage.Has() })
 }
 
-// importSequel writes the history that a new epoch carries over to the file, as the first start in that epoch does.
-// The node must be stopped.
+// importSequel writes the chat history inherited from the previous epoch to the archive file. A real node does this
+// when it first starts in a new epoch. The node must be stopped.
 func (f *ArchiveFile) importSequel(q cluster.Sequel) {
 	s, err := f.open()
 	f.node.c.must(err)
@@ -120,7 +120,8 @@ func (f *ArchiveFile) open() (cluster.ArchiveStore, error) {
 	return f.node.ArchiveStore, nil
 }
 
-// openWithFaults opens the store for a new process. The store is subject to the faults of both f and d.
+// openWithFaults opens the archive store for a new process. Faults injected into either the archive file or the
+// process's disk affect the returned store.
 func (f *ArchiveFile) openWithFaults(d *disk) (cluster.ArchiveStore, error) {
 	s, err := f.open()
 	if s == nil {
@@ -148,7 +149,8 @@ func (a faultInjectingArchive) checkReadable() (err error) {
 	return err
 }
 
-// write calls do after the injected latency, unless an injected fault fails the write.
+// write sleeps for the injected write latency and then calls the given function. If a write fault is active, it
+// returns the fault's error instead of calling the function.
 func (a faultInjectingArchive) write(do func() error) error {
 	var slow time.Duration
 	var failure error

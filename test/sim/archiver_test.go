@@ -128,7 +128,7 @@ func TestNewNodeBackfillsArchiveInPages(t *testing.T) {
 	})
 }
 
-func TestArchiveWithGapReturnsNoRowsUntilDeletionsAreBackfilled(t *testing.T) {
+func TestArchiveServesNoRowsUntilItHasFetchedMissedDeletions(t *testing.T) {
 	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		last, away := a.post(20, ""), a.Nodes[2]
 		a.awaitCompleteArchives(away)
@@ -150,7 +150,7 @@ func TestArchiveWithGapReturnsNoRowsUntilDeletionsAreBackfilled(t *testing.T) {
 	})
 }
 
-func TestUnwrittenArchiveRowsSurviveCrash(t *testing.T) {
+func TestMessagesNotYetArchivedSurviveCrash(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(20, "")
@@ -166,7 +166,7 @@ func TestUnwrittenArchiveRowsSurviveCrash(t *testing.T) {
 	})
 }
 
-func TestNodeWithFailingArchiveTakesSnapshotIfPeersHaveRows(t *testing.T) {
+func TestFailingArchiveDoesNotBlockSnapshotIfPeersHaveTheMessages(t *testing.T) {
 	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		n := a.Nodes[2]
 		n.memArchive().Fail(errors.New("no space left on device"))
@@ -265,7 +265,7 @@ func TestSingleNodeRebuildsArchiveFromLog(t *testing.T) {
 	})
 }
 
-func TestGapIsMarkedLostOnlyIfUnfillableAndOperatorAccepts(t *testing.T) {
+func TestOperatorCanMarkArchiveGapLostOnlyIfNoPeerCanFillIt(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		t.Run(fmt.Sprint("returns=", returns), func(t *testing.T) {
 			withArchiveFixture(t, 3, func(a *archiveFixture) {
@@ -425,7 +425,7 @@ func TestArchiveCopyMatchesStateSnapshotDespiteConcurrentWrites(t *testing.T) {
 	})
 }
 
-func TestUpgradeFromLevel2ArchivesExistingHistory(t *testing.T) {
+func TestExistingHistoryIsArchivedOnUpgradeFromFeatureLevel2(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &archiveFixture{Cluster: NewAtLevel(t, 3, 2), t: t}

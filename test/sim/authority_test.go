@@ -27,8 +27,8 @@ func (n *Node) rotateCA(wantMissing ...string) string {
 	return ca
 }
 
-// awaitCA waits until all nodes serve and use the CA with the given fingerprint, and only the voters have the CA's
-// key.
+// awaitCA waits until all nodes are serving and use the CA with the given fingerprint. It also waits until the
+// voters, and no other nodes, hold the CA's private key.
 func (c *Cluster) awaitCA(ca string) {
 	c.T.Helper()
 	for _, n := range c.Nodes {
@@ -119,7 +119,7 @@ func TestConcurrentRotationsConvergeOnOneCA(t *testing.T) {
 	})
 }
 
-func TestCARotationSucceedsWithHighLatency(t *testing.T) {
+func TestCARotationSucceedsDespiteHighLatency(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

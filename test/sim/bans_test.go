@@ -10,7 +10,8 @@ import (
 	"moniker/fsm/ban"
 )
 
-// TestBanEndsSessionsOnEveryNode also checks that the ban survives crashes and snapshots.
+// TestBanEndsSessionsOnEveryNode checks that a ban ends the user's sessions on all nodes, and that the ban survives
+// crashes and snapshots.
 func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

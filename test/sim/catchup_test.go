@@ -10,8 +10,8 @@ import (
 	"moniker/fsm"
 )
 
-// The followers crash in turn, so that the leader needs the follower that has just restarted. The downtimes vary
-// across Raft's longest retry backoff.
+// The followers crash alternately, so the leader's quorum always depends on the follower that has just restarted. The
+// downtimes vary, so that the restarts fall at different points in Raft's longest retry backoff.
 func TestRestartedFollowerReceivesEntriesImmediately(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

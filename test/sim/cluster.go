@@ -463,7 +463,7 @@ func (n *Node) Do(cmd fsm.Command) error {
 	return err
 }
 
-// Nick returns a plain nickname in the form that the front end computes.
+// Nick converts a simple nickname to the lease.Nick that the SSH front end would compute for it.
 func Nick(s string) lease.Nick {
 	return lease.Nick{Display: s, Key: s, Skeletons: [2]string{s, s}}
 }

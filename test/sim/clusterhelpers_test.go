@@ -18,8 +18,8 @@ func manualSnapshots(c *raft.Config) {
 
 const manualSnapshotThreshold = 150
 
-// forceSnapshots commits entries until each running node has taken a snapshot. Later changes exist only in the log.
-// The cluster must be tuned with manualSnapshots.
+// forceSnapshots commits entries until each running node has taken a snapshot. The cluster must be configured with
+// manualSnapshots, so that it takes no further snapshot and later changes exist only in the log.
 func (c *Cluster) forceSnapshots() {
 	c.T.Helper()
 	taken := map[*Node]int64{}

@@ -11,9 +11,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// n3's snapshot lists three voters although the cluster has five, a state that a delayed snapshot can cause in
-// release 0.2.0. n2 and n3 are then partitioned off. They are a majority of the stale configuration, but must not
-// elect n3.
+// The cluster has five voters, but n3's snapshot lists only three. In release 0.2.0, a delayed snapshot can cause
+// this state. n2 and n3 are then partitioned from the other nodes. They are a majority of the three listed voters,
+// but must not elect n3.
 func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 )
 
-// TestNodeWithMissingSnapshotRefusesToStart deletes the only snapshot of a node whose log begins
-// after it. Without the check, raft panics with "log not found".
+// TestNodeWithMissingSnapshotRefusesToStart deletes the only snapshot of a node whose log is already compacted. The
+// node must refuse to start, because raft would otherwise panic with "log not found".
 func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"moniker/transport/memnet"
 )
 
-// One node is down, so the leader depends on the remaining follower, which does not respond during its occasional
-// slow writes.
+// One node is down, so the leader's quorum depends on the remaining follower. That follower occasionally has a slow
+// disk write, during which it does not respond.
 func TestDiskJitterCausesNoElections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -87,8 +87,9 @@ func TestFirewalledLeaderTransfersLeadershipDespiteUnreachableFollower(t *testin
 	})
 }
 
-// The successor needs the vote of a slow node, so its timeouts are longer than the old leader's. The old leader must
-// not pre-empt the successor's election.
+// A leader that rejects inbound connections transfers leadership. The successor needs the vote of a slow node, so the
+// successor's election timeout is longer than the old leader's. The old leader must not start a competing election in
+// the meantime.
 func TestFirewalledLeaderTransfersLeadershipWhenQuorumNeedsSlowNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -104,7 +105,7 @@ func TestFirewalledLeaderTransfersLeadershipWhenQuorumNeedsSlowNode(t *testing.T
 	})
 }
 
-func TestManualTransferSucceedsOnFirewalledLeader(t *testing.T) {
+func TestFirewalledLeaderTransfersLeadershipOnRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)
@@ -115,7 +116,7 @@ func TestManualTransferSucceedsOnFirewalledLeader(t *testing.T) {
 	})
 }
 
-func TestLeaderProxyRestartCausesNoElection(t *testing.T) {
+func TestRestartingProxyInFrontOfLeaderCausesNoElection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)
@@ -146,9 +147,9 @@ func TestLeaderlessNodeLogsNameResolutionProblems(t *testing.T) {
 	})
 }
 
-// The leader of two nodes rejects inbound connections. It must remain leader, because the follower could not dial it
-// to request its vote.
-func TestFirewalledLeaderStaysIfNeededForQuorum(t *testing.T) {
+// In a two-node cluster, the leader rejects inbound connections. It must remain leader. If it stepped down, the
+// follower could not connect to it to request its vote.
+func TestFirewalledLeaderKeepsLeadershipInTwoNodeCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 2)

@@ -51,8 +51,8 @@ func postMessages(t *testing.T, n *Node, lines int) {
 	}
 }
 
-// TestNodeKilledDuringSnapshotInstallRestarts kills the process before each disk write in turn, from startup until
-// the first append after the snapshot install.
+// TestNodeKilledDuringSnapshotInstallRestarts repeatedly kills a node that is installing a snapshot, each time before
+// a different disk write. It covers every write from startup to the first append after the installation.
 func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
@@ -67,7 +67,8 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 		missed := func() []string {
 			return slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Contains(before, step) })
 		}
-		// An election adds a write and shifts the count, so a single pass may skip a kind of write.
+		// Repeat until the node has been killed before every kind of write. A single pass may miss a kind, because an
+		// election adds a write and shifts the numbering.
 		for at, rounds := int64(1), 0; rounds == 0 || rounds < 10 && len(missed()) > 0; at++ {
 			away.Stop()
 			postMessages(t, c.Leader(), 30)
@@ -99,9 +100,9 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 	})
 }
 
-// TestNodeStartsWithOneDamagedSnapshot damages either of the two snapshots that are kept. The node
-// must start from the other one with all accepted posts, even if many entries lie between the two.
-func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
+// TestNodeStartsDespiteOneDamagedSnapshot damages one of a node's two snapshots. The node must start from the intact
+// snapshot and recover all accepted posts, even if the snapshots are many entries apart.
+func TestNodeStartsDespiteOneDamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	for i, which := range []string{"older", "newer"} {
 		t.Run(which, func(t *testing.T) {
@@ -133,8 +134,8 @@ func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
 	}
 }
 
-// TestStartOnFullDiskReturnsClearError checks the error of a node that cannot write its term. Raft
-// itself panics in that case.
+// TestStartOnFullDiskReturnsClearError starts a node whose disk is too full to store the Raft term. The node must
+// return a clear error instead of letting Raft panic.
 func TestStartOnFullDiskReturnsClearError(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -125,8 +125,8 @@ func TestDivergedLeaderStopsAndFollowersContinue(t *testing.T) {
 	})
 }
 
-// TestWrongStateHashInLogDoesNotStopReplicas checks a log entry with a wrong state hash. A leader with a
-// wrong state writes its own hash into entries, and all replicas read these entries at each start.
+// TestWrongStateHashInLogDoesNotStopReplicas checks that healthy replicas keep running when a log entry carries a
+// wrong state hash. A diverged leader can write such an entry, and every replica replays it at each start.
 func TestWrongStateHashInLogDoesNotStopReplicas(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

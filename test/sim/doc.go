@@ -6,7 +6,8 @@
 // NewOnDisk to test recovery after a restart. Node.OnWrite can kill a process before any write.
 //
 // Each node has an in-memory archive, unless Options.OpenArchive opens a file. Node.ArchiveFile injects faults into
-// the archive. A crash, a full disk, Node.BackUpDisk and a new epoch affect the archive like the rest of the disk.
+// the archive. The archive is treated as part of the node's disk when the node crashes, runs out of space, is backed
+// up with Node.BackUpDisk or starts a new epoch.
 //
 // Runs are not deterministic, because select, map order and the scheduler cannot be seeded. They
 // are fast enough to find rare failures by repetition.

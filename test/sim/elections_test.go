@@ -66,7 +66,7 @@ func (c *Cluster) restartWithWriteHook(n *Node, kind string, hook func()) (arm f
 	return func() { armed.Store(true) }
 }
 
-// voteRevokingCommands builds the commands after which a node is no longer a voter.
+// voteRevokingCommands holds constructors for the two commands that take away a node's vote: removal and demotion.
 var voteRevokingCommands = map[string]func(*Node) fsm.Command{
 	"remove": func(n *Node) fsm.Command { return fsm.RemoveMember{Node: n.ID} },
 	"demote": func(n *Node) fsm.Command { return fsm.SetRole{Node: n.ID, Role: member.NonVoter} },
@@ -96,8 +96,9 @@ func TestOutgoingVoterDoesNotBlockElection(t *testing.T) {
 	}
 }
 
-// The leader is to be removed or demoted, and its leadership transfer takes longer than Raft's election timeout. If
-// the leader appended the configuration change itself, it would be deposed while holding the only copy of that entry.
+// An operator removes or demotes the leader, and the resulting leadership transfer takes longer than Raft's election
+// timeout. The leader must leave the configuration change to its successor. If it appended the change itself, it
+// would be deposed while holding the only copy of that entry.
 func TestLeaderNeverRemovesOrDemotesItself(t *testing.T) {
 	t.Parallel()
 	for name, revokeVote := range voteRevokingCommands {
@@ -150,7 +151,8 @@ func TestOutgoingLeaderWaitsForElectableSuccessor(t *testing.T) {
 	}
 }
 
-// A voter has missed the demotion, and asks the demoted node for its vote. Both are cut off from the leader.
+// A demoted node and a voter that missed the demotion are both cut off from the leader. The voter asks the demoted
+// node for its vote. The demoted node must not start an election.
 func TestDemotedNodeInMinorityDoesNotCampaign(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// A leader is recovered although it does not know whether its last entry was committed. The entry must survive,
-// because the other nodes may have acknowledged it.
-func TestRecoverRetainsUncommittedLogEntries(t *testing.T) {
+// The cluster is recovered from a leader that does not know whether its last entry was committed. Recovery must keep
+// that entry, because the other nodes may have acknowledged it.
+func TestRecoveryRetainsUncommittedLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, frequentSnapshots)
@@ -76,10 +76,10 @@ func TestClusterSurvivesRepeatedBackupAndRestore(t *testing.T) {
 	})
 }
 
-// The data directories of running nodes are copied one after another, and later all are restored. The nodes with the
-// earlier copies stop, because the later copies show that they were rolled back. The remaining node is recovered, and
-// new nodes join it.
-func TestRecoverFromDiskCopiesOfRunningNodes(t *testing.T) {
+// The data directories of running nodes are copied one after another, and later all copies are restored. The last
+// copy records more progress for the other nodes than their own copies contain, so those nodes detect a rollback and
+// stop. The cluster is then recovered from the remaining node, and new nodes join it.
+func TestClusterCanBeRecoveredFromDisksCopiedWhileRunning(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

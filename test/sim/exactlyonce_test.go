@@ -257,9 +257,9 @@ func TestOutcomeIsUnknownIfInstalledSnapshotLacksResult(t *testing.T) {
 	})
 }
 
-// TestSnapshotInstallReportsEndedSession checks that a client learns of the end of its session if
-// a snapshot install skips the entry that ended it.
-func TestSnapshotInstallReportsEndedSession(t *testing.T) {
+// TestClientLearnsOfSessionEndWhenNodeCatchesUpFromSnapshot checks that a client is notified that its session has
+// ended, even though its node never applies the log entry that ended the session.
+func TestClientLearnsOfSessionEndWhenNodeCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, frequentSnapshots)

@@ -57,7 +57,8 @@ func TestKilledLeaderIsReplacedWithinFewRoundTrips(t *testing.T) {
 	}
 }
 
-// The next candidate is a former leader that still has idle connections to a process that has since been restarted.
+// After a rolling restart, the leader is killed. The first node to campaign is a former leader that still holds stale
+// connections from before a peer's restart.
 func TestKilledLeaderIsReplacedAfterRollingRestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -95,8 +96,8 @@ func TestKilledLeaderIsReplacedWhileAnotherVoterIsDown(t *testing.T) {
 	})
 }
 
-// While one follower is still persisting its new term as a candidate, the other followers must not mistake it for a
-// non-candidate and campaign too.
+// A follower starts an election, but its slow disk takes a while to store the new term. The other followers must
+// recognize that it is already a candidate, and must not start competing elections.
 func TestSlowDisksDoNotCauseSplitVote(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{3, 5} {
@@ -119,8 +120,9 @@ func TestSlowDisksDoNotCauseSplitVote(t *testing.T) {
 	}
 }
 
-// The leader is isolated repeatedly. A few late failovers are tolerated, because Raft's own randomized timeout
-// occasionally fires first and then determines the timing.
+// The leader is isolated repeatedly, and must normally be replaced after one timeout. The test tolerates a few slower
+// failovers, because Raft's own randomized timeout occasionally starts the election before moniker's faster failover
+// does.
 func TestSilentLeaderIsReplacedAfterOneTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -170,8 +172,9 @@ func TestBrokenLinkToOneFollowerDoesNotDeposeLeader(t *testing.T) {
 	}
 }
 
-// A follower records contact with the leader only after it has stored the entries, so a slow write must not be
-// mistaken for a silent leader. The leader steps down because it gets no responses, but it may be re-elected.
+// A follower whose disk hangs must not conclude that the leader has gone silent. The risk exists because Raft records
+// contact with the leader only after storing the leader's entries. In this test the leader steps down because it gets
+// no responses, but it may be re-elected.
 func TestHungFollowerDiskDoesNotTriggerFailover(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -182,8 +182,8 @@ func TestDelayedResponseDoesNotRestoreOlderCA(t *testing.T) {
 	})
 }
 
-// A lagging node accepts an unknown peer if another node confirms its membership, so no node may confirm a removed
-// member.
+// A node must not tell its peers that a removed node is still a member. A lagging peer would trust that answer and
+// accept connections from the removed node.
 func TestNodeDoesNotConfirmMembershipOfRemovedNode(t *testing.T) {
 	t.Parallel()
 	withFakeMember(t, func(t *testing.T, c *Cluster, p *fakeMember) {

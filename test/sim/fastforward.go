@@ -15,15 +15,17 @@ import (
 	"moniker/fsm/member"
 )
 
-// tickDelay is the simulated delay between an expiry in the state and the leader's Tick.
+// tickDelay is how long after a deadline, such as a lease expiry, the simulated leader writes the Tick entry that
+// processes the deadline.
 const tickDelay = id.Duration(250 * id.Millisecond)
 
-// FastForward advances cluster time by d instantly. All nodes must be stopped. It advances their wall clocks and
-// appends to the most up-to-date log the entries that an idle leader would have written, namely a Tick for each
-// expiry and a final Tick. Leases, grace periods and registrations therefore expire on time.
+// FastForward advances cluster time by d instantly. All nodes must be stopped. It advances their wall clocks, and
+// then appends Tick entries to the most up-to-date log as an idle leader would. There is one Tick for each expiry and
+// one at the end, so leases, grace periods and registrations expire on time.
 //
-// FastForward then starts a bare majority that includes the node with these entries, so that no node can become
-// leader without them. It returns when that node has applied the entries. The caller must start the remaining nodes.
+// FastForward then starts the node whose log it extended, and just enough other nodes to form a majority. A node that
+// lacks the new entries therefore cannot win the election. FastForward returns when the first node has applied the
+// entries. The caller must start the remaining nodes.
 func (c *Cluster) FastForward(d time.Duration) {
 	c.T.Helper()
 	c.idle += d
@@ -66,8 +68,8 @@ func (c *Cluster) nodeWithNewestLog() *Node {
 	return newest
 }
 
-// lastEntry returns the last entry in the store's log. It returns the zero value if an installed snapshot has just
-// replaced the log, which never happens on a leader.
+// lastEntry returns the last entry in the store's log, or the zero value if the log is empty. Only a follower that
+// has just installed a snapshot has an empty log.
 func (c *Cluster) lastEntry(s store.Store) (l raft.Log) {
 	c.T.Helper()
 	last, err := s.Log.LastIndex()

@@ -118,9 +118,9 @@ func notifyNonBlocking(ch chan struct{}) {
 	}
 }
 
-// The time for which a crashed node is reported as unreachable must count from its last lease renewal, not from the
-// last status request.
-func TestUnreachableTimeCountsFromLastRenewal(t *testing.T) {
+// The status shows how long a crashed node has been unreachable. That duration must be measured from the node's last
+// lease renewal, not from the last status request.
+func TestNodeDowntimeIsMeasuredFromLastRenewal(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -158,9 +158,9 @@ func TestUnreachableTimeCountsFromLastRenewal(t *testing.T) {
 	})
 }
 
-// The record of an incarnation without sessions is deleted when the incarnation ends. All nodes must still report
-// correctly how long its node has been unreachable, regardless of earlier status requests.
-func TestUnreachableTimeIsCorrectAfterIncarnationIsDeleted(t *testing.T) {
+// When a node without sessions loses its lease, its incarnation record is deleted. The other nodes must still report
+// correctly how long that node has been unreachable, whether or not anyone requested the status earlier.
+func TestNodeDowntimeIsStillReportedAfterIncarnationIsDeleted(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	for _, how := range []string{"killed", "stopped"} {
@@ -199,8 +199,8 @@ func TestUnreachableTimeIsCorrectAfterIncarnationIsDeleted(t *testing.T) {
 	}
 }
 
-// An isolated node passes through several unhealthy states. Health.Away must keep counting across all of them, and
-// the log must report the total.
+// An isolated node passes through several unhealthy states. The outage duration in Health.Away must not reset when
+// the state changes, and the log must report the total duration.
 func TestOutageDurationSpansAllUnhealthyStates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -46,8 +46,8 @@ func TestNodeFetchesHostKeysAfterPartitionHeals(t *testing.T) {
 	})
 }
 
-// A node misses a CA rotation and then starts one itself. It need not fetch the current CA first, because a new CA is
-// not derived from its predecessor.
+// A node misses a CA rotation and then starts a new rotation. The node need not fetch the current CA first, because a
+// new CA is not derived from the previous CA.
 func TestNodeCanRotateCAAfterMissingRotation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

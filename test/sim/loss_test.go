@@ -33,7 +33,7 @@ func (a *archiveFixture) importBackup(c ArchiveCopy) {
 	a.must(a.Nodes[0].Archive().Import(a.t.Context(), c.Coverage, func(put func(archival.Batch) error) error { return put(c.Batch) }))
 }
 
-func TestUnfillableGapBlocksOnlyReadsOfOlderRows(t *testing.T) {
+func TestMessagesNewerThanUnfillableArchiveGapStayReadable(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
@@ -102,7 +102,7 @@ func TestErasedUserStaysErasedAfterRestoringOlderArchive(t *testing.T) {
 	})
 }
 
-func TestNodeIsReportedAsSoleHolderUntilSalvagedRowsAreCopied(t *testing.T) {
+func TestNodeIsReportedAsHavingOnlyCopyOfRowsUntilPeersFetchThem(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
@@ -129,8 +129,8 @@ func TestNodeIsReportedAsSoleHolderUntilSalvagedRowsAreCopied(t *testing.T) {
 	})
 }
 
-// A new node backfills more erasures with the same version than fit in one RPC. This can happen because a single
-// event erases all conversations of a departing guest.
+// A new node backfills a group of erasures that all have the same version and do not fit in one RPC. Such a group
+// arises when a guest leaves, because a single event erases all of the guest's conversations.
 func TestBackfillCopiesErasureBatchLargerThanOneRPC(t *testing.T) {
 	skipUnlessLong(t)
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
@@ -160,9 +160,9 @@ func (a *archiveFixture) copyWithoutMessage(at id.Event) ArchiveCopy {
 	return c
 }
 
-// Accepting a loss must not change the versions of intact rows. A backup holds these rows under their original
-// versions and could otherwise no longer repair them.
-func TestAcceptLossLeavesIntactRowsUnchanged(t *testing.T) {
+// When an operator accepts the loss of part of an archive, the intact rows must keep their versions. A backup holds
+// those rows under their original versions, so it could not repair them later if the versions changed.
+func TestAcceptingArchiveLossLeavesIntactRowsUnchanged(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(3, "")
@@ -232,7 +232,7 @@ func TestBackupImportRestoresMessageDespiteLostReaction(t *testing.T) {
 	})
 }
 
-func TestSizeRetentionPausesWhileArchiveHasGap(t *testing.T) {
+func TestHistorySizeLimitIsNotEnforcedWhileArchiveHasGap(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
@@ -280,7 +280,7 @@ func TestBackupImportDoesNotUndoDeletionKnownOnlyInMemory(t *testing.T) {
 	})
 }
 
-func TestGapOnFullDiskDoesNotBlockBackupOrSnapshot(t *testing.T) {
+func TestBackupAndSnapshotSucceedDespiteArchiveGapOnFullDisk(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")

@@ -60,7 +60,7 @@ func TestLeaderWithSlowDiskTransfersLeadership(t *testing.T) {
 }
 
 // A leader with a slow disk must not transfer leadership if every majority would still include a slow node.
-func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
+func TestSlowLeaderKeepsLeadershipIfFastNodesAreAMinority(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	for name, injectFault := range map[string]func(other *Node){
@@ -84,8 +84,8 @@ func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
 	}
 }
 
-// n3 is down while n4 replaces n2. Then n1 crashes, so that n3 knows no running member. Both n3 and n4 must log how
-// to fix this, and the fix must work.
+// n3 is down while n4 replaces n2. Then n1 crashes, so n3 knows no running member. Both n3 and n4 must log
+// instructions for reconnecting n3, and following the instructions must work.
 func TestVoterThatMissedNodeReplacementCanVote(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

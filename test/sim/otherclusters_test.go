@@ -56,9 +56,10 @@ func TestDeadMemberIsRedialledAtLeastEveryTwoSeconds(t *testing.T) {
 	}
 }
 
-// A peer running release 0.2.0 does not send its cluster ID. It could be a member that is dialling a replaced node,
-// so a warning is justified only if the cluster has no other member.
-func TestPeerWithoutClusterIDCausesWarningOnlyOnSingleNode(t *testing.T) {
+// A peer from another cluster normally causes a warning, but release 0.2.0 does not send its cluster ID. Such a peer
+// could be a member of this cluster that is dialling a replaced node. The node must therefore warn only if its
+// cluster has no other member.
+func TestOnlySingleNodeClusterWarnsAboutPeerThatOmitsClusterID(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)

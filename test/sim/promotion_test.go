@@ -10,8 +10,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// A node is removed while the leader is about to promote it. Because it is not a voter yet, its operator may switch
-// it off. If the promotion still went ahead, the cluster would lose its quorum, because another voter is down.
+// A non-voter is removed just as the leader is about to promote it, and its operator switches it off. The leader must
+// cancel the promotion. Another voter is already down, so adding a second dead voter would cost the cluster its
+// quorum.
 func TestRemovalCancelsPendingPromotion(t *testing.T) {
 	t.Parallel()
 	const latency = 100 * time.Millisecond // delays the leader's check of the node's progress

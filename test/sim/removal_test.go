@@ -237,8 +237,9 @@ func TestRemovalCompletesDuringElection(t *testing.T) {
 	}
 }
 
-// TestNextLeaderCompletesRemoval crashes the leader after the state machine has removed the
-// node but before raft has. The others complete the removal with the vote of the removed node.
+// TestNextLeaderCompletesRemoval crashes the leader in the middle of a node's removal. The node is gone from the
+// state machine's members but is still in Raft's configuration. The remaining nodes must complete the removal, for
+// which they need the removed node's vote.
 func TestNextLeaderCompletesRemoval(t *testing.T) {
 	t.Parallel()
 	for i := range numTrials(6) {
@@ -282,9 +283,10 @@ func TestNextLeaderCompletesRemoval(t *testing.T) {
 	}
 }
 
-// TestRemovedNodeMayStopAfterAwaitNoVote checks that AwaitNoVote succeeds only when the other nodes have a quorum
-// without the removed node. Operators switch the node off when the command returns.
-func TestRemovedNodeMayStopAfterAwaitNoVote(t *testing.T) {
+// TestRemovedNodeCanBeSwitchedOffOnceItsVoteIsNotNeeded checks that AwaitNoVote succeeds only when the other nodes
+// have a quorum without the removed node. This matters because operators switch a node off as soon as the command
+// that removes it returns.
+func TestRemovedNodeCanBeSwitchedOffOnceItsVoteIsNotNeeded(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	for _, through := range []string{"leader", "follower", "itself"} {

@@ -39,7 +39,7 @@ func awaitRetainedMessages(t *testing.T, nodes []*Node, want ...string) {
 	}
 }
 
-func TestAgeRetentionIgnoresSingleSkewedClock(t *testing.T) {
+func TestOneSkewedClockDoesNotExpireMessagesEarly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, slowHeartbeats)
@@ -95,7 +95,7 @@ func TestRoomRetentionPeriodErasesOldMessagesPromptly(t *testing.T) {
 	})
 }
 
-func TestSizeRetentionWorksWhileLeaderArchiveFails(t *testing.T) {
+func TestHistorySizeLimitIsEnforcedDespiteFailingArchiveOnLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

@@ -12,9 +12,8 @@ import (
 	"moniker/cluster/store"
 )
 
-// TestNodeWithOldCopyOfItsDataStops replaces n3's data by an older copy, which lacks posts that n1
-// and n3 had accepted. Only n2 is running, it never had these posts, and it was restarted since.
-// n3 must not form a majority with n2.
+// TestNodeWithOldCopyOfItsDataStops rolls n3's data back to a copy that lacks posts that only n1 and n3 had stored.
+// n1 is down, and n2 has been restarted. n3 must stop, because a majority of n2 and n3 would lose those posts.
 func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

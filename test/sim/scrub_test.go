@@ -103,7 +103,7 @@ func TestDeletedTextIsScrubbedDespiteFrequentRestarts(t *testing.T) {
 	})
 }
 
-func TestDeletionsAreScrubbedInBatchesWithoutSnapshotInstalls(t *testing.T) {
+func TestScrubbingIsBatchedAndForcesNoSnapshotTransfer(t *testing.T) {
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		const each = eraseWithin / 8
 		for i := range 16 {
@@ -121,7 +121,8 @@ func TestDeletionsAreScrubbedInBatchesWithoutSnapshotInstalls(t *testing.T) {
 	})
 }
 
-// The erasure is the last entry of the log, which Raft never compacts. The text must be scrubbed anyway.
+// In an idle cluster, a message's deletion stays the last entry of the log, and Raft never compacts the last entry.
+// The message's text must still be removed from the disk.
 func TestDeletedTextIsScrubbedInIdleCluster(t *testing.T) {
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		e.must(e.Nodes[0].Do(fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(10 * id.Minute)}))

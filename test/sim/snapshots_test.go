@@ -9,8 +9,8 @@ import (
 	"moniker/fsm"
 )
 
-// A lagging node receives a newer snapshot while it is writing its own. If its own snapshot finished just after the
-// install, Raft would treat the older index as the end of the log.
+// A lagging node installs a snapshot from the leader while it is still writing an older, local snapshot. If the local
+// snapshot completed just after the installation, Raft would treat the local snapshot's index as the end of the log.
 func TestLocalSnapshotRacingWithInstallDoesNotRewindLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -103,8 +103,8 @@ func testSnapshotReplacesTail(t *testing.T, extraEntries int, event func(c *Clus
 	awaitSameState(t, c)
 }
 
-// longPartition is long enough for stalled appends to time out, and for an election followed by the expiry of the
-// isolated node's lease.
+// longPartition is the duration of a partition in these tests. It is long enough for stalled appends to time out, for
+// a new leader to be elected, and then for the isolated node's lease to expire.
 const longPartition = 16 * time.Second
 
 // deposeWithUncommittedTail cuts a leader off and lets it append entries. It returns the index of the last one.

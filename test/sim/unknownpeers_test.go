@@ -81,8 +81,8 @@ func TestLaggingNodeAcceptsNewlyJoinedLeader(t *testing.T) {
 	})
 }
 
-// A new node accepts a connection from an unknown peer before it knows the members. It must close the connection once
-// it knows them.
+// A new node accepts a connection from an unknown peer before it has received the member list. Once it has the list,
+// it must close that connection.
 func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -70,9 +70,9 @@ func TestFeatureLevelCanBeRaisedOnceAllNodesSupportIt(t *testing.T) {
 	})
 }
 
-// An outdated node was removed, but the quorum still needs its vote. The feature level must not be raised, because
-// the node would stop when it applied that entry.
-func TestOutdatedOutgoingVoterBlocksRaisingFeatureLevel(t *testing.T) {
+// A node that runs an older release has been removed, but the quorum still needs its vote. The feature level must not
+// be raised yet, because the old node would stop on reaching a level that it does not support.
+func TestFeatureLevelCannotBeRaisedWhileRemovedOldNodeStillVotes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
@@ -110,8 +110,8 @@ func TestRaisingFeatureLevelRequiresQuorum(t *testing.T) {
 	})
 }
 
-// TestOutdatedNodeIsRefusedWithoutConsumingJoinToken checks that the same token lets the node join
-// after its upgrade.
+// TestOutdatedNodeIsRefusedWithoutConsumingJoinToken checks that a node whose release is too old cannot join, and
+// that its join token still works after the node is upgraded.
 func TestOutdatedNodeIsRefusedWithoutConsumingJoinToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

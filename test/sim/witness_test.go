@@ -9,8 +9,8 @@ import (
 	"moniker/cluster"
 )
 
-// A node persists its peers' progress once a minute. Here n1 stops before the minute is over, and must still detect
-// that n2's data directory was rolled back.
+// To detect rollbacks, each node saves its peers' progress once a minute. Here n1 stops gracefully before the next
+// periodic save. After restarting, n1 must still detect that n2's data directory was rolled back.
 func TestShortRollbackIsDetectedAfterGracefulStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

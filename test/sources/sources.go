@@ -14,10 +14,10 @@ import (
 	"testing"
 )
 
-// Depend makes the go command rerun the calling package's tests after a change to the packages that match patterns,
-// to their dependencies in this module, or to go.mod.
+// Depend invalidates the calling package's cached test results whenever certain sources change. These sources are the
+// packages that match patterns, their dependencies in this module, and go.mod.
 //
-// It works only while a test is running. A package that builds a program in TestMain must use Run instead.
+// Depend works only while a test is running. A package that builds a program in TestMain must use Run instead.
 func Depend(t testing.TB, patterns ...string) {
 	t.Helper()
 	paths, err := listSourcePaths(patterns)

@@ -22,7 +22,7 @@ const (
 	archiveWeek         = 25 // the week in which the cluster reaches feature level 3
 	reducedRoomMessages = 20 // in-memory messages per place once the archive is enabled
 	retentionWeeks      = 8  // a message expires before this many weeks are over
-	expiryDelayWeeks    = 2  // extra weeks until an expired message must be gone, because nodes run only minutes per week
+	expiryDelayWeeks    = 2  // extra weeks allowed for erasing an expired message, because the nodes run for only a few minutes per week
 
 	backfillTimeout = 2 * time.Minute // an archive must become complete within this time
 )
@@ -66,7 +66,8 @@ func enableArchive(y *simulation) {
 	}
 }
 
-// isWriterEvent reports whether e concerns the writers of package scribe, which only the archive checks track.
+// isWriterEvent reports whether e concerns the simulated users of package scribe. Only the archive checks track those
+// users.
 func isWriterEvent(e turn.Event) bool {
 	return scribe.IsWriterName(string(e.Identity) + e.Key + e.Place)
 }
@@ -98,7 +99,8 @@ func (a *archiveChecker) observeArchive(n *sim.Node) error {
 	return a.recorder.ObserveArchive(n.Node, func() archival.Ranges { return nil })
 }
 
-// allowExpiry permits the expiry of the messages that exceed the retention period in the given week.
+// allowExpiry tells the checker that messages older than the retention period, as of the given week, may be missing
+// from the archives.
 func (a *archiveChecker) allowExpiry(week int) {
 	a.expiry = append(a.expiry, ledger.Op{
 		Span: ledger.Span{From: int64(a.maxAppliedIndex()), To: ledger.Never}, Kind: ledger.Expire, Through: int64(a.y.weekEndIndex[week-retentionWeeks]),
@@ -173,7 +175,8 @@ func postOps(lines []*postAttempt) (ops []ledger.Op) {
 	return ops
 }
 
-// beginEpoch discards everything recorded after the given index, from which a new cluster continues.
+// beginEpoch rewinds the checker for a new cluster that continues from the given log index. It discards everything
+// recorded after that index.
 func (a *archiveChecker) beginEpoch(last id.Index) {
 	a.recorder.UpdateLedger(func(l *ledger.Ledger) { l.DropAfter(int64(last)) })
 	a.expiry = slices.DeleteFunc(a.expiry, func(op ledger.Op) bool { return op.Outcome == ledger.Done && op.To > int64(last) })
@@ -187,7 +190,7 @@ func waitForExpiry(y *simulation) {
 }
 
 // archiveFaultEvent returns a calendar event that injects a fault into one node's archive. The event first waits
-// until all archives are complete, so that no data may be lost.
+// until all archives are complete, so that the other nodes have a copy of everything that the fault destroys.
 func archiveFaultEvent(injectFault func(*simulation, *sim.Node)) func(*simulation) {
 	return func(y *simulation) {
 		y.awaitArchives()

@@ -59,8 +59,8 @@ func afterArchiveEnabled(in func(int) bool) func(int) bool {
 // maxCompactionWait is how long fallBehind waits for the leader to delete entries, in virtual time.
 const maxCompactionWait = 5 * time.Minute
 
-// fallBehind stops a node until the others have deleted log entries that it lacks, and starts
-// it again.
+// fallBehind stops a node and restarts it once the other nodes have compacted away log entries that the stopped node
+// still needs.
 func fallBehind(y *simulation) {
 	n := y.randomServingNode()
 	has := appliedIndex(n)
@@ -78,8 +78,8 @@ func fallBehind(y *simulation) {
 	y.scenarioCounts["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
 }
 
-// abandonNickname registers a nickname whose owner never returns. A new epoch restarts all registration periods, so the
-// calendar must not start an epoch in the following 90 days.
+// abandonNickname registers a nickname whose owner never returns, so that the registration expires after 90 days. The
+// calendar must not start a new epoch during those days, because a new epoch restarts all registration periods.
 func abandonNickname(y *simulation) {
 	p, at := y.addUser(true), y.c.Leader()
 	p.awayUntil = weeks + 1
@@ -132,8 +132,8 @@ func rotateCA(y *simulation) {
 	})
 }
 
-// awaitRemovedNodesPruned waits until only one removed node remains in the member list. It is scheduled a week after
-// a replacement, when all earlier removals are over 30 days old.
+// awaitRemovedNodesPruned waits until the cluster has pruned all removed nodes but one from its member list. The
+// calendar runs it a week after a node was replaced, when every other removal is over 30 days old.
 func awaitRemovedNodesPruned(y *simulation) {
 	y.c.Await("one removed node is remembered", func() (ok bool) {
 		y.c.Leader().View(func(s *fsm.State) { ok = s.Members().Len() == len(y.c.Nodes)+1 })

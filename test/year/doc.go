@@ -28,8 +28,8 @@
 //     archive is complete at the end of a week, and holds no more than its retention allows.
 //   - Replicas (check.go): they have the same state, which satisfies its invariants and size limits. No two events
 //     share an id.
-//   - New clusters (epoch.go): a cluster that continues from the state of a lost cluster has everything up to that
-//     state's last entry. It never reuses a token or event id that the lost cluster issued.
+//   - New clusters (epoch.go): a cluster that is restored or recovered from a lost cluster's state contains all data
+//     in that state. It never reuses a fencing token or event id that the lost cluster issued.
 //   - Coverage: the test fails unless every required kind of event has occurred.
 //
 // faults_test.go injects violations of these invariants and verifies that the checks detect them.
@@ -44,6 +44,6 @@
 //	go test ./test/year -run Year -years 4 -seed 2 -acts 100 -timeout 0   four busier ones
 //	go test ./test/year -run Year -seed 77 -logs                          what the nodes log in year 77
 //
-// A seed determines what users and operators do. Runs are not deterministic beyond that (see
-// package sim), but most failures happen again.
+// A seed determines the actions of users and operators. The rest of a run is not deterministic (see package sim), but
+// most failures recur with the same seed.
 package year

@@ -19,7 +19,8 @@ type epoch struct {
 	names []lease.Status
 }
 
-// recoverSurvivor permanently loses all nodes but one, and recovers a new cluster from the survivor. No data is lost.
+// recoverSurvivor simulates the permanent loss of all nodes but one, and recovers a new cluster from the survivor. No
+// data is lost.
 func recoverSurvivor(y *simulation) {
 	y.c.Await("all messages are answered", y.allPostsAnswered)
 	y.c.Await("all nodes have the same state", y.sameState)
@@ -37,8 +38,8 @@ func backUp(y *simulation) {
 	y.backup = y.randomServingNode().Backup()
 }
 
-// restoreBackup permanently loses all nodes, and restores a new cluster from the last backup. Everything after the
-// backup is lost.
+// restoreBackup simulates the permanent loss of all nodes, and restores a new cluster from the last backup. All
+// changes made after the backup are lost.
 func restoreBackup(y *simulation) {
 	y.c.Await("all messages are answered", y.allPostsAnswered)
 	y.crashAll()
@@ -48,8 +49,8 @@ func restoreBackup(y *simulation) {
 	y.beginEpoch(y.c.Restore(y.backup), at, last)
 }
 
-// awaitArchives waits until all archives are complete, because gaps in a backup or in a sole survivor can never be
-// filled.
+// awaitArchives waits until all archives are complete. It is needed before a backup or a recovery from one node,
+// because a cluster that starts from a single archive can never fill that archive's gaps.
 func (y *simulation) awaitArchives() {
 	if y.archives != nil {
 		y.failOnViolations(y.archives.awaitComplete())

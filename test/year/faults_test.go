@@ -160,8 +160,8 @@ func TestWrongNicknameStateInNewEpochIsDetected(t *testing.T) {
 	}
 }
 
-// TestStateDivergingFromEventsIsDetected compares correct and incorrect node states with a valid history.
-func TestStateDivergingFromEventsIsDetected(t *testing.T) {
+// TestMismatchBetweenNodeStateAndEventsIsDetected compares correct and incorrect node states with a valid history.
+func TestMismatchBetweenNodeStateAndEventsIsDetected(t *testing.T) {
 	events, _ := validHistory()
 	right := lease.Status{Name: lease.Name{Nick: sim.Nick("fine"), Owner: "ben", Token: 2}, State: lease.Held}
 	wrong := right

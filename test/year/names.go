@@ -63,8 +63,9 @@ func replayOwnership(events []turn.Event, epochs ...epoch) *ownershipModel {
 	return n
 }
 
-// beginEpoch checks and adopts the nicknames of a new epoch. They must keep their owners, and they lose their
-// sessions. Nicknames that were not reserved must have new tokens. Grace periods and registrations start over.
+// beginEpoch checks the nicknames that a new epoch starts with, and copies them into the model. Each nickname must
+// keep its owner, and loses its sessions. A nickname that was not reserved must have a new fencing token. Grace
+// periods and registration periods restart.
 func (m *ownershipModel) beginEpoch(e epoch) {
 	last := max(m.last, e.last)
 	granted := map[id.Token]bool{}

@@ -27,7 +27,7 @@ type Net struct {
 	links     map[direction]link
 	listeners map[string]*listener // by address
 	conns     map[*conn]struct{}
-	crashes   map[string]int // number of crashes of each host, so that its pending dials fail
+	crashes   map[string]int // the number of crashes of each host; a pending dial fails if its host's count changes
 	stalls    []*Stall
 	firewalls map[string]Firewall // by host
 	nextPort  int

@@ -92,7 +92,7 @@ func TestCutLinkDelaysDataUntilHealed(t *testing.T) {
 	})
 }
 
-func TestCutAffectsOneDirection(t *testing.T) {
+func TestCuttingLinkAffectsOnlyOneDirection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		a, b := connectHosts(t, n)

@@ -13,9 +13,10 @@ type Stall struct {
 	stream  *stream // nil until a connection triggers the stall
 }
 
-// Stall stalls the next connection that has at least burst bytes in flight to the given host. On a link with latency,
-// a large burst value therefore targets a large message. The data in flight and all later data is held back until
-// Release or HealAll. If halfway is set, the writes that precede the triggering write are still delivered.
+// Stall stalls the next connection that has at least burst bytes in flight to the given host. Data stays in flight on
+// a link with latency, so a large burst value selects a connection that is sending a large message. The data in
+// flight and all later data are held back until Release or HealAll. If halfway is true, the writes before the one
+// that triggered the stall are still delivered.
 func (n *Net) Stall(to string, burst int, halfway bool) *Stall {
 	s := &Stall{net: n, to: to, burst: burst, halfway: halfway, caught: make(chan string, 1)}
 	n.mu.Lock()

@@ -84,8 +84,8 @@ func New(env *base.Env, m *replica.Machine, store Store, log raft.LogStore, snap
 	return a
 }
 
-// ErrAhead means that the archive contains entries that raft's log and snapshots do not. New entries would reuse
-// their indexes and be skipped as replayed.
+// ErrAhead means that the archive covers log entries beyond the end of raft's log and snapshots. If the node
+// continued, new entries would reuse those indexes, and the archiver would skip them as already archived.
 var ErrAhead = errors.New("archive.db is newer than raft.db, so an older copy of that was put back. " +
 	"If the other nodes run, remove this node and let it join anew. Otherwise run moniker recover --from-copy")
 
@@ -104,11 +104,11 @@ func CheckNotAhead(store Store, log raft.LogStore, snapshots raft.SnapshotStore)
 }
 
 // Hooks returns the callbacks through which the state machine updates the archive.
-func (a *Archiver) Hooks() replica.ArchiveHooks {
+func (a *Archiver) Hooks() replica.Archive {
 	if a.store == nil {
-		return replica.ArchiveHooks{}
+		return replica.Archive{}
 	}
-	return replica.ArchiveHooks{Applied: a.enqueueChanges, Restored: a.onSnapshotRestored, Sync: a.awaitArchived}
+	return replica.Archive{Applied: a.enqueueChanges, Jumped: a.onSnapshotRestored, Sync: a.awaitArchived}
 }
 
 // enqueueChanges queues the changes of an applied entry. It records a gap instead if the queue is full.

@@ -15,8 +15,8 @@ import (
 // archive, Copy returns only the image. It returns archival.ErrIncomplete while a gap is being backfilled. If the
 // store is not writable, Copy reads the unwritten changes from the queue.
 //
-// A row that changes during the copy gets a new version and is passed to the callback again. Copy can therefore run
-// alongside the writer until it has almost caught up, and blocks the writer only for the remainder.
+// A row that changes during the copy gets a new version and is passed to the callback again. Copy can therefore read
+// most of the archive while writes continue. It blocks writes only while it reads the last few changes.
 func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 	image := a.machine.Image()
 	if !a.Report().Kept {
@@ -120,8 +120,8 @@ func (a *Archiver) Import(ctx context.Context, coverage archival.Coverage, read 
 	if len(wanted) == 0 {
 		return nil
 	}
-	// Import older rows too, because a missing row may be a later version of one of them. The store ignores rows that
-	// it already has.
+	// Also import rows from before the missing range, because a missing row may be an edit of such an older row. The
+	// store ignores rows that it already has.
 	newest := min(coverage.Through, wanted[len(wanted)-1].Through)
 	err := read(func(b archival.Batch) error {
 		b.Erasures = slices.DeleteFunc(slices.Clone(b.Erasures), func(e archival.Erasure) bool { return e.Version.Index > coverage.Through })

@@ -24,9 +24,9 @@ func (f *backfiller) compareLoop(ctx context.Context) {
 	}
 }
 
-// compareNextRange compares the next range of the archive with one peer, and copies the peer's rows if they differ.
-// The peer repairs itself in the same way. A node without peers still reads the range, because reading verifies the
-// rows' checksums.
+// compareNextRange compares the next range of the archive with one peer, and copies the peer's rows if the two
+// archives differ. Nothing is sent to the peer, which runs its own comparisons. A node without peers still reads the
+// range, because reading verifies the rows' checksums.
 func (f *backfiller) compareNextRange(ctx context.Context) {
 	f.beginRound()
 	own := f.a.Report()

@@ -27,9 +27,9 @@ func (a *Archiver) repairGeneration() int {
 	return a.repairGen
 }
 
-// requestRepairIfDamaged requests a repair if err wraps archival.ErrDamaged. generation is the value of
-// repairGeneration from before the failed call. If it has changed since, the damage has already been handled and err
-// is ignored.
+// requestRepairIfDamaged requests a repair if err wraps archival.ErrDamaged. The caller passes the generation that
+// repairGeneration returned before the operation that failed. If the generation has changed since, the damage has
+// already been handled and err is ignored.
 func (a *Archiver) requestRepairIfDamaged(generation int, err error) {
 	a.mu.Lock()
 	first := errors.Is(err, archival.ErrDamaged) && !a.damaged && generation == a.repairGen

@@ -44,8 +44,9 @@ type peerReport struct {
 	peer.Archive
 }
 
-// hasNoExtraGaps reports whether the peer has an archive whose gaps are all gaps in the local archive too. A peer
-// with additional gaps may have missed an erasure, and still hold the erased rows.
+// hasNoExtraGaps reports whether the peer has an archive, and each of the peer's gaps is also a gap in the local
+// archive. Copying from a peer with an extra gap is unsafe, because the peer may have missed an erasure and still
+// hold the erased rows.
 func (r peerReport) hasNoExtraGaps(own peer.Archive) bool {
 	return r.Kept && len(r.Gaps.Without(own.Gaps...)) == 0
 }
@@ -114,9 +115,9 @@ func (a *Archiver) Fill(ctx context.Context, others Others) {
 	}
 }
 
-// scrubAfterBackfill scrubs the archive whenever data was backfilled, until ctx is done. This is needed because the
-// node's regular scrub rounds may already have passed a backfilled erasure. It also scrubs once at startup, in case
-// the previous process exited before scrubbing.
+// scrubAfterBackfill removes erased bytes from the archive's files after each backfill, until ctx is done. The node's
+// regular scrubbing is not enough, because it may have handled an erasure's log entry before the erasure was
+// backfilled. scrubAfterBackfill also scrubs once at startup, in case the previous process exited before scrubbing.
 func (a *Archiver) scrubAfterBackfill(ctx context.Context) {
 	for ready := a.env.Ready.Done(); ; ready = nil {
 		select {

@@ -10,8 +10,9 @@ import (
 	"moniker/fsm/archival"
 )
 
-// salvageFromPeers copies the peers' surviving rows of the entries that no member has completely. If a peer has
-// accepted the loss of such entries, this node accepts it too.
+// salvageFromPeers handles log entries that no member has archived completely. It copies whatever rows of those
+// entries the peers still have. If a peer has marked such entries as permanently lost, this node marks them as lost
+// too.
 func (f *backfiller) salvageFromPeers(ctx context.Context, reports []peerReport) error {
 	missing := f.a.Report().Sought
 	for _, r := range reports {
@@ -31,8 +32,9 @@ func (f *backfiller) salvageFromPeers(ctx context.Context, reports []peerReport)
 	return nil
 }
 
-// salvageFromState archives the in-memory messages of entries that no running member has, before newer messages evict
-// them. It ignores errors such as a full disk, because the next round retries.
+// salvageFromState handles log entries that are missing from the archives of all running members. It archives their
+// messages from the in-memory history before newer messages evict them. It ignores errors such as a full disk,
+// because the next round retries.
 func (f *backfiller) salvageFromState(ctx context.Context, reports []peerReport) {
 	entries := f.a.Report().Sought
 	for _, r := range reports {
@@ -55,8 +57,9 @@ func (f *backfiller) mirrorPeerEntries(ctx context.Context, from peerReport, ent
 	return f.adoptHolesAndLosses(ctx, peerCoverage, entries)
 }
 
-// adoptHolesAndLosses applies the holes and accepted losses of source to the local coverage, within the given
-// entries. The caller must already have copied those entries' rows and erasures from the source.
+// adoptHolesAndLosses updates the local coverage after the given entries were copied from a peer or a backup, whose
+// coverage is source. Entries that source marks as holes or as permanently lost get the same marks locally. The
+// caller must already have copied the entries' rows and erasures.
 func (f *backfiller) adoptHolesAndLosses(ctx context.Context, source archival.Coverage, entries archival.Ranges) error {
 	if len(entries) == 0 {
 		return nil
@@ -114,8 +117,8 @@ func (f *backfiller) findUnfillable(ctx context.Context) error {
 	return nil
 }
 
-// recoverLostLoop copies entries that were accepted as lost from any member that has regained them, for example from
-// a backup. It runs until ctx is done.
+// recoverLostLoop backfills entries that an operator has marked as permanently lost, once another member has them
+// again, for example from a backup. It runs until ctx is done.
 func (f *backfiller) recoverLostLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, maxFillPause) {
 		if len(f.a.Report().Accepted()) == 0 {
@@ -134,7 +137,8 @@ func (f *backfiller) recoverLostLoop(ctx context.Context) {
 // to fill a gap. It does not block.
 func (a *Archiver) MemberRemoved() { a.gapOpened.Notify() }
 
-// convertGapsToHoles turns unfillable gaps into holes where a peer has all the erasures and is only missing rows.
+// convertGapsToHoles turns an unfillable gap (rows and erasures may be missing) into a hole (only rows are missing)
+// if a peer has all the erasures of that range.
 func (f *backfiller) convertGapsToHoles(ctx context.Context, reports []peerReport) error {
 	for _, r := range reports {
 		own := f.a.Report()

@@ -60,8 +60,8 @@ func (a *Archiver) WatchPressure(ctx context.Context, others Others, hold func(r
 
 // backpressureReason polls the voters, and returns the reason to hold back new messages, or nil.
 //
-// Unresponsive voters count as unable to archive, but only if some responding voter is full or lagging. A full disk
-// or a slow archive therefore blocks messages only when the healthy voters are not a majority.
+// If no responding voter has a full disk or a lagging archive, there is no backpressure. Otherwise messages are held
+// back unless a majority of all voters responds and is healthy.
 func (o Others) backpressureReason(ctx context.Context) error {
 	ctx, cancel := o.Timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()

@@ -39,8 +39,8 @@ func (a *Archiver) readAfterFlush(ctx context.Context, through id.Index, f func(
 
 var errNotWritable = errors.New("the archive cannot be written")
 
-// lowWatermarkAfterRanges returns a low watermark at the end of the last range, and reports whether q reaches below
-// it.
+// lowWatermarkAfterRanges returns a low watermark at the end of the last of the given ranges. It also reports whether
+// the query q asks for messages older than that watermark.
 func lowWatermarkAfterRanges(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
 	if len(ranges) == 0 {
 		return archival.Floor{}, false
@@ -148,8 +148,9 @@ func (s Stored) Places(ctx context.Context) (all []archival.Usage, err error) {
 	return all, err
 }
 
-// readAfterFlush calls f after the queue has been flushed. If flushing fails, it writes at least the queued erasures
-// first, because retention would otherwise free the same space twice.
+// readAfterFlush flushes the write queue and then calls f. If the flush fails, it still writes the queued erasures
+// before calling f. Otherwise retention would count rows that are already erased, and would erase more rows than
+// necessary.
 func (s Stored) readAfterFlush(ctx context.Context, f func() error) error {
 	err := s.a.readAfterFlush(ctx, maxIndex, func(archival.Coverage) error { return f() })
 	if !errors.Is(err, errNotWritable) {

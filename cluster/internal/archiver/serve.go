@@ -34,8 +34,9 @@ func toVersionRange(r archival.Range) versionRange {
 // hasExtendedFields reports whether a message has the fields that release 0.3.0 does not send.
 func hasExtendedFields(x *wire.Coder) bool { return !x.Reading() || (*wire.Decoder)(x).Left() > 0 }
 
-// pageRequest is the payload of peer.MsgRows. A page may be sent in several parts, because it cannot end in the
-// middle of a version, and one version can have erasures for any number of places.
+// pageRequest is the payload of peer.MsgRows, which requests a page of archive changes. A page must include all
+// changes that share a version, and one version can have any number of erasures. A large page is therefore sent in
+// several parts.
 type pageRequest struct {
 	versionRange
 	AcceptsParts bool   // the caller supports pages that are split into parts
@@ -163,8 +164,8 @@ func (a *Archiver) readPage(ctx context.Context, v versionRange, bytes int) (p c
 	return p, err
 }
 
-// computeDigest returns the digest of the range v. It stops reading at twice the size of a normal comparison, in
-// which case the result differs from the requester's digest.
+// computeDigest returns the digest of the version range v for a peer that is comparing archives. If the range holds
+// more than twice the data of a normal comparison, computeDigest stops early, and the peer sees a digest mismatch.
 func (a *Archiver) computeDigest(ctx context.Context, v versionRange) (*digest, error) {
 	p, err := a.readPage(ctx, v, 2*compareBytes)
 	d := new(digest)

@@ -18,9 +18,9 @@ func (a *Archiver) inMemoryHistory() []archival.Log {
 	return fsm.Query(a.machine.View, (*fsm.State).Logs)
 }
 
-// writeMessagesFromState archives the in-memory messages as a substitute for entries that no running member has. A
-// modified message that differs from its stored row must have changed in one of those entries, so it gets a synthetic
-// version that follows all of them.
+// writeMessagesFromState archives the in-memory messages to make up for the log entries in lost, which no running
+// member has archived. If a modified message differs from its stored row, the modification must have been in a lost
+// entry. Its real version is unknown, so the row gets a synthetic version that sorts after all lost entries.
 func (a *Archiver) writeMessagesFromState(ctx context.Context, lost archival.Ranges) error {
 	defer a.copied.Notify()
 	logs := a.inMemoryHistory()
@@ -71,8 +71,8 @@ func (a *Archiver) writeKnownErasures(through id.Index) error {
 	return a.writeBatch(b, 0, nil)
 }
 
-// writeErasuresForLostRanges stores the erasures that the state machine can reconstruct for the lost ranges. This is
-// needed because release 0.3.0 accepts a loss without storing them.
+// writeErasuresForLostRanges reconstructs erasures from the state machine for the entry ranges marked as lost, and
+// stores them. Release 0.3.0 marks ranges as lost without storing their erasures.
 func (a *Archiver) writeErasuresForLostRanges() error {
 	lost := a.Report().Lost
 	if len(lost) == 0 {

@@ -210,8 +210,9 @@ func (a *Archiver) writeBatch(b archival.Batch, through id.Index, edit func(*arc
 	return nil
 }
 
-// storeCoverage extends the stored coverage over the entries without changes since the last write. A peer whose own
-// archive is failing relies on this, because it can truncate its log only as far as another node's stored coverage.
+// storeCoverage advances the coverage on disk past recent log entries that did not change the archive. A peer with a
+// failing archive needs this update, because that peer may truncate its log only up to the coverage that another node
+// has stored.
 func (a *Archiver) storeCoverage() error {
 	if r := a.Report(); r.Stored == r.Through {
 		return nil
@@ -243,7 +244,8 @@ func (a *Archiver) writeHistory(logs []archival.Log, version func(*history.Messa
 	return a.writeBatch(b, 0, nil)
 }
 
-// seedVersion returns the version of a message that seeds a new archive, which is the message's own id.
+// seedVersion returns the row version to use when an in-memory message is copied into a new archive. That version is
+// the message's own id.
 func seedVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
 
 // modifyIfUndamaged flushes the queue and calls write under the write lock. It returns errRebuilt instead if the

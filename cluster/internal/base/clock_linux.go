@@ -14,8 +14,8 @@ func SystemClock() Clock { return systemClock{time.Now()} }
 func (systemClock) Now() time.Time        { return time.Now() }
 func (c systemClock) Mono() time.Duration { return time.Since(c.start) }
 
-// Boot reads CLOCK_BOOTTIME, which keeps counting while the machine sleeps. Go's monotonic clock does not, so a
-// laptop that relied on it would consider its lease still valid after waking up.
+// Boot reads CLOCK_BOOTTIME, which keeps counting while the machine sleeps. Go's monotonic clock stops during sleep,
+// so a node that used the monotonic clock would wake up believing that its lease is still valid.
 func (c systemClock) Boot() time.Duration {
 	var ts unix.Timespec
 	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts) != nil {

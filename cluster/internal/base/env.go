@@ -25,7 +25,7 @@ type Env struct {
 	Clock Clock
 	Log   hclog.Logger
 
-	Ready   *Latch // set once the node starts serving, which implies that it has applied everything committed before it started
+	Ready   *Latch // set once the node starts serving; by then it has applied every entry committed before startup
 	Removed *Latch // set once the node knows that it is no longer a member
 	Leaving *Latch // set once the node begins to end its incarnation deliberately
 

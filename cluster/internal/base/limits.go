@@ -7,7 +7,7 @@ import "time"
 const (
 	MaxBundleBytes = 64 << 10 // max total size of the commands in one message to the leader, and in one entry
 	MaxInFlight    = 8        // max entries that the leader has submitted to raft but not yet applied
-	MaxLag         = 256      // max entries by which a node may lag when it is promoted
+	MaxLag         = 256      // max number of entries by which a node may lag and still be promoted to voter
 
 	RPCTimeout      = 800 * time.Millisecond // timeout of a request that the peer can answer locally
 	ProgressTimeout = time.Second            // timeout of an operation that needs the leader and a majority

@@ -55,7 +55,7 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Retry calls try until it returns true. It returns false when ctx ends.
+// Retry calls try repeatedly until try returns true. Retry returns false if ctx ends first.
 func Retry(ctx context.Context, try func() bool) bool {
 	for !try() {
 		Sleep(ctx, RetryInterval)

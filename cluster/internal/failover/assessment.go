@@ -37,7 +37,7 @@ func (a *leaderAssessment) Code(x *wire.Coder) {
 	wire.Uint(x, &a.fitness)
 }
 
-// compareLogs orders voters as raft does when it grants a vote.
+// compareLogs compares two voters by how up to date their logs are, using raft's rule for granting a vote.
 func compareLogs(a, b leaderAssessment) int {
 	return cmp.Or(cmp.Compare(a.logTerm, b.logTerm), cmp.Compare(a.logIndex, b.logIndex))
 }

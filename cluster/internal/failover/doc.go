@@ -19,6 +19,6 @@
 //   - A single node cannot depose a leader, whatever happens to its links.
 //   - A node campaigns only if it is a follower in the suspected leader's term and has not heard from the leader
 //     since the poll began. It does not campaign if another voter reports that an election has begun.
-//   - Raft's own timeouts keep running. They are the fallback if the election fails or if too few voters support the
-//     poll. Release 0.2.0 does not support it.
+//   - Raft's own timeouts keep running. They are the fallback if the early election fails or if too few voters
+//     implement the poll. Release 0.2.0 does not implement the poll.
 package failover

@@ -43,8 +43,8 @@ func New(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers, trans
 // handleSuspect responds to peer.MsgSuspect with this node's assessment of the leader.
 func (w *Watcher) handleSuspect(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
 	term, _ := binary.Uvarint(payload) // a malformed payload yields term zero, which is treated as a past term
-	// Raft exposes a new term only after persisting it, so challengedTerm is needed to detect this node's own
-	// election.
+	// Raft exposes a new term only after persisting it. Until then, only challengedTerm shows that this node has
+	// started an election.
 	electionStarted := func() bool { return w.view.Term() > term || w.challengedTerm.Load() == term }
 	var own leaderAssessment
 	if !electionStarted() { // during an election, assessLeader would wait for the disk and the response would be too late
@@ -106,8 +106,8 @@ func (w *Watcher) maybeCampaign(ctx context.Context) time.Duration {
 }
 
 // pollVoters returns the other voters' assessments of the leader of the given term. A voter that times out or does
-// not support the request counts as not suspecting the leader. Once a majority has responded, the others get only as
-// much extra time as the majority took, so that a dead voter causes little delay.
+// not support the request counts as not suspecting the leader. Once a majority has responded, the remaining voters
+// get only about as much extra time as the majority needed, so that a dead voter causes little delay.
 func (w *Watcher) pollVoters(ctx context.Context, voters []id.Node, leader id.Node, term uint64) []leaderAssessment {
 	ctx, cancel := w.timing.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -147,8 +147,9 @@ func (w *Watcher) assessLeader(ctx context.Context, term uint64) (own leaderAsse
 	return own, reason
 }
 
-// isLeaderSilent reports whether raft has not heard from a leader for one heartbeat timeout. Raft records a contact
-// only after it has stored the entries, so time spent waiting for the local disk must not count as silence.
+// isLeaderSilent reports whether raft has not heard from a leader for one heartbeat timeout. Raft updates its
+// last-contact time only after it has stored the leader's entries, so a slow local disk can make a healthy leader
+// look silent. Time spent waiting for the disk therefore does not count.
 func (w *Watcher) isLeaderSilent(ctx context.Context) bool {
 	silent := func() bool { return time.Since(w.view.Raft().LastContact()) >= w.heartbeatTimeout() }
 	if !silent() {

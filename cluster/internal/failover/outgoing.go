@@ -17,10 +17,10 @@ const outgoingVoterDelay = time.Second
 // RunAsOutgoingVoter starts an election whenever this node has been demoted but its newer log keeps the other nodes
 // from electing a leader. It runs until ctx ends. Raft must have started.
 //
-// The leader may fail while only this node has the entry that demotes it. The other nodes still need this node's
-// vote, but it rejects them because their logs are shorter. This node must therefore campaign (Raft thesis, section
-// 4.2.2), which raft v1.7.3 does not do on its own. Raft does not count the node's own vote, and steps down when the
-// entry is committed.
+// The leader may fail after replicating the demotion entry only to this node. The other nodes then still need this
+// node's vote, but this node refuses to vote for them because their logs are shorter. This node must therefore
+// campaign (Raft thesis, section 4.2.2), which raft v1.7.3 does not do on its own. The node's own vote does not
+// count, and the node steps down once the demotion is committed.
 func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 	requests := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(requests, false, func(o *raft.Observation) bool {
@@ -57,8 +57,8 @@ func (w *Watcher) isBlockingCandidate(candidate raft.RequestPreVoteRequest) bool
 	return compareLogs(own, leaderAssessment{logTerm: candidate.LastLogTerm, logIndex: candidate.LastLogIndex}) > 0
 }
 
-// majorityHasNoLeader reports whether a majority of the voters knows of no leader. It replaces the pre-vote. It uses
-// status reports, because even a removed node may request those.
+// majorityHasNoLeader reports whether a majority of the voters knows of no leader. This check takes the place of
+// raft's pre-vote. It asks the voters for status reports, because they answer that request even from a removed node.
 func (w *Watcher) majorityHasNoLeader(ctx context.Context) bool {
 	ctx, cancel := w.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()

@@ -133,8 +133,8 @@ func (l *Log) Register(node id.Node, inc id.Incarnation) {
 	})
 }
 
-// AddMember adds node to the cluster. proposer must be a live incarnation. The member is named after its id, unless
-// the id is a fingerprint.
+// AddMember adds node to the cluster. proposer must be a live incarnation. The node id is also used as the member's
+// name, unless the id is a key fingerprint.
 func (l *Log) AddMember(proposer id.Incarnation, node id.Node, role member.Role) {
 	token, name := fmt.Sprint("t", l.Index), string(node)
 	if strings.Contains(name, ":") {

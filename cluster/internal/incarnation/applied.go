@@ -78,9 +78,9 @@ func (r *Renewer) OnRestored() {
 
 // onIncarnationLive opens the stream of this node's new incarnation and reattaches the seats.
 //
-// The stream is opened inside the View call that sees the incarnation as live, so the end of the incarnation can only
-// be applied afterwards. Only the goroutine that applies the end closes the stream. By then it has answered all
-// commands that were applied earlier.
+// The stream is opened while holding the state's read lock and seeing the incarnation as live, so the entry that ends
+// the incarnation cannot be applied first. Only the goroutine that applies that entry closes the stream. By then,
+// that goroutine has delivered the answers to all earlier commands.
 func (r *Renewer) onIncarnationLive(inc id.Incarnation) {
 	live, ready := false, false
 	r.machine.View(func(s *fsm.State) {

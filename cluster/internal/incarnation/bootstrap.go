@@ -8,10 +8,10 @@ import (
 
 // openStream opens the stream of a live incarnation, and reports whether the node is ready.
 //
-// In a new cluster, the first command sets retention.bytes to 0 (unlimited), and the node becomes ready once that
-// command is applied. The setting defaults to a limit, which stays in force in clusters created by earlier releases.
-// No other command can precede this one, so it never overrides an operator's value, and the cluster still counts as
-// new if the node crashes before the command is applied.
+// In a new cluster, the stream's first command sets retention.bytes to 0 (unlimited), and the node becomes ready once
+// that command is applied. Clusters created by earlier releases keep the default size limit. Because the command
+// comes first, it never overrides a value set by an operator. If the node crashes before the command is applied, the
+// cluster still counts as new after the restart.
 func (r *Renewer) openStream(s *fsm.State, inc id.Incarnation) (ready bool) {
 	if !isNewCluster(s) {
 		r.stream.Open(inc)

@@ -11,11 +11,12 @@
 //   - Incarnation numbers and session numbers are never reused.
 //   - The command stream is opened inside a Machine.View call that sees the incarnation as live. While the node runs,
 //     the stream is closed only by the goroutine that applies the end of the incarnation.
-//   - The node measures its lease from the time it sent a command, on a clock that keeps counting during system
-//     sleep. The state machine measures it from the entry's timestamp, which is later. The node therefore stops
-//     acting for its users before the lease expires.
+//   - The node counts its lease from the time it sent a command, on a clock that keeps counting during system sleep.
+//     The state machine counts the lease from the timestamp of the command's log entry, which is later. The node
+//     therefore stops acting for its users before the state machine expires the lease.
 //   - A seat retains a read position until the state machine has stored it or would reject it.
-//   - If a session may have been attached, its last command in the stream is the command that ends it.
+//   - Once an Attach command may have been applied for a session, the session's last command in the stream is the
+//     command that ends the session.
 //
 // # Locks
 //

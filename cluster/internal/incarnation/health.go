@@ -220,13 +220,13 @@ func (m *HealthMonitor) LastHealthState() Standing { return m.newest.Load().stat
 // state locally.
 type Standing byte
 
-// The health states. From Serving on, each is worse than the previous one.
+// The health states of a node. Serving, Waiting, ReadOnly and Lost are ordered from best to worst.
 const (
 	Starting Standing = iota // the node's incarnation is not registered yet
 	Serving                  // connected to a leader, with a valid lease
 	Waiting                  // no leader is known or an answer has taken over 2 s, so user input is queued
 	ReadOnly                 // the node's lease may have expired, so the node must not act for its users
-	Lost                     // the grace period may have expired too, or the node was removed, so other users may have claimed the nicknames
+	Lost                     // both the lease and the grace period may have expired, or the node was removed; other users may have claimed its nicknames
 )
 
 // String returns the name of the health state, as used in log messages.
@@ -247,7 +247,7 @@ type Health struct {
 const logPauseAfter = 2 * time.Second
 
 // logProcessPause warns that the process was paused if an iteration of Run took at least logPauseAfter. Without this
-// warning, the log would only blame the leader and the clients.
+// warning, the log would show only the symptoms of the pause, which look like faults of the leader and the clients.
 func (m *HealthMonitor) logProcessPause(elapsed time.Duration) {
 	if elapsed >= logPauseAfter {
 		m.env.Log.Warn("this node did not run: its process or machine was paused, or is overloaded", "for", elapsed.Round(100*time.Millisecond))

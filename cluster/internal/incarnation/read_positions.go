@@ -16,8 +16,8 @@ import (
 const (
 	// collectionsPerRenewal is how many times per renewal interval the read positions of all seats are collected.
 	collectionsPerRenewal = 3
-	// maxReadRenewals limits the in-flight renewals that carry read positions. They share the leader's queue with the
-	// renewals of other nodes, for which there must always be space.
+	// maxReadRenewals limits how many renewals with read positions may be in flight. The limit leaves space in the
+	// leader's queue for the lease renewals of other nodes.
 	maxReadRenewals = 8
 )
 
@@ -59,8 +59,8 @@ func (s *Seat) Read(place string, at id.Event) {
 	s.mu.Unlock()
 }
 
-// unreportedPositions returns the read positions that the state machine does not have yet, oldest first. It discards
-// positions that the state machine already has or would reject.
+// unreportedPositions returns the read positions that the state machine does not have yet, oldest first. It also
+// deletes from the seat any positions that the state machine already has or would reject.
 func (s *Seat) unreportedPositions() (all []fsm.Position) {
 	s.mu.Lock()
 	none := len(s.unreported) == 0
@@ -84,8 +84,9 @@ func (s *Seat) unreportedPositions() (all []fsm.Position) {
 	return all
 }
 
-// finalReadPositions returns the read positions to include in the command that ends the session. If there are too
-// many for one command, it waits until renewals have delivered the excess or ctx ends.
+// finalReadPositions returns the read positions to include in the command that ends the session. If the positions do
+// not fit in one command, it first waits until lease renewals have carried the excess to the leader, or until ctx
+// ends.
 func (s *Seat) finalReadPositions(ctx context.Context) []fsm.Position {
 	for {
 		changed, all := s.seats.machine.Changed(), s.unreportedPositions()

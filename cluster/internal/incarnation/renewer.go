@@ -192,8 +192,9 @@ func (r *Renewer) registerOrRenew(ctx context.Context) {
 	r.live = false
 	switch {
 	case r.incarnation == 0, status.newest != r.replaces:
-		// Either this is the first attempt, or the previous attempt can no longer succeed because its incarnation has
-		// ended or another process has registered. Pick a new number, because numbers are never reused.
+		// Start a new registration attempt. Any previous attempt can no longer succeed, because its incarnation has
+		// ended or another process has registered. Each attempt needs a new incarnation number, because numbers are
+		// never reused.
 		r.incarnation = id.Incarnation(r.random() | 1) // never zero
 		r.replaces, r.firstRegister = status.newest, now
 	case now-r.lastRegister < base.ResendInterval:
@@ -281,8 +282,8 @@ func (r *Renewer) recordAppliedRenewals() {
 	r.mu.Unlock()
 }
 
-// confirmLease records that a command first sent at firstSent was applied. Like an applied renewal, this proves that
-// the lease was valid at that time.
+// confirmLease records that a command has been applied. This proves that the node's lease was valid at firstSent, the
+// time at which the command was first sent.
 func (r *Renewer) confirmLease(firstSent time.Duration) {
 	r.mu.Lock()
 	r.confirmedAt = max(r.confirmedAt, firstSent)
@@ -290,7 +291,8 @@ func (r *Renewer) confirmLease(firstSent time.Duration) {
 }
 
 // sweepStraySessions detaches sessions that the state lists under this incarnation but that have no seat on this
-// node. There should be none, but the nickname of such a session would be renewed forever.
+// node. Such sessions should never exist. The sweep is a safety net, because the node would otherwise renew their
+// nicknames forever.
 func (r *Renewer) sweepStraySessions(status leaseStatus) {
 	r.steps++
 	if r.steps%sweepEvery != 0 {

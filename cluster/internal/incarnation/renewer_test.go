@@ -82,7 +82,7 @@ func TestStreamOfAnEndedIncarnationStaysClosed(t *testing.T) {
 	}
 }
 
-func TestAppliedCommandRenewsLeaseFromFirstSendTime(t *testing.T) {
+func TestLeaseIsMeasuredFromWhenCommandWasFirstSent(t *testing.T) {
 	n := newServingNode(t)
 	at := n.clock.Boot()
 	n.clock.Advance(time.Second)
@@ -121,7 +121,7 @@ func TestPendingRenewalsAreBounded(t *testing.T) {
 	}
 }
 
-func TestLeaseKeepsGrantedLengthAfterTTLChange(t *testing.T) {
+func TestChangingTTLDoesNotAffectCurrentLease(t *testing.T) {
 	n := newServingNode(t)
 	if got := n.renewer.readLease().lease; got != 10*time.Second {
 		t.Errorf("a lease of %v", got)
@@ -137,9 +137,10 @@ func TestLeaseKeepsGrantedLengthAfterTTLChange(t *testing.T) {
 	}
 }
 
-// The state machine measures a lease from the entry that contains the Register. The node measures it from the earlier
-// moment at which it sent the Register, so it never trusts its lease for too long.
-func TestFirstLeaseStartsWhenRegisterIsSent(t *testing.T) {
+// The node counts its first lease from the moment it sent the Register command. The state machine counts the lease
+// from the command's log entry, which is later. The node therefore never relies on a lease that the state machine has
+// expired.
+func TestFirstLeaseStartsWhenRegisterCommandIsSent(t *testing.T) {
 	n := newTestNode(t)
 	sent := n.clock.Boot()
 	n.renewer.registerOrRenew(t.Context())

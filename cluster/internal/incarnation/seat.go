@@ -103,8 +103,9 @@ func (s *Seat) awaitSession(ctx context.Context) error {
 	return awaitLiveIncarnation(ctx, s.seats.env, s.seats.machine, s.assignSession)
 }
 
-// assignSession gives the seat a session number if an incarnation is live. It reads the incarnation under the lock,
-// because assigning a number under an ended incarnation would reset the live incarnation's session counter.
+// assignSession gives the seat a session number if an incarnation is live. It looks up the current incarnation while
+// holding the lock. Otherwise it could use an incarnation that has just ended, which would reset the session counter
+// of the new incarnation.
 func (s *Seat) assignSession() (live bool, err error) {
 	seats := s.seats
 	seats.mu.Lock()
@@ -236,9 +237,9 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 	s.seats.Backpressure.Propose(s.seats.stream, h.Session, build(h.Session, h.Token), done)
 }
 
-// Leave ends the seat's session. If it was the last session using the nickname, the nickname is released if the user
-// asked for that, and otherwise expires after the grace period. The command is proposed even if ctx has ended,
-// because ctx only limits the wait.
+// Leave ends the seat's session. If no other session uses the nickname, the nickname is either released at the user's
+// request or expires after the grace period. ctx limits only the wait for the answer, so the command is proposed even
+// if ctx has ended.
 func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	seats, reads := s.seats, s.finalReadPositions(ctx)
 	seats.mu.Lock()

@@ -252,7 +252,7 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 	})
 }
 
-func TestUnattachedSeatsDoNotHideStraySessions(t *testing.T) {
+func TestStraySessionIsDetectedEvenIfSomeSeatsAreUnattached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, s := newAttachedSeat(t, alice, "alice")
 		stray := id.Session{Incarnation: n.renewer.incarnation, Number: 1000}
@@ -315,7 +315,7 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 	})
 }
 
-func TestStrayDetachIsProposedOnceWhileLeaderless(t *testing.T) {
+func TestLeaderlessNodeProposesOnlyOneDetachPerStraySession(t *testing.T) {
 	n := newServingNode(t)
 	log := fake.CaptureLog(n.env)
 	for i := range 3 {
@@ -415,7 +415,7 @@ func TestPostFailsAfterItsSessionHasEnded(t *testing.T) {
 	})
 }
 
-func TestIncarnationEndCompletesEachPendingCommandOnce(t *testing.T) {
+func TestPendingCommandsCompleteOnceWhenIncarnationEnds(t *testing.T) {
 	n := newServingNode(t)
 	var errs []error
 	for range 3 {
@@ -432,7 +432,7 @@ func TestIncarnationEndCompletesEachPendingCommandOnce(t *testing.T) {
 
 // When an operator renames a connected user, the seat gets the new nickname and fencing token. When an operator bans
 // the user, the seat is detached. Both changes wake the seat.
-func TestForcedRenameAndBanUpdateSeat(t *testing.T) {
+func TestSeatIsUpdatedWhenOperatorRenamesOrBansUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newServingNode(t)
 		woken := 0
@@ -458,7 +458,7 @@ func TestForcedRenameAndBanUpdateSeat(t *testing.T) {
 
 // While the node has no lease, alice opens a terminal on another node. Her old terminal is reattached, but her bot
 // and exec command are refused because of the session limit.
-func TestReattachingBotOrCommandDoesNotEvictTerminal(t *testing.T) {
+func TestReattachingBotOrExecSessionDoesNotEvictTerminalSession(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newServingNode(t)

@@ -71,9 +71,9 @@ func (ss *Seats) onIncarnationEnded(inc id.Incarnation) {
 	}
 }
 
-// onSessionEnded updates a seat after the state machine has ended its session while the user is still connected. This
-// happens when a newer session of the same user evicts it, an operator ends it, or its key no longer belongs to the
-// user.
+// onSessionEnded updates a seat after the state machine has ended the seat's session while the user is still
+// connected. The session may have been evicted by a newer session of the same user or ended by an operator, or its
+// SSH key may no longer belong to the user.
 func (ss *Seats) onSessionEnded(session id.Session, reason turn.Why) {
 	switch reason {
 	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
@@ -152,11 +152,11 @@ func (s *Seat) updateHolding(session id.Session, name lease.Status, exists bool)
 }
 
 // reattachAll claims every seat's last nickname again under the new incarnation. No command of the old incarnation is
-// in flight, because this node has already applied its end.
+// in flight, because this node has already applied the entry that ended the old incarnation.
 //
-// Terminals are reattached first, so that bots, pipes and exec commands are the ones refused if the user has reached
-// the session limit. Below feature level 3 the state machine would evict a terminal instead, so the node enforces the
-// limit itself.
+// Terminal sessions are reattached first, so that a user at the session limit loses bot, pipe and exec sessions
+// rather than terminals. Below feature level 3, the state machine would evict a terminal to admit those later
+// sessions, so the node enforces the limit itself.
 func (ss *Seats) reattachAll(inc id.Incarnation) {
 	var terminals, programs []*Seat
 	for _, s := range ss.list() {

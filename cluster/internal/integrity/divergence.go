@@ -53,9 +53,9 @@ func NewDivergenceChecker(env *base.Env, v *view.View, m *replica.Machine, t *ti
 // ConfirmedHash returns the latest state hash that a majority of voters has confirmed, or nil if there is none.
 func (c *DivergenceChecker) ConfirmedHash() *fsm.Check { return c.confirmed.Load() }
 
-// Run compares this node's state hash with the voters' hashes until ctx ends. It does so every second, and
-// immediately after applying an entry whose stamped hash does not match. If a majority has a different hash, Run
-// calls handOver to transfer leadership and then stops this node.
+// Run compares this node's state hash with the voters' hashes until ctx ends. It compares once a second, and
+// immediately after applying an entry that carries a hash different from this node's. If a majority has a different
+// hash, Run calls handOver to transfer leadership and then stops this node.
 func (c *DivergenceChecker) Run(ctx context.Context, handOver func()) {
 	ticker := time.NewTicker(compareEvery)
 	defer ticker.Stop()

@@ -44,10 +44,11 @@ func NewHandshaker(env *base.Env, v *view.View, peers *peer.Peers, w *Witness, c
 	return &Handshaker{env: env, view: v, peers: peers, witness: w, configuration: c}
 }
 
-// Handshake runs on each new connection before raft may use it. Each node sends the highest index that it knows the
-// other node has applied. A node whose data ends before that index stops. Each node checks itself, because only it
-// knows where its data currently ends. The nodes also compare raft configurations, so that a stale configuration is
-// detected before any vote. Nodes of release 0.1.0 speak protocol version 1, which has no handshake.
+// Handshake checks a new connection for a rolled-back node before raft may use the connection. Each node sends the
+// highest index that it has seen its peer apply. The receiver stops if its own data ends before that index. The
+// receiver makes this check because the sender cannot know where the receiver's data currently ends. The nodes also
+// compare raft configurations, so that a stale configuration is detected before any vote. Nodes of release 0.1.0
+// speak protocol version 1, which has no handshake.
 func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 	if conn.Version < 2 {
 		return nil
@@ -121,9 +122,9 @@ func dataError(env *base.Env, cause error, advice string) error {
 	return &store.Error{What: cause.Error(), Do: advice + strings.Replace(store.JoinAnew, "NAME", env.Name, 1), Err: cause}
 }
 
-// duplicateProcessAdvice returns a hint that the original node may still be running, if this rolled-back copy was
-// started at a different address. Otherwise it returns "". The copy cannot check for itself, because it must stop at
-// once.
+// duplicateProcessAdvice returns a hint for the operator if this rolled-back node was started at a different address
+// than before, and "" otherwise. The hint says that this node may be a copy whose original is still running. The node
+// has no time to look for the original, because it must stop at once.
 func (h *Handshaker) duplicateProcessAdvice() string {
 	was := h.peers.Addresses(h.env.Self)
 	if len(was) == 0 || was[0] == "" || was[0] == h.env.Peer {

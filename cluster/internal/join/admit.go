@@ -65,8 +65,8 @@ func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte
 	return key, ok
 }
 
-// admit adds a node whose token has been authenticated to the cluster. A single command consumes the token and adds
-// the member, so the state machine refuses a second node with the same token.
+// admit adds a new node to the cluster. The node's join token has already been authenticated. A single command
+// consumes the token and adds the member, so the state machine refuses a second node with the same token.
 func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte, error) {
 	a, version, err := decodeApplicant(r.Payload)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package join adds a new node to a cluster. The new node calls Join, and a voter handles the request after calling
-// Serve. Package transport authenticates the join token and the keys of both ends. The secret shared by all nodes is
-// authenticated in the same way as a token. Readiness decides when a node starts to admit users.
+// Package join adds a new node to a cluster. The new node calls Join, and a voter answers with the handler that Serve
+// has registered. Package transport authenticates the join token and the keys of both ends. The secret shared by all
+// nodes is authenticated in the same way as a token. Readiness decides when a node starts to admit users.
 //
 // # Invariants
 //

@@ -37,10 +37,10 @@ type Joined struct {
 	Members   []id.Node // member ids, which let the new node recognize its peers if the CA changes before they contact it
 }
 
-// codeFields encodes or decodes the fields that follow the version byte.
-func (j *Joined) codeFields(x *wire.Coder, version byte) {
+// serializeFields encodes or decodes the fields that follow the version byte.
+func (j *Joined) serializeFields(x *wire.Coder, version byte) {
 	wire.String(x, &j.Cluster, peer.MaxFingerprint)
-	peer.CodeSecrets(x, &j.CA, &j.Cert, &j.Secrets, &j.Authority)
+	peer.SerializeSecrets(x, &j.CA, &j.Cert, &j.Secrets, &j.Authority)
 	wire.List(x, &j.Peers, maxMembers, func(x *wire.Coder, addr *string) { wire.String(x, addr, member.MaxAddr) })
 	if version >= joinVersion2 {
 		wire.List(x, &j.Members, maxMembers, func(x *wire.Coder, node *id.Node) { wire.String(x, node, peer.MaxFingerprint) })
@@ -50,7 +50,7 @@ func (j *Joined) codeFields(x *wire.Coder, version byte) {
 // encode encodes j in the protocol version that the new node used in its request.
 func (j Joined) encode(version byte) []byte {
 	e := wire.NewEncoder([]byte{version})
-	j.codeFields(e.Coder(), version)
+	j.serializeFields(e.Coder(), version)
 	return e.Bytes()
 }
 
@@ -61,7 +61,7 @@ func decodeJoined(b []byte) (j Joined, err error) {
 	if v < joinVersion1 || v > joinVersion2 {
 		return j, fmt.Errorf("the cluster speaks version %d of joining, this moniker up to version %d", v, joinVersion2)
 	}
-	j.codeFields(d.Coder(), v)
+	j.serializeFields(d.Coder(), v)
 	return j, d.Err()
 }
 
@@ -73,9 +73,9 @@ type Applicant struct {
 	Answers         bool   // the node accepts a reachability check at its peer address while it joins; see transport.AnswerReaches
 }
 
-// codeFields encodes or decodes the fields that follow the version byte. more reports whether the optional Answers
+// serializeFields encodes or decodes the fields that follow the version byte. more reports whether the optional Answers
 // field is present.
-func (a *Applicant) codeFields(x *wire.Coder, version byte, more func() bool) {
+func (a *Applicant) serializeFields(x *wire.Coder, version byte, more func() bool) {
 	wire.String(x, &a.Name, member.MaxName)
 	wire.String(x, &a.Peer, member.MaxAddr)
 	wire.String(x, &a.SSH, member.MaxAddr)
@@ -91,7 +91,7 @@ func (a *Applicant) codeFields(x *wire.Coder, version byte, more func() bool) {
 func (a Applicant) encode(version byte) []byte {
 	e := wire.NewEncoder([]byte{version})
 	a.Release = a.Release[:min(len(a.Release), peer.MaxRelease)]
-	a.codeFields(e.Coder(), version, func() bool { return version >= joinVersion2 })
+	a.serializeFields(e.Coder(), version, func() bool { return version >= joinVersion2 })
 	return e.Bytes()
 }
 
@@ -103,15 +103,15 @@ func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
 		return a, version, fmt.Errorf("this node speaks up to version %d of joining, the new one version %d", joinVersion2, version)
 	}
 	a.Level = 1
-	a.codeFields(d.Coder(), version, func() bool { return d.Left() > 0 })
+	a.serializeFields(d.Coder(), version, func() bool { return d.Left() > 0 })
 	if d.Err() != nil {
 		return a, version, errors.New("the request to join is malformed")
 	}
 	return a, version, nil
 }
 
-// Join asks the node at addr to admit this node, and follows the redirect if that node cannot. A retry with the same
-// key may reuse the token.
+// Join asks the node at addr to admit this node to the cluster. If the node at addr cannot admit nodes, Join follows
+// its redirect. A retry with the same key may reuse the token.
 //
 // A node of release 0.1.0 refuses protocol version 2 without consuming the token. Join then retries with version 1.
 func Join(ctx context.Context, network transport.Network, addr string, token transport.JoinToken, key transport.NodeKey, a Applicant) (Joined, error) {

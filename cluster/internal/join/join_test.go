@@ -23,7 +23,8 @@ func TestJoinReportsASpentToken(t *testing.T) {
 	}
 }
 
-// The first text is release 0.1.0's response to a version 2 request. That refusal does not consume the token.
+// The first error text in this test is how release 0.1.0 refuses a version 2 join request. That refusal does not
+// consume the token.
 func TestJoinDetectsPeerThatSupportsOnlyVersion1(t *testing.T) {
 	for text, want := range map[string]bool{
 		"this node speaks version 1 of joining, the new one version 2": true, tokenSpentText: false,

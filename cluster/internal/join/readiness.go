@@ -79,8 +79,8 @@ func (r *Readiness) AdmitsUsers() *base.Latch { return r.admitsUsers }
 // Ready returns a latch that is set when the node may admit users and has started serving.
 func (r *Readiness) Ready() *base.Latch { return r.ready }
 
-// WaitReason returns the reason that the node is not ready. It returns "" if the node is ready or only has to start
-// serving.
+// WaitReason returns the reason that the node is not ready. It returns "" if the node is ready, or if reaching the
+// Serving state is the only remaining step.
 func (r *Readiness) WaitReason() string {
 	reason, _ := r.waitReason.Load().(string)
 	return reason

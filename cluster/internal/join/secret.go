@@ -24,10 +24,10 @@ func (ad *admitter) checkLeader() error {
 // secretJoinCommand returns the command that admits a node by the shared secret, or an error that explains why the
 // node cannot join yet.
 //
-// The command may replace a voter. That succeeds only if the other voters form a majority, because the old voter
-// cannot help to commit it. Its lease has expired, and the new node has its address. The CA key is not lost, because
-// this node holds it. No message is lost, because the join is refused while the old voter may have the only copy of a
-// message.
+// The command may replace an old voter whose lease has expired and whose address the new node has. The old voter
+// cannot help to commit the command, so the other voters must form a majority. The replacement does not lose the CA
+// key, because this node holds the key. It loses no message either, because the join is refused while the old voter
+// may have the only copy of a message.
 func (ad *admitter) secretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
 	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemovedMember()}
 	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {

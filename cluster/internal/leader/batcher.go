@@ -95,9 +95,9 @@ func (b *batcher) run(ctx context.Context, onEstablished func()) error {
 // start initializes the cluster clock and commits LeaderStart. It first waits for a barrier, so that the state's time
 // includes the timestamps of all earlier leaders. No other entry may be submitted until LeaderStart is applied.
 //
-// start waits for raft's futures even if ctx ends. While raft runs, every future completes at the latest when
-// leadership is lost. raft.Shutdown never completes a future whose entry is committed but not yet applied, so raft
-// must not be shut down until start has returned.
+// start waits for raft's futures even if ctx ends. The wait is bounded, because a running raft completes all futures
+// when it loses leadership. Raft must not be shut down until start has returned, because raft.Shutdown never
+// completes a future whose entry is committed but not yet applied.
 func (b *batcher) start(ctx context.Context) error {
 	if err := b.raft.Barrier(barrierTimeout).Error(); err != nil {
 		return fmt.Errorf("barrier: %w", err)

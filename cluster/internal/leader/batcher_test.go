@@ -44,7 +44,7 @@ func nextEntryKinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick 
 	return ks, tick
 }
 
-func TestTickComesLastAndOnlyOneIsInFlight(t *testing.T) {
+func TestTickIsLastCommandInEntryAndOnlyOneTickIsInFlight(t *testing.T) {
 	l := batcherWithDueTick()
 	l.enqueue([][]byte{encodePost(1, 10)}, false, false)
 	ks, tick := nextEntryKinds(t, l, 100)
@@ -68,7 +68,7 @@ func TestTickComesLastAndOnlyOneIsInFlight(t *testing.T) {
 	}
 }
 
-func TestNoTickWhileRenewalIsQueued(t *testing.T) {
+func TestBatcherProposesNoTickWhileRenewalIsQueued(t *testing.T) {
 	l := batcherWithDueTick()
 	many := make([][]byte, 300)
 	for i := range many {
@@ -85,7 +85,7 @@ func TestNoTickWhileRenewalIsQueued(t *testing.T) {
 	}
 }
 
-func TestEntryIsBoundedAndUrgentCommandsGoFirst(t *testing.T) {
+func TestBatcherLimitsEntrySizeAndPutsUrgentCommandsFirst(t *testing.T) {
 	l := batcherWithDueTick()
 	l.summary = func() replica.Summary { return replica.Summary{} }
 	for n := range uint64(600) {
@@ -157,8 +157,8 @@ func TestStallIsMeasuredFromOldestInFlightEntry(t *testing.T) {
 	}
 }
 
-// The next Tick must not wait for the batcher's timer, because it takes many consecutive Ticks to end the thousands
-// of sessions of a failed node.
+// Applying an entry wakes the batcher, so that the next Tick command does not wait for the batcher's timer. The delay
+// would add up, because ending the thousands of sessions of a failed node takes many consecutive Ticks.
 func TestAppliedEntryWakesTheBatcher(t *testing.T) {
 	l := batcherWithDueTick()
 	l.inFlight = []time.Duration{0}

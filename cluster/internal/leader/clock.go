@@ -7,8 +7,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// maxStep is the maximum by which one clock reading advances cluster time. However long the leader or its disk
-// stalls, leases therefore lose at most 1 s.
+// maxStep is the most that one clock reading can advance cluster time. A stall of the leader or its disk, however
+// long, therefore uses up at most 1 s of each lease.
 const maxStep = time.Second
 
 // clusterClock derives cluster time from the leader's monotonic clock. It starts at the time that the state had when

@@ -50,7 +50,7 @@ func TestClusterClockAccumulatesSubMicrosecondSteps(t *testing.T) {
 	}
 }
 
-func TestStalledTimeIsNotAddedAfterwards(t *testing.T) {
+func TestClusterTimeDoesNotCatchUpAfterStall(t *testing.T) {
 	var c clusterClock
 	for s := range 5 {
 		c.advance(time.Duration(s+1)*time.Second, true)

@@ -60,8 +60,8 @@ func (f *Forwarder) SendBundle(ctx context.Context, bundle [][]byte) (*transport
 	return f.send(ctx, peer.MsgStream, bundle)
 }
 
-// SendUrgent sends a command that is not part of a stream. It returns nil once the command
-// is sent. Only the state shows whether it was applied.
+// SendUrgent sends the leader a command that is not part of a stream. It returns nil as soon as the command is sent.
+// To learn whether the command was applied, the caller must check the state.
 func (f *Forwarder) SendUrgent(ctx context.Context, from id.Incarnation, c fsm.Command) error {
 	_, err := f.send(ctx, peer.MsgUrgent, [][]byte{fsm.Proposal{From: from, Command: c}.Encode(nil)})
 	return err
@@ -115,11 +115,10 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 	_ = f.enqueue(kind, bundle) // the sender retries on failure
 }
 
-// mayPropose reports whether the node is allowed to forward p. A node may forward only commands of its own
-// incarnation, and RaiseLevel only if all nodes support the level. Timestamps, Tick and LeaderStart come only from
-// the leader. Commands of an incarnation that is not any member's latest are let through, because that incarnation
-// has ended and the state machine ignores them. mayPropose does not take the state lock, which a reader may be
-// holding.
+// mayPropose reports whether the node is allowed to forward p. A node may not forward commands of another member's
+// latest incarnation. Commands of older incarnations are allowed, because the state machine ignores them. RaiseLevel
+// is allowed only if all nodes support the level. The Tick, LeaderStart and Found commands may never be forwarded.
+// mayPropose does not take the state lock, which a reader may be holding.
 func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	inc := p.From
 	switch c := p.Command.(type) {

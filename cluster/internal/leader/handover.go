@@ -160,8 +160,8 @@ func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	}
 }
 
-// confirmsItIsLeader asks target whether it is the leader. If the other nodes cannot dial this node, asking is the
-// only way to find out.
+// confirmsItIsLeader asks target whether it is the leader. The request is needed when the other nodes cannot dial
+// this node, because this node then never hears from the new leader.
 func (h *Handover) confirmsItIsLeader(ctx context.Context, target id.Node) bool {
 	ctx, cancel := h.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
@@ -169,8 +169,8 @@ func (h *Handover) confirmsItIsLeader(ctx context.Context, target id.Node) bool 
 	return err == nil && report.Leader == target && report.Term >= h.view.Term()
 }
 
-// handOverOnRequest hands over to a node chosen by an operator. It ignores nominationCooldown, because Lead does not
-// retry indefinitely.
+// handOverOnRequest transfers leadership to a node chosen by an operator. It ignores nominationCooldown. The cooldown
+// prevents endless failed handovers, but an operator's request is retried only for a limited time.
 func (h *Handover) handOverOnRequest(ctx context.Context, target id.Node) error {
 	return h.handOver(ctx, []id.Node{target}, ignoreCooldown)
 }
@@ -231,20 +231,22 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 	return nil
 }
 
-// sendNomination tells the successor to start an election. It starts the successor's cooldown before sending, so that
-// even an immediate win clears the cooldown.
+// sendNomination tells the successor to start an election. It starts the successor's nomination cooldown before
+// sending. Winning the election clears the cooldown, so a cooldown started after a quick win would not be cleared.
 func (h *Handover) sendNomination(ctx context.Context, successor id.Node) error {
 	h.cooldowns.start(successor, h.env.Clock.Boot())
 	return h.trans.Nominate(ctx, successor)
 }
 
 // TransferIfDiskSlow hands leadership over if this node's disk is much slower than the disks of a majority. Every
-// command waits for the leader's disk, but raft does not notice because heartbeats do not touch the disk. A single
-// goroutine calls TransferIfDiskSlow after each round of measurements. It acts only after two slow rounds in a row,
-// because when all disks slow down together, the leader notices its own disk first.
+// command waits for the leader's disk, but raft does not notice a slow disk because heartbeats do not touch it. A
+// single goroutine calls TransferIfDiskSlow after each round of measurements. The disk must be slow in two
+// consecutive rounds. One round could mislead, because if all disks slow down together, the leader learns about its
+// own disk first.
 //
-// It nominates the successor directly, because handOver would first wait for the slow disk to write all in-flight
-// entries. The other nodes need neither those entries nor this node's vote, and the streams resend the commands.
+// TransferIfDiskSlow nominates the successor without calling handOver, which would first wait for the slow disk to
+// write all in-flight entries. The other nodes can elect a leader without those entries and without this node's vote,
+// and the streams resend any lost commands.
 func (h *Handover) TransferIfDiskSlow() {
 	successor, slow := h.timing.FindFasterLeader(h.env.Self, h.view.Voters())
 	slow = slow && h.view.IsLeader()

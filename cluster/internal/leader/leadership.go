@@ -53,9 +53,9 @@ func (l *Leadership) EstablishedTerm() (term uint64, ok bool) {
 // TimesLeading returns how often this node has become the leader.
 func (l *Leadership) TimesLeading() int64 { return l.timesLeading.Load() }
 
-// Run runs a batcher whenever raft makes this node the leader, until ctx ends. It is the only reader of LeaderCh,
-// which buffers only the latest value. A false between two true values may be lost, so Run treats every true as a new
-// term. NotifyCh cannot be used instead, because it blocks raft's main goroutine.
+// Run runs a batcher whenever raft makes this node the leader, until ctx ends. It is the only reader of raft's
+// LeaderCh, which buffers only the latest value. Run may therefore miss a loss of leadership, so it treats every true
+// value from the channel as a new term. NotifyCh cannot be used instead, because it blocks raft's main goroutine.
 func (l *Leadership) Run(ctx context.Context) {
 	var done chan struct{} // closed when the current leadership has ended
 	cancel := func() {}
@@ -101,8 +101,8 @@ func (l *Leadership) Run(ctx context.Context) {
 	}
 }
 
-// runBatcher runs one batcher until it stops. restarted means that an earlier batcher ran in the same term.
-// runBatcher logs that case because nothing else does.
+// runBatcher runs one batcher until the batcher stops. If restarted is true, an earlier batcher ran in the same term,
+// and runBatcher logs the restart.
 func (l *Leadership) runBatcher(ctx context.Context, restarted bool) {
 	b := newBatcher(l.env, l.view.Raft(), l.machine, l.hooks.ConfirmedHash)
 	l.current.Store(b)

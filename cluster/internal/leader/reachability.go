@@ -23,8 +23,9 @@ const (
 	renewalSlack    = time.Second             // how late a renewal may be before it counts as overdue
 )
 
-// ReachabilityMonitor makes a leader hand over if its followers cannot dial it. Raft does not notice that, because its
-// messages use connections that the leader dials. Commands and renewals use connections that followers dial.
+// ReachabilityMonitor makes a leader transfer leadership if its followers cannot dial it. Followers must dial the
+// leader to send commands and lease renewals. Raft does not detect the problem, because raft messages use connections
+// that the leader dials.
 type ReachabilityMonitor struct {
 	env       *base.Env
 	view      *view.View
@@ -99,7 +100,7 @@ func (r *ReachabilityMonitor) requestCallBack(ctx context.Context, voter id.Node
 	if voter == r.env.Self {
 		return calledBack
 	}
-	limit := r.timing.AdjustTimeout(callBackTimeout) // sent to the voter, whose own timeout may be longer than this node waits
+	limit := r.timing.AdjustTimeout(callBackTimeout) // the voter is told this limit, because its own timeout may be longer than this node's
 	ctx, cancel := context.WithTimeout(ctx, limit+r.timing.AdjustTimeout(base.RPCTimeout))
 	defer cancel()
 	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, binary.AppendVarint(nil, limit.Milliseconds()))

@@ -110,9 +110,9 @@ func (r *Reader) readIndex(ctx context.Context) (id.Index, error) {
 	return index, nil
 }
 
-// confirmLeadership returns nil once a majority of voters, including this node, has
-// answered that it knows of no later term. The leader of a later term needs a vote from
-// that majority, so no other node has acknowledged anything before this call.
+// confirmLeadership returns nil once a majority of the voters, including this node, has answered that it knows of no
+// later term. A leader of a later term would have needed a vote from one of those voters. No newer leader can
+// therefore have acknowledged a write before this call.
 //
 // raft.VerifyLeader cannot be used, because it also counts responses to heartbeats that were sent before the call. A
 // process that resumes after a long pause finds such stale responses waiting. In addition, package raftguard may

@@ -113,8 +113,8 @@ func (dl *departureLogger) logCompleted() {
 	}
 }
 
-// logReturn logs that a node is serving again. If the node's departure has not been logged yet, the message is
-// deferred until it has.
+// logReturn logs that a node is serving again. If the node's departure has not been logged yet, the return is logged
+// later, after the departure.
 func (dl *departureLogger) logReturn(node id.Node) {
 	for _, d := range dl.pending {
 		d.returned = d.returned || d.node == node

@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// More nicknames enter their grace period after the feed was read. The departure must not be logged until they have
-// been counted.
+// A node goes down, and some of its users' nicknames enter their grace period only after the logger has read the
+// feed. The logger must count those nicknames too before it logs the node's departure.
 func TestDepartureIsLoggedAfterAllNicknamesEnterGracePeriod(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
 	m, log := replica.New(env), fake.CaptureLog(env)

@@ -78,8 +78,8 @@ func (s *Discovery) WaitReason() string {
 // at all. This node therefore sends its address to the other nodes and asks for the addresses that they know. It
 // starts from its address book and the hints.
 //
-// The search also reveals whether this node was removed, because the other nodes then refuse its connections. Raft
-// itself would wait silently forever if the latest configuration does not include this node.
+// The search also tells this node whether it was removed, because the other nodes refuse connections from a removed
+// node. Without the search, a node that is missing from the latest raft configuration would wait silently forever.
 func (s *Discovery) Run(ctx context.Context, serving func() bool) {
 	timer := time.NewTimer(firstSearchDelay)
 	defer timer.Stop()
@@ -255,8 +255,8 @@ func (r *findResponse) Code(x *wire.Coder) {
 	})
 }
 
-// serveFind handles peer.MsgFind. It accepts the caller's new address only if the calling process responds there and
-// no other process with the same key responds at the old address.
+// serveFind handles peer.MsgFind, in which another node announces its address. It accepts a new address only if the
+// calling process responds at that address, and no other process with the caller's key responds at the old address.
 func (s *Discovery) serveFind(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
 	d := wire.NewDecoder(payload)
 	process, addr := d.Uint(), d.String(member.MaxAddr)
@@ -381,9 +381,9 @@ func (s *Discovery) ownAddressAdvice(answers []findResponse) string {
 	return ""
 }
 
-// describeUnresponsive lists the members that did not respond, followed by the failed hint addresses that belong to
-// none of those members. Only hints include the error, because a hint may be mistyped, whereas a member's error is
-// logged separately.
+// describeUnresponsive lists the members that did not respond, followed by any other addresses from Config.Hints that
+// failed. Each hint address is listed with its error, because the address may be mistyped. Errors of members are
+// omitted, because they are logged elsewhere.
 func describeUnresponsive(failed []findResponse, nameOf func(id.Node) string) []string {
 	var members, hints []string
 	for _, w := range failed {

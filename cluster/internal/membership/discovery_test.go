@@ -18,7 +18,7 @@ func TestFindResponseWireFormatIsStable(t *testing.T) {
 	}
 }
 
-func TestUnresponsiveMembersAreListedOnceAndBeforeHints(t *testing.T) {
+func TestEachUnresponsiveMemberIsListedOnceBeforeHintAddresses(t *testing.T) {
 	var failed []findResponse
 	for _, p := range []endpoint{{"", "b:1"}, {"", "a:1"}, {"n3", "c:1"}, {"n2", "b:1"}, {"", "c:1"}} {
 		failed = append(failed, findResponse{endpoint: p, err: io.EOF})

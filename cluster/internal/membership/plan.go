@@ -35,7 +35,8 @@ const (
 // to other nodes.
 //
 // A voter is removed or demoted only if canRemoveVoter reports that a majority of the remaining voters is up to date.
-// Raft uses the new configuration for its quorum immediately, so it could otherwise wait forever for dead voters.
+// Raft computes its quorum from a new configuration immediately. Without the check, the new quorum could depend on
+// dead voters, and raft would wait for them forever.
 func planNextChange(members []member.Member, servers []raft.Server, caughtUp, canRemoveVoter func(id.Node) bool) configChange {
 	have := map[id.Node]raft.Server{}
 	at := map[string]id.Node{}

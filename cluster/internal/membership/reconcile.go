@@ -82,9 +82,9 @@ func (r *Reconciler) reconcileOnce(ctx context.Context) bool {
 	if !established {
 		return false
 	}
-	// A leader never demotes or removes itself, because it could be deposed while holding the only copy of that
-	// entry. If the handover fails, carry on with the other changes, because a successor may have to be promoted
-	// first.
+	// A leader hands leadership over instead of demoting or removing itself. Otherwise it could be deposed while
+	// holding the only copy of the configuration entry. If the handover fails, continue with the other changes,
+	// because a successor may have to be promoted first.
 	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.tryHandOver(ctx) {
 		return false
 	}
@@ -107,7 +107,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context) bool {
 	if now, established := r.hooks.EstablishedTerm(); !established || now != term { // the plan took time, and another node may have led meanwhile
 		return false
 	}
-	err := r.applyChange(c).Error() // not bounded by ctx, see batcher.start in package leader
+	err := r.applyChange(c).Error() // ignores ctx, because raft completes the future at the latest when leadership is lost; see batcher.start in package leader
 	if err != nil {
 		r.env.Log.Warn("changing raft's members failed", "node", r.view.NameOf(c.id), "why", err)
 		return false

@@ -24,8 +24,8 @@ const (
 // RemovalWatcher tracks the removal of nodes from raft's configuration. Its methods are safe for concurrent use.
 //
 // A removed node stops serving users as soon as it has applied its removal. It keeps running raft for as long as it
-// is a voter, because the others may need its vote. With two voters, for example, even the removal cannot be
-// committed without it. Once the node has left raft's configuration, the other nodes refuse its connections.
+// is a voter, because the other nodes may need its vote. In a two-voter cluster, for example, even committing the
+// removal needs both nodes. Once the node has left raft's configuration, the other nodes refuse its connections.
 type RemovalWatcher struct {
 	env    *base.Env
 	view   *view.View
@@ -104,8 +104,8 @@ func (r *RemovalWatcher) AwaitNoVote(ctx context.Context, node id.Node) error {
 		case checks == 2: // not the first check, because raft publishes a new configuration just before it updates LastIndex
 			newest = r.view.Raft().LastIndex()
 		}
-		// This node may have the new configuration before it is committed. Once the newest
-		// entry is committed, the configuration is as well.
+		// This node may see the new configuration before the configuration is committed. A commit index that has
+		// reached the recorded last log index proves that the configuration is committed.
 		if checks >= 2 && newest > 0 && r.view.Raft().CommitIndex() >= newest {
 			return nil
 		}

@@ -23,8 +23,9 @@ type Upgrade struct {
 // RaiseLevel proposes the new feature level, and retries until this node has applied it. See cluster.Node.RaiseLevel.
 //
 // A replica halts on a command that it cannot decode. RaiseLevel therefore proposes the command only after a
-// linearizable read has shown that all nodes support the level, and the leader checks again. The command bypasses the
-// stream, because a leader of an older release would drop it and leave a gap.
+// linearizable read has shown that all nodes support the level, and the leader checks again. The command is sent
+// outside the node's stream, because a leader of an older release would drop the command and leave a gap in the
+// stream's sequence numbers.
 func (u Upgrade) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
 	sent := false
 	for {

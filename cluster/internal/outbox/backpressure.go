@@ -55,8 +55,9 @@ func (b *Backpressure) Propose(s *Stream, session id.Session, c fsm.Command, don
 	}
 }
 
-// growsArchive reports whether a user could make the archives grow by repeating the command. Setting a room's
-// retention period counts, because it leaves an erasure record even if the room has no messages.
+// growsArchive reports whether a user could make the archives grow by repeating the command. It returns true for a
+// command that sets a room's retention period, because that command adds an erasure record even if the room has no
+// messages.
 func growsArchive(c fsm.Command) bool {
 	switch c := c.(type) {
 	case fsm.Post, fsm.React:

@@ -48,9 +48,9 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 	return &Stream{wake: base.NewSignal(), clock: clock, timing: t, level: level}
 }
 
-// Open starts the stream of a new incarnation. The previous incarnation's stream must be closed. Open must be called
-// inside a Machine.View call that sees inc as live, so that the goroutine that applies the end of inc finds the
-// stream open and closes it.
+// Open starts the stream of the new incarnation inc. The previous incarnation's stream must be closed. Open must be
+// called inside a Machine.View callback in which inc is live. Otherwise inc could end before the stream opens, and
+// the stream would never be closed.
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,9 +73,9 @@ func (s *Stream) openLocked(inc id.Incarnation) {
 	s.afterGap = false
 }
 
-// Close ends the stream and fails all pending commands. Commands that were never sent fail with ErrUnsent, and the
-// others with sentErr. Pass ErrUnsent if this node has applied the end of inc, because no command can be applied
-// after that. Pass ErrUnknown if the node has not seen how inc ended.
+// Close ends the stream and fails all pending commands. Commands that were never sent fail with ErrUnsent, and
+// commands that were sent fail with sentErr. sentErr should be ErrUnsent if this node has applied the entry that
+// ended the incarnation inc, because no command of inc can be applied later. Otherwise sentErr should be ErrUnknown.
 func (s *Stream) Close(inc id.Incarnation, sentErr error) {
 	s.mu.Lock()
 	if s.inc != inc {

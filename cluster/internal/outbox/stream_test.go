@@ -116,7 +116,7 @@ func TestStreamResendsFromFirstUnappliedCommand(t *testing.T) {
 	}
 }
 
-func TestOneLostCommandCausesOnlyOneRewind(t *testing.T) {
+func TestStreamResendsOnlyOncePerLostCommand(t *testing.T) {
 	o, clock, _ := newTestStream(t, 1000)
 	drainSequenceNumbers(t, o)
 	again := 0
@@ -160,7 +160,7 @@ func TestCallbackRunsOnlyWhenCommandIsExecuted(t *testing.T) {
 	}
 }
 
-func TestResendKeepsFirstSendTime(t *testing.T) {
+func TestResentCommandKeepsItsOriginalSendTime(t *testing.T) {
 	o, clock, _ := newTestStream(t, 1)
 	if _, ok := o.OldestSendTime(); ok {
 		t.Error("something is outstanding and was never sent")

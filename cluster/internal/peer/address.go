@@ -23,8 +23,9 @@ const (
 	addressesKey     = "moniker.addresses"    // stable store key for the addresses at which nodes last responded
 	ipsKey           = "moniker.ips"          // stable store key for the nodes' IP addresses; separate because release 0.3.0 rejects extra fields under addressesKey
 
-	// ipTimeout limits a dial to a cached IP address, so that a dead address does not delay the next attempt by host
-	// name. A new, empty node at that host name waits only 2 s to see whether an existing cluster dials it.
+	// ipTimeout limits a dial to a cached IP address, so that a dead address does not delay the next dial by host
+	// name. The host name may now belong to a new, empty node, and such a node waits only 2 s for an existing cluster
+	// to dial it.
 	ipTimeout = 1500 * time.Millisecond
 )
 

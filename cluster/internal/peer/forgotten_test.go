@@ -12,9 +12,10 @@ import (
 	"moniker/transport"
 )
 
-// A lagging member refuses a new node whose raft still reports a last index of zero. Raft does that briefly after the
-// node has restored its first snapshot or stored its first entries.
-func TestRefusalByLaggingMemberDoesNotImplyRemoval(t *testing.T) {
+// A lagging member does not know a new node yet and refuses its connection. The new node must not conclude that it
+// was removed, even while its raft reports a last index of zero. Raft briefly reports zero after restoring its first
+// snapshot or storing its first entries.
+func TestNodeRefusedByLaggingMemberDoesNotAssumeItWasRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, log := replica.New(fake.Env("me", fake.NewClock())), raft.NewInmemStore()
 		n, v := fake.NewLog(t, m, "me"), view.New("me", m, log)

@@ -50,8 +50,8 @@ func Decode(b []byte, m wire.Coded) error {
 	return d.Err()
 }
 
-// CodeSecrets encodes or decodes keys and certificates. An empty value decodes as nil.
-func CodeSecrets(x *wire.Coder, secrets ...*[]byte) {
+// SerializeSecrets encodes or decodes keys and certificates. An empty value decodes as nil.
+func SerializeSecrets(x *wire.Coder, secrets ...*[]byte) {
 	for _, b := range secrets {
 		s := string(*b)
 		wire.String(x, &s, MaxSecret)
@@ -61,8 +61,8 @@ func CodeSecrets(x *wire.Coder, secrets ...*[]byte) {
 	}
 }
 
-// CodeCA encodes or decodes the version of a CA.
-func CodeCA(x *wire.Coder, v *transport.CAVersion) {
+// SerializeCAVersion encodes or decodes the version of a CA.
+func SerializeCAVersion(x *wire.Coder, v *transport.CAVersion) {
 	wire.Uint(x, &v.Generation)
 	wire.String(x, &v.Fingerprint, MaxFingerprint)
 }

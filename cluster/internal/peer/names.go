@@ -9,8 +9,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// namesKey is the stable store key for the names of the nodes. A node that starts without a snapshot has no other
-// source of names until there is a leader. That is exactly when the operator needs the log to name the missing nodes.
+// namesKey is the stable store key for the names of the nodes. The names are saved so that a node can log which peers
+// are missing while there is no leader. A node that starts without a snapshot has no other source of names at that
+// time.
 const namesKey = "moniker.names"
 
 // OnMembersChanged must be called when the state may have new members. It does not block.

@@ -220,8 +220,8 @@ func (p *Peers) Dial(ctx context.Context, proto string, node id.Node) (*transpor
 }
 
 // DialAt connects to addr and checks that the peer's id equals want. If want is empty, any member is accepted. If the
-// peer responds that this node was removed, DialAt trusts it, because the peer has authenticated as a member. A
-// removed node may have no other way to find out, because it is not sent the entry that removes it.
+// peer responds that this node was removed, DialAt believes the response, because the peer has authenticated as a
+// member. The response may be this node's only notice, because a removed node is not sent the entry that removes it.
 func (p *Peers) DialAt(ctx context.Context, proto, addr string, want id.Node) (*transport.Conn, error) {
 	conn, err := p.port.Dial(ctx, proto, addr, string(want))
 	if errors.Is(err, transport.ErrRemoved) || refusalImpliesRemoval(p.view, err) {
@@ -235,9 +235,9 @@ func (p *Peers) DialAt(ctx context.Context, proto, addr string, want id.Node) (*
 // that the member's raft configuration no longer includes this node.
 func (p *Peers) WasRejectedAsRemoved() bool { return p.rejectedAsRemoved.Load() }
 
-// refusalImpliesRemoval reports whether a peer's refusal proves that this node was removed and its member record
-// purged. That is the case if the peer does not know this node despite having applied entries beyond the end of this
-// node's log, and therefore the entry that added this node.
+// refusalImpliesRemoval reports whether a peer's refusal of a connection proves that this node was removed and its
+// member record purged. A peer that has applied entries beyond the end of this node's log has also applied the entry
+// that added this node. If such a peer does not know this node, this node must have been removed.
 func refusalImpliesRemoval(v *view.View, refusal error) bool {
 	var unknown transport.StrangerError
 	return errors.As(refusal, &unknown) && v.Raft() != nil && v.HasJoined() && unknown.AbsentAt > v.LastIndex()

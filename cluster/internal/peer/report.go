@@ -41,7 +41,8 @@ type Report struct {
 	ErasedBySize ErasedBySize
 }
 
-// ErasedBySize counts the messages that retention.bytes has erased in the cluster, as far as a node knows.
+// ErasedBySize is a node's count of the messages that the cluster has erased to stay within the retention.bytes
+// limit.
 type ErasedBySize struct {
 	Messages int64
 	Last     id.Wall // when the size limit last caused messages to be erased
@@ -64,7 +65,7 @@ type Archive struct {
 	Kept bool // the node has an archive; false below feature level 3
 	archival.Coverage
 	archival.Size
-	Stored  id.Index // last log index that the archive would still cover after a crash; later covered entries did not change the archive
+	Stored  id.Index // last log index that the archive is sure to cover after a crash; it may also cover later entries that changed no rows
 	Queued  uint64   // fill level of the write queue, in percent
 	Trouble string   // the error that prevents writes, such as a full disk; empty if there is none
 
@@ -83,7 +84,7 @@ func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 
 // Seeking reports whether the archive has a gap or a hole that may still be backfilled from another member.
 func (a Archive) Seeking() bool { return len(a.Lacks().Without(a.Unfillable...)) > 0 }
 
-func (a *Archive) codeFields(x *wire.Coder) {
+func (a *Archive) serializeFields(x *wire.Coder) {
 	x.Bool(&a.Kept)
 	a.Coverage.Code(x)
 	wire.Int(x, &a.Messages)
@@ -103,9 +104,9 @@ const (
 	maxHealthLen          = 32   // max bytes in Report.Health
 )
 
-// codeFields encodes or decodes the short form, followed by each optional group of fields for which more returns
+// serializeFields encodes or decodes the short form, followed by each optional group of fields for which more returns
 // true.
-func (r *Report) codeFields(x *wire.Coder, more func() bool) {
+func (r *Report) serializeFields(x *wire.Coder, more func() bool) {
 	wire.Uint(x, &r.Applied)
 	wire.Uint(x, &r.Sessions)
 	wire.Uint(x, &r.Term)
@@ -126,14 +127,14 @@ func (r *Report) codeFields(x *wire.Coder, more func() bool) {
 		wire.Uint(x, &r.HostKeys)
 	}
 	if more() {
-		CodeCA(x, &r.CA)
+		SerializeCAVersion(x, &r.CA)
 	}
 	if more() {
 		wire.Uint(x, &r.Configuration)
 		wire.Uint(x, &r.LostConfiguration)
 	}
 	if more() {
-		r.Archive.codeFields(x)
+		r.Archive.serializeFields(x)
 	}
 	if more() {
 		wire.Int(x, &r.Unscrubbed.Since)
@@ -159,14 +160,14 @@ func (r Report) encode(long bool) []byte {
 	r.Release = r.Release[:min(len(r.Release), MaxRelease)]
 	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxReasonLen)]
 	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxReasonLen)]
-	r.codeFields(e.Coder(), func() bool { return long })
+	r.serializeFields(e.Coder(), func() bool { return long })
 	return e.Bytes()
 }
 
 // decodeReport decodes a report. It ignores trailing fields added by later releases.
 func decodeReport(b []byte) (Report, error) {
 	d, r := wire.NewDecoder(b), Report{Level: 1}
-	r.codeFields(d.Coder(), func() bool { return d.Left() > 0 })
+	r.serializeFields(d.Coder(), func() bool { return d.Left() > 0 })
 	return r, d.Err()
 }
 

@@ -31,9 +31,9 @@ func newAppendBackoff(ctx context.Context, replicates func(raft.ServerID, uint64
 	return &appendBackoff{ctx: ctx, isReplicating: replicates, absent: map[raft.ServerID]bool{}}
 }
 
-// waitForFollower blocks after a failed append until the follower is reachable again. It also returns when this node
-// stops replicating to the follower in the given term, because raft stops its heartbeats only after the append has
-// returned.
+// waitForFollower blocks after a failed append until the follower is reachable again. It also returns once this node
+// no longer replicates to the follower in the given term. If it kept blocking, raft would keep sending heartbeats to
+// that follower.
 func (a *appendBackoff) waitForFollower(to raft.ServerID, term uint64) {
 	a.mu.Lock()
 	a.absent[to] = true

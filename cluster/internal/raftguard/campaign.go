@@ -18,10 +18,10 @@ func (t *Transport) WaitForCurrentRPC(ctx context.Context) bool {
 	return t.inbox.deliverAndWait(ctx, raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: header}}).Error == nil
 }
 
-// Campaign makes raft start an election without a pre-vote, as in a leadership transfer, and reports whether it did.
-// Raft would obey in any state, even as a leader or non-voter, so Campaign proceeds only if confirm returns true.
-// confirm is called after raft has finished all requests from other nodes, and no further request is delivered until
-// raft is a candidate.
+// Campaign makes raft start an election without a pre-vote, as in a leadership transfer, and reports whether the
+// election started. Raft would start the election even on a leader or non-voter, so Campaign proceeds only if confirm
+// returns true. confirm is called after raft has finished all requests from other nodes, and no further request is
+// delivered until raft is a candidate.
 func (t *Transport) Campaign(ctx context.Context, confirm func() bool) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	started := make(chan bool, 1)
@@ -35,9 +35,9 @@ func (t *Transport) Campaign(ctx context.Context, confirm func() bool) bool {
 	}
 }
 
-// rejectCompetingPreVote rejects rpc if it is a pre-vote request that arrives during an election started by
-// TimeoutNow, and reports whether it did. Raft would grant the pre-vote because a candidate knows no leader. The
-// other node would then split the vote or start a higher term.
+// rejectCompetingPreVote rejects rpc if it is a pre-vote request that arrives while this node runs an election
+// started by TimeoutNow. It reports whether it rejected rpc. Raft itself would grant the pre-vote, because a
+// candidate knows no leader. The requesting node would then split the vote or start a higher term.
 func (in *inbox) rejectCompetingPreVote(rpc raft.RPC) bool {
 	req, asks := rpc.Command.(*raft.RequestPreVoteRequest)
 	if !asks || !time.Now().Before(in.campaignDeadline) {

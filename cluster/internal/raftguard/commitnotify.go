@@ -97,8 +97,8 @@ func (c *commitNotifier) scheduleSendLocked(f *followerProgress) {
 	})
 }
 
-// sendIfCommitAdvanced sends the commit index to the follower, unless the follower was already sent it or an append
-// is in flight.
+// sendIfCommitAdvanced sends the current commit index to the follower. It does nothing if that index has already been
+// sent or an append to the follower is in flight.
 func (c *commitNotifier) sendIfCommitAdvanced(f *followerProgress) {
 	c.mu.Lock()
 	f.scheduled = false

@@ -19,9 +19,9 @@ var errStaleConfiguration = errors.New("raft's configuration on this node is sta
 // releases 0.1.0 and 0.2.0 when a snapshot arrives late (see snapshots.go). The stale configuration is then written
 // into the node's snapshots, which spread it to other nodes.
 //
-// Nodes report the index of the latest configuration that they have applied. If this node has applied the log past
-// such an index but has an older configuration, it has lost that entry. This check needs no majority, and never flags
-// a node that is merely lagging.
+// Each node reports the log index of the latest raft configuration that it has applied. If this node has applied the
+// log past a reported index but still uses an older configuration, this node has lost the reported configuration.
+// This check needs no majority, and never flags a node that is merely lagging.
 //
 // A node with a stale configuration may mistake a minority for a majority, so it sends no appends and requests no
 // votes. It still votes, because a vote depends only on terms and logs, and the others may need it to elect a leader.
@@ -96,8 +96,8 @@ func (c *ConfigurationGuard) CompareWithPeer(index, lost uint64) {
 	}
 }
 
-// CheckNotStale returns an error while this node's raft uses a stale configuration. A newer configuration counts as
-// soon as it is in the log, because raft uses it before it is applied.
+// CheckNotStale returns an error while this node's raft uses a stale configuration. The error clears as soon as a
+// newer configuration is in the log, because raft uses a configuration before applying it.
 func (c *ConfigurationGuard) CheckNotStale() error {
 	c.mu.Lock()
 	lost, next := c.lost, c.applied+1
@@ -113,7 +113,7 @@ func (c *ConfigurationGuard) CheckNotStale() error {
 	return errStaleConfiguration
 }
 
-// IsLostByPeer reports whether another node has lost this node's current configuration.
+// IsLostByPeer reports whether another node has lost the current raft configuration and reverted to an older one.
 func (c *ConfigurationGuard) IsLostByPeer() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

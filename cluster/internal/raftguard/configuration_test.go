@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestConfigurationIsStaleOnlyWhenEntryWasLost(t *testing.T) {
+func TestConfigurationIsStaleOnlyIfNewerConfigurationWasLost(t *testing.T) {
 	log, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	c := NewConfigurationGuard(log, snapshots, hclog.NewNullLogger())
 	restore := func(configuration, through uint64) {

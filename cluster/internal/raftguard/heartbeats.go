@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// heartbeatWait is how long send waits for a heartbeat response before it may return to raft without one.
-// heartbeatWait plus the heartbeat interval must be less than LeaderLeaseTimeout.
+// heartbeatWait is how long heartbeatSender.send blocks for a follower's response before it may report success to
+// raft anyway. heartbeatWait plus the heartbeat interval must be less than LeaderLeaseTimeout.
 const heartbeatWait = 100 * time.Millisecond
 
 // minFollowerTimeout is the minimum time that a leader waits for a follower's response. A follower does not respond
@@ -21,8 +21,8 @@ const minFollowerTimeout = 2 * time.Second
 // heartbeatSender therefore reports an in-flight heartbeat as successful until the last real response is older than
 // both minFollowerTimeout and contactTimeout.
 //
-// This is safe because the leader lease only determines when a partitioned leader steps down. Commits and reads still
-// need a real majority (see leader.Reader).
+// Reporting success early is safe, because raft's leader lease only determines when a partitioned leader steps down.
+// Commits and reads still need responses from a real majority (see leader.Reader).
 type heartbeatSender struct {
 	contactTimeout func() time.Duration // see timing.Timing.ContactTimeout
 

@@ -9,7 +9,7 @@ import (
 )
 
 // Raft counts a follower as contacted when a heartbeat returns without an error.
-func TestUnansweredHeartbeatCountsAsContactUntilTimeout(t *testing.T) {
+func TestUnansweredHeartbeatIsReportedAsSuccessUntilTimeout(t *testing.T) {
 	for contact, timeout := range map[time.Duration]time.Duration{0: minFollowerTimeout, 5 * time.Second: 5 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			h := &heartbeatSender{contactTimeout: func() time.Duration { return contact }, followers: map[raft.ServerID]*heartbeatState{}}

@@ -125,7 +125,7 @@ func (f *follower) snapshotRequest(last, term uint64, voters int) (*raft.Install
 	}, &data
 }
 
-func TestSnapshotIsInstalledOnlyIfItsLastEntryIsMissing(t *testing.T) {
+func TestFollowerSkipsSnapshotThatItsLogAlreadyCovers(t *testing.T) {
 	for _, c := range []struct {
 		what             string
 		before           func(*follower)
@@ -205,7 +205,7 @@ func TestStaleRequestDuringSnapshotInstallCausesNoRollback(t *testing.T) {
 	}
 }
 
-func TestInstallWaitsForLocalSnapshotWithoutBlockingVotes(t *testing.T) {
+func TestIncomingSnapshotWaitsForLocalSnapshotWithoutBlockingVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower(t)
 		f.inbox.snapshots.tryLock()
@@ -318,7 +318,7 @@ func TestCampaigningNodeRejectsPreVotes(t *testing.T) {
 	})
 }
 
-func TestTimedOutLeaderDoesNotBlockVotes(t *testing.T) {
+func TestNodeGrantsVotesAfterItsLeaderTimesOut(t *testing.T) {
 	for _, lost := range []raft.ServerAddress{"", "n1"} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower(t)

@@ -15,8 +15,8 @@ const readdressWait = time.Second
 var errAddressChanging = errors.New("the follower's address is being changed")
 
 // addressChangeGuard keeps raft from processing a follower's successful append while the leader changes that
-// follower's address. Raft v1.7.3 reads the follower's Server without a lock at that point (updateLastAppended),
-// which is a data race.
+// follower's address. It prevents a data race in raft v1.7.3, which reads the follower's Server without a lock after
+// each successful append (updateLastAppended).
 //
 // The id that raft reads does not change, so the race matters only to the race detector. Refusing new appends to the
 // old address is not enough, because raft may still be processing an append that has just succeeded.

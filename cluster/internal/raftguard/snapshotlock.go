@@ -54,7 +54,8 @@ type lockingFSM struct {
 	snapshots snapshotLock
 }
 
-// Snapshot implements raft.FSM. It must not wait for an install, which needs this goroutine for Restore.
+// Snapshot implements raft.FSM. It must not wait while a leader's snapshot is being installed. Waiting would
+// deadlock, because raft calls Restore on this same goroutine.
 func (f lockingFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if !f.snapshots.tryLock() {
 		return nil, raft.ErrNothingNewToSnapshot

@@ -16,8 +16,8 @@ import (
 // minority could then elect a second leader (split brain).
 
 // receiveSnapshot reads a complete snapshot into memory, checks that it can be restored, and sends the request on the
-// received channel. Raft would read the snapshot in its main loop, and could not vote while the sender is slow or
-// frozen. It would also replace its log with a corrupt snapshot.
+// channel named received. Without this step, raft would read the snapshot in its main loop, and could not vote while
+// the sender is slow or frozen. Raft would also replace its log even if the snapshot is corrupt.
 //
 // receiveSnapshot locks in.snapshots, and the reader of the channel must unlock it. Waiting for the lock here lets
 // the inbox keep delivering vote requests.
@@ -48,12 +48,12 @@ func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received cha
 	}
 }
 
-// installSnapshotIfNeeded lets raft install a snapshot, unless this node already has the snapshot's last entry. It
-// finds out by sending raft an empty append with that entry as PrevLogEntry. The result is still valid when raft gets
-// the snapshot, because the inbox delivers no other request in between.
+// installSnapshotIfNeeded lets raft install a snapshot, unless this node already has the snapshot's last entry. To
+// check for that entry, it sends raft an empty append that names the entry as PrevLogEntry. The log cannot change
+// between the check and the install, because the inbox delivers no other request in between.
 //
-// installSnapshotIfNeeded returns when raft has finished, so that the next request is compared with the applied
-// index after the snapshot.
+// installSnapshotIfNeeded blocks until raft has finished the install, so that the inbox checks the next request
+// against the updated applied index.
 func (in *inbox) installSnapshotIfNeeded(ctx context.Context, rpc raft.RPC) {
 	req := rpc.Command.(*raft.InstallSnapshotRequest)
 	answer := in.deliverAndWait(ctx, raft.RPC{Command: &raft.AppendEntriesRequest{
@@ -91,8 +91,8 @@ func (in *inbox) installSnapshot(ctx context.Context, rpc raft.RPC) raft.RPCResp
 type snapshotEnd struct{ index, term uint64 }
 
 // skipPrevLogCheck disables raft's log consistency check for an append that directly follows the snapshot's last
-// entry. Until the next append, raft still caches the last entry of the log that the snapshot replaced. If that log
-// was at least as long as the snapshot, raft would check the append against it and refuse the append forever.
+// entry. After installing a snapshot, raft still caches the last entry of its old log. If the old log reached at
+// least as far as the snapshot, raft would compare the append with the old log and refuse the append forever.
 func (end snapshotEnd) skipPrevLogCheck(req *raft.AppendEntriesRequest) {
 	if req.PrevLogEntry == end.index && req.PrevLogTerm == end.term {
 		req.PrevLogEntry = 0
@@ -100,9 +100,9 @@ func (end snapshotEnd) skipPrevLogCheck(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// trimAppliedEntries removes the part of an append that this node has applied. Those entries are
-// committed, so every leader that raft accepts has the same ones. Raft would look for them in its
-// log, and refuse the append if a snapshot has replaced them.
+// trimAppliedEntries removes from an append request the entries that this node has already applied. Removing them is
+// safe, because committed entries are identical on every leader. If they stayed in the request, raft would look for
+// them in its log, and would refuse the append if a snapshot has replaced them.
 func trimAppliedEntries(req *raft.AppendEntriesRequest, applied uint64) {
 	switch {
 	case req.PrevLogEntry+uint64(len(req.Entries)) <= applied:

@@ -20,10 +20,10 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	return &requestConn{Conn: conn, closed: l.inbound.add(id.Node(conn.(*transport.Conn).PeerID))}, nil
 }
 
-// requestConn is a connection on which another node sends requests to raft. It closes when a request
-// stalls halfway. Raft v1.7.3 reads without a deadline, and the kernel of a frozen process answers
-// keepalives, so half a snapshot would stay in memory for ever. Between requests the connection may
-// be idle for any time.
+// requestConn is a connection on which another node sends requests to raft. It closes if a request stalls halfway,
+// but may be idle indefinitely between requests. Without this timeout, half a snapshot from a frozen sender would
+// stay in memory forever, because raft v1.7.3 reads without a deadline and the sender's kernel still answers
+// keepalives.
 //
 // Requests and answers alternate, so Read and Write are not called concurrently.
 type requestConn struct {

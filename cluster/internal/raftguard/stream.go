@@ -31,7 +31,7 @@ type streamLayer struct {
 }
 
 // Dial implements raft.StreamLayer. It connects only to the node whose id is in the address (see addressProvider). A
-// member that has taken over another member's address therefore cannot vote in its place.
+// member that has taken over an address therefore cannot vote on behalf of the address's previous owner.
 func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	node, _, _ := strings.Cut(string(address), "@")
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)

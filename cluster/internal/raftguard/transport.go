@@ -19,8 +19,8 @@ import (
 // Proto is the name of raft's protocol in the TLS handshake.
 const Proto = "moniker-raft/2"
 
-// maxAppendBytes limits the size of one append, so that it arrives within the transport's timeout. It equals the
-// maximum that the batcher has in flight, so it affects only a follower that is catching up.
+// maxAppendBytes limits the size of one append, so that the append arrives within the transport's timeout. The
+// batcher never has more than this many bytes in flight, so the limit affects only a follower that is catching up.
 const maxAppendBytes = base.MaxInFlight * base.MaxBundleBytes
 
 // maxPool is how many idle connections raft keeps to each node.
@@ -160,10 +160,10 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 
 var errTermOver = errors.New("the term of this message is over")
 
-// sendIfTermCurrent sends an append, unless this node has seen a later term. In that case the append may carry a
-// later leader's commit index, and a follower that is still in the old term would apply entries that were never
-// committed. Raft raises its term before it accepts anything from a later leader, so it is enough to check the term
-// after the request was built.
+// sendIfTermCurrent sends an append only if this node is still in the append's term. An append from a past term may
+// carry a newer leader's commit index. A follower still in the past term would then apply entries that were never
+// committed. One check after the request was built is enough, because raft raises its term before it accepts anything
+// from a newer leader.
 func (t *Transport) sendIfTermCurrent(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if t.term() > args.Term {
 		return errTermOver

@@ -35,10 +35,10 @@ func (t *Transport) requestVoteWithRetry(request func() error) (err error) {
 
 // bypassMembershipCheck rewrites a vote request so that raft considers only the candidate's term and log.
 //
-// A server must grant votes to a candidate that is not in its own configuration, because it may have missed the entry
-// that added the candidate (Raft thesis, section 4.1). Raft v1.7.3 refuses such votes, so a majority that includes
-// such a server would never elect a leader. Raft uses the request's ID only for that check, and records the vote
-// under the candidate's Addr. The ID can therefore be replaced with the ID of any voter.
+// A server must be able to vote for a candidate that is missing from the server's configuration, because the server
+// may have missed the entry that added the candidate (Raft thesis, section 4.1). Raft v1.7.3 refuses such votes,
+// which can keep a majority from ever electing a leader. Raft uses the request's ID only for this membership check,
+// and records the vote under the candidate's Addr. The ID can therefore be replaced with the ID of any voter.
 //
 // The sender is still known to be a member, because the port accepts only members (see package roster).
 func bypassMembershipCheck(candidate *raft.RPCHeader, servers []raft.Server) {

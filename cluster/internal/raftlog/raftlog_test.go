@@ -18,7 +18,7 @@ import (
 	"moniker/cluster/internal/fake"
 )
 
-func TestNoiseIsLoweredToDebugButRealErrorsAreNot(t *testing.T) {
+func TestOnlyRoutineRaftMessagesAreLoweredToDebugLevel(t *testing.T) {
 	const debug, info, warn, grave = hclog.Debug, hclog.Info, hclog.Warn, hclog.Error
 	refused := fmt.Errorf("cannot connect: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 	peer := raft.ServerID("n2")

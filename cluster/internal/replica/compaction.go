@@ -10,10 +10,10 @@ import (
 	"moniker/cluster/internal/base"
 )
 
-// A node starts from its newest snapshot and replays the log after it. The cost of a snapshot is proportional to the
-// size of the state, so a snapshot is due once the log written since the last snapshot is larger than that snapshot.
-// This avoids rewriting a large state constantly, and keeps the log proportional to the state. A follower that was
-// down for less than snapshotInterval can still catch up from the leader's log, however fast the log grows.
+// A node starts from its newest snapshot and replays the later log entries. A new snapshot is due once those entries
+// take more bytes than the newest snapshot. This rule avoids constantly rewriting a large state, and keeps the log
+// size proportional to the state size. A follower that was down for less than snapshotInterval can still catch up
+// from the leader's log, however fast the log grows.
 
 const (
 	minLogBytes      = 1 << 20 // a shorter log replays quickly and needs no snapshot
@@ -62,8 +62,8 @@ func (m *Machine) TakeSnapshots(ctx context.Context, p *SnapshotPacer) {
 	}
 }
 
-// SnapshotPacer enforces a minimum interval between a node's snapshots, because each snapshot truncates the log up to
-// the previous snapshot.
+// SnapshotPacer enforces a minimum interval between a node's snapshots. Each snapshot truncates the log up to the
+// previous snapshot, so frequent snapshots would leave too little log for a lagging follower to catch up from.
 type SnapshotPacer struct {
 	take func() raft.SnapshotFuture
 	last chan time.Time // holds the time at which the last snapshot finished; empty while a snapshot is in progress

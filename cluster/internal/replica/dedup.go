@@ -9,10 +9,9 @@ import (
 	"io"
 )
 
-// The same identity appears in several sections of an encoded state, further apart than the compressor's window.
-// Deduplication (folding) replaces each repeat with its distance from the previous occurrence. The output is a
-// sequence of literal parts. Each part is followed by the distance back to the identity that must be inserted after
-// it.
+// A user's identity (key fingerprint) appears in several sections of an encoded state, too far apart for the
+// compressor to notice. Deduplication (folding) replaces each repeated identity with a back reference, which is the
+// distance to its previous occurrence. The output alternates between parts of literal bytes and back references.
 //
 //	folded = { length bytes distance }    length, distance: uvarint
 //
@@ -34,8 +33,9 @@ type identity [identityLen]byte
 
 var errMalformedDedup = errors.New("the folded state is malformed")
 
-// nextIdentity returns the offset of the first complete identity in b. If there is none, found is false, and the
-// offset is the earliest position at which an identity that extends past the end of b could start.
+// nextIdentity returns the offset of the first complete identity in b. If there is none, found is false. b may still
+// end with the beginning of an identity, so the offset is then the earliest position at which such a partial identity
+// could start.
 func nextIdentity(b []byte) (at int, found bool) {
 	at = bytes.Index(b, []byte(identityPrefix))
 	if at < 0 {

@@ -63,7 +63,7 @@ func TestSlowReaderLearnsHowManyEventsItMissed(t *testing.T) {
 	}
 }
 
-func TestSinceReturnsCursorAfterEvent(t *testing.T) {
+func TestFeedFindsCursorThatFollowsGivenEvent(t *testing.T) {
 	f := newFeed()
 	if at, whole := f.Since(id.Event{Index: 9}); at != 0 || whole {
 		t.Errorf("an empty feed: %d, %v", at, whole)
@@ -116,8 +116,8 @@ func TestEventsReturnedToReaderAreNeverOverwritten(t *testing.T) {
 	}
 }
 
-// A thousand sessions may read each event, so an allocation here is made a thousand times.
-func TestReadingAllocatesNothing(t *testing.T) {
+// Reading from the feed must not allocate, because a thousand sessions may read each event.
+func TestReadingFromFeedDoesNotAllocate(t *testing.T) {
 	f := newFeed()
 	f.publish(makeEvents(1, pageSize))
 	if n := testing.AllocsPerRun(100, func() { f.Next(pageSize-10, 256) }); n > 0 {
@@ -146,7 +146,7 @@ func TestSnapshotRestoreReportsMissedEventsToAllReaders(t *testing.T) {
 	}
 }
 
-func TestWatchersAreWokenUntilTheyStop(t *testing.T) {
+func TestFeedWakesWatchersUntilTheyUnsubscribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

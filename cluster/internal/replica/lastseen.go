@@ -10,9 +10,9 @@ import (
 	"moniker/fsm/turn"
 )
 
-// lastSeen records when each node last appeared in the log, with either a renewal or a stream command. The state
-// machine discards that time when an incarnation ends. For entries replaced by a snapshot, only the times in the
-// snapshot are known. The machine's lock guards lastSeen.
+// lastSeen records when a renewal or stream command from each node last appeared in the log. It is needed because the
+// state machine forgets that time when the node's incarnation ends. After a snapshot restore, the skipped entries are
+// unknown, so the times come from the snapshot. The machine's lock guards lastSeen.
 type lastSeen struct {
 	nodes map[id.Incarnation]id.Node // the node of each live incarnation
 	at    map[id.Node]id.Time        // cluster time at which each member was last seen
@@ -57,8 +57,9 @@ func (l *lastSeen) restore(s *fsm.State) {
 	}
 }
 
-// TimeSinceLastSeen returns how long ago each node last appeared in the log. Nodes that were never seen are omitted.
-// It adds the local time since the last timestamp, because cluster time does not advance without a leader.
+// TimeSinceLastSeen returns how long ago a command from each node last appeared in the log. Nodes that were never
+// seen are omitted. Cluster time does not advance without a leader, so each duration also includes the local time
+// elapsed since cluster time last advanced.
 func (m *Machine) TimeSinceLastSeen() map[id.Node]time.Duration {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

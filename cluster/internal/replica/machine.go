@@ -29,16 +29,16 @@ type Hooks struct {
 	ServersChanged func()            // called after a batch that changed raft's configuration
 	Restored       func()            // called after a snapshot has replaced the state
 
-	Archive ArchiveHooks
+	Archive Archive
 }
 
-// ArchiveHooks connect the machine to the node's archive. Either all hooks are set or none is. They are called from
+// Archive holds the hooks that connect the machine to the node's archive. Either all hooks are set or none is. They are called from
 // feature level 3 on.
-type ArchiveHooks struct {
-	// Applied and Restored are called under the machine's lock, so the archive knows of every change that View has
-	// shown.
-	Applied  func(id.Index, archival.Changes) // called for each entry with commands
-	Restored func(id.Index)                   // called when a snapshot replaces the state
+type Archive struct {
+	// Applied and Jumped are called under the machine's lock, so the archive is notified of each change before any
+	// reader of the state can see the change.
+	Applied func(id.Index, archival.Changes) // called for each entry with commands
+	Jumped  func(id.Index)                   // called when a snapshot replaces the state
 	// Sync makes the archive durable up to the given index before a snapshot is written. It may block. If it fails,
 	// the snapshot is canceled and the log is retained.
 	Sync func(id.Index) error
@@ -71,7 +71,7 @@ type Machine struct {
 }
 
 // Summary is a copy of selected state fields as of the last applied batch. It can be read without the state lock,
-// which raft's messages and connections must never wait for.
+// because the code that handles raft messages and connections must never wait for that lock.
 type Summary struct {
 	Members         []member.Member // shared, so callers must not change it
 	Applied         id.Index
@@ -144,9 +144,8 @@ func (m *Machine) Counts() (entries, messages, snapshots, missed int64) {
 // Apply implements raft.FSM.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. It also gets raft's configuration entries, which
-// have no commands. It never gets no-ops and barriers, so the newest index here may be
-// lower than raft's while nothing is proposed.
+// ApplyBatch implements raft.BatchingFSM. Raft passes it both command entries and configuration entries, but never
+// no-ops or barriers. In an idle cluster, the machine's applied index may therefore be lower than raft's.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	results := make([]any, 0, len(logs))
 	for part := range slices.Chunk(logs, maxEntriesLocked) {
@@ -237,8 +236,8 @@ func (m *Machine) updateSummaryLocked() {
 	m.summary.Store(&sum)
 }
 
-// WakeWaiters closes the channel returned by Changed. Call it when waiters also depend on a condition outside the
-// state and that condition has changed.
+// WakeWaiters wakes all goroutines that wait on the channel returned by Changed. Call it after changing a condition
+// that those goroutines wait for but that is not part of the replicated state.
 func (m *Machine) WakeWaiters() {
 	m.waitMu.Lock()
 	close(m.waiters)
@@ -307,7 +306,7 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 	}
 	m.state = state
 	if m.hasArchiveLocked() {
-		m.Hooks.Archive.Restored(state.Applied())
+		m.Hooks.Archive.Jumped(state.Applied())
 	}
 	m.lastSeen.restore(state)
 	m.feed.invalidateCursors()

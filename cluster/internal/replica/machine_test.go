@@ -154,7 +154,7 @@ func TestEntryWithMismatchedHashIsAppliedAndTriggersDivergenceCheck(t *testing.T
 	}
 }
 
-func TestSnapshotCarriesItsIndex(t *testing.T) {
+func TestSnapshotRecordsLogIndexAtWhichItWasTaken(t *testing.T) {
 	n := newTestMachine(t)
 	n.Register("me", inc)
 	im, err := n.machine.Snapshot()
@@ -190,7 +190,7 @@ func TestSnapshotCarriesItsIndex(t *testing.T) {
 	}
 }
 
-func TestSnapshotWriteFailureAndCorruptionReturnErrors(t *testing.T) {
+func TestUnwritableOrCorruptSnapshotCausesError(t *testing.T) {
 	n := newTestMachine(t)
 	im, err := n.machine.Snapshot()
 	if err != nil {
@@ -251,7 +251,7 @@ func TestAwaitIndexReturnsWhenAppliedOrCanceled(t *testing.T) {
 	})
 }
 
-func TestHooksRunAfterApplyWithoutLock(t *testing.T) {
+func TestMachineReleasesLockBeforeCallingHooks(t *testing.T) {
 	n := newTestMachine(t)
 	live := false
 	n.machine.Hooks.Applied = func(fsm.Outcome) {

@@ -44,8 +44,9 @@ func Replay(ctx context.Context, log raft.LogStore, snapshots raft.SnapshotStore
 	return replayed, nil
 }
 
-// loadReplayStartState returns the index and state of the snapshot from which the log can replay as much of r as
-// possible. The state is nil if no part of r can be replayed.
+// loadReplayStartState loads the snapshot from which to replay the entry range r, and returns its index and state. It
+// chooses the snapshot that allows the largest part of r to be replayed. The state is nil if no part of r can be
+// replayed.
 func loadReplayStartState(log raft.LogStore, snapshots raft.SnapshotStore, r archival.Range) (id.Index, *fsm.State, error) {
 	first, err := log.FirstIndex()
 	all, e := snapshots.List() // the newest first

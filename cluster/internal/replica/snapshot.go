@@ -65,9 +65,10 @@ func readSnapshot(r io.Reader, pause func() error) (*fsm.State, error) {
 	return state, nil
 }
 
-// writeAndVerifySnapshot writes a snapshot, reads it back, and returns its size. A state that violates an invariant
-// does so on all replicas, and the violation is detected only when the snapshot is read. If raft truncated the log
-// after such snapshots, no node could restart. Writing and reading run sequentially, so that they use only one core.
+// writeAndVerifySnapshot writes a snapshot, reads it back, and returns its size. Reading it back is necessary,
+// because only reading detects a state that violates an invariant. All replicas would have the same invalid state, so
+// if they truncated their logs after writing unreadable snapshots, no node could restart. Writing and reading run
+// sequentially, so that they use only one core.
 func writeAndVerifySnapshot(w io.Writer, im *fsm.Image, pause func() error) (size int64, err error) {
 	var written bytes.Buffer
 	if err := writeSnapshot(io.MultiWriter(w, &written), im, pause); err != nil {
@@ -85,7 +86,7 @@ func writeAndVerifySnapshot(w io.Writer, im *fsm.Image, pause func() error) (siz
 type snapshotWriter struct {
 	image   *fsm.Image
 	pause   func() error     // see throttle.pause
-	sync    func() error     // see ArchiveHooks.Sync
+	sync    func() error     // see Archive.Sync
 	written func(size int64) // called when the snapshot is complete
 }
 

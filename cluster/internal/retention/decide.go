@@ -26,16 +26,16 @@ func majorityTime(clocks []id.Wall, voters int, stamp id.Wall) (now id.Wall, kno
 
 // ageScanner finds the low watermark for a retention period. It is fed messages in id order.
 //
-// Ids give the true order, whereas timestamps come from the clocks of different leaders. A timestamp is ignored if it
-// is implausibly old, in the future, or earlier than a preceding one. Its message expires together with the next
-// message that has a trusted timestamp, which is certainly newer. The message just before a backward step is kept
-// equally long, so that the next pass detects the step too.
+// Message ids give the true order, whereas timestamps come from the clocks of different leaders. A timestamp is not
+// trusted if it is implausibly old, in the future, or earlier than a preceding timestamp. A message with such a
+// timestamp expires together with the next message that has a trusted timestamp. Where timestamps jump backward, the
+// last message before the jump is kept just as long, so that later passes can still see the jump.
 type ageScanner struct {
 	now, cutoff id.Wall
 
 	latest    id.Wall  // the latest trusted timestamp
 	confirmed id.Event // the newest message that has certainly expired
-	tentative id.Event // the newest message that has expired provided that the next timestamp does not step backward
+	tentative id.Event // the newest message that has expired, assuming that the next message does not have an earlier timestamp
 }
 
 // add processes the next message. It returns false once later messages cannot change the result.

@@ -22,7 +22,7 @@ const (
 	today = 20_000 * day
 )
 
-func TestMajorityTimeIsReachedByMostClocks(t *testing.T) {
+func TestRetentionUsesTimeThatMostClocksHaveReached(t *testing.T) {
 	for _, c := range []struct {
 		clocks []id.Wall
 		voters int
@@ -37,7 +37,7 @@ func TestMajorityTimeIsReachedByMostClocks(t *testing.T) {
 	}
 }
 
-func TestMajorityTimeIsCappedByLeaderClock(t *testing.T) {
+func TestRetentionNeverUsesTimeAheadOfLeaderClock(t *testing.T) {
 	if now, _ := majorityTime([]id.Wall{1, 5, 6}, 3, 1); now != 1 {
 		t.Errorf("the present is %d", now)
 	}

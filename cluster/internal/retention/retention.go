@@ -114,7 +114,7 @@ func (x *Expirer) runPass(ctx context.Context) error {
 	if rules.Bytes == 0 {
 		return nil
 	}
-	if len(own.Gaps) > 0 { // rows erased during the gap would still be counted, and cause live rows to be evicted
+	if len(own.Gaps) > 0 { // the gap may hide erasures, so the measured size may be too large and cause needless evictions
 		return errors.New("retention.bytes waits until the gap in the archive of the leader is closed")
 	}
 	return x.enforceSizeLimit(ctx, rules)

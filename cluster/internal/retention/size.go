@@ -33,8 +33,8 @@ func OpenRoomsOf(s *fsm.State) OpenRooms {
 	return open
 }
 
-// closedRoomBoundary returns the event before which the rows of place belong to closed rooms of that name. It returns
-// zero if there can be no such rows.
+// closedRoomBoundary returns the event that separates the current room named place from earlier, closed rooms with
+// the same name. Rows before that event belong to closed rooms. It returns zero if there can be no such rows.
 func (o OpenRooms) closedRoomBoundary(place string) id.Event {
 	if made, open := o.createdAt[place]; open || !room.Valid(place) {
 		return made

@@ -63,9 +63,9 @@ func (a *Authorizer) DropUnknownPeers() {
 	}
 }
 
-// RecheckAcceptedPeers withdraws the acceptance of all peers that others vouched for, so that they are verified
-// again. A lagging node may have accepted a peer that the cluster has since removed and purged, and would otherwise
-// never see that removal.
+// RecheckAcceptedPeers revokes the acceptance of all peers that were accepted only because a member or the operator
+// vouched for them. Those peers must then be verified again. Otherwise a lagging node could keep trusting a peer that
+// the cluster has since removed and purged.
 func (a *Authorizer) RecheckAcceptedPeers() {
 	for _, node := range a.revokeAllAcceptances() { // only the accepted peers, because other unknown peers may be joining
 		if a.IsUnknownPeer(string(node)) {
@@ -92,8 +92,9 @@ func (a *Authorizer) Run(ctx context.Context) {
 	}
 }
 
-// anyMemberVouches reports whether any known member confirms that the unknown peer is a member. Release 0.1.0 does
-// not support the request, so such a node vouches only for the leader named in its report.
+// anyMemberVouches reports whether any known member confirms that the unknown peer is a member. A member that runs
+// release 0.1.0 cannot be asked directly. It confirms the peer only by naming the peer as leader in its status
+// report.
 func (a *Authorizer) anyMemberVouches(ctx context.Context, unknown id.Node) bool {
 	ctx, cancel := a.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()

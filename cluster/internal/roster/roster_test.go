@@ -11,9 +11,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// A node stores the member list from its join response forever, although those members may later be removed and
-// purged. The list must stop counting, because the port accepts any node that the roster knows, whichever CA signed
-// its certificate.
+// A node stores the member list from its join response forever, but must stop trusting the list once it has received
+// the log. Otherwise a listed member that was later removed and purged could still connect, because the port accepts
+// any node in the roster, whichever CA signed its certificate.
 func TestMembersInJoinResponseAreTrustedOnlyUntilLogArrives(t *testing.T) {
 	log, _, r := newTestRoster(t, "new", "forgotten")
 	if !r.Knows("forgotten") || r.IsUnknownPeer("any") {
@@ -34,7 +34,7 @@ func newTestRoster(t *testing.T, self id.Node, joined ...id.Node) (*fake.Log, *r
 	return log, m, New(view.New(self, m, nil), joined)
 }
 
-func TestUnknownPeerIsQueuedAndStaysAcceptedUntilRevoked(t *testing.T) {
+func TestRosterCanQueueAcceptAndRevokeUnknownPeer(t *testing.T) {
 	_, _, r := newTestRoster(t, "me")
 	for range 2 * maxQueuedUnknownPeers { // a full queue does not block
 		if !r.IsUnknownPeer("x") {

@@ -46,7 +46,7 @@ type Scrubber struct {
 	machine *replica.Machine
 	store   store.Store
 	hooks   Hooks
-	booted  time.Time // wall time at boot; times derive from it so that setting the clock does not shift rounds
+	booted  time.Time // wall clock time at boot; the current time is this plus the boot clock, so that setting the wall clock does not shift scrub rounds
 	targets [2]scrubTarget
 }
 
@@ -66,16 +66,16 @@ type progress struct {
 	began int64    // start time of the running round
 }
 
-func (p *progress) code(x *wire.Coder) {
+func (p *progress) serialize(x *wire.Coder) {
 	wire.Uint(x, &p.done)
 	wire.Int(x, &p.since)
 	wire.Uint(x, &p.goal)
 	wire.Int(x, &p.began)
 }
 
-// scheduleRound returns p updated for the current time. It starts a round once erased text has been waiting for the
-// given delay. It also starts a round if the wait appears to begin in the future, because the clock is then
-// unreliable.
+// scheduleRound returns p updated for the current time. It starts a scrub round once erased text has been waiting for
+// the given delay. It also starts a round if p.since lies in the future, because the clock is then unreliable and the
+// real waiting time is unknown.
 func (p progress) scheduleRound(erased id.Index, now int64, delay time.Duration) progress {
 	switch waited := now - p.since; {
 	case erased <= p.done || p.goal != 0:
@@ -109,7 +109,7 @@ func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scr
 			return nil, fmt.Errorf("read the store: %w", err)
 		}
 		p, d := new(progress), wire.NewDecoder(b)
-		p.code(d.Coder())
+		p.serialize(d.Coder())
 		if d.Err() != nil { // no saved progress; at worst a round is repeated
 			p = new(progress)
 		}
@@ -184,7 +184,7 @@ func (s *Scrubber) saveProgress(target *scrubTarget, p progress) error {
 		return nil
 	}
 	var e wire.Encoder
-	p.code(e.Coder())
+	p.serialize(e.Coder())
 	err := s.hooks.Write("save how far it has scrubbed", func() error { return s.store.Stable.Set([]byte(target.key), e.Bytes()) })
 	if err == nil {
 		target.progress.Store(&p)
@@ -192,8 +192,9 @@ func (s *Scrubber) saveProgress(target *scrubTarget, p progress) error {
 	return err
 }
 
-// scrubLog takes snapshots until raft has deleted the entries up to goal and the snapshots older than goal, and then
-// rewrites raft.db. This needs two snapshots. The entries between them remain available to followers.
+// scrubLog removes from raft's files the text that was erased up to the log index goal. It takes snapshots until raft
+// has deleted all entries up to goal and all older snapshots, and then rewrites raft.db. Two new snapshots are
+// needed, because the store keeps the two newest. The entries between those snapshots remain available to followers.
 func (s *Scrubber) scrubLog(ctx context.Context, goal id.Index) error {
 	if s.machine.Summary().Applied <= goal { // raft never deletes its last entry
 		s.hooks.Renew()

@@ -65,7 +65,7 @@ func (sy *Syncer) installGrant(g Grant) error {
 			return err
 		}
 	}
-	// The key changes first, so that a node that reports the new CA signs with it.
+	// Switch the CA key first, so that this node already signs with the new key when it starts to report the new CA.
 	sy.mu.Lock()
 	sy.authority = authority
 	sy.mu.Unlock()

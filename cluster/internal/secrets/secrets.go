@@ -20,7 +20,7 @@ import (
 
 const (
 	fetchEvery              = 10 * time.Second       // how often a node polls the others for newer secrets
-	minFetchInterval        = 100 * time.Millisecond // prevents a busy loop when two nodes that cannot exchange their secrets keep waking each other
+	minFetchInterval        = 100 * time.Millisecond // min time between fetches; without it, two nodes that fail to exchange secrets would wake each other in a busy loop
 	propagationPollInterval = 20 * time.Millisecond  // how often a node checks whether its new secrets have reached all nodes
 )
 
@@ -96,8 +96,8 @@ type request struct {
 func (r *request) Code(x *wire.Coder) {
 	wire.Uint(x, &r.hostKeys)
 	x.Bool(&r.wantsKey)
-	peer.CodeCA(x, &r.ca)
-	peer.CodeSecrets(x, &r.pub)
+	peer.SerializeCAVersion(x, &r.ca)
+	peer.SerializeSecrets(x, &r.pub)
 }
 
 // response carries the secrets that are newer than the caller's. A field is zero if the caller is up to date.
@@ -109,7 +109,7 @@ type response struct {
 // Code implements wire.Coded.
 func (r *response) Code(x *wire.Coder) {
 	wire.Uint(x, &r.host.Version)
-	peer.CodeSecrets(x, &r.host.Now, &r.host.Next, &r.grant.Authority, &r.grant.CA, &r.grant.Cert)
+	peer.SerializeSecrets(x, &r.host.Now, &r.host.Next, &r.grant.Authority, &r.grant.CA, &r.grant.Cert)
 }
 
 // Run asks the other members for newer secrets until ctx ends: every 10 s, when this
@@ -239,8 +239,9 @@ func (sy *Syncer) SetHostKeys(ctx context.Context, keys HostKeys) (missing []str
 	return sy.propagateSecrets(ctx, func(s survey.NodeStatus) bool { return s.HostKeys >= keys.Version }), nil
 }
 
-// propagateSecrets prompts the other nodes to fetch this node's secrets, until isUpToDate is true for all nodes that
-// are not leaving, or ctx ends. It returns the names of the nodes that are still out of date.
+// propagateSecrets repeatedly prompts the other nodes to fetch this node's secrets. It stops when isUpToDate is true
+// for every node or when ctx ends, and ignores nodes that are leaving the cluster. It returns the names of the nodes
+// that are still out of date.
 func (sy *Syncer) propagateSecrets(ctx context.Context, isUpToDate func(survey.NodeStatus) bool) (missing []string) {
 	ticker := time.NewTicker(propagationPollInterval)
 	defer ticker.Stop()

@@ -18,9 +18,9 @@ import (
 // redial every few seconds.
 const callWarningTTL = 30 * time.Second
 
-// OtherClusters describes foreign clusters that a node has seen using an address of its own cluster. This indicates a
-// split brain. Either a node lost its data directory and bootstrapped a new cluster, or nodes of an old epoch are
-// still running. Other clusters cannot be authenticated, so they cause only warnings.
+// OtherClusters describes foreign clusters that use an address belonging to this node's cluster. Such a cluster
+// indicates a split brain. Either a node lost its data directory and bootstrapped a new cluster, or nodes of an old
+// epoch are still running. Other clusters cannot be authenticated, so they cause only warnings.
 type OtherClusters struct {
 	Caller *transport.Caller // the last node of another cluster that has dialled this one; nil if none has lately
 	Taken  []TakenAddress    // sorted by the name of the node
@@ -43,7 +43,8 @@ func (o OtherClusters) Warnings(self string) (all []Warning) {
 	return all
 }
 
-// checkMountsAdvice comes first in the advice, because all other steps wipe a data directory.
+// checkMountsAdvice is the first step shown to an operator when another cluster is detected. It comes first because
+// all other steps wipe a data directory.
 const checkMountsAdvice = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
 
 func callWarning(c transport.Caller, self string) Warning {
@@ -94,8 +95,8 @@ func NewObserver(env *base.Env, v *view.View, address func(id.Node) string) *Obs
 	return &Observer{env: env, view: v, address: address, taken: map[id.Node]transport.OtherClusterError{}, logged: map[id.Node]*base.WarningLimiter{}}
 }
 
-// Called implements transport.Observer. A caller that does not name its cluster counts only if this
-// node is the only member, because it could be another member otherwise.
+// Called implements transport.Observer. It records a connection attempt from another cluster. A caller that sends no
+// cluster id could be a member of this cluster, so that caller is recorded only if this cluster has no other members.
 func (o *Observer) Called(c transport.Caller) {
 	if c.Cluster == "" && !o.IsOnlyMember() {
 		return

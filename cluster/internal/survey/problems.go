@@ -73,7 +73,8 @@ func (s *Survey) logProblems(t *loggedProblems) {
 	}
 }
 
-// A node that has just started is behind for a moment, so the first round does not count.
+// These constants control when a lagging node is logged. One measurement round with lag causes no warning, because
+// every node lags briefly after it starts.
 const (
 	logBehindAt    = 2 // consecutive lagging rounds until the first warning
 	logBehindEvery = int(10 * time.Minute / measureEvery)

@@ -9,8 +9,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// maxIndexSamples covers more than an hour of measurement rounds. A longer lag is reported as the age of the oldest
-// sample.
+// maxIndexSamples limits the history of applied indexes from which lag is computed. The history covers more than an
+// hour. A longer lag is reported as the age of the oldest sample.
 const maxIndexSamples = 1024
 
 // progressTracker holds the latest reports and a history of the cluster's highest applied index, from which it
@@ -52,7 +52,8 @@ func (p *progressTracker) lastReports() map[id.Node]*peer.Report {
 	return p.reports
 }
 
-// lag returns a lower bound on the time since some node first applied an entry beyond the given index.
+// lag returns how long a node with the given applied index has been behind, which is the time since any node first
+// applied a later entry. The result is a lower bound.
 func (p *progressTracker) lag(applied id.Index, now time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

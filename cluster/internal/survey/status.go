@@ -135,9 +135,9 @@ func (s Status) Degraded() (voters []NodeStatus) {
 	return voters
 }
 
-// OnlyOn returns the entry ranges whose messages would be lost if the node were removed, because no other reachable
-// node has them in its archive. Ranges that the node holds only in part are included until another node has copied
-// that part. If the node is unreachable, it is assumed to hold everything that the others are still trying to
+// OnlyOn returns the entry ranges whose messages would be lost if the given node were removed, because no other
+// reachable node has archived them. If the node holds only part of a range, the range is included until another node
+// has copied that part. An unreachable node is assumed to hold every range that the other nodes are still trying to
 // backfill.
 func (s Status) OnlyOn(node id.Node) archival.Ranges {
 	var own *peer.Archive

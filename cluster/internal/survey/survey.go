@@ -167,8 +167,8 @@ func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt
 }
 
 // knownNodes returns the locally known information about each node, sorted by name. It includes every raft voter,
-// even one that was removed or is missing from the state. Voters can be missing after a restart without a majority,
-// because no entry is known to be committed yet.
+// even a voter that was removed or is missing from the state. The state can lack voters after a restart, because this
+// node cannot replay its log until a leader confirms which entries are committed.
 func (s *Survey) knownNodes() (nodes []NodeStatus) {
 	voters := s.view.Voters()
 	leader, _, _ := s.view.Leader()

@@ -24,8 +24,9 @@ func (t *Timing) ClockOffsets(self id.Node) map[id.Node]time.Duration {
 	return offsetsFromMedian(ahead)
 }
 
-// offsetsFromMedian returns how far each clock is ahead of the median of the other clocks. If there are two middle
-// values, it uses the nearer one, so that one wrong clock among three does not make the correct clocks look wrong.
+// offsetsFromMedian returns how far each clock is ahead of the median of the other clocks. If the other clocks have
+// two middle values, the value nearer to the clock in question serves as the median. This keeps one wrong clock among
+// three from making the two correct clocks look wrong.
 func offsetsFromMedian(ahead map[id.Node]time.Duration) map[id.Node]time.Duration {
 	wrong := map[id.Node]time.Duration{}
 	for node, at := range ahead {

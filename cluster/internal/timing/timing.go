@@ -157,8 +157,9 @@ func (s *peerStats) rankingLatency() time.Duration {
 	return s.replicationLatency()
 }
 
-// SlowestInQuorum returns the slowest other voter in the fastest majority that this node can form. ok is false if
-// this node needs no other voter or has measured none.
+// SlowestInQuorum returns the voter that determines how quickly this node can reach a majority, which is the slowest
+// peer in the fastest possible majority. ok is false if this node alone is a majority or has not measured any other
+// voter.
 func (t *Timing) SlowestInQuorum(self id.Node, voters []id.Node) (last id.Node, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

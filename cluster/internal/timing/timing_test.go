@@ -40,7 +40,7 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 	}
 }
 
-func TestFindFasterLeaderIgnoresNodesWithoutWriteLatency(t *testing.T) {
+func TestNodeWithUnknownDiskLatencyIsNotChosenAsFasterLeader(t *testing.T) {
 	for _, reports := range []bool{false, true} {
 		p := New()
 		p.RecordWrite(time.Second)

@@ -87,8 +87,9 @@ func (v *View) Leader() (node id.Node, self, ok bool) {
 }
 
 // TimedOutLeader returns the address of a leader that raft still reports although its heartbeat timeout has passed,
-// or "" if there is none. In raft v1.7.3, a node that became a candidate through TimeoutNow records the winner of its
-// term but remains a candidate, and only followers forget a silent leader. Raft must have started.
+// or "" if there is none. Raft v1.7.3 forgets a silent leader only on followers. A node that campaigned after
+// TimeoutNow and lost records the winner as leader but stays a candidate, so it never forgets that leader. Raft must
+// have started.
 func (v *View) TimedOutLeader() raft.ServerAddress {
 	r := v.Raft()
 	leader, _ := r.LeaderWithID()
@@ -191,7 +192,8 @@ func (v *View) Member(node id.Node) (member.Member, bool) {
 	return member.Member{}, false
 }
 
-// AbsentAt returns the applied index if the state has no record of the node, and zero otherwise.
+// AbsentAt returns the log index as of which the given node is known to be absent from the state. That is the local
+// applied index. It returns zero if the state has a record of the node.
 func (v *View) AbsentAt(node id.Node) id.Index {
 	sum := v.machine.Summary()
 	if slices.ContainsFunc(sum.Members, func(m member.Member) bool { return m.ID == node }) {
@@ -232,8 +234,9 @@ func (v *View) HasJoined() bool {
 	return known || v.IsServer(v.self)
 }
 
-// AnyNodeLacksLevel reports whether some node does not support the feature level. A removed node counts while it is
-// still in raft's configuration, because raising the level would halt it while its vote may be needed.
+// AnyNodeLacksLevel reports whether some node does not support the feature level. It also checks removed nodes that
+// are still in raft's configuration. Raising the level would halt such a node, and the cluster may still need its
+// vote.
 func (v *View) AnyNodeLacksLevel(level uint64) bool {
 	return slices.ContainsFunc(v.Members(), func(m member.Member) bool {
 		return m.Version < level && (m.Role != member.Removed || v.IsServer(m.ID))

@@ -117,8 +117,8 @@ func (m *accessModel) randomCommandStep(commands ...string) func(*rapid.T) {
 	}
 }
 
-// attachKey commits a login with the given key. It does not filter out removed keys, because a lagging node might not
-// either.
+// attachKey commits a login with the given key, even if the key was removed. A lagging node that has not yet applied
+// the removal could propose such a login.
 func attachKey(log *memlog.Log, key id.Fingerprint, name lease.Nick) (id.Identity, fsm.Code) {
 	who, _ := log.State.Keys().Who(key)
 	c := fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(log.Index)}, Identity: who, Nick: name}
@@ -240,8 +240,8 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	}
 }
 
-// checkNoAccountTakeover checks that a sync without --yes neither readmitted a removed key nor gave a key another
-// user's account. This must hold even if the sync failed.
+// checkNoAccountTakeover checks that a sync without --yes did not readmit a removed key, and did not give any key
+// access to another user's account. Both conditions must hold even if the sync failed.
 func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string) {
 	for _, key := range m.keys {
 		was, wasValid := before.Keys().Who(key)

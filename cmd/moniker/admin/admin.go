@@ -1,5 +1,6 @@
-// Package admin implements the command line for operators. Each call builds a command tree and runs it on a node.
-// Calls over the local socket and over SSH exec take the same arguments and produce the same output.
+// Package admin implements the `moniker admin` commands for operators. A call is one invocation of a command. Each
+// call builds the cobra command tree and runs on a node. Calls over the local socket and over SSH exec take the same
+// arguments and produce the same output.
 //
 // Scripts rely on the following guarantees. Results go to Stdout, while errors, hints and the age of stale data go to
 // Stderr. Without --stale, a command sees every write that any node acknowledged before the call. Package cli defines
@@ -27,7 +28,7 @@ import (
 	"moniker/sshfront"
 )
 
-// Node is the node that runs a call.
+// Node is the interface to the cluster node on which an admin command runs.
 type Node interface {
 	// View calls f with the state while holding a read lock. f must return quickly and copy any data that it needs
 	// later.
@@ -96,7 +97,7 @@ type Config struct {
 	Age      func() time.Duration // time since this node's state was last known to be current
 	Feed     Feed
 	Archive  Archive               // nil if the node has no archive
-	Stored   Archive               // archive used for counting messages, which works even while the disk is full; defaults to the Archive field
+	Stored   Archive               // archive that is used to count messages; it stays readable while the disk is full. Defaults to the Archive field.
 	Secret   string                // fingerprint of this node's shared secret, if it has one
 	Backup   func(io.Writer) error // writes a backup of this node's applied state, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; may be nil
@@ -110,12 +111,12 @@ type Config struct {
 	// returns archival.ErrIncomplete. If BackupAll is nil, Backup is used.
 	BackupAll func(context.Context, io.Writer) error
 
-	// BackupEnded is called with the result of each started backup, except for backups with --stale or
-	// --without-archive. It may be nil.
+	// BackupEnded is called when a backup finishes, with true if the backup succeeded. It is not called for backups
+	// that use --stale or --without-archive. It may be nil.
 	BackupEnded func(good bool)
 
-	// FetchHostKeys returns nil once Cluster.HostKeys has the cluster's newest keys, or an error from package
-	// cluster. If FetchHostKeys is nil, this node's keys are assumed to be the newest.
+	// FetchHostKeys fetches the cluster's newest SSH host keys, so that Cluster.HostKeys returns them. Its errors
+	// come from package cluster. If FetchHostKeys is nil, this node's keys are assumed to be the newest.
 	FetchHostKeys func(context.Context) error
 
 	Repairer  Repairer              // if nil, the `archive` commands fail
@@ -162,13 +163,13 @@ func New(node Node, clusterAPI Cluster, config Config) *Commands {
 	return &Commands{node, clusterAPI, config, make(chan struct{}, maxWatches)}
 }
 
-// Run runs a call and returns its exit status. r.Who must be an operator.
+// Run runs an admin command and returns its exit status. The caller, r.Who, must be an operator.
 func (c *Commands) Run(ctx context.Context, r Request) (exit int) {
 	return cli.Print(r.Stderr, (&call{Request: r, Commands: c}).run(ctx))
 }
 
-// RunLocal runs a call that came through the local socket, which only the node's OS user can open. If a watch has to
-// end because this node is shutting down, RunLocal first invokes the stopping callback, and then reports the shutdown
+// RunLocal runs an admin command that came through the local socket, which only the node's OS user can open. If the
+// node shuts down during `admin watch`, RunLocal first invokes the stopping callback, and then reports the shutdown
 // on Stderr.
 func (c *Commands) RunLocal(ctx context.Context, r Request, stopping func(node string)) (exit int) {
 	return cli.Print(r.Stderr, (&call{Request: r, Commands: c, local: true, stopping: stopping}).run(ctx))
@@ -284,7 +285,7 @@ func (c *call) resolveOutputFormat(cmd *cobra.Command) error {
 	return nil
 }
 
-// authorize returns an error if the caller is neither local nor an operator.
+// authorize returns an error unless the caller uses the local socket or is an operator.
 func (c *call) authorize() error {
 	if c.local {
 		return nil

@@ -60,7 +60,7 @@ func TestProposeErrorsMapToExitStatuses(t *testing.T) {
 	})
 }
 
-func TestRemoteCallsNeedAnOperator(t *testing.T) {
+func TestRemoteCallerMustBeOperator(t *testing.T) {
 	f := newEmptyCluster(t)
 	const refused = "moniker: only operators may use admin.\n  An operator can add your key: moniker admin operator add " + string(alice) + "\n"
 	for _, line := range [][]string{{"status"}, {"nick", "list"}, {"nick", "list", "--stale"}, {"token", "create"}, {"node", "remove", "n2"}} {
@@ -123,7 +123,7 @@ func TestUsageErrorMessages(t *testing.T) {
 	}
 }
 
-func TestHelpNeedsNoNode(t *testing.T) {
+func TestHelpWorksWithoutRunningNode(t *testing.T) {
 	f := newEmptyCluster(t)
 	for _, line := range []string{"", "--help", "nick --help", "help nick list"} {
 		if got := f.run(80, line); got.exit != 0 || got.err != "" || got.out == "" {
@@ -268,9 +268,9 @@ func (f *fakeCluster) member(node id.Node) (name string, role member.Role) {
 	return m.Name, m.Role
 }
 
-// The local client checks flags before it calls a node. A call over SSH arrives unchecked, so the node must warn as
-// well.
-func TestNodeWarnsOfOverriddenOptions(t *testing.T) {
+// The local client warns about overridden flags before it calls a node. A call over SSH bypasses the local client, so
+// the node must print the same warning.
+func TestNodeWarnsAboutOverriddenFlags(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(0, "ban list -o table -o json"), 0, "[]\n", "moniker: --output is given more than once, so its last value counts.\n")
 	expectExactOutput(t, f.run(0, "ban list -o table --json"), 0, "[]\n", "moniker: -o is ignored, because --json is given.\n")

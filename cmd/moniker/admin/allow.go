@@ -141,7 +141,8 @@ func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-// allowlistExceptions returns a warning for each listed key that cannot log in, and for each unlisted key that can.
+// allowlistExceptions returns a warning for each key that is on the allowlist but cannot log in, and for each key
+// that is not on the allowlist but can log in.
 func allowlistExceptions(s *fsm.State, listed []allowedJSON) (lines []string) {
 	if s.Settings().Get(setting.Allowlist) == 0 {
 		return []string{allowlistOffHint}

@@ -16,7 +16,7 @@ func newClusterWithTwoKeyUser(t *testing.T, level uint64) *fakeCluster {
 	return f
 }
 
-func TestAllowAddDoesNotSilentlyReadmitLostKey(t *testing.T) {
+func TestAllowAddCommandDoesNotSilentlyReadmitLostKey(t *testing.T) {
 	lost := generateKey("lost").fingerprint
 	for _, level := range []uint64{3, fsm.Newest} {
 		f := newClusterWithTwoKeyUser(t, level)
@@ -32,7 +32,7 @@ func TestAllowAddDoesNotSilentlyReadmitLostKey(t *testing.T) {
 	}
 }
 
-func TestAllowSyncRemovesSingleKeyOfMultiKeyUser(t *testing.T) {
+func TestAllowlistSyncCanRemoveOneOfUsersKeys(t *testing.T) {
 	f := newClusterWithTwoKeyUser(t, fsm.Newest)
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "removed  "+generateKey("lost").fingerprint+"  mallory", "1 unchanged")
 	if f.loginIdentity("lost") != "" || f.State.Unlisted(mallory) {
@@ -52,7 +52,7 @@ func TestCommandsWarnOfAllowlistExceptions(t *testing.T) {
 	expectOutputContains(t, f.run(0, "allow list"), 0, allowlistOffHint)
 }
 
-func TestOperatorAddWarnsOfNewlyAdmittedKeys(t *testing.T) {
+func TestAddingOperatorWarnsAboutNewlyAdmittedKeys(t *testing.T) {
 	f, lost := newClusterWithTwoKeyUser(t, fsm.Newest), generateKey("lost").fingerprint
 	expectExactOutput(t, f.runArgs("operator", "add", string(mallory)), 0, "", "")
 	expectExactOutput(t, f.runArgs("operator", "remove", string(mallory)), 0, "", "")
@@ -61,7 +61,7 @@ func TestOperatorAddWarnsOfNewlyAdmittedKeys(t *testing.T) {
 	expectOutputContains(t, f.runArgs("operator", "add", string(mallory)), 0, lost+" was kept out by the allowlist", "key remove")
 }
 
-func TestAllowSyncWarnsWhenRemovingTeamMember(t *testing.T) {
+func TestAllowlistSyncWarnsWhenRemovingTeamMember(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "ann is in the team")

@@ -41,7 +41,7 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bool) error {
 	ctx := cmd.Context()
 	if c.stale && !dry {
-		return c.beginChangeWithoutState(ctx) // returns the error that rejects --stale
+		return c.beginChangeWithoutState(ctx) // this call fails with the error that says --stale is not allowed
 	}
 	keys, err := c.parseKeyOperand(cmd, args)
 	if err != nil {
@@ -82,7 +82,8 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 }
 
 // planAllowSync returns the changes that make the allowlist contain exactly the given keys, with removals first. It
-// also returns a warning for each key that will be admitted or blocked contrary to the file.
+// also returns a warning for each given key that will still be blocked, and for each other key that will still be
+// admitted.
 func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}

@@ -115,9 +115,9 @@ func (c *call) runArchiveAcceptLoss(cmd *cobra.Command, _ []string) error {
 
 const backfillTimeoutAfterRemoval = 30 * time.Second
 
-// acceptLossAfterRemoval accepts the loss of the entries that only a removed node had. This is not possible if this
-// node is the removed one, or if the members are still comparing their archives. In that case it prints instructions
-// for the operator.
+// acceptLossAfterRemoval marks the archived entries that only a removed node had as permanently lost. If the local
+// node is itself the removed node, or if the members are still comparing their archives, it prints instructions for
+// the operator instead.
 func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Ranges) {
 	if c.config.Repairer == nil {
 		return
@@ -130,7 +130,8 @@ func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Rang
 	io.WriteString(c.Stderr, c.missingMessageLines(ctx, c.localArchiveReport(ctx)))
 }
 
-// lossWarning describes the consequences of accepting the loss of an archive's unfillable ranges.
+// lossWarning returns a warning that explains the consequences of giving up on archived messages that no cluster
+// member can supply.
 func lossWarning(a cluster.ArchiveReport, when string) string {
 	warning := "this gives up the messages " + when + " that no member has."
 	if len(a.Unfillable.Within(a.Gaps)) > 0 {
@@ -157,9 +158,9 @@ func (c *call) requireArchive(ctx context.Context) error {
 	return nil
 }
 
-// checkCanRepair returns an error unless the caller can change this node's archive. If the node has no archive, it
-// records the failed command in the audit log. Otherwise the command begins the audit entry itself, after adding its
-// details.
+// checkCanRepair returns an error unless the operator may change this node's archive. It writes to the audit log only
+// if the command fails because the node has no archive. On success, the calling function must add its details to the
+// audit entry and then begin that entry.
 func (c *call) checkCanRepair(ctx context.Context) error {
 	if err := c.checkCanChange(ctx); err != nil {
 		return err

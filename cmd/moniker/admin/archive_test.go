@@ -113,7 +113,7 @@ func makeBackup(t *testing.T, s *fsm.State) []byte {
 	})
 }
 
-func TestArchiveFillImportsOnlyValidBackupOfSameCluster(t *testing.T) {
+func TestArchiveFillCommandRejectsInvalidOrForeignBackup(t *testing.T) {
 	r := newFakeRepairer(t)
 	r.report.Gaps = archival.Ranges{{Through: 9}}
 	r.report.Unfillable = r.report.Gaps
@@ -146,7 +146,7 @@ func TestArchiveFillNeedsConfirmationIfLossIsNewerThanBackup(t *testing.T) {
 	r.runAndExpect("archive fill", valid, cli.Done, "is complete")
 }
 
-func TestAcceptLossRequiresUnfillableGapAndConfirmation(t *testing.T) {
+func TestAcceptLossCommandRequiresUnfillableGapAndConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFakeRepairer(t)
 		r.runAndExpect("archive accept-loss", nil, cli.Done, "no loss to accept")
@@ -199,7 +199,7 @@ func TestRetentionChangeNeedsConfirmationIfArchiveHasGap(t *testing.T) {
 	}
 }
 
-func TestNodeRemoveChecksLastRemainingArchiveFirst(t *testing.T) {
+func TestLastRemainingArchiveIsCheckedBeforeNodeIsRemoved(t *testing.T) {
 	r := newFakeRepairer(t)
 	r.undetectedHoles = archival.Ranges{{Through: 9}}
 	r.status.Nodes[2].Archive = nil

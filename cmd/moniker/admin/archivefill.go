@@ -33,7 +33,7 @@ const fillOverSSHExample = "ssh -T HOST admin archive fill < FILE"
 func (c *call) archiveFillCommand() *cobra.Command {
 	var from string
 	cmd := c.withYesFlag(cli.Command("fill", "take the messages that the archive lacks from a backup", func(cmd *cobra.Command, _ []string) error {
-		if from != "" && from != "-" { // the local client strips this flag, so the call came over SSH
+		if from != "" && from != "-" { // the local client handles --from itself, so a file name here means that the call came over SSH
 			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --from does not work over SSH.", Do: "Give it on standard input: " + fillOverSSHExample}
 		}
 		return c.runArchiveFill(cmd.Context())

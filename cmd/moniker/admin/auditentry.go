@@ -21,8 +21,8 @@ import (
 	"moniker/transport"
 )
 
-// auditResultTimeout is how long a call waits for its result to be written to the audit log. The node keeps trying
-// after the timeout.
+// auditResultTimeout is how long an admin command waits for its result to be written to the audit log. After the
+// timeout the command returns, but the node keeps trying to write the result.
 const auditResultTimeout = time.Second
 
 // auditEntry describes an operator's command for the audit log.
@@ -45,7 +45,7 @@ func (c *call) beginAudit(ctx context.Context) error {
 	c.audit.command = c.sanitizeForAudit(c.audit.command, c.audit.name+" "+omissionMark, audit.MaxCommand)
 	err := c.proposeAuditEntry(ctx)
 	var e *cli.Error
-	if errors.As(err, &e) && e.Exit == cli.Unknown { // only the audit entry is in doubt; the command has not run
+	if errors.As(err, &e) && e.Exit == cli.Unknown { // the audit entry may or may not have been written, but the command has definitely not run
 		return c.noLeaderError(ctx, statusHint)
 	}
 	c.audit.begun = err == nil
@@ -81,7 +81,7 @@ func (c *call) endAudit(ctx context.Context, err error) {
 	c.logAuditEntry(result)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditResultTimeout)
 	defer cancel()
-	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil { // the command may have raised the feature level
+	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil { // try to add the entry now, because the command may have raised the cluster to a feature level that has an audit log
 		return
 	}
 	if !c.audit.id.IsZero() {
@@ -110,7 +110,7 @@ func (c *call) logAuditEntry(r audit.Result) {
 }
 
 // newAuditEntry returns an audit entry with the command line as typed, minus the output flags. The other flags are
-// placed after the arguments, so that long flag values cannot cause the arguments to be truncated.
+// placed after the arguments, so that truncating a long entry cuts off flag values rather than arguments.
 func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
 	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().CommandPath()+" ")
 	words := []string{name}

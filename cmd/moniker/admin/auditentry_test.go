@@ -56,7 +56,7 @@ func TestEveryMutatingCommandIsAudited(t *testing.T) {
 	})
 }
 
-func TestAuditListsAndFiltersEntries(t *testing.T) {
+func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runRequest(Request{Args: strings.Fields("node promote n9"), Width: 80, UID: 1000, User: "carol"})
 	f.advanceTime(time.Hour)
@@ -169,7 +169,7 @@ func TestAuditEntryHasNoResultIfNodeCrashes(t *testing.T) {
 
 // If the audit entry cannot be committed, the command fails with the ordinary no-leader error rather than an error
 // about the audit log.
-func TestAuditFailureIsReportedAsNoLeader(t *testing.T) {
+func TestFailedAuditWriteReturnsNoLeaderError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newAuditedCluster(t)
 		f.proposeErr = cluster.ErrNoLeader

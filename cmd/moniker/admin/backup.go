@@ -31,7 +31,7 @@ func (c *call) backupCommand() *cobra.Command {
 	var to string
 	var confirm, stateOnly bool
 	cmd := queryCommand("backup", "write a backup of the cluster to a file or to standard output", func(cmd *cobra.Command, _ []string) error {
-		if to != "" && to != "-" { // the local client strips this flag, so the call came over SSH
+		if to != "" && to != "-" { // the local client handles --to itself, so a file name here means that the call came over SSH
 			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --to does not work over SSH.", Do: sshBackupHint}
 		}
 		return c.runBackup(cmd, confirm, stateOnly)
@@ -80,8 +80,8 @@ func (c *call) runBackup(cmd *cobra.Command, confirm, stateOnly bool) error {
 			return err
 		}
 	}
-	// A backup changes nothing, but it is audited because it exposes secrets. With --stale it must work without a
-	// quorum, so only the local log line is guaranteed.
+	// A backup changes nothing, but it is audited because it exposes secrets. A backup with --stale must work without
+	// a quorum, so it may be recorded only in this node's log file and not in the replicated audit log.
 	if c.stale {
 		c.audit.begun = true
 	} else if err := c.beginAudit(cmd.Context()); err != nil {
@@ -111,7 +111,7 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 		err = c.config.BackupAll(ctx, out)
 	}
 	stop()
-	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // a damaged archive is about to be backfilled
+	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // treat a damaged archive like an incomplete archive, because the node is about to backfill it
 		return cli.Failf(c.completeArchiveHint(ctx)+"\nTo save all but the older messages: --without-archive",
 			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
 	}

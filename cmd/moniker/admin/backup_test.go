@@ -17,7 +17,7 @@ import (
 
 const secretNote = "Keep this backup secret: it has the SSH host key and all private messages.\n"
 
-func TestBackupIsWrittenToFilesOnly(t *testing.T) {
+func TestBackupRejectsTerminalAndJSONOutput(t *testing.T) {
 	f := newEmptyCluster(t)
 	expectExactOutput(t, f.run(0, "backup"), 0, "a backup", secretNote)
 	expectExactOutput(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
@@ -100,7 +100,7 @@ func TestBackupWithFileArgumentPrintsUsageHint(t *testing.T) {
 	}
 }
 
-func TestBackupToAFileIsRefusedOverSSH(t *testing.T) {
+func TestBackupDestinationFlagIsRefusedOverSSH(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	expectExactOutput(t, f.runRequest(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",

@@ -32,7 +32,7 @@ type banJSON struct {
 // banAddJSON is the output of `ban add` and `mute add`.
 type banAddJSON struct {
 	banJSON
-	SessionsEnded *int `json:"sessions_ended"` // number of sessions ended; null for a mute, and for a network ban, where each node ends its own sessions
+	SessionsEnded *int `json:"sessions_ended"` // number of sessions ended; null for a mute. Also null for a network ban, because each node ends the affected sessions on its own.
 
 	Networks []networkJSON `json:"networks,omitempty"` // the networks that the user connects from, or the banned network
 	DryRun   bool          `json:"dry_run,omitempty"`  // if true, the other fields show what would happen
@@ -97,7 +97,7 @@ func (c *call) banAddCommand(spec banCommandSpec) *cobra.Command {
 	cmd := cli.Command("add WHO", spec.name+" a person", func(cmd *cobra.Command, args []string) error {
 		var d id.Duration
 		parsed, _ := amount.Span(duration)
-		if cmd.Flags().Changed("for") && parsed != amount.Forever { // an empty value is an error and not a permanent ban
+		if cmd.Flags().Changed("for") && parsed != amount.Forever { // an empty --for value must cause an error rather than a permanent ban
 			var err error
 			if d, err = parseDurationFlag(cmd, "--for", duration, fsm.MaxBan); err != nil {
 				return err

@@ -98,7 +98,7 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 
 // `ban add` resolves a nickname to its current or last owner, while `ban remove` matches the nickname that a user had
 // when banned. Removal by nickname is therefore ambiguous if two successive owners are banned.
-func TestBanRemoveRejectsNickSharedByTwoBans(t *testing.T) {
+func TestRemovingBanByNickFailsIfTwoBansMatch(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})

@@ -114,9 +114,9 @@ func (a targetArg) find(s *fsm.State) resolvedTarget {
 	return resolvedTarget{string(n.lastOwner), nullString(n.lastNick), len(s.Lease().Of(n.lastOwner))}
 }
 
-// resolve returns the user or network that the argument refers to, or an error if no user has had the nickname. It
-// reads the state through view, which is call.readState or call.beginChange. If onFound is not nil, resolve calls it
-// with the same state.
+// resolve returns the user or network that the argument refers to, or an error if no user has had the nickname. The
+// view parameter reads the state, and is either call.readState or call.beginChange. If onFound is not nil, resolve
+// calls onFound with the state in which it found the target.
 func (a targetArg) resolve(
 	ctx context.Context, view func(context.Context, func(*fsm.State)) error, onFound func(*fsm.State, id.Identity),
 ) (found resolvedTarget, err error) {

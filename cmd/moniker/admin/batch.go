@@ -56,7 +56,7 @@ func partialFailureError(err error, hint string) error {
 	var e *cli.Error
 	if errors.As(err, &e) {
 		e.Do = hint
-		if e.Exit == cli.NoLeader { // NoLeader promises that nothing was changed
+		if e.Exit == cli.NoLeader { // the exit status cli.NoLeader would wrongly indicate that nothing was changed
 			e.Exit = cli.Failed
 		}
 	}

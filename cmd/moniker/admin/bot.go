@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// botJSON is a bot.
+// botJSON describes a bot in JSON output.
 type botJSON struct {
 	Nick             nullString  `json:"nick"` // the bot's latest nickname
 	Identity         id.Identity `json:"identity"`

@@ -12,7 +12,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// nodeCAJSON is the CA that a node uses.
+// nodeCAJSON describes, in JSON output, the certificate authority that a node uses.
 type nodeCAJSON struct {
 	Node        string     `json:"node"`
 	Fingerprint nullString `json:"fingerprint"` // null if the node did not report it

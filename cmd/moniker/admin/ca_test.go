@@ -8,7 +8,7 @@ import (
 	"moniker/fsm"
 )
 
-func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
+func TestCARotationRequiresFeatureLevel2AndVoterNode(t *testing.T) {
 	f := newPopulatedCluster(t)
 	if r := f.run(100, "ca rotate"); r.exit != 1 || !strings.Contains(r.err, "admin upgrade") {
 		t.Errorf("at level 1: exit %d, %s%s", r.exit, r.out, r.err)
@@ -33,7 +33,7 @@ func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
 	}
 }
 
-func TestCAShowExplainsEmptyNodeList(t *testing.T) {
+func TestCAShowCommandExplainsEmptyNodeList(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes = nil
 	expectExactOutput(t, f.run(80, "ca show"), 3, "", "moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")

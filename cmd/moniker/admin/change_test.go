@@ -76,7 +76,7 @@ func TestNickReleaseFreesNickAndEndsSessions(t *testing.T) {
 	}
 }
 
-func TestNodeLeadRequestsLeadershipTransfer(t *testing.T) {
+func TestNodeLeadCommandRequestsLeadershipTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		expectExactOutput(t, f.run(80, "node lead n2"), 0, "", "")

@@ -59,7 +59,7 @@ func TestArgumentCompletionUsesListCommands(t *testing.T) {
 	}
 }
 
-func TestOnlyWatchRunsUntilInterrupted(t *testing.T) {
+func TestOnlyWatchCommandRunsUntilInterrupted(t *testing.T) {
 	for line, want := range map[string]bool{
 		"watch": true, "watch alice": true, "--json watch": true, "-o json watch": true, "nick show watch": false, "status": false, "": false,
 	} {
@@ -99,8 +99,8 @@ func forEachCommand(t *testing.T, visit func(words []string)) {
 	walk((&call{}).rootCommand(), nil)
 }
 
-// A command rejects --stale if and only if it is mutating. The test runs every command with that flag and compares
-// the outcome with the result of the Changes function.
+// A command must reject --stale if and only if it can change the cluster. The test runs every command with --stale,
+// and checks that the Changes function returns true for exactly the commands that reject the flag.
 func TestEveryMutatingCommandIsClassifiedAsMutating(t *testing.T) {
 	f := newPopulatedCluster(t)
 	forEachCommand(t, func(words []string) {

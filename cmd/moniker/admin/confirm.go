@@ -26,8 +26,8 @@ func (c *call) withYesFlag(cmd *cobra.Command) *cobra.Command {
 const promptTimeout = 30 * time.Second
 
 // confirm shows a warning and a yes/no question, and returns an error unless the answer is yes. It returns nil
-// immediately if there is no terminal or --yes is set. Because the state can change during the prompt, confirm
-// authorizes the caller again after a yes and returns the result of recheck.
+// immediately if there is no terminal or --yes is set. The state can change during the prompt. After a yes, confirm
+// therefore authorizes the caller again and returns the result of the recheck callback.
 func (c *call) confirm(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
 	err := c.prompt(ctx, warning, question+" [y/N] ", recheck, "y", "yes")
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
@@ -53,8 +53,8 @@ func (c *call) requireConfirmation(ctx context.Context, warning *cli.Error, ques
 }
 
 // prompt shows a warning and a question, and returns an error unless the reply is one of the accepted answers. It
-// then authorizes the caller again and runs recheck. It returns nil immediately if --yes is set, and otherwise
-// sshfront.ErrNoKeyboard if there is no terminal.
+// then authorizes the caller again and runs the recheck callback. With --yes, it returns nil without asking. If there
+// is no terminal and --yes is not set, it returns sshfront.ErrNoKeyboard.
 func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, recheck func() error, accepted ...string) error {
 	if c.yes {
 		return nil

@@ -92,8 +92,8 @@ func (c *call) awaitReadBarrier(ctx context.Context, hint string) error {
 	return nil
 }
 
-// retryWhileNoLeader calls f until it returns something other than ErrNoLeader, or ctx ends. Retrying helps because
-// an election is shorter than callTimeout.
+// retryWhileNoLeader calls f until f returns something other than ErrNoLeader, or until ctx ends. An election
+// normally finishes within callTimeout, so a retry is likely to find the new leader.
 func retryWhileNoLeader(ctx context.Context, f func(context.Context) error) error {
 	for {
 		err := f(ctx)

@@ -94,7 +94,7 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 	}}
 	if rest := c.countMessagesWithTimeout(ctx, closed); rest.Messages > 0 {
 		fmt.Fprintf(c.Stderr, "Closed rooms still have %s of theirs. To erase those: moniker admin person forget, or room delete --closed\n", rest.formatCount())
-	} else if len(open) == 0 { // not an error, because a room may close just before a script runs the command
+	} else if len(open) == 0 { // having no open room is not an error, because a room may close just before a script runs the command
 		fmt.Fprintf(c.Stderr, "There is no room %s.\n", onlyRoom)
 	}
 	if c.json {
@@ -181,8 +181,8 @@ func (e erasedJSON) formatCount() string {
 	return render.Plural(e.Messages, "message")
 }
 
-// showErasureResult sets e.OffDisksBy and prints the result of an erasure. e must point into result, which is the
-// JSON output.
+// showErasureResult prints the result of an erasure. It first sets e.OffDisksBy, the time by which the text will be
+// removed from disk. The result parameter is the value to print as JSON, and e must point to a field of that value.
 func (c *call) showErasureResult(result any, e *erasedJSON, summary string) error {
 	var within id.Duration
 	c.node.View(func(s *fsm.State) {
@@ -256,7 +256,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 		return cli.Failf("First: moniker admin operator remove "+found.subject, "%s is an operator. Operators cannot be erased.", found.shortName())
 	case verdict.Code != fsm.OK:
 		return answerToError(verdict, args[0])
-	case former && c.yes: // repeating the call would erase the nickname's previous owner
+	case former && c.yes: // refuse, because a script that repeats the command would go on to erase an earlier owner of the nickname
 		return cli.Failf("To erase its last owner: moniker admin person forget "+found.subject, "no user has the name %s now.", found.nick)
 	}
 	if !out.Identity.Guest() {

@@ -37,7 +37,7 @@ func (f *fakeCluster) runAndExpectArchiveRows(line string, exit int, part string
 	}
 }
 
-func TestPersonForgetRequiresTypingNickToConfirm(t *testing.T) {
+func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 	f := newClusterWithMessages(t)
 	f.runAndExpectArchiveRows("person forget dave", 1, "add --yes", 26)
 	r, question := f.runWithPrompt("person forget dave", fixedAnswer("y"))
@@ -53,7 +53,7 @@ func TestPersonForgetRequiresTypingNickToConfirm(t *testing.T) {
 	f.runAndExpectArchiveRows("audit", 0, "person forget dave", 0)
 }
 
-func TestPersonForgetWithYesFlagRejectsUnusedNick(t *testing.T) {
+func TestYesFlagCannotEraseUserByReleasedNick(t *testing.T) {
 	f := newClusterWithMessages(t)
 	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
 	f.runAndExpectArchiveRows("person forget dave --yes", 1, "person forget "+string(mallory), 26)
@@ -80,14 +80,14 @@ func TestMessageDeleteIncludesArchivedMessages(t *testing.T) {
 	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave", 0, "25 messages of dave", 1)
 }
 
-func TestMessageDeleteReportsMessagesLeftInClosedRooms(t *testing.T) {
+func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {
 	f := newClusterWithMessages(t)
 	f.runAndExpectArchiveRows("message delete dave --room opps", 0, "There is no room #opps.", 26)
 	f.runAndExpectArchiveRows("message delete dave --room ops", 0, "Closed rooms still have 1 message of theirs", 26)
 	f.runAndExpectArchiveRows("message delete dave", 0, "Closed rooms still have 1 message of theirs", 1)
 }
 
-func TestExportAndDeleteIncludeEarlierMessagesOfAddedKey(t *testing.T) {
+func TestExportAndDeletionIncludeMessagesPostedBeforeKeyWasAddedToUser(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		f, u := newClusterWithUsers(t, level)
 		for _, user := range u {

@@ -29,7 +29,7 @@ type eventJSON struct {
 	Session        nullString `json:"session"`
 	Setting        nullString `json:"setting"`
 	Value          nullString `json:"value"` // depends on the event: the new value ("set"), the key ("key added", "key removed"), the note ("allowed") or the feature level ("upgraded")
-	By             nullString `json:"by"`    // the key that made the change, if it is not the owner's; null for a local user
+	By             nullString `json:"by"`    // the key that made the change, unless the owner made it; also null if the change came through the local socket
 	Why            nullString `json:"why"`
 	Room           nullString `json:"room"`    // room of a moderation event; null if it is cluster-wide
 	Network        nullString `json:"network"` // the network in a "banned" or "unbanned" event
@@ -182,7 +182,8 @@ func (w *watcher) eventToJSON(e *turn.Event) eventJSON {
 	return j
 }
 
-// trackIncarnations updates the map from running incarnations to nodes when a node goes up or down.
+// trackIncarnations updates the map that records which node runs each incarnation. The map changes when an event
+// reports that a node went up or down.
 func (w *watcher) trackIncarnations(e *turn.Event) {
 	switch e.Kind {
 	case turn.NodeUp:
@@ -226,7 +227,8 @@ type watchRow struct {
 	name, token, key, node, details nullString
 }
 
-// watchColumn is a column with a fixed width, because watch writes each row before it knows the next.
+// watchColumn is a column in the table that `admin watch` prints. Its width is fixed, because each row is printed
+// before the later rows are known.
 type watchColumn struct {
 	title string
 	cell  func(watchRow) string
@@ -257,7 +259,7 @@ func (l watchLayout) row(r watchRow) string {
 // formatLine formats one line of the table. It drops the rightmost cells if they do not fit the terminal.
 func (l watchLayout) formatLine(cellOf func(watchColumn) string) string {
 	var out strings.Builder
-	at, column := 0, 0 // end of the text so far, and start of the current column
+	at, column := 0, 0 // "at" is the position where the text written so far ends, and "column" is the position where the current column starts
 	for i, col := range l.columns {
 		cell := safe.Line(cellOf(col))
 		size := displaywidth.String(cell)

@@ -53,8 +53,8 @@ func TestWatchShowsEveryEventKindNotExplicitlyExcluded(t *testing.T) {
 }
 
 func TestEveryRejectionCodeHasErrorMessage(t *testing.T) {
-	// These codes may use the generic message. Either admin commands never receive them, or the command formats its
-	// own error.
+	// These rejection codes may fall back to the generic error message. Either admin commands never receive these
+	// codes, or the command formats its own error.
 	general := []fsm.Code{
 		fsm.Stale, fsm.Superseded, fsm.Denied, fsm.NoSession, fsm.Fenced, fsm.NotInRoom, fsm.InUse, fsm.NotTheirs, fsm.NotByKey,
 		fsm.NoSuchCode, fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.NoGuests, fsm.Barred, fsm.Silenced, fsm.TooSoon,
@@ -69,7 +69,7 @@ func TestEveryRejectionCodeHasErrorMessage(t *testing.T) {
 	}
 }
 
-func TestSessionListShowsPurposes(t *testing.T) {
+func TestSessionListShowsTypeOfEachSession(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})

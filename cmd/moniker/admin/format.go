@@ -120,7 +120,8 @@ func padLabel(s string) string {
 	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 0)+len(render.ColumnGap))
 }
 
-// nodeName returns the name of the node that runs an incarnation, or else its short id.
+// nodeName returns the name of the node that runs an incarnation. If the name is unknown, it returns an abbreviated
+// ID.
 func nodeName(s *fsm.State, inc id.Incarnation) string {
 	i, _ := s.Lease().Incarnation(inc)
 	return cmp.Or(s.NodeName(inc), shortKey(i.Node))

@@ -123,8 +123,8 @@ func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, e
 	return f.apply(f.self, c), nil
 }
 
-// apply commits a command, publishes its events and returns the answer. A command that needs a sequence number is
-// sent in the stream of the given incarnation.
+// apply commits a command, publishes its events and returns the state machine's answer. If the command needs a
+// sequence number, it is proposed on behalf of the given node incarnation.
 func (f *fakeCluster) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	out := f.Commit(from, c)
 	f.events.publish(out.Events)

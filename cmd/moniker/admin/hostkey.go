@@ -27,13 +27,13 @@ type hostKeysJSON struct {
 	Next       nullString `json:"next_fingerprint"` // fingerprint of the next host key; null if there is none
 	KnownHosts []string   `json:"known_hosts"`      // one known_hosts line for each combination of host key and node address
 
-	// RecentUsers is the number of recently active users. It and PendingUsers are null unless there is a next host
-	// key or --finish has just activated one. PendingUsers is also null below feature level 3.
+	// RecentUsers is the number of recently active users. RecentUsers and PendingUsers are set only during a host key
+	// rotation and in the output of --finish. PendingUsers is always null below feature level 3.
 	RecentUsers  *int `json:"recent_users"`
 	PendingUsers *int `json:"pending_users"` // number of recent users whose clients have not learned the new host key
 
-	// LockedOut lists the login keys of the pending users. Only --finish sets it, because `hostkey pending` cannot
-	// list them after the rotation.
+	// LockedOut lists the login keys whose clients have not learned the new host key. It is set only in the output of
+	// --finish, because `hostkey pending` can no longer list those keys after the rotation.
 	LockedOut []pendingKeyJSON `json:"locked_out,omitempty"`
 }
 
@@ -147,8 +147,8 @@ func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {
 	}
 }
 
-// hostKeyRotateCommand returns the `hostkey rotate` command. Rotation takes two steps, because a client that does not
-// know the new key refuses to connect.
+// hostKeyRotateCommand returns the `hostkey rotate` command. The new key is first announced to clients and only later
+// activated, because a client refuses to connect to a host whose key it does not know.
 func (c *call) hostKeyRotateCommand() *cobra.Command {
 	finish := false
 	cmd := cli.Command("rotate", "make a new host key and offer it to clients; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
@@ -208,8 +208,8 @@ func (c *call) confirmFinishRotation(ctx context.Context, keys cluster.HostKeys)
 	})
 }
 
-// fetchHostKeys brings this node's host keys up to date. A node that was partitioned may still have a retired key,
-// which a rotation or a backup would otherwise bring back.
+// fetchHostKeys brings this node's host keys up to date. A node that was partitioned may still have a retired key.
+// Without the update, a rotation or a backup on that node could put the retired key back into use.
 func (c *call) fetchHostKeys(ctx context.Context) error {
 	if c.config.FetchHostKeys == nil {
 		return nil

@@ -71,14 +71,14 @@ func (f *fakeCluster) runAndExpectOutput(line string, texts ...string) {
 	}
 }
 
-func TestHostKeyShowPrintsKnownHostsLinesWithoutQuorum(t *testing.T) {
+func TestKnownHostsLinesAreShownEvenIfQuorumIsLost(t *testing.T) {
 	f, keys := newClusterMidRotation(t, 3)
 	if len(keys.KnownHosts) != 4 || !strings.HasPrefix(keys.KnownHosts[3], "[127.0.0.1]:2202 ssh-ed25519 ") {
 		t.Fatalf("two nodes with two keys have the lines %q", keys.KnownHosts)
 	}
 	f.readErr = cluster.ErrNoLeader
 	f.runAndExpectOutput("hostkey show", "\n"+strings.Join(keys.KnownHosts, "\n")+"\n", "n1's own copy")
-	f.hostKeys.Next = nil // as on a node that has missed the rotation
+	f.hostKeys.Next = nil // simulate a node that has missed the host key rotation
 	f.runAndExpectOutput("hostkey show", "n1's own copy")
 }
 
@@ -91,7 +91,7 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
 	f.mustApply(inc2, fsm.AssignKey{Who: alice, Key: laptop})
-	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // the newly added laptop key is pending, because it may have logged in earlier as another user
+	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // alice still counts as pending, because her new laptop key may have connected earlier as another user and may know only the old host key
 	f.mustApply(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: testNick("alice")})
 	f.runAndExpectOutput("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
 
@@ -102,7 +102,7 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.runAndExpectOutput("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
 }
 
-func TestRotateFinishListsLockedOutUsers(t *testing.T) {
+func TestFinishingHostKeyRotationListsLockedOutUsers(t *testing.T) {
 	for flag, want := range map[string]string{"": "mallory  SHA256:wKSXdhsX", " --json": `"locked_out":[{"nick":"mallory"`} {
 		f, keys := newClusterMidRotation(t, 3)
 		f.mustApply(inc2, fsm.LearnHostKey{Key: alice.First(), HostKey: id.Fingerprint(keys.Next)})
@@ -119,7 +119,7 @@ func TestHostKeyAdoptionIsUntrackedBelowLevel3(t *testing.T) {
 	f.runAndExpectOutput("hostkey rotate", "release 0.2.0")
 }
 
-func TestRotateFinishPromptsIfUsersMayLackHostKey(t *testing.T) {
+func TestFinishingRotationPromptsIfUsersMayLackNewHostKey(t *testing.T) {
 	for _, c := range []struct {
 		level       uint64
 		learned     []id.Identity
@@ -141,7 +141,7 @@ func TestRotateFinishPromptsIfUsersMayLackHostKey(t *testing.T) {
 	}
 }
 
-func TestRotateFinishFailsIfHostKeysChangeDuringPrompt(t *testing.T) {
+func TestFinishingRotationFailsIfHostKeysChangeDuringPrompt(t *testing.T) {
 	f, _ := newClusterMidRotation(t, 3)
 	newer := cluster.HostKeys{Now: f.hostKeys.Next, Next: f.hostKeys.Now}
 	r, _ := f.runWithPrompt("hostkey rotate --finish", func(context.Context) (string, error) {

@@ -30,9 +30,9 @@ type pendingKeyJSON struct {
 // hostKeyAdoption summarizes which recent users have not yet learned a host key. It excludes guests, because they
 // have no login key.
 type hostKeyAdoption struct {
-	tracked      bool // the cluster records who has learned the key; if false, all recent users are pending
+	tracked      bool // the cluster records which clients have learned the host key; if false, no recent user is assumed to have learned it
 	recentUsers  int
-	pendingUsers int              // number of users with at least one pending key
+	pendingUsers int              // number of users with at least one client that has not learned the host key
 	pending      []pendingKeyJSON // sorted by nickname
 	now          timestamp
 }
@@ -49,7 +49,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 				l.addUser(s, p, hostKey)
 			}
 		})
-		pending, l.pending = append(pending, l.pending...), nil // avoid copying a long list while holding the lock
+		pending, l.pending = append(pending, l.pending...), nil // move the results out after each group, so that no append copies a long list while the state is locked
 	}
 	l.pending = pending
 	slices.SortFunc(l.pending, func(a, b pendingKeyJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
@@ -73,7 +73,7 @@ func (h *hostKeyAdoption) addUser(s *fsm.State, p people.Person, hostKey id.Fing
 			return row.Print() == k.Print
 		})
 		seen := k.Used
-		if (seen == 0 && k.First()) || len(keys) == 1 { // logins are recorded only once a user has a second key
+		if (seen == 0 && k.First()) || len(keys) == 1 { // the state records login times per key only after a user has added a second key
 			seen = p.Wall
 		}
 		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
@@ -91,8 +91,8 @@ const (
 	pendingListHint  = "To list the users: moniker admin hostkey pending"
 )
 
-// summary returns a sentence that says how many users have not learned the key. It begins in lower case for use in
-// errors.
+// summary returns a sentence that says how many users' clients have not learned the host key. The sentence begins in
+// lower case, so that it can be used in errors.
 func (h hostKeyAdoption) summary() string {
 	users := fmt.Sprintf("of %s in the last %d days", render.Plural(h.recentUsers, "user"), recentDays)
 	switch {
@@ -110,7 +110,8 @@ func (h hostKeyAdoption) capitalizedSummary() string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// summaryWithHint returns the summary line. If any users are known to be pending, it adds a hint on how to list them.
+// summaryWithHint returns a line that says how many users' clients have not learned the host key. If such users are
+// known, it adds a hint on how to list them.
 func (h hostKeyAdoption) summaryWithHint() string {
 	if !h.tracked || h.pendingUsers == 0 {
 		return h.capitalizedSummary() + "\n"

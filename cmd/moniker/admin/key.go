@@ -95,7 +95,7 @@ func countKeySessions(s *fsm.State, who id.Identity, key id.Fingerprint) (n int)
 }
 
 func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
-	ended := 0 // sessions of the key's previous identity
+	ended := 0 // number of sessions that the key had under its previous identity, which the command ends
 	return c.changeKey(cmd, args, func(s *fsm.State, who id.Identity, key id.Fingerprint) fsm.Command {
 		if own := key.Own(); own != who {
 			ended = len(s.Lease().Of(own))

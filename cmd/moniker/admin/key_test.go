@@ -35,7 +35,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 		`{"nick":"mallory","identity":"`+string(mallory)+`","key":"`+string(mallory)+`","sessions_ended":0}`+"\n", "")
 }
 
-func TestKeyAddResolvesUnusedNickToLastOwner(t *testing.T) {
+func TestKeyAddCommandResolvesUnusedNickToLastOwner(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
 	expectExactOutput(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
@@ -67,7 +67,7 @@ func TestKeyCommandErrorMessages(t *testing.T) {
 	}
 }
 
-func TestRoomShowDisambiguatesFormerNickOwnerByKey(t *testing.T) {
+func TestRoomDetailsShowKeyOfMemberWhoseNickHasNewOwner(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: newKey, Nick: testNick("mallory")})

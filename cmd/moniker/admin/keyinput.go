@@ -133,7 +133,8 @@ func parseKeyArgs(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 	case len(keys) == 0:
 		return nil, missingOperandError(cmd)
 	case !keepsComment && pubkey.Resembles(words[0]):
-		// The command ignores key comments, so a word after a complete key may have been intended as another key.
+		// This command has no use for key comments. If a word follows a complete key, the operator may therefore have
+		// meant it as a second key rather than as a comment.
 		for _, word := range words[1:] {
 			if !pubkey.Resembles(word) {
 				return nil, cli.UsageErrorf(cmd, "unexpected argument: %s.", word)

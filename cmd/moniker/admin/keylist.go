@@ -133,7 +133,7 @@ func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJS
 // planUserRemoval returns a removal for each list entry that belongs to the key's user.
 func (l keyList) planUserRemoval(s *fsm.State, key id.Fingerprint) (changes []changeJSON) {
 	who, _ := s.Keys().Who(key)
-	for _, other := range s.Keys().Prints(who) { // even in a per-user list, a key may have its own entry from before it was added to the user
+	for _, other := range s.Keys().Prints(who) { // check all of the user's keys, because a key may have been listed on its own before it was added to this user
 		if note, listed := l.note(s, other.Own()); listed {
 			changes = append(changes, l.newChange(s, changeRemoved, key, other.Own(), note))
 		}
@@ -205,7 +205,8 @@ func (c *call) removeKeysCommand(l keyList, short string) *cobra.Command {
 }
 
 // updateKeyList applies and prints the changes that the plan callback returns. If a single key was given as an
-// argument, the change is printed only at a terminal, because scripts expect no output in that case.
+// argument and there is no terminal, it prints no changes, because scripts expect that form of the command to be
+// silent.
 func (c *call) updateKeyList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
 	var changes []changeJSON
 	var warnings []string

@@ -172,8 +172,8 @@ func TestStdinIsNotReadUnlessRequested(t *testing.T) {
 			t.Errorf("%q has read standard input: %v", words, read)
 		}
 	})
-	// A missing operand must not default to standard input in these two cases. The local client of release 0.2.0
-	// would wait silently, and an SSH call with a terminal has no standard input.
+	// A missing operand must not default to standard input over the local socket, where a client of release 0.2.0
+	// would wait silently. Nor may it do so in an SSH call with a terminal, which has no standard input.
 	for _, r := range []Request{{}, {Who: alice, Width: 80}} {
 		r.Args, r.Stdin = []string{"motd", "set"}, iotest.ErrReader(io.ErrNoProgress)
 		expectOutputContains(t, newAuditedCluster(t).runRequest(r), 2, "TEXT is missing.", "motd set - < FILE")
@@ -213,7 +213,7 @@ func TestColorsAreStrippedFromReasonsAndNotes(t *testing.T) {
 	expectOutputContains(t, f.run(0, "mute list --json"), 0, `"reason":"spam"`)
 }
 
-func TestAllowSyncMakesAllowlistMatchFile(t *testing.T) {
+func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	f, a, b, c, d := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat"), generateKey("dan")
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 3})
@@ -256,7 +256,7 @@ func TestAllowSyncMakesAllowlistMatchFile(t *testing.T) {
 	}
 }
 
-func TestAllowSyncCreatesOneEntryPerUserAtLevel3(t *testing.T) {
+func TestAllowlistSyncCreatesOneEntryPerUserAtLevel3(t *testing.T) {
 	f, phone, laptop := newAuditedClusterAtLevel(t, 3), generateKey("phone"), generateKey("laptop")
 	f.runArgs("allow", "add", phone.line, string(alice)) // list the phone key before it is assigned to mallory
 	f.runArgs("key", "add", "mallory", phone.line)
@@ -270,7 +270,7 @@ func TestAllowSyncCreatesOneEntryPerUserAtLevel3(t *testing.T) {
 	}
 }
 
-func TestAllowSyncReportsAppliedChangesAfterPartialFailure(t *testing.T) {
+func TestAllowlistSyncReportsAppliedChangesAfterPartialFailure(t *testing.T) {
 	f := newAuditedCluster(t)
 	var file []string
 	for i := range 3 * maxInFlight {
@@ -321,7 +321,7 @@ func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
 	}
 }
 
-func TestAllowSyncDoesNotAdmitRemovedKey(t *testing.T) {
+func TestAllowlistSyncDoesNotAdmitRemovedKey(t *testing.T) {
 	f, lost, other := newAuditedCluster(t), generateKey("lost"), generateKey("other")
 	f.runArgs("key", "add", "mallory", lost.line)
 	f.runArgs("key", "remove", "mallory", lost.line)

@@ -23,7 +23,7 @@ func newClusterWithUserAddresses(t *testing.T) *fakeCluster {
 	return f
 }
 
-func TestBanReportsAddressAndItsOtherUsers(t *testing.T) {
+func TestBanCommandListsOtherUsersAtSameAddress(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
 	expectExactOutput(t, f.run(0, "ban add mallory"), 0, "mallory (SHA256:wKSXdhsX) is banned. 1 session ended.\n"+
 		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "This is a ban without an end.\n")

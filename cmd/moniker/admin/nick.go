@@ -57,7 +57,7 @@ func (c *call) nickCommand() *cobra.Command {
 
 func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 	names := []nickJSON{}
-	var groups [lease.Groups][]nickJSON // one slice per group, because growing a single long slice would copy it under the lock
+	var groups [lease.Groups][]nickJSON // one slice per group of nicknames, because growing a single long slice would copy it while the state is locked
 	err := c.readStateInGroups(cmd.Context(), func(*fsm.State) {}, func(s *fsm.State, group int) {
 		for _, n := range s.Lease().NamesIn(group) {
 			groups[group] = append(groups[group], nickToJSON(s, n))
@@ -210,7 +210,7 @@ type nickLookup struct {
 	lease.Status
 	lastOwner id.Identity // the current owner, or else the most recent owner; empty if unknown
 	lastNick  string      // the nickname as lastOwner spelled it
-	similar   string      // a lookalike nickname that is in use, if the requested one is not
+	similar   string      // a lookalike nickname that is in use; set only if the requested nickname is not in use
 }
 
 // lookupNick looks up a nickname given by an operator. A lookalike nickname is reported but never matched, because it

@@ -13,7 +13,7 @@ import (
 // refusedNickJSON is a nickname that is blocked from being claimed.
 type refusedNickJSON struct {
 	Nick     string     `json:"nick"`
-	Identity nullString `json:"identity"` // the only user who is blocked; null if all users are
+	Identity nullString `json:"identity"` // the only user who may not claim the nickname; null if no user may claim it
 	By       nullString `json:"by"`
 	Since    timestamp  `json:"since"`
 }

@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// memberJSON is a node of the cluster.
+// memberJSON describes a cluster node in JSON output.
 type memberJSON struct {
 	Name          string     `json:"name"`
 	ID            id.Node    `json:"id"`
@@ -105,8 +105,8 @@ func (c *call) runNodePromote(cmd *cobra.Command, args []string) error {
 }
 
 // runNodeRemove removes a node from the cluster. It waits until Raft no longer counts the node's vote, because the
-// operator may switch the node off as soon as the command returns. If the node is already removed but its vote still
-// counts, the command only waits.
+// operator may switch the node off as soon as the command returns. If the node was already removed but its vote still
+// counts, the command skips the removal and just waits.
 func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) error {
 	s := c.cluster.Status(ctx)
 	if err := c.checkNotLeader(s, name); err != nil {
@@ -124,7 +124,7 @@ func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) 
 	if err := c.checkCanRemoveNode(s, node, name, acceptLoss); err != nil {
 		return err
 	}
-	if c.wouldHoldLastArchive(s, node) && !acceptLoss { // undetected damage in the last archive would lose messages
+	if c.wouldHoldLastArchive(s, node) && !acceptLoss { // this node's archive will be the last copy, so undetected damage in it would lose messages
 		if _, err := c.config.Repairer.Check(ctx); err != nil {
 			return cli.Failf(archiveStatusHint, "%s is not removed, because the archive of %s could not be checked: %s.", name, s.Self, err)
 		}
@@ -147,13 +147,14 @@ func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) 
 	if err := c.awaitRemoval(ctx, node, name); err != nil {
 		return err
 	}
-	if only := s.OnlyOn(node); len(only) > 0 { // checkCanRemoveNode allows this only with --accept-loss
+	if only := s.OnlyOn(node); len(only) > 0 { // some messages exist only on the node to be removed, which checkCanRemoveNode allows only with --accept-loss
 		c.acceptLossAfterRemoval(ctx, only)
 	}
 	return nil
 }
 
-// wouldHoldLastArchive reports whether the only reachable archives are on this node and on the node to be removed.
+// wouldHoldLastArchive reports whether removing the given node would leave the local node with the only reachable
+// archive.
 func (c *call) wouldHoldLastArchive(s cluster.Status, removed id.Node) bool {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil || n.Name == s.Self })
 	return c.config.Repairer != nil && localArchiveFromStatus(s).Kept && len(others) == 1 && others[0].ID == removed
@@ -277,7 +278,8 @@ func checkCAKeyRemains(s cluster.Status, node id.Node) error {
 
 // checkNotLeader returns an error if the named node is the leader. The leader cannot be removed, because the other
 // nodes would reject its connections before it has changed the Raft configuration. In a cluster of two voters, the
-// remaining voter could then never commit again. Demoting the leader is safe, because it transfers leadership first.
+// remaining voter would still need the removed leader's vote and could never commit again. Demoting the leader is
+// safe, because leadership is transferred first.
 func (c *call) checkNotLeader(s cluster.Status, name string) error {
 	for _, n := range s.Nodes {
 		if !n.Leader || (n.Name != name && string(n.ID) != name) {

@@ -47,7 +47,7 @@ func withOperand(kind Operand, cmd *cobra.Command) *cobra.Command {
 }
 
 // checkOperandContiguous returns an error if a flag appears between the words of an operand. Such a flag was probably
-// meant as part of the text, or its value lost its quotes.
+// meant as part of the operand's text, or it has a multi-word value that was not quoted.
 func (c *call) checkOperandContiguous(operand []string) error {
 	before := escapeKeyDashes(c.Args)
 	for i := len(operand) - 1; i > 0; i-- { // search backwards, because the text may repeat the command's own words
@@ -118,17 +118,17 @@ func FileIn(kind Operand, word string) (path string, certain bool) {
 	if kind == Keys {
 		return path, marked || hasDir || pub || strings.HasPrefix(path, "authorized_keys") || strings.HasSuffix(path, ".keys")
 	}
-	// Neither .pub nor a slash alone proves a file, because a nickname may end in .pub and a network contains a
-	// slash.
+	// A .pub suffix or a slash is not enough to identify a file path. A nickname may end in .pub, and a CIDR network
+	// contains a slash.
 	if (pub && (marked || hasDir)) || (hasDir && path[0] == '.') || filepath.IsAbs(path) {
 		return path, true
 	}
 	return "", false
 }
 
-// isStdinOperand reports whether the operand is to be read from standard input. That is the case for "-", and over
-// SSH also for a missing operand. The local socket requires "-", because the client of release 0.2.0 would otherwise
-// wait silently at a terminal. Newer clients add the "-" themselves.
+// isStdinOperand reports whether the operand is to be read from standard input. The operand "-" always means standard
+// input. A missing operand means standard input only over SSH, because a local client of release 0.2.0 would wait
+// silently at a terminal. Newer local clients add the "-" themselves.
 func (c *call) isStdinOperand(words []string) bool {
 	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
 }
@@ -141,7 +141,7 @@ func (c *call) requireStdinOperand(cmd *cobra.Command, words []string) error {
 		return nil
 	case len(words) == 0:
 		return missingOperandError(cmd)
-	case pubkey.Resembles(strings.Join(words, " ")): // a key that the operator meant to add would replace the entire list
+	case pubkey.Resembles(strings.Join(words, " ")): // reject a key given as an argument: the operator probably wants to add it, but it would replace the entire list
 		return cli.UsageErrorf(cmd, "this command takes a file with the whole list, and no key.")
 	}
 	return fileArgumentError(cmd, words[0])

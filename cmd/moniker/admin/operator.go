@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/setting"
 )
 
-// operatorJSON is an operator.
+// operatorJSON describes a cluster operator in JSON output.
 type operatorJSON struct {
 	Identity id.Identity `json:"identity"`
 	Note     nullString  `json:"note"`
@@ -43,8 +43,8 @@ func (c *call) operatorCommand() *cobra.Command {
 		c.removeKeysCommand(list, "remove an operator, with all their keys"))
 }
 
-// operatorWarnings returns a warning for each additional key of a new operator that the allowlist was blocking, such
-// as a lost key. Those keys can log in once their user is an operator.
+// operatorWarnings warns about the other keys of a user who becomes an operator. Operators bypass the allowlist, so a
+// key that the allowlist was blocking, such as a lost key, can log in again.
 func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
 		for _, k := range s.Keys().Of(ch.Identity) {

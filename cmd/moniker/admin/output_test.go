@@ -267,7 +267,7 @@ func createModeratedRoom(f *fakeCluster) {
 	}
 }
 
-func TestRoomShowReportsReadOnlyMode(t *testing.T) {
+func TestRoomShowCommandReportsReadOnlyMode(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
@@ -279,7 +279,7 @@ func TestRoomShowReportsReadOnlyMode(t *testing.T) {
 	}
 }
 
-func TestRoomShowIncludesModerationDetails(t *testing.T) {
+func TestRoomShowCommandIncludesModerationDetails(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	expectExactOutput(t, f.run(80, "room list"), 0, ""+
@@ -302,7 +302,7 @@ func TestRoomShowIncludesModerationDetails(t *testing.T) {
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")
 }
 
-func TestJoinedNicksAreTruncatedToTerminalWidth(t *testing.T) {
+func TestListOfNicksIsTruncatedToTerminalWidth(t *testing.T) {
 	names := []string{"alice", "bob", "carol", "dave"}
 	for width, want := range map[int]string{
 		0: "alice, bob, carol, dave", 23: "alice, bob, carol, dave", 22: "alice, bob and 2 more", 20: "alice and 3 more", 3: "alice and 3 more",

@@ -72,7 +72,7 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 	}
 }
 
-func TestRoomShowIncludesRetentionPeriodAndArchiveSize(t *testing.T) {
+func TestRoomShowCommandIncludesRetentionPeriodAndArchiveSize(t *testing.T) {
 	f := newClusterWithOldMessages(t)
 	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
 	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
@@ -84,7 +84,7 @@ func TestRoomShowIncludesRetentionPeriodAndArchiveSize(t *testing.T) {
 	}
 }
 
-func TestPersonForgetWarnsOfRoomsThatLoseAllMessages(t *testing.T) {
+func TestErasingUserWarnsAboutRoomsThatLoseAllMessages(t *testing.T) {
 	f := newClusterWithOldMessages(t)
 	f.run(0, "room keep ops 1y")
 	if r := f.run(0, "person forget alice"); !strings.HasPrefix(r.err, "alice is the last member of #ops. ") {
@@ -92,7 +92,7 @@ func TestPersonForgetWarnsOfRoomsThatLoseAllMessages(t *testing.T) {
 	}
 }
 
-func TestRetentionChangeReportsErasedCountWithoutPrompt(t *testing.T) {
+func TestRetentionChangeReportsNumberOfErasedMessages(t *testing.T) {
 	for line, want := range map[string]string{
 		"setting set retention.age 6mo":                "retention.age is 180 d. That erases 0 messages now.",
 		"setting set retention.age 6min --yes":         "retention.age is 6 min. That erases 300 messages now",
@@ -105,7 +105,7 @@ func TestRetentionChangeReportsErasedCountWithoutPrompt(t *testing.T) {
 	}
 }
 
-func TestHistoryLimitReportsErasedCountIfNoArchive(t *testing.T) {
+func TestChangingHistoryLimitReportsErasedMessagesIfClusterHasNoArchive(t *testing.T) {
 	for level, want := range map[uint64]string{2: "limit.history.messages is 20. The cluster has no archive yet, so that erases about 5 messages.\n", 3: ""} {
 		f, u := newClusterWithUsers(t, level)
 		u[0].join("#ops")
@@ -138,7 +138,7 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 	}
 }
 
-func TestPersonForgetCountsErasedMessagesOfOtherUsers(t *testing.T) {
+func TestErasingUserCountsOtherUsersMessagesThatAreAlsoErased(t *testing.T) {
 	f, u := newClusterWithUsers(t, 3)
 	u[1].apply(fsm.Post{To: "alice", Text: "hello"}.By)
 	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {

@@ -58,9 +58,9 @@ func (c *call) ageLimitImpact(ctx context.Context, scope archival.Span, period i
 	return e
 }
 
-// checkArchiveComplete returns archival.ErrIncomplete if this node's archive is missing messages. Such messages
-// cannot be counted here, but a retention rule would still erase them on other nodes, or when they are imported from
-// a backup.
+// checkArchiveComplete returns archival.ErrIncomplete if this node's archive is missing messages. This node would
+// then undercount what a retention rule erases. The rule also erases the missing messages on other nodes, and any
+// that are later imported from a backup.
 func (c *call) checkArchiveComplete(ctx context.Context) error {
 	if len(c.localArchiveReport(ctx).Lacks()) > 0 {
 		return archival.ErrIncomplete
@@ -78,7 +78,8 @@ func (c *call) sizeLimitImpact(ctx context.Context, limit int64) retentionImpact
 }
 
 // countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history. The
-// boolean result is false if the setting is not such a limit, or if the archive retains the messages.
+// boolean result reports whether the setting can erase messages at all. It is false for unrelated settings, and when
+// the archive retains the messages that leave memory.
 func countOverMemoryLimit(s *fsm.State, name setting.Name, limit int64) (n int64, erases bool) {
 	perPlace := name == setting.LimitRoomMessages || name == setting.LimitRoomBytes
 	inBytes := name == setting.LimitRoomBytes || name == setting.LimitAllBytes

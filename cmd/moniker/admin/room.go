@@ -26,7 +26,7 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// roomJSON is a room.
+// roomJSON describes a room in JSON output.
 type roomJSON struct {
 	Room           string     `json:"room"`
 	Members        int        `json:"members"`

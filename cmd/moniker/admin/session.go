@@ -16,18 +16,18 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// sessionJSON is a session.
+// sessionJSON describes a user's session in JSON output.
 type sessionJSON struct {
 	ID              string         `json:"id"`
 	Nick            string         `json:"nick"`
 	Identity        id.Identity    `json:"identity"`
-	Key             id.Fingerprint `json:"key"` // the identity's key that this session logged in with
+	Key             id.Fingerprint `json:"key"` // the key that the session logged in with; a user may have several keys
 	Node            string         `json:"node"`
 	Since           timestamp      `json:"since"`
 	LastHeardMillis int64          `json:"last_heard_ms"`
 	Away            *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
 	Address         nullString     `json:"address"` // the client's remote address; null if unknown
-	Purpose         nullString     `json:"purpose"` // terminal, pipe, command or bot; null if the session began below feature level 3
+	Purpose         nullString     `json:"purpose"` // the session's interface (terminal, pipe, command or bot); null if the session began below feature level 3
 }
 
 func (c *call) sessionCommand() *cobra.Command {
@@ -147,8 +147,8 @@ func describeNickAfterKick(k sessionKickJSON, nodes []string, registered bool, g
 	return fmt.Sprintf("The name %s is free.", k.Nick)
 }
 
-// findSessions returns the sessions whose ID is arg. It also returns IDs to suggest in case arg is a nickname, or an
-// ID without the node prefix.
+// findSessions returns the sessions whose ID equals arg. If arg is instead a nickname, or a session ID without its
+// node prefix, the matching full IDs are returned as suggestions.
 func (c *call) findSessions(arg string) (found []lease.Session, suggestions []string) {
 	const maxNear = 8
 	name, err := nick.Parse(arg)

@@ -15,7 +15,8 @@ import (
 	"moniker/sshfront/render"
 )
 
-// settingJSON is a setting. Its values are strings that `setting set` accepts.
+// settingJSON describes a cluster setting in JSON output. Its values are formatted as strings that `setting set`
+// accepts.
 type settingJSON struct {
 	Name    setting.Name `json:"name"`
 	Value   string       `json:"value"`

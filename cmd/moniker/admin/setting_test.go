@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSettingSetAcceptsHumanReadableValues(t *testing.T) {
+func TestSettingsAcceptHumanReadableValues(t *testing.T) {
 	f := newAuditedCluster(t)
 	for _, c := range []struct{ name, typed, said, stored string }{
 		{"guests", "on", "on (1)", "1"},

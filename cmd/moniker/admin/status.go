@@ -96,13 +96,13 @@ type archiveJSON struct {
 	Unindexed          int64       `json:"unindexed"`
 	Queued             uint64      `json:"queue_percent"`
 	Complete           bool        `json:"complete"` // the archive has neither gaps nor holes
-	Gaps               []rangeJSON `json:"gaps"`     // missing log ranges; messages older than a gap are hidden, because the gap may contain their erasure
+	Gaps               []rangeJSON `json:"gaps"`     // missing ranges of log entries; messages older than a gap are hidden, because a missing entry may have erased them
 	Lost               []rangeJSON `json:"lost"`     // ranges whose loss an operator accepted
 	BackfillWaitReason nullString  `json:"waits"`    // why backfilling is blocked; null if it is not
 	WriteError         nullString  `json:"trouble"`  // the error that prevents writing the archive; null if none
 
 	Holes      []rangeJSON `json:"holes"`      // ranges with damaged messages; unlike gaps, they do not hide older messages
-	Unfillable []rangeJSON `json:"unfillable"` // the part of the gaps and holes that no member has
+	Unfillable []rangeJSON `json:"unfillable"` // the ranges within Gaps and Holes that no cluster member can supply
 }
 
 func archiveToJSON(a cluster.ArchiveReport) *archiveJSON {
@@ -126,7 +126,8 @@ func rangesToJSON(ranges archival.Ranges) []rangeJSON {
 	return all
 }
 
-// statusCommand returns the `status` command. It works without a quorum, because that is when operators need it most.
+// statusCommand returns the `status` command. The command works without a quorum, because operators need it most
+// during an outage.
 func (c *call) statusCommand() *cobra.Command {
 	check, strict := false, false
 	cmd := queryCommand("status", "show the leader, the quorum and the state of each node", func(cmd *cobra.Command, _ []string) error {
@@ -405,7 +406,7 @@ func archiveLines(s cluster.Status) (lines string) {
 		switch a, of := n.Archive, "The archive of "+n.Name; {
 		case a.Trouble != "":
 			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
-		case a.Filling(): // reported by gapLines
+		case a.Filling(): // print nothing here, because gapLines describes an archive that is backfilling
 		case a.Queued >= 50:
 			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
 		case a.Unindexed >= unindexedWarningThreshold:

@@ -50,7 +50,7 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 	}
 }
 
-func TestRemovingNodeWithOnlyCopyOfMessagesRequiresAcceptLoss(t *testing.T) {
+func TestRemovingNodeWithOnlyCopyOfMessagesRequiresAcceptLossFlag(t *testing.T) {
 	early, late := archival.Ranges{{After: 0, Through: 100}}, archival.Ranges{{After: 100, Through: 200}}
 	for name, c := range map[string]struct {
 		change  func(n1, n2, n3 *cluster.NodeStatus)

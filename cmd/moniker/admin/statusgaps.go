@@ -13,8 +13,8 @@ import (
 
 const archiveStatusHint = "To see the state of all archives: moniker admin status"
 
-// gapLines returns lines that describe the gaps and holes in the given nodes' archives. If no member has the missing
-// messages, it appends the recovery options.
+// gapLines returns status lines that describe the gaps (missing log ranges) and holes (damaged messages) in the given
+// nodes' archives. If no cluster member has the missing messages, it appends the recovery options.
 func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines string) {
 	recoveryOptions := ""
 	for _, n := range nodes {
@@ -52,7 +52,8 @@ func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines
 	return lines + recoveryOptions
 }
 
-// acceptedLossLine returns a line about the losses that were accepted, if there are any.
+// acceptedLossLine returns a status line about the archived messages that were accepted as permanently lost, or "" if
+// there are none.
 func (c *call) acceptedLossLine(ctx context.Context, a cluster.ArchiveReport) string {
 	if len(a.Lost) == 0 {
 		return ""

@@ -83,7 +83,7 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 
 func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) error {
 	if c.stale && !dry {
-		return c.checkCanChange(ctx) // returns the error that rejects --stale
+		return c.checkCanChange(ctx) // this call fails with the error that says --stale is not allowed
 	}
 	plan, err := c.planTeamSync(ctx, users)
 	if err != nil {
@@ -106,12 +106,12 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) er
 	if err := c.beginChangeWithoutState(ctx); err != nil {
 		return err
 	}
-	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan) // the sync may disconnect the caller midway
+	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan) // ignore cancellation, because the sync must finish even if it disconnects the operator who runs it
 	if err == nil {
 		return c.showTeamSyncResult(users, made, false)
 	}
 	if len(made) > 0 {
-		_ = c.showTeamChanges(newTeamSyncJSON(users, made, false)) // err takes precedence over an output error
+		_ = c.showTeamChanges(newTeamSyncJSON(users, made, false)) // an output error is ignored, because the sync's own error is more important
 	}
 	return partialFailureError(err, "Only the changes that are shown are known to be made. Repeat the command to make the rest.")
 }
@@ -146,8 +146,8 @@ func (c *call) confirmTeamPlan(ctx context.Context, users []*team.User, plan tea
 	return err
 }
 
-// applyTeamPlan applies a plan and returns the changes that succeeded. It also ends the sessions of unlisted keys
-// that logged in before the allowlist was enabled.
+// applyTeamPlan applies a plan and returns the changes that succeeded. It also ends the sessions whose keys are not
+// on the allowlist. Such sessions may have begun before the allowlist was enabled.
 func (c *call) applyTeamPlan(ctx context.Context, plan team.Plan) ([]team.Change, error) {
 	made, err := proposeInBatches(ctx, func(change team.Change) error {
 		for _, command := range change.Commands {

@@ -191,7 +191,7 @@ func TestReadmittingKeyNeedsConfirmationEvenIfUserHasNoRooms(t *testing.T) {
 	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "The key of ben on line 2 is locked out")
 }
 
-func TestTeamSyncHintRecoversAccountAfterNickTypo(t *testing.T) {
+func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "carol lost")
 	f.syncTeam("", "carlo new")
@@ -208,7 +208,7 @@ func TestTeamSyncWithYesFlagPrintsSkippedQuestions(t *testing.T) {
 	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
 }
 
-func TestTeamSyncDoesNotReassignAccountBySecondaryNick(t *testing.T) {
+func TestTeamSyncRejectsNickThatIsAnotherUsersSecondNick(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
 	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
@@ -282,8 +282,8 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 	}
 }
 
-// Request.Changed is called only after a mutating command succeeds. A nil error alone does not prove success, because
-// a watch also returns nil when its operator is locked out.
+// The Request.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
+// condition, because `admin watch` also returns nil when the operator who runs it loses access.
 func TestChangedCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 	for line, want := range map[string]bool{"team sync -": true, "nick release nobody": false, "allow list": false} {
 		got := false

@@ -21,7 +21,7 @@ func TestPrintedTimesRoundTripThroughTimeFlags(t *testing.T) {
 	}
 }
 
-func TestSinceFlagTreatsMSuffixAsMinutesAndWarns(t *testing.T) {
+func TestSinceFlagReadsAmbiguousUnitAsMinutesAndWarns(t *testing.T) {
 	f, _ := newClusterWithUsers(t, 3)
 	if r := f.run(0, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
 		t.Errorf("export: %+v", r)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxWatches          = 16              // concurrent watches per node, limited to leave slots for other calls
+	maxWatches          = 16              // max concurrent `admin watch` commands per node, so that watches cannot crowd out other admin commands
 	watchBatch          = 256             // events read from the feed at a time
 	quorumCheckInterval = time.Second     // how often a watch checks that the node can reach a quorum
 	isolationThreshold  = 2 * time.Second // time without a quorum before a watch warns; longer than an election
@@ -92,7 +92,7 @@ func (c *call) runWatch(ctx context.Context, nicks []string) error {
 	}
 }
 
-// watcher is one running watch.
+// watcher holds the state of one running `admin watch` command.
 type watcher struct {
 	*call
 	cursor      uint64          // position in the feed
@@ -136,7 +136,7 @@ func (w *watcher) start(nicks []string) error {
 		}
 		w.layout = newWatchLayout(w.Width, len(s.Lease().Last().String()), longest)
 	})
-	if err := w.authorize(); err != nil { // authorize after setting the cursor, so that any later revocation arrives as an event
+	if err := w.authorize(); err != nil { // authorize after setting the cursor, so that the watch sees an event if the caller loses operator rights later
 		return err
 	}
 	for _, n := range missing {

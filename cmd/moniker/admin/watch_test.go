@@ -251,8 +251,8 @@ func TestWatchShowsBans(t *testing.T) {
 	})
 }
 
-// A watch shows that a room's operator deleted a message, but not its text. It does not show
-// edits by the author, or reactions.
+// `admin watch` shows that a room operator deleted a message, but omits the message's text. It shows neither
+// reactions nor edits by the author.
 func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newPopulatedCluster(t)

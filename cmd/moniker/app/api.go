@@ -14,16 +14,16 @@ type Streams = stdio.Streams
 // collection. It does nothing if GOGC is set. Call it once per process.
 func PaceCollector() { memlimit.TuneGC() }
 
-// Config configures a node. [config.Config] documents its fields. It is not an alias, so that the
-// methods of that type stay out of the public API.
+// Config configures a node. See [config.Config] for its fields. Config is a defined type rather than an alias, so
+// that the methods of config.Config stay out of the public API.
 type Config config.Config
 
 // Validate returns an error if an option is invalid. It has no side effects.
 func (c Config) Validate() error { return config.Config(c).Validate() }
 
-// Token returns a function that reads the join token. The first argument is the value of --token, which is @FILE or
-// "-" for standard input. If it is empty, Token falls back to the value from the environment, which is the token
-// itself or @FILE. Token returns nil if both are empty.
+// Token returns a function that reads the join token. The first argument is the value of the --token flag, which is
+// @FILE or "-" for standard input. If the flag is empty, Token uses the second argument, which comes from the
+// environment and is the token itself or @FILE. Token returns nil if both arguments are empty.
 func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
 	return config.NewTokenLoader(value, environment, read)
 }

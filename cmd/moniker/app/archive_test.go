@@ -79,7 +79,7 @@ func TestRestoreAndRecoverPreserveArchive(t *testing.T) {
 	}
 }
 
-func TestRestoreAndRecoverOutputBeginsWithDataLossWarning(t *testing.T) {
+func TestRestoreAndRecoverCommandsPrintDataLossWarningFirst(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	partial, output := restoreBackup(t, mustRunAdmin(t, first, "backup", "--without-archive"))
@@ -108,7 +108,7 @@ func TestRestoreAndRecoverOutputBeginsWithDataLossWarning(t *testing.T) {
 	wantContains(t, recoverFromCopy(t, corrupted), "The archive of n5 is damaged.", "even if its term is lower")
 }
 
-func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLoss(t *testing.T) {
+func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)

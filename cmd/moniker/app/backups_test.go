@@ -79,7 +79,7 @@ func TestInvalidBackupScheduleIsRejected(t *testing.T) {
 	}
 }
 
-func TestStaleBackupFailsAfterRestartWithoutQuorum(t *testing.T) {
+func TestBackupWithStaleFlagFailsIfRestartedNodeHasNoQuorum(t *testing.T) {
 	t.Parallel()
 	n1, _, stop := startTwoNodeCluster(t)
 	mustRunAdmin(t, n1, "backup", "--stale")

@@ -23,7 +23,7 @@ func demoCommand(s Streams) *cobra.Command {
 		c.Program, c.Agent = program, os.Getenv("SSH_AUTH_SOCK")
 		c.Home, _ = os.UserHomeDir()
 		for flag, n := range map[string]int{"nodes": c.Nodes, "ssh-port": c.SSHPort} {
-			if n == 0 && cmd.Flags().Changed(flag) { // demo.Config would treat 0 as "use the default"
+			if n == 0 && cmd.Flags().Changed(flag) { // reject an explicit 0, because demo.Config would treat it as "use the default"
 				return clierror.Usage("--"+flag+" cannot be 0.", "Leave it out for the default.")
 			}
 		}

@@ -163,7 +163,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	}
 }
 
-func TestRecoverHelpExplainsWhichNodeToChoose(t *testing.T) {
+func TestHelpOfRecoverCommandExplainsWhichNodeToChoose(t *testing.T) {
 	_, help, _ := runMoniker(t, "recover", "--help")
 	wantContains(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
 }
@@ -206,7 +206,7 @@ func TestBackupPreservesHostKeysAtEachRotationStep(t *testing.T) {
 	}
 }
 
-func TestRecoverFromCopyChangesClusterIDAndKeepsHostKeys(t *testing.T) {
+func TestRecoveryFromCopiedDataDirChangesClusterIDButNotHostKeys(t *testing.T) {
 	t.Parallel()
 	c := newBootstrapConfig(t, "n1")
 	_, stop := startAndWait(t, c)
@@ -226,7 +226,7 @@ func TestRecoverFromCopyChangesClusterIDAndKeepsHostKeys(t *testing.T) {
 	}
 }
 
-func TestCorruptNodeRecordErrorSuggestsRejoiningWithPeers(t *testing.T) {
+func TestErrorForCorruptNodeRecordSuggestsRejoining(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, folder.RecordFile), nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -79,8 +79,8 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	}
 }
 
-// The search index's fingerprint covers only a sample of the emoji codes, so the sample must be updated by hand when
-// the codes change.
+// The search index's fingerprint is computed from only a sample of the emoji codes, so it does not change
+// automatically when codes are added. This test is a reminder to update the sample by hand.
 func TestAddingEmojiCodesRequiresNewIndexFingerprint(t *testing.T) {
 	t.Parallel()
 	const known = 4413

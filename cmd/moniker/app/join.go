@@ -29,11 +29,11 @@ type enroller struct {
 }
 
 // enroll generates a key for a new node and makes the node a member of a new or existing cluster. For a node that is
-// already a member, it only stores the record. An interrupted enrollment can be resumed with the same command line,
-// because the node's certificate is written last.
+// already a member, it only saves the node record (node.json). The node's certificate is written last and marks the
+// enrollment as complete. Rerunning the same command line therefore resumes an interrupted enrollment.
 func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
 	f := e.dir
-	if e.config.Init && !e.config.HasPeers() && config.IsNewNode(r) { // with --peers, discoverCluster performs this check
+	if e.config.Init && !e.config.HasPeers() && config.IsNewNode(r) { // with --peers, discoverCluster checks for an existing cluster instead
 		if err := checkNoExistingCluster(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
 			return r, folder.Keys{}, err
 		}
@@ -42,7 +42,7 @@ func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, f
 	if err != nil {
 		return r, keys, err
 	}
-	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) { // regenerate an unused key, because the disk may be a clone of a node that was waiting for peers
+	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) { // replace a key that was never used, because the disk may have been cloned from another node, which would have the same key
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}
@@ -64,7 +64,8 @@ func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, f
 		if r, keys, err = e.bootstrapOrJoin(ctx, r, keys); err != nil {
 			return r, keys, err
 		}
-		// The record is written first, because a certificate means that everything else exists.
+		// Write the node record before the keys, because the next start treats an existing certificate as proof that
+		// enrollment finished.
 		if err := errors.Join(f.SetRecord(r), f.SetKeys(keys)); err != nil {
 			return r, keys, err
 		}

@@ -74,8 +74,8 @@ func privilegedPortHint(flag string) string {
 		"\n" + other + flag + " HOST:PORT"
 }
 
-// boundNetwork is a network whose listener is open already, so that a port in use is
-// reported before anything else happens.
+// boundNetwork is a transport.Network whose listener is opened in advance, so that a port conflict is reported at the
+// very beginning of startup.
 type boundNetwork struct {
 	transport.Network
 	mu sync.Mutex

@@ -41,7 +41,7 @@ func runPromtool(t *testing.T, stdin string, args ...string) rig.Result {
 	return rig.Run(t, cmd, 2*time.Minute)
 }
 
-func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
+func TestAlertRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 	t.Parallel()
 	scrape := scrapeNewNode(t)
 	for _, file := range []string{"alerts.yml", "grafana.json"} {

@@ -24,8 +24,8 @@ import (
 	"moniker/transport"
 )
 
-// newNode opens the store and creates the node. It records in the data directory and in p that the store exists, so
-// that a later start fails if the store is missing.
+// newNode opens the Raft store and creates the node. It marks the store as created, both in p.record and in the data
+// directory. A later start then fails if the store has disappeared.
 func newNode(p *nodeDeps) (*cluster.Node, error) {
 	disk, err := store.Open(p.folder.Dir(), p.record.Cluster+"/"+p.record.Node, !p.record.Initialised, p.log.Named("snapshots"))
 	if err != nil {

@@ -44,9 +44,9 @@ func (e enroller) discoverCluster(ctx context.Context, r folder.Record, keys fol
 	return applyJoinResponse(found.Via, *found.Joined, withPeerAddress(r, found.Peer), keys)
 }
 
-// resolveOwnAddress finds an existing member's own entry in --peers, and returns r with that entry as its peer
-// address. If there is no such entry, or its hostname does not resolve yet, the node keeps its address, because a
-// member must always be able to start.
+// resolveOwnAddress finds the --peers entry of a node that is already a cluster member, and returns r with that entry
+// as the peer address. If there is no such entry, or its hostname does not resolve yet, the node retains its previous
+// address. This is not an error, because a member must always be able to start.
 func (e enroller) resolveOwnAddress(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
 	if named := r.Advertise == "" || e.config.AdvertisePeer != ""; named && config.OwnPeerEntry(r) != "" {
 		return withPeerAddress(r, config.OwnPeerEntry(r))

@@ -186,7 +186,7 @@ func TestSharedSecretCanBeRotatedAndIsNeverStored(t *testing.T) {
 	}
 }
 
-func TestNoBootstrapWhileExistingClusterDialsNode(t *testing.T) {
+func TestNodeDoesNotBootstrapWhileExistingClusterDialsIt(t *testing.T) {
 	t.Parallel()
 	lost, n2, _, _ := startClusterWithWipedMember(t)
 	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, cmdtest.Secret, time.Minute
@@ -196,7 +196,7 @@ func TestNoBootstrapWhileExistingClusterDialsNode(t *testing.T) {
 
 // The node cannot reach itself at the only address in --peers, as happens behind NAT. It bootstraps only after --init
 // is added.
-func TestInitForcesBootstrapWithSingleEntryPeerList(t *testing.T) {
+func TestInitFlagForcesBootstrapWhenPeerListHasOneEntry(t *testing.T) {
 	t.Parallel()
 	c := newPeerConfigs(t, 1)[0]
 	c.AdvertisePeer = ports.FreeAddr(t)
@@ -229,7 +229,7 @@ func TestNodeFindsOwnAddressInPeerList(t *testing.T) {
 	}
 }
 
-func TestNodesClonedBeforeBootstrapFormCluster(t *testing.T) {
+func TestNodesClonedBeforeBootstrapCanFormCluster(t *testing.T) {
 	t.Parallel()
 	all := newPeerConfigs(t, 2)
 	_, stop := startNode(t, all[0])
@@ -240,7 +240,7 @@ func TestNodesClonedBeforeBootstrapFormCluster(t *testing.T) {
 	startAllAndWait(t, all...)
 }
 
-func TestAllNodesCanChangeAddressWithNewPeerList(t *testing.T) {
+func TestNewPeerListCanChangeAddressesOfAllNodes(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all, moved := newPeerConfigs(t, 2), newPeerConfigs(t, 2)
@@ -252,7 +252,7 @@ func TestAllNodesCanChangeAddressWithNewPeerList(t *testing.T) {
 	wantContains(t, mustRunAdmin(t, moved[0], "node", "list"), moved[1].Peer)
 }
 
-func TestPeerJoinsRecoveredNodeWithSharedSecret(t *testing.T) {
+func TestPeerUsesSharedSecretToJoinRecoveredNode(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all := newPeerConfigs(t, 2)

@@ -75,7 +75,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
 		var err error
 		var unknown []string
-		if fd == 0 { // a demo's nodes ignore the environment, because all would inherit the same ports
+		if fd == 0 { // only a node outside a demo reads options from the environment, because a demo's nodes would all inherit the same ports
 			err = config.ReadEnvironment(cmd.Flags())
 			unknown = config.UnknownEnvWarnings(cmd.Flags(), os.Environ())
 		}

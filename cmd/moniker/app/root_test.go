@@ -36,5 +36,5 @@ func TestContextIsCanceledOnPipeEOF(t *testing.T) {
 	}
 	read.Close()
 	_, stop = cancelOnPipeEOF(context.Background(), fd)
-	stop() // must return even though the write end is still open
+	stop() // the stop function must return even though the pipe's write end is still open
 }

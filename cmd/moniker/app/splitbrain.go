@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// defaultInitWait is long enough for an existing cluster to dial this node several times. A leader dials several
-	// times a second, and a voter without a leader dials at each election.
+	// defaultInitWait is how long a node listens for an existing cluster before it bootstraps a new cluster. It is
+	// long enough for an existing cluster to dial the node several times. A leader dials several times a second, and
+	// a voter without a leader dials at each election.
 	defaultInitWait = 2 * time.Second
 
 	joinCheckInterval = 2 * time.Second // retry interval while no node at --join answers
 )
 
 // checkNoExistingCluster listens on the peer address before the node bootstraps a cluster, and returns an error if an
-// existing cluster dials the address. The refusal is saved in the data directory, because a node in a restart loop
-// would otherwise pass the check as soon as the other nodes happen to be down.
+// existing cluster dials the address. It saves the failure in the data directory so that later starts fail too.
+// Otherwise a node in a restart loop would pass the check as soon as the other nodes happen to be down.
 func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *nodelog.Reporter) error {
 	reason, refused, err := f.Read(folder.InitRefusedFile)
 	if err != nil {
@@ -71,17 +72,18 @@ func initRefusedError(f *folder.Folder, r folder.Record, reason string) error {
 }
 
 // joinTargetCheck verifies that the --join addresses of an existing member belong to the member's own cluster. A
-// mismatch is normally only a warning, because members keep --join on their command lines. It is an error if --init
-// created the node's cluster and no second member ever joined, because the operator evidently wants the node to join
-// the other cluster.
+// mismatch is normally only a warning, because operators leave --join on the command line after a node has joined. A
+// mismatch is an error if --init created the node's cluster and no second member ever joined. In that case the
+// operator evidently wants the node to join the other cluster.
 type joinTargetCheck struct {
 	addrs      []string // the --join addresses to query; empty once the check is complete
 	deps       nodeDeps
 	standalone bool // --init created the cluster, and it never had a second member
 }
 
-// startJoinTargetCheck returns a check of the --join addresses. For a standalone node it queries them immediately, so
-// that a mismatch is detected before any user is served.
+// startJoinTargetCheck starts checking that the --join addresses belong to this node's cluster. If the cluster has
+// never had a second member, it queries the addresses immediately, so that a mismatch is detected before any user is
+// served.
 func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joinTargetCheck, error) {
 	j := &joinTargetCheck{addrs: addrs, deps: p}
 	if len(addrs) == 0 || !p.record.Founder {

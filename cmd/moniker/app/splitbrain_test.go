@@ -67,7 +67,7 @@ func startClusterWithWipedMember(t *testing.T) (lost, n2 Config, log *rig.Output
 	return lost, n2, log, stop
 }
 
-func TestInitOnWipedMemberRefusesToCreateSecondCluster(t *testing.T) {
+func TestWipedMemberRefusesToCreateSecondClusterDespiteInitFlag(t *testing.T) {
 	t.Parallel()
 	lost, n2, _, stop := startClusterWithWipedMember(t)
 	lost.InitWait = time.Minute
@@ -92,7 +92,7 @@ func TestInitOnWipedMemberRefusesToCreateSecondCluster(t *testing.T) {
 	}
 }
 
-func TestInitListensForExistingClusterBeforeBootstrap(t *testing.T) {
+func TestNodeListensForExistingClusterBeforeBootstrapping(t *testing.T) {
 	t.Parallel()
 	if _, help, _ := runMoniker(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 2s\)`).MatchString(help) {
 		t.Errorf("the help is\n%s", help)

@@ -36,8 +36,8 @@ type standbyNode struct {
 	announced  bool
 }
 
-// setWaitReason records what the node is waiting for. If repeated calls give the same reason for announceDelay, it
-// announces the reason, and afterwards logs it periodically as a warning.
+// setWaitReason records what the node is waiting for. Once the reason has stayed the same for announceDelay,
+// setWaitReason prints it. Later calls periodically log the reason as a warning.
 func (s *standbyNode) setWaitReason(reason string) {
 	switch now := time.Now(); {
 	case s.waitReason.Swap(reason) != reason:

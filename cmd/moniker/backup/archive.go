@@ -27,8 +27,8 @@ const (
 	batchBytes    = 4 << 20 // target size of the batches that readArchive passes to its callback
 )
 
-// Source passes the entire archive to put, batch by batch. It returns an image of the state and the archive's
-// coverage, both as of the same log entry.
+// Source is a function that supplies the data for a backup. It passes the entire message archive to the put callback,
+// batch by batch. It returns an image of the state and the archive's coverage, both as of the same log entry.
 type Source func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error)
 
 func writeArchive(w io.Writer, source Source) (*fsm.Image, error) {
@@ -112,8 +112,8 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 	return nil
 }
 
-// holesItem encodes and decodes the optional last item of the archive section. The item records which of the missing
-// ranges are holes (damaged messages) rather than accepted losses.
+// holesItem encodes and decodes the optional last item of the archive section. The item lists the holes, which are
+// the ranges of messages that are missing because of damage and have not been accepted as lost.
 type holesItem struct{ coverage *archival.Coverage }
 
 // Code implements wire.Coded.

@@ -49,7 +49,7 @@ var ErrUnreadable = errors.New("it failed the check of reading it back")
 
 // NewerError means that the backup was written by a newer release, in a format that this release cannot read.
 type NewerError struct {
-	Release string // release that wrote the backup; empty if unknown
+	Release string // moniker release that wrote the backup; empty if unknown
 }
 
 func (e NewerError) Error() string {
@@ -61,7 +61,7 @@ func (e NewerError) Error() string {
 
 // Header holds a backup's metadata and SSH host keys. Later releases may add fields.
 type Header struct {
-	Release string    `json:"release"`  // release that wrote the backup
+	Release string    `json:"release"`  // moniker release that wrote the backup
 	Made    time.Time `json:"made"`     // creation time, by the writing node's clock
 	Node    string    `json:"node"`     // node that wrote the backup
 	HostKey []byte    `json:"host_key"` // the cluster's SSH host key, as PEM
@@ -100,8 +100,8 @@ func WriteAll(w io.Writer, h Header, source Source) error {
 	})
 }
 
-// writeVerified sends the output of write both to w and to Read. It writes the final checksum to w only if Read
-// accepts the backup.
+// writeVerified calls the write callback to produce a backup. It sends the output both to w and to Read, which
+// verifies it. It writes the final checksum to w only if Read accepts the backup.
 func writeVerified(w io.Writer, write func(io.Writer) error) error {
 	back, copied := io.Pipe()
 	unreadable := make(chan error, 1)
@@ -223,7 +223,7 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 	if err == nil {
 		c.State, err = cluster.ReadSnapshot(in)
 	}
-	// Check for file damage first, because it would be the cause of any other error.
+	// Check for a truncated or corrupt file first, because such damage would also explain any decoding error.
 	if damage := in.verifyEnd(); damage != nil {
 		return Contents{}, notice.refineError(damage)
 	}

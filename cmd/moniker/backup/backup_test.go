@@ -89,7 +89,7 @@ func TestTruncatedOrCorruptBackupIsRejected(t *testing.T) {
 }
 
 // The backup contains a state at a feature level that this release does not support.
-func TestErrorForNewerFeatureLevelIncludesRelease(t *testing.T) {
+func TestErrorNamesReleaseThatWroteNewerBackup(t *testing.T) {
 	state := []byte("moniker snapshot\x02\x63") // snapshot version 2, feature level 99
 	sum := sha256.Sum256(state)
 	state = append(state, sum[:]...)
@@ -134,7 +134,7 @@ func TestWriteFailsWhenDiskFillsAtAnyOffset(t *testing.T) {
 	}
 }
 
-// FuzzRead checks that Read returns for any input, and that Write can write back every backup that Read accepts.
+// FuzzRead checks that Read never panics or hangs, and that Write can encode every backup that Read accepts.
 func FuzzRead(f *testing.F) {
 	file, _ := sampleBackup(f)
 	f.Add(file)

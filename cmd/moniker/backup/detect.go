@@ -114,8 +114,8 @@ func notBackupError(prefix []byte) error {
 	return ErrNoBackup
 }
 
-// trailingDataError returns the error for a valid backup that is followed by more data, of which extra holds up to
-// maxPiece bytes. Trailing data is not ignored, because it may be a newer backup.
+// trailingDataError returns the error for a valid backup that is followed by more data. The extra parameter holds up
+// to maxPiece bytes of that data. Trailing data is not ignored, because it may be a newer backup.
 func trailingDataError(extra []byte) error {
 	n := len(extra)
 	if n == maxPiece || bytes.Contains(extra, []byte(magic)) || bytes.Contains(extra, []byte("\x1f\x8b\x08")) {

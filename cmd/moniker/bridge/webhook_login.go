@@ -16,8 +16,9 @@ type requester interface {
 	All(context.Context, client.Request) (client.Event, error)
 }
 
-// registerName registers the bot's nickname. It returns an error if the key may have reached its nickname limit,
-// because registering would then prevent the webhook from being restarted under a new nickname.
+// registerName registers the bot's nickname. It returns an error instead if the bot's key may already own the maximum
+// number of nicknames. Registering the last allowed nickname would leave the key unable to claim another, so the
+// webhook could not be restarted under a new nickname.
 func registerName(ctx context.Context, c requester, hello client.Event) error {
 	tooOld := &client.Error{Text: "The node runs release 0.3.0 or older. Restart the webhook after the upgrade."}
 	if !slices.Contains(hello.Requests, "whois") {
@@ -37,7 +38,7 @@ func registerName(ctx context.Context, c requester, hello client.Event) error {
 			return &client.Error{Text: "Its key has reached limit.names. Raise that setting, or log in with the key and /release an old name."}
 		}
 		_, err = c.Do(ctx, client.Request{Do: "command", Text: "/register"})
-		if !hasErrorCode(err, "unknown") { // an unknown outcome is retried here, because the client does not retry commands after a failover
+		if !hasErrorCode(err, "unknown") { // if a failover left the outcome unknown, loop and try again, because the client library does not retry slash commands
 			return err
 		}
 	}

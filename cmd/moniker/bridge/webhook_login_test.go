@@ -15,7 +15,7 @@ func (f requesterFunc) Do(_ context.Context, r client.Request) (client.Event, er
 
 func (f requesterFunc) All(_ context.Context, r client.Request) (client.Event, error) { return f(r) }
 
-func TestRegisterNameRespectsLimitAndRetriesAfterFailover(t *testing.T) {
+func TestBotRegistrationRespectsNicknameLimitAndRetriesAfterFailover(t *testing.T) {
 	spare := client.User{SpareNames: new(1)}
 	for name, c := range map[string]struct {
 		bot     client.User

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	checkBurst       = 5           // number of room checks allowed without delay, so that the first user to join becomes a room operator immediately
-	minCheckInterval = time.Second // prevents frequent joins and leaves from exhausting the bot's rate limit
-	maxCheckInterval = time.Minute // polling is needed because a bot gets no event when a mute or the allowlist changes
+	checkBurst       = 5           // this many room checks may run back to back, so that the bot can promote the first user who joins to room operator without delay
+	minCheckInterval = time.Second // minimum delay between room checks, so that frequent joins and leaves do not exhaust the bot's rate limit
+	maxCheckInterval = time.Minute // rooms are checked at least this often, because a bot gets no event when a mute or the allowlist changes
 )
 
 // operatorPromoter gives each of the bot's rooms a human operator. When the bot is a room's only operator, it
@@ -86,8 +86,8 @@ func (o *operatorPromoter) checkRooms(ctx context.Context) {
 	}
 }
 
-// promoteOldestMember makes the room's longest-standing human member (p.Heir) an operator. It returns the reason why
-// the room has no human operator, or "".
+// promoteOldestMember makes the room's longest-standing human member (p.Heir) a room operator. If the room is left
+// without a human operator, it returns the reason. Otherwise it returns "".
 func (o *operatorPromoter) promoteOldestMember(ctx context.Context, p client.Place) (problem string) {
 	if p.Private && p.Members == 1 {
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)

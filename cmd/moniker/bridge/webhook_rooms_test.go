@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-func TestOperatorPromoterRetriesAtBoundedRateAndLogsOnce(t *testing.T) {
+func TestFailedOperatorPromotionIsRetriedAtLimitedRateAndLoggedOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		during client.Event // the event that arrives during each check
 		want   int

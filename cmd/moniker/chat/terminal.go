@@ -90,7 +90,7 @@ func (t *terminal) ShareWithProxy() (screen io.Writer, restore func() (changed b
 	return t.out, func() bool {
 		now, _ := term.GetState(int(t.in.Fd()))
 		changed := err == nil && now != nil && *now != *saved
-		if changed { // restore only if needed, because setting the mode would stop a background job
+		if changed { // restore the mode only if it changed, because a background job is suspended when it sets the terminal mode
 			_ = term.Restore(int(t.in.Fd()), saved)
 		}
 		return changed

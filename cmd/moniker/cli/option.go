@@ -15,9 +15,9 @@ import (
 // Execute runs a command line. It first strips the carriage returns left by scripts with Windows line endings, and
 // validates the flags with CheckOptions.
 func Execute(ctx context.Context, root *cobra.Command, args []string) error {
-	clean := make([]string, len(args)) // never nil, because cobra would use the arguments of the process
+	clean := make([]string, len(args)) // the slice must not be nil, because cobra replaces nil arguments with os.Args
 	for i, arg := range args {
-		if arg == "\r" { // a backslash before CRLF does not continue the line, so the command is truncated
+		if arg == "\r" { // a lone CR is left when a script line ends in a backslash and CRLF; the shell then drops the continuation line from the command
 			return &Error{Exit: Usage, What: "the command line has a carriage return.", Do: "Save the script with LF as its line end, not CRLF."}
 		}
 		clean[i] = strings.TrimSuffix(arg, "\r")
@@ -34,9 +34,9 @@ func Execute(ctx context.Context, root *cobra.Command, args []string) error {
 //
 //   - If a flag is repeated, only its last value is used, unless the flag takes a list. See Overridden.
 //   - An empty value is rejected unless AllowEmpty permits it, because it usually comes from an unset shell variable.
-//   - A flag is rejected where the preceding flag expects its value.
-//   - A flag with the wrong dashes, or "true" or "false" after a boolean flag, is rejected rather than treated as an
-//     argument.
+//   - If a flag needs a value but is followed by another flag, the command line is rejected.
+//   - A flag typed with the wrong dashes is rejected rather than treated as an argument. The same applies to a
+//     separate "true" or "false" after a boolean flag.
 func CheckOptions(root *cobra.Command, args []string) error {
 	cmd, args, given := scanCommandLine(root, args)
 	if cmd == nil {
@@ -119,7 +119,7 @@ func checkFlagSyntax(cmd *cobra.Command, args []string) error {
 			if next, typed, canonical := lookupFlag(cmd, args[i]); next != nil && typed == canonical && !strings.Contains(args[i], " ") {
 				return UsageErrorf(cmd, "--%s requires a value, and %s is another option.", f.Name, canonical)
 			}
-		case hasExactlyRequiredArgs(cmd): // a required argument may be the nickname "true"
+		case hasExactlyRequiredArgs(cmd): // accept "true" or "false" here, because the word is a required argument, such as a nickname
 		case strings.EqualFold(args[i+1], "true") || strings.EqualFold(args[i+1], "false"):
 			return UsageErrorf(cmd, "--%s is a switch. Give it alone, leave it out, or write --%[1]s=%s.", f.Name, strings.ToLower(args[i+1]))
 		}
@@ -178,9 +178,10 @@ func (p *pathValue) Set(typed string) error {
 	return nil
 }
 
-// ExpandPath expands a leading ~, which shells do not expand inside quotes or after = or @. An existing file takes
-// precedence if its name is the literal path, or the path plus a carriage return from a script with Windows line
-// endings. This ensures that a node still finds data that it stored under such a name.
+// ExpandPath expands a leading ~ in a path, because shells do not expand it inside quotes or after = or @. If a file
+// exists under the unexpanded path, ExpandPath returns that file's path instead, so that a node still finds data that
+// it stored there. It also looks for the path with a trailing carriage return, which a script with Windows line
+// endings adds.
 func ExpandPath(typed string) string {
 	for _, path := range []string{typed, typed + "\r"} {
 		if _, err := os.Lstat(path); err == nil {

@@ -18,9 +18,9 @@ var (
 	longWord       = regexp.MustCompile(`(SHA256:)?[\w+/=-]{32,}`)
 )
 
-// CheckPlaceholder returns an error if value contains an unexpanded placeholder such as $NAME. label identifies the
-// value in the error. Path components that already exist are accepted, so that a node still finds data that it stored
-// under such a name.
+// CheckPlaceholder returns an error if value contains an unexpanded placeholder such as $NAME. The label identifies
+// the value in the error. A placeholder is accepted if it is part of the name of an existing file or directory, so
+// that a node still finds data that it stored there.
 func CheckPlaceholder(label, value string) error {
 	names := strings.Split(filepath.ToSlash(value), "/") // filepath.Clean would drop $DIR from $DIR/../data
 	for i, name := range names {

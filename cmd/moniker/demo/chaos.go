@@ -43,8 +43,8 @@ func (s chaosStep) String() string {
 	return fmt.Sprintf("n%d %s", s.node+1, texts[s.kind][i])
 }
 
-// nextChaosStep selects a random step for a cluster of n nodes, given the nodes that are already faulty. It always
-// undoes a fault if one more fault would break the quorum.
+// nextChaosStep selects a random step for a cluster of n nodes, given the nodes that are already faulty. If injecting
+// another fault would break the quorum, the step undoes an existing fault instead.
 func nextChaosStep(r *rand.Rand, n int, faulty map[int]fault) chaosStep {
 	if len(faulty) > 0 && (len(faulty) == (n-1)/2 || r.IntN(3) == 0) {
 		pick := r.IntN(len(faulty))
@@ -163,7 +163,7 @@ func (c *controller) applyChaosStep(ctx context.Context, s chaosStep) {
 	}
 }
 
-// setCancelChaos stores the function that cancels the current chaos run, or nil if no run is active.
+// setCancelChaos stores the function that cancels the current chaos run. Passing nil records that no run is active.
 func (c *controller) setCancelChaos(cancel context.CancelFunc) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -83,7 +83,7 @@ func TestMajorityCheckConsidersCutLinks(t *testing.T) {
 	}
 }
 
-func TestLinkCommandListsCutPeers(t *testing.T) {
+func TestLinkCommandListsPartitionedPeers(t *testing.T) {
 	p := plan{Nodes: []nodeSpec{{"n1", 2201, 7201}, {"n2", 2202, 7202}, {"n3", 2203, 7203}}}
 	c := healthyView(3, 0).withLinksCut(2, 0).withLinksCut(1, 0).cuts
 	for i, want := range []string{"cut 127.0.0.1:7202 127.0.0.1:7203", "cut 127.0.0.1:7201", "cut 127.0.0.1:7201"} {

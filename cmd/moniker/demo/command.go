@@ -30,7 +30,8 @@ type command struct {
 	run       func(c *controller, ctx context.Context, o invocation)
 }
 
-// commands returns all commands in the order that help lists them. The console handles quit and exit itself.
+// commands returns all commands in the order that the help text lists them. The console handles "quit" and "exit"
+// itself.
 func commands() []command {
 	return []command{
 		{"kill", "kill 1", "kill n1 at once, like kill -9", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.kill(ctx, o.nodes[0]) }},
@@ -143,7 +144,7 @@ func parseChaosArgs(o *invocation, args []string, nodes int) string {
 	if len(args) == 0 {
 		return ""
 	}
-	n := len(args) // number of arguments that form the duration; reduced until they parse
+	n := len(args) // n is the number of arguments that form the duration; it is reduced until the first n arguments parse
 	d, err := amount.Span(strings.Join(args, " "))
 	for ; err != nil && n > 1; n-- {
 		d, err = amount.Span(strings.Join(args[:n-1], " "))

@@ -67,7 +67,7 @@ func TestParseExplainsInvalidCommands(t *testing.T) {
 	}
 }
 
-func TestHelpFits80ColumnsAndExamplesParse(t *testing.T) {
+func TestHelpTextFits80ColumnsAndHasValidExamples(t *testing.T) {
 	for l := range strings.Lines(helpText()) {
 		if len(l) > 80 {
 			t.Errorf("%d cells: %s", len(l)-1, l)

@@ -33,7 +33,7 @@ type console struct {
 	queue         chan string
 	done          chan struct{} // closed when the console stops showing output
 	pendingOutput []byte        // complete lines that the next redraw prints above the prompt
-	quitInput     string        // the key or command with which the user quit; empty until then
+	quitInput     string        // the key or command with which the user quit; empty if the user has not quit
 }
 
 func newConsole(d *demo) *console {
@@ -112,7 +112,7 @@ func (c *console) run(ctx context.Context) {
 		c.redraw()
 	}
 	end := append(c.ed.AppendClear(nil), last...)
-	if c.quitInput != "" && (!c.dumb || c.quitInput == ctrlDLabel) { // a dumb terminal has already echoed any input other than Ctrl-D
+	if c.quitInput != "" && (!c.dumb || c.quitInput == ctrlDLabel) { // a dumb terminal echoes typed input itself, except for Ctrl-D
 		end = append(end, c.currentView().prompt()+c.quitInput+"  "...)
 	}
 	c.tty.restore(end)
@@ -120,7 +120,7 @@ func (c *console) run(ctx context.Context) {
 
 // loop handles input, output and cluster changes until the user quits.
 func (c *console) loop(ctx context.Context, signals <-chan os.Signal) {
-	var escTimer <-chan time.Time // fires when no key followed Esc
+	var escTimer <-chan time.Time // fires if no other key is pressed shortly after Esc
 	for c.quitInput == "" {
 		c.redraw()
 		if escTimer == nil && c.ed.PendingEsc() {
@@ -180,7 +180,8 @@ func (c *console) handleAction(a line.Action) {
 	}
 }
 
-// submitLines queues each line of text as a command. It handles blank lines, quit and exit itself.
+// submitLines queues each line of text as a command. Blank lines and the commands "quit" and "exit" are handled
+// directly instead of being queued.
 func (c *console) submitLines(text string) {
 	for typed := range strings.SplitSeq(text, "\n") {
 		typed = strings.TrimSpace(typed)

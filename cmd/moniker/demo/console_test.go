@@ -160,7 +160,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	rig.Eventually(t, waitTimeout, "those that are together have a majority", func() bool {
 		return hasQuorum(t, filepath.Join(dir, "n2")) || hasQuorum(t, filepath.Join(dir, "n3"))
 	})
-	// The admin command must skip n1, which comes first but is cut off from the leader.
+	// The admin command must not use n1. Although n1 is the demo's first node, it is partitioned from the leader.
 	var out, errs bytes.Buffer
 	change := []string{"admin", "--dir", dir, "setting", "set", "lease.grace", "9m"}
 	if exit := app.Main(t.Context(), change, app.Streams{Out: &out, Err: &errs}); exit != 0 || errs.Len() > 0 {

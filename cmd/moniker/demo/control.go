@@ -197,8 +197,8 @@ func (c *controller) reportStart(i int, took time.Duration) {
 	}
 }
 
-// restartProcess restarts node i and leaves its cut links cut. It waits until the node serves users. If the node
-// cannot reach a quorum, it only waits until the admin socket accepts connections.
+// restartProcess restarts node i without healing the node's network partitions. It waits until the node serves users.
+// If the node cannot reach a quorum, restartProcess only waits until the admin socket accepts connections.
 func (c *controller) restartProcess(ctx context.Context, i int) error {
 	c.mu.Lock()
 	command := c.cuts.linkCommand(c.plan, i)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// linkCommand returns the command that applies this set of cuts to node i. The command also heals the node's other
+// linkCommand returns the command that makes node i cut its links that are in the set and restore all its other
 // links.
 func (c cutSet) linkCommand(p plan, i int) string {
 	nodes := c.cutPeers(i, len(p.Nodes))
@@ -138,7 +138,7 @@ func (c *controller) heal(ctx context.Context) {
 	}
 }
 
-// isConnected reports whether the cluster reaches all running nodes and has a leader.
+// isConnected reports whether every running node is reachable by its peers and the cluster has a leader.
 func isConnected(p clusterView) bool {
 	for _, n := range p.nodes {
 		if n.state == unreachable {

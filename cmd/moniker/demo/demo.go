@@ -130,7 +130,7 @@ func (d *demo) startWithProgress(ctx context.Context) error {
 		select {
 		case <-late.C:
 			d.printf("starting %s\n", strings.Join(names, ", "))
-		case o := <-done: // the result always arrives, because demo.start returns when its context is done
+		case o := <-done: // this receive cannot block forever, because demo.start returns when its context is done
 			if o.err == nil {
 				d.printf("%s", o.screen)
 			}

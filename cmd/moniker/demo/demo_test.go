@@ -100,7 +100,7 @@ func runWithFakeNodes(ctx context.Context, c Config) (string, error) {
 	return out.String(), err
 }
 
-func TestNextStartUsesSamePorts(t *testing.T) {
+func TestRestartedDemoReusesItsPorts(t *testing.T) {
 	dir, port := t.TempDir(), ports.Free(t)
 	for _, c := range []struct {
 		port  int

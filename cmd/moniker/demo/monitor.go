@@ -91,7 +91,7 @@ func (c *controller) checkExitedNodes() {
 	c.mu.Lock()
 	ended, fresh := map[int]*process{}, map[int]*process{}
 	for i, p := range c.nodes {
-		if !p.hasExited() || p.removed || p.starting { // an exit during startup is reported by the start command
+		if !p.hasExited() || p.removed || p.starting { // skip a node that is still starting, because the "start" command reports its exit
 			continue
 		}
 		ended[i] = p
@@ -180,8 +180,8 @@ func (c *controller) viewAndSeq() (clusterView, uint64) {
 	return p, c.lastPoll.seq
 }
 
-// isAlive reports whether the admin socket of node i accepts connections, even if the node was started outside the
-// demo.
+// isAlive reports whether the admin socket of node i accepts connections. The check also works for a node that was
+// started outside the demo.
 func (c *controller) isAlive(i int) bool {
 	conn, ok := socket.Dial(c.path(c.plan.Nodes[i].Name))
 	if ok {

@@ -117,8 +117,9 @@ func (p plan) suggestSSHPort() int {
 	return defaultPort
 }
 
-// checkNoConflictingFiles returns an error if a directory without a plan contains files that a demo would overwrite.
-// Such files cannot belong to a demo, because a demo writes its plan first.
+// checkNoConflictingFiles returns an error if a directory that has no demo.json contains files that a demo would
+// overwrite. Such files cannot be left over from an earlier demo, because a demo writes demo.json before its other
+// files.
 func checkNoConflictingFiles(f *folder.Folder) error {
 	for _, name := range []string{configFile, hostsFile, keysDir, folder.RecordFile} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
@@ -143,8 +144,8 @@ func (p plan) validate() error {
 }
 
 // assignNodesAndPorts extends the plan to the number of nodes that c requests and assigns their ports. A node whose
-// peer port is no longer free gets a new one. Nodes that only know each other's old ports reconnect through --join
-// (see demo.launch).
+// peer port is no longer free gets a new port. If nodes know only outdated ports for each other, they reconnect
+// through the --join flag (see demo.launch).
 func (p *plan) assignNodesAndPorts(c Config, f *folder.Folder) error {
 	want := c.Nodes
 	if want == 0 {

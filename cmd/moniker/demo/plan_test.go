@@ -43,8 +43,8 @@ func TestSSHPortsDifferFromPeerPorts(t *testing.T) {
 	}
 }
 
-// Two demos that start at the same time plan the same ports, because all ports are still free. The demo that loses
-// the race must be able to start with --ssh-port.
+// Two demos that start at the same time choose the same ports, because all ports are still free. The demo that fails
+// to bind the ports must be able to start when it is rerun with --ssh-port.
 func TestSSHPortFlagResolvesPortConflictBetweenDemos(t *testing.T) {
 	dir, port := t.TempDir(), ports.Free(t)
 	was, err := makePlanInDir(t, dir, Config{SSHPort: port})
@@ -71,7 +71,7 @@ func TestSSHPortFlagResolvesPortConflictBetweenDemos(t *testing.T) {
 	}
 }
 
-func TestPlanPortsAreValidAndDifferent(t *testing.T) {
+func TestPlannedPortsAreValidAndUnique(t *testing.T) {
 	for _, c := range []Config{
 		{SSHPort: maxPort - maxNodes, Nodes: maxNodes},
 		{SSHPort: maxPort - maxNodes - peerOffset, Nodes: maxNodes},

@@ -97,10 +97,10 @@ func (p *process) addLinkPipe(first string) (*os.File, error) {
 	return read, nil
 }
 
-// sendLinkCommand sends a command that cuts or heals links. A paused node reads it later.
+// sendLinkCommand sends the node a command that cuts or heals links. A paused node reads the command when it resumes.
 func (p *process) sendLinkCommand(command string) {
 	if p.linkPipe != nil {
-		p.linkPipe.SetWriteDeadline(time.Now().Add(linkCommandTimeout)) // in case the pipe is full
+		p.linkPipe.SetWriteDeadline(time.Now().Add(linkCommandTimeout)) // the deadline keeps the write from blocking forever if the pipe is full
 		p.linkPipe.WriteString(command + "\n")
 	}
 }

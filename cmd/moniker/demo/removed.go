@@ -41,8 +41,8 @@ func (p *process) exitMessage() string {
 	return p.name + " " + p.exitDescription() + "."
 }
 
-// markRemovedNodes replaces the process of every newly removed node with a placeholder, and reports whether it found
-// any.
+// markRemovedNodes finds the nodes that were newly removed from the cluster and replaces their processes with
+// placeholders. It reports whether there was such a node.
 func (d *demo) markRemovedNodes() (found bool) {
 	for i, p := range d.nodes {
 		if p == nil || p.removed || !p.wasRemoved() {
@@ -61,7 +61,7 @@ func (d *demo) planWithoutRemoved() plan {
 	return p
 }
 
-// removalNotices returns a line for every removed node.
+// removalNotices returns a one-line notice for each node that was removed from the cluster.
 func (d *demo) removalNotices() string {
 	var out strings.Builder
 	for _, p := range d.nodes {

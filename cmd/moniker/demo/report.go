@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// reportFault prints which fault a command injected and which node is the leader afterwards. It takes the cluster
-// view from before the fault, and usersText is the result of userCountText.
+// reportFault prints which fault a command injected and which node is the leader afterwards. The "before" parameter
+// is the cluster view from before the fault. usersText is a sentence that gives the node's user count (see
+// userCountText).
 func (c *controller) reportFault(ctx context.Context, action string, before clusterView, began time.Time, usersText string) {
 	if text := c.awaitLeaderMessage(ctx, before, began); text != "" { // text is empty if the demo is stopping
 		c.printf("%s %s%s\n", action, text, usersText)
@@ -25,8 +26,8 @@ func (c *controller) awaitLeaderMessage(ctx context.Context, before clusterView,
 	if i := before.leaderIndex(); now.canLead(i) {
 		return c.nodeName(i) + " is still the leader."
 	}
-	// Time the failover with reads. A status request waits for unreachable nodes, which would inflate the
-	// measurement.
+	// Measure the failover time with quorum reads instead of status requests. A status request waits for unreachable
+	// nodes, which would inflate the measurement.
 	probing, stop := context.WithCancel(ctx)
 	read := make(chan time.Duration, 1)
 	go func() {

@@ -15,7 +15,7 @@ import (
 )
 
 // The test has OpenSSH parse the generated ssh_config and checks the resulting options.
-func TestSSHAcceptsConfig(t *testing.T) {
+func TestOpenSSHAcceptsGeneratedConfig(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	dir := filepath.Join(t.TempDir(), "my 100% demo")
 	f, err := folder.Open(dir, folder.Demo)

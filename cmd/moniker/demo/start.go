@@ -20,8 +20,8 @@ const (
 	tokenFile           = "join-token"
 )
 
-// start starts all nodes and returns the text of the welcome screen. Existing members start first. New nodes then
-// join through one of them.
+// start starts all nodes and returns the text of the welcome screen. Existing cluster members start first. New nodes
+// then join through an existing member.
 func (d *demo) start(ctx context.Context) (string, error) {
 	if err := d.ensureDemoKeys(); err != nil {
 		return "", err
@@ -212,15 +212,15 @@ func (d *demo) prepareJoin(ctx context.Context, viaNode, i int) ([]string, error
 		return nil, err
 	}
 	path := d.path(d.plan.Nodes[i].Name, tokenFile)
-	os.Remove(path) // WriteFile only sets the mode of a new file
+	os.Remove(path) // delete any old file first, because WriteFile does not change the permissions of an existing file
 	if err := os.WriteFile(path, token, 0o600); err != nil {
 		return nil, cli.Failf("", "cannot write %s.", cli.Path(path))
 	}
 	return []string{"--join", d.plan.Nodes[viaNode].peerAddr(), "--token", "@" + path}, nil
 }
 
-// runStartupAdmin runs an admin command on a node while the demo is starting. If the node is not running, it returns
-// the result of startError.
+// runStartupAdmin runs an admin command on a node while the demo is starting. If the node is not running, the
+// returned error explains why startup failed.
 func (d *demo) runStartupAdmin(ctx context.Context, node int, args ...string) ([]byte, error) {
 	out, err := d.runAdmin(ctx, node, args...)
 	if errors.Is(err, errNoAnswer) {

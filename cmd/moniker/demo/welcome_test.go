@@ -38,7 +38,7 @@ Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of all three
 	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (4 names, 212 messages, since Tue 10:31), ready in 1.4 s.\n"+rest)
 }
 
-func TestWelcomeScreenWithoutUserKey(t *testing.T) {
+func TestWelcomeScreenOffersSampleUsersIfUserHasNoKey(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasUserKeys, v.nodes, v.dir = false, v.nodes[:1], "my demo"
 	checkTextEqual(t, v.String(), `One node on this machine, data in ./my demo (new), ready in 1.4 s.
@@ -89,7 +89,7 @@ func TestFindUserKeysSkipsDuplicateAndInvalidKeys(t *testing.T) {
 	}
 }
 
-func TestWelcomeScreenWithPrompt(t *testing.T) {
+func TestWelcomeScreenListsPromptCommands(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasPrompt, v.nodes = true, v.nodes[1:] // n1 was removed
 	v.nodes[0].leader = true

@@ -247,8 +247,8 @@ func writeFileAtomic(path string, data []byte) (err error) {
 // Remove deletes a file if it exists.
 func (f *Folder) Remove(name string) { os.Remove(f.Path(name)) }
 
-// Close unlocks the data directory and deletes the pid file. The lock file stays, because otherwise two processes
-// could lock different files with the same name.
+// Close unlocks the data directory and deletes the pid file. It does not delete the lock file. Otherwise one process
+// could lock the deleted file while another process locks a new file with the same name.
 func (f *Folder) Close() error {
 	f.Remove(pidFile)
 	return f.lock.Close()

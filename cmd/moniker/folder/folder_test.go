@@ -223,7 +223,7 @@ func TestRecordStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T) {
 	}
 }
 
-// A write that fails, or a process that dies before the rename, leaves the old file.
+// If a write fails, or the process dies before renaming the temporary file, the old file must stay intact.
 func TestWriteIsAtomic(t *testing.T) {
 	f := openTempDataDir(t)
 	if err := f.Write("x", []byte("old")); err != nil {
@@ -308,7 +308,7 @@ func TestOpenRestrictsPermissionsOfExistingDir(t *testing.T) {
 }
 
 // Release 0.1.0 rejects a record that contains an unknown field.
-func TestLevel1RecordHasOnlyFirstReleaseFields(t *testing.T) {
+func TestRecordAtLevel1HasOnlyFieldsKnownToFirstRelease(t *testing.T) {
 	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
 	f := openTempDataDir(t)
 	for _, level := range []uint64{0, 1} {

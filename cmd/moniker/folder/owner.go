@@ -10,13 +10,15 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// CheckUser returns an error if dir belongs to another OS user. The error suggests how to rerun the command as that
-// user. For this hint, command is the command line without the program name, and input is the file to pipe to
-// standard input, or "". Open performs the same check, but does not know the full command line.
+// CheckUser returns an error if dir belongs to another OS user. The error includes a hint that shows how to rerun the
+// command as that user. The hint is built from the command parameter (the command line without the program name) and
+// the input parameter (the file to pipe to standard input, or ""). Open performs the same check, but does not know
+// the full command line.
 //
-// A data directory belongs to the user who last wrote its record file or, if there is no record, to the owner of the
-// directory. Root is refused because files created by root would lock that user out. Other users are refused only if
-// they lack permission, so that a root-owned, group-writable volume is usable.
+// The owner of a data directory is the user who last wrote node.json. If that file does not exist, the directory's
+// own ownership applies. Root may not use another user's data directory, because the owner could not access files
+// that root creates. Non-root users are refused only if they lack permission, so that a root-owned, group-writable
+// volume is usable.
 func CheckUser(dir, command, input string) error {
 	self := os.Geteuid()
 	owner, usable := self, true
@@ -37,7 +39,7 @@ func CheckUser(dir, command, input string) error {
 	}
 	hint := fmt.Sprintf("Nothing was changed. Run the command as that user:\n  %s\nOnly if %s shall run the node from now on: sudo chown -R %d %s",
 		line, userName(self), self, cli.QuoteArg(dir))
-	if owner == 0 && CheckEmpty(dir) == nil { // typical after sudo mkdir, or on a new volume
+	if owner == 0 && CheckEmpty(dir) == nil { // an empty, root-owned directory typically comes from sudo mkdir or a new volume
 		hint = fmt.Sprintf("Nothing was changed. To give the folder to %s: sudo chown -R %d %s", userName(self), self, cli.QuoteArg(dir))
 	}
 	return cli.Failf(hint, "%s belongs to the user %s, and this command runs as %s.", cli.Path(dir), userName(owner), userName(self))

@@ -47,8 +47,9 @@ type Record struct {
 
 	// Level is the cluster's feature level as last seen by this node. Zero means level 1.
 	Level uint64 `json:"feature_level,omitempty"`
-	// ArchiveOwner is the owner ID stored in the archive if the archive is older than the current cluster, as after
-	// `moniker restore` or `moniker recover`. It is empty below feature level 3.
+	// ArchiveOwner is the owner ID that is stored in the message archive. It is set if the archive was created before
+	// the current cluster, for example after `moniker restore` or `moniker recover`. It is empty below feature level
+	// 3.
 	ArchiveOwner string `json:"archive_owner,omitempty"`
 
 	Options `json:"-"`
@@ -62,8 +63,8 @@ type Options struct {
 	LogFormat    string `json:"log_format,omitempty"`    // "json", or empty for text
 }
 
-// Further holds the options added after release 0.2.0. Unknown fields in their file are ignored, so that all later
-// releases can share the file.
+// Further holds the node options that were added after release 0.2.0. They are stored in further-options.json.
+// Unknown fields in that file are ignored, so that each later release can read a file written by another.
 type Further struct {
 	BackupDir   string `json:"backup_dir,omitempty"`   // directory for scheduled backups; empty disables them
 	BackupEvery string `json:"backup_every,omitempty"` // interval between backups, as given to --backup-every; empty means the default
@@ -132,7 +133,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 // SetRecord writes node.json and the option files. It deletes an option file if none of its options is set.
 func (f *Folder) SetRecord(r Record) error {
 	if r.Level == 1 {
-		r.Level = 0 // release 0.1.0 refuses the field
+		r.Level = 0 // omit the feature_level field, which release 0.1.0 rejects
 	}
 	if r.Options == (Options{}) {
 		f.Remove(optionsFile)

@@ -20,8 +20,8 @@ const (
 	committedDir = "new-cluster"          // holds the new files after the commit
 )
 
-// Replacement returns an empty staging subdirectory to fill and pass to Replace. It is not locked and must not be
-// closed.
+// Replacement returns an empty staging subdirectory. The caller writes the new files to it and then passes it to
+// Replace. The returned Folder holds no lock and must not be closed.
 func (f *Folder) Replacement() (*Folder, error) {
 	r := &Folder{dir: f.Path(stagingDir)}
 	if err := errors.Join(os.RemoveAll(r.dir), os.Mkdir(r.dir, 0o700)); err != nil {
@@ -75,7 +75,7 @@ func (f *Folder) installCommittedFiles() error {
 	if err != nil {
 		return err
 	}
-	f.Remove(RemovedFile) // the node is a member of the new cluster
+	f.Remove(RemovedFile) // a removal from the old cluster does not apply to the new cluster
 	return errors.Join(syncDir(f.dir), os.Remove(from), syncDir(f.dir))
 }
 

@@ -178,8 +178,8 @@ type bufferedResponse struct {
 
 func (r *bufferedResponse) Write(p []byte) (int, error) { return r.body.Write(p) }
 
-// limitedListener allows at most maxConns open connections. At the limit it evicts the oldest connection, because a
-// legitimate health check or scrape takes only milliseconds.
+// limitedListener allows at most maxConns open connections. At the limit it evicts the oldest connection. That
+// connection is probably stalled, because a legitimate health check or scrape takes only milliseconds.
 type limitedListener struct {
 	net.Listener
 	ctx   context.Context

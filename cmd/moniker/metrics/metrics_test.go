@@ -116,7 +116,7 @@ func TestIdleConnectionsDoNotBlockScrape(t *testing.T) {
 		if status, _ := doRequest(t, "GET", "http://"+addr+metricsPath); status != 200 {
 			t.Errorf("after %q: %d", text, status)
 		}
-		stop() // does not wait for the open connections
+		stop() // stopping the server must not wait for the open connections
 	}
 }
 
@@ -158,7 +158,7 @@ func (w blockedResponseWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestRenderSlotsAreLimitedAndNotHeldBySlowReaders(t *testing.T) {
+func TestConcurrentRenderLimitDoesNotCountSlowReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var renders atomic.Int64
 		work, read := make(chan struct{}), make(chan struct{})

@@ -1,6 +1,6 @@
 // Package page renders a node's status page. The page is self-contained HTML without scripts, and reloads every two
-// seconds. Anyone who can reach the metrics port can read it, so it never shows users' addresses, keys or messages.
-// It shows nicknames only if an operator enables that.
+// seconds. The page never shows users' addresses, keys or messages, because anyone who can reach the metrics port can
+// read it. It shows nicknames only if an operator enables the page.names setting.
 package page
 
 import (

@@ -29,7 +29,7 @@ func answerYes(_ context.Context, question string) string { return question + " 
 func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 	dir := t.TempDir()
 	startServer(t, dir, Server{Run: promptingHandler})
-	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} { // the call without Ask is what a 0.2.0 client sends
+	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} { // a Call whose Ask field is nil behaves like a client of release 0.2.0
 		var out bytes.Buffer
 		if exit, err := Do(t.Context(), dial(t, dir), call, Streams{Out: &out, Err: &out}); exit != 0 || err != nil || out.String() != want {
 			t.Errorf("exit %d, %v, %q; want %q", exit, err, out.String(), want)
@@ -67,8 +67,8 @@ func TestClientFallsBackWhenNodeLacksPromptSupport(t *testing.T) {
 	}
 }
 
-// A command changes nothing before its prompt is answered, so the client must report a definite failure rather than
-// an unknown outcome.
+// When a prompt is canceled, the client must report a definite failure rather than an unknown outcome, because a
+// command changes nothing until its prompt is answered.
 func TestPromptIsCanceledByNodeExitOrInterrupt(t *testing.T) {
 	for _, want := range []int{cli.NoLeader, cli.Failed} {
 		ctx, interrupt := context.WithCancel(t.Context())

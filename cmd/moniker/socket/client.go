@@ -76,16 +76,16 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 				stopping.Said = append(stopping.Said, payload...)
 				break
 			}
-			s.Err.Write(payload) // a write error is ignored, because the exit status still arrives
+			s.Err.Write(payload) // a failed write to standard error is ignored, because the caller still receives the command's exit status
 		case kindWantInput:
 			err = sendInput(conn, s.In)
-		case kindAsk: // the node sends this frame only after offerTerminal
+		case kindAsk: // the node sends a prompt only if the client has announced that it has a terminal
 			question := string(payload)
 			unanswered.Store(true)
 			asking.Go(func() {
 				if answer := call.Ask(ctx, question); ctx.Err() == nil {
 					unanswered.Store(false)
-					transport.WriteFrame(conn, kindInput, []byte(answer)) // the read loop detects a lost connection
+					transport.WriteFrame(conn, kindInput, []byte(answer)) // a write error is ignored, because the read loop detects a lost connection
 				}
 			})
 		case kindExit:
@@ -104,7 +104,8 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 }
 
 // offerTerminal announces to the node that the client can prompt its user, and returns the connection to use for the
-// call. A 0.2.0 node responds by closing conn, in which case offerTerminal redials.
+// call. A node that runs release 0.2.0 does not support prompts and closes conn. In that case offerTerminal opens a
+// new connection.
 func offerTerminal(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if transport.WriteFrame(conn, kindTerminal, nil) == nil {
@@ -149,8 +150,8 @@ func sendInput(conn net.Conn, in io.Reader) error {
 
 func connectionLostError() error { return unknownOutcomeError("the node ended before it answered.") }
 
-// unknownOutcomeError returns the error for a call whose response is incomplete, so that the command may or may not
-// have taken effect.
+// unknownOutcomeError returns the error for a call whose response is incomplete. The command may or may not have
+// taken effect.
 func unknownOutcomeError(what string) *cli.Error {
 	return &cli.Error{Exit: cli.Unknown, What: what, Do: "If the command changes something, check the current state before you repeat it."}
 }

@@ -20,7 +20,7 @@ import (
 const (
 	maxCalls             = 32               // max concurrent calls
 	callReadTimeout      = 10 * time.Second // how long a client may take to send its call
-	stallTimeout         = 30 * time.Second // how long a client may stop reading; enforced only while all slots are in use
+	stallTimeout         = 30 * time.Second // how long a client may stop reading; enforced only while the server is running maxCalls concurrent calls
 	shutdownWriteTimeout = time.Second      // how long a client may take to read the rest of its response at shutdown
 )
 
@@ -79,12 +79,13 @@ type clientConn struct {
 	slotsFull func() bool     // reports whether all call slots are in use
 }
 
-// Write blocks until the client has read p. It times out only if all slots are in use or the server is shutting down.
+// Write blocks until the client has read p. It times out only if the server has reached its limit of concurrent calls
+// or is shutting down.
 func (c clientConn) Write(p []byte) (int, error) {
 	defer context.AfterFunc(c.ctx, c.setShutdownDeadline)()
 	for sent := 0; ; {
 		c.SetWriteDeadline(time.Now().Add(stallTimeout))
-		if c.ctx.Err() != nil { // checked after SetWriteDeadline, which may have overwritten the shutdown deadline
+		if c.ctx.Err() != nil { // check for shutdown after calling SetWriteDeadline, because that call may have overwritten the shutdown deadline
 			c.setShutdownDeadline()
 		}
 		n, err := c.Conn.Write(p[sent:])
@@ -157,7 +158,7 @@ func (s Server) serveConn(ctx context.Context, conn clientConn) {
 
 // frameSender sends frames to the client, one at a time.
 type frameSender struct {
-	mu   sync.Mutex // held during the write, which is safe because it can only block this call
+	mu   sync.Mutex // held while writing to conn; a stalled client therefore blocks only its own call
 	conn net.Conn
 	err  error // first write error; later sends fail too, because no frame can follow a partial frame
 }

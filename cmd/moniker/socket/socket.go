@@ -38,8 +38,8 @@ const (
 	kindExit                       // sent by the node as the last frame; carries the exit status
 	kindAwaitReady                 // sent by the client instead of a call, to wait until the node serves users
 	kindServing                    // sent by the node in reply to kindAwaitReady
-	kindHello                      // sent first by the node to prove that it is running, because connecting succeeds even if it is suspended
-	kindStopping                   // sent by the node at shutdown; carries its name, and any later standard error output is about the shutdown
+	kindHello                      // the node's first frame, which proves that the node is responsive; a client can connect even to a suspended process
+	kindStopping                   // sent by the node at shutdown; carries the node's name. Any standard error output that follows describes the shutdown.
 	kindTerminal                   // sent by the client before the call if it can prompt its user; the node sends it back as an acknowledgement
 	kindAsk                        // sent by the node; carries a question for the user, to which the client replies with kindInput
 )

@@ -231,7 +231,7 @@ func serveOverPipe(t *testing.T, ctx context.Context, slotsFull bool) (here net.
 	return here, done
 }
 
-func TestPausedClientStaysConnectedWhileSlotsAreFree(t *testing.T) {
+func TestStalledClientStaysConnectedBelowCallLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, _ := serveOverPipe(t, t.Context(), false)
 		out := slowWriter{pause: 20 * stallTimeout}
@@ -253,7 +253,7 @@ func (w *slowWriter) Write(p []byte) (int, error) {
 	return w.Buffer.Write(p)
 }
 
-func TestPausedClientIsDroppedWhenSlotsAreFull(t *testing.T) {
+func TestStalledClientIsDisconnectedAtCallLimit(t *testing.T) {
 	for name, c := range map[string]struct {
 		slotsFull, ends bool
 		within          time.Duration
@@ -361,7 +361,7 @@ func asCLIError(err error, into **cli.Error) bool {
 	return ok
 }
 
-func TestAnyConnectsToRunningDemoNode(t *testing.T) {
+func TestAnyFunctionConnectsToRunningDemoNode(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n10", "notes"} {
 		sub := filepath.Join(dir, n)

@@ -7,6 +7,6 @@ import (
 	"os"
 )
 
-// peerUID returns this process's own user ID as an approximation, because only that user and root can open the
+// peerUID approximates the client's OS user ID with this process's own user ID. Only that user and root can open the
 // socket.
 func peerUID(net.Conn) uint32 { return uint32(os.Getuid()) }

@@ -47,7 +47,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		if cut, _ := c.board.linkState(c.addr); !cut {
 			return n, err
 		}
-		c.bufferDelayed(p[:n], err) // the link was cut before the data arrived
+		c.bufferDelayed(p[:n], err) // hold the data back, because the link was cut while the read was blocked
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package forgotten records the most recent user erasures. A node that missed an erasure learns from this table that
-// it must not reattach the user's sessions, because that would recreate the user.
+// Package forgotten records which users were erased most recently. A node that missed an erasure consults this table
+// so that it does not reattach the erased user's sessions. Reattaching a session would recreate the user.
 package forgotten
 
 import (
@@ -13,7 +13,7 @@ import (
 // MaxErasures is how many erasures are recorded. The oldest are dropped first.
 const MaxErasures = 1_000
 
-// AnyUser is the key under which the most recent erasure requested by any user is recorded.
+// AnyUser is the table key that records the most recent self-erasure, regardless of which user requested it.
 const AnyUser id.Identity = ""
 
 // Entry records the erasure of a user.
@@ -56,8 +56,8 @@ func (t *Table) LastErasure(who id.Identity) (e Entry, ok bool) {
 	return e, false
 }
 
-// RemainingCooldown returns the time left until the given interval has passed since the identity's last erasure. The
-// result is zero or negative if there is no need to wait.
+// RemainingCooldown returns how much of a cooldown is left. The cooldown starts at the identity's last erasure and
+// lasts for interval. The result is zero or negative if there is no need to wait.
 func (t *Table) RemainingCooldown(who id.Identity, interval id.Duration, now id.Time) id.Duration {
 	if e, ok := t.LastErasure(who); ok {
 		return e.At.Add(interval).Sub(now)

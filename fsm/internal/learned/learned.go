@@ -1,6 +1,6 @@
-// Package learned records, for each login key, the SSH host key that its client learned most recently. The record is
-// needed because a client that already has a host key does not ask for it again, so to a node it looks like a client
-// that will never learn the key. The oldest rows are evicted first.
+// Package learned records, for each login key, the SSH host key that its client learned most recently. A client asks
+// for a new host key only once. Without this record, a node could not distinguish a client that already has the host
+// key from a client that will never ask for it. The oldest rows are evicted first.
 package learned
 
 import (

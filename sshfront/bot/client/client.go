@@ -24,8 +24,7 @@ const (
 var ErrClosed = errors.New("the client has stopped")
 
 // ErrNodeCannotAsk is returned by DoAsking when the current node does not support confirmation prompts. The request
-// was not sent to that node. A previous node may have executed it, if that connection was lost before the response
-// arrived.
+// was not sent to that node. After a failover, however, the previous node may already have executed the request.
 var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
 
 // Config specifies how a client connects. Only Nodes and Dial are required.
@@ -33,7 +32,8 @@ type Config struct {
 	// Nodes returns the node names to pass to Dial. It is called before each round of connection attempts, so the
 	// list may change.
 	Nodes func() []string
-	// Dial opens the subsystem on a node. Read must fail when the node dies, and after Close.
+	// Dial opens the moniker-json subsystem on a node. Reads from the returned connection must fail when the node
+	// dies, and after Close.
 	Dial func(ctx context.Context, node string) (io.ReadWriteCloser, error)
 
 	Nick  string // nickname to log in with; defaults to the SSH login name
@@ -43,9 +43,9 @@ type Config struct {
 	// Person indicates that a human makes the requests. The node then asks for consent with the error "confirm", and
 	// slash commands have no default place. Nodes up to release 0.3.0 ignore this field. See DoAsking.
 	Person bool
-	// Persist makes the client keep reconnecting until its user is erased. It retries even if it has never logged in,
-	// after a ban, and for as long as nodes lack messages that it missed. Persist is intended for unattended
-	// programs.
+	// Persist makes the client keep reconnecting until its user is erased. The client then retries even after a
+	// failed first login or a ban. It also never gives up searching for a node that has the messages that it missed.
+	// Persist is intended for unattended programs.
 	Persist bool
 	// Trouble is an optional callback. It is called with an error when a node is unusable, and with nil when a node
 	// is usable again.
@@ -91,14 +91,15 @@ func New(c Config) *Client {
 }
 
 // Do sends a request and waits for its response. A refusal is returned as an *Error. If Do returns the context's
-// error, the request may still have been executed. To find out, resend the same message with the same ID.
+// error, the request may still have been executed. A message can then safely be resent with the same ID to learn the
+// outcome.
 func (c *Client) Do(ctx context.Context, r Request) (Event, error) {
 	return c.enqueueAndWait(ctx, &pendingCall{Request: r})
 }
 
 // DoAsking sends a request that may need the user's consent, and waits for its response. If the node has not
-// acknowledged Config.Person, DoAsking returns ErrNodeCannotAsk without sending the request. This also applies after
-// a failover.
+// acknowledged Config.Person, DoAsking returns ErrNodeCannotAsk without sending the request. After a failover, the
+// new node is checked in the same way.
 func (c *Client) DoAsking(ctx context.Context, r Request) (Event, error) {
 	return c.enqueueAndWait(ctx, &pendingCall{Request: r, needsConsent: true})
 }
@@ -135,7 +136,7 @@ func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 }
 
 // Send queues a request and returns immediately. The optional done callback receives the result and must not block.
-// Send calls it synchronously if the request cannot be sent or the client has stopped.
+// If the request cannot be sent or the client has stopped, Send calls done before it returns.
 func (c *Client) Send(r Request, done func(Event, error)) {
 	if done == nil {
 		done = func(Event, error) {}
@@ -241,7 +242,8 @@ func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 // ErrNoEvent is returned by Poll when no event is queued.
 var ErrNoEvent = errors.New("no event waits")
 
-// Poll returns the next event without waiting. The error is ErrNoEvent, or ErrClosed after the last event.
+// Poll returns the next event without waiting. If no event is queued, it returns ErrNoEvent, or ErrClosed if the
+// client has stopped.
 func (c *Client) Poll() (e Event, err error) {
 	defer c.queueSpace.raise()
 	c.mu.Lock()
@@ -269,7 +271,7 @@ func (c *Client) Waiting() int {
 // a select statement.
 func (c *Client) Ready() <-chan struct{} { return c.ready }
 
-// deliver queues an event, and waits while too many are queued.
+// deliver adds an event to the client's event queue, and blocks while that queue is full.
 func (c *Client) deliver(ctx context.Context, e Event) {
 	c.mu.Lock()
 	c.events = append(c.events, e)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestClientResumesAfterLastEventWithCurrentNick(t *testing.T) {
+func TestReconnectingClientSendsLastEventIDAndCurrentNick(t *testing.T) {
 	runClientTest(t, Config{Nick: "wanted"}, func(s *clientFixture) {
 		p, hello := s.accept()
 		s.assertEqual("the first hello", hello, Request{Do: "hello", Nick: "wanted"})
@@ -102,7 +102,7 @@ func TestSlashCommandIsNotResent(t *testing.T) {
 	})
 }
 
-func TestConsentRequestIsNotSentToNodeWithoutPromptSupport(t *testing.T) {
+func TestRequestNeedingConsentIsNotSentToNodeThatCannotPrompt(t *testing.T) {
 	runClientTest(t, Config{Person: true}, func(s *clientFixture) {
 		result := make(chan error, 1)
 		leave := func() {
@@ -132,8 +132,8 @@ func TestRefusalIsReturnedAsError(t *testing.T) {
 	})
 }
 
-// The client must reject an oversized request itself, because a node would close the connection without identifying
-// the request.
+// The client must reject an oversized request itself. A node would just close the connection, and the client would
+// not learn which request was at fault.
 func TestUnsendableRequestFailsWithoutBlockingOthers(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
@@ -147,8 +147,9 @@ func TestUnsendableRequestFailsWithoutBlockingOthers(t *testing.T) {
 	})
 }
 
-// A node remembers only the IDs of the last few messages. If cancelling freed an in-flight slot, the node could
-// forget the first message's ID and post its retry a second time.
+// A node remembers the request IDs of only the last few messages. If cancelling a request freed its in-flight slot,
+// the client could send more messages than the node remembers. A retry of the oldest message would then be posted a
+// second time.
 func TestCancelledRequestCountsAsInFlightUntilAnswered(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
@@ -168,7 +169,7 @@ func TestCancelledRequestCountsAsInFlightUntilAnswered(t *testing.T) {
 	})
 }
 
-func TestAllMethodConcatenatesPages(t *testing.T) {
+func TestClientFetchesAndConcatenatesAllPages(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
 		go func() {
@@ -264,7 +265,7 @@ func TestClientStopsOnlyOnPermanentErrors(t *testing.T) {
 	}
 }
 
-func TestFailedFirstLoginIsRetriedOnlyWithPersist(t *testing.T) {
+func TestFailedFirstLoginIsRetriedOnlyIfPersistOptionIsSet(t *testing.T) {
 	for _, persist := range []bool{false, true} {
 		runClientTest(t, Config{Persist: persist}, func(s *clientFixture) {
 			p, _ := s.accept()
@@ -295,7 +296,7 @@ func TestClientSkipsNodeWithoutRequiredRequestType(t *testing.T) {
 	})
 }
 
-func TestQuitEndsRunAndPreservesQueuedEvents(t *testing.T) {
+func TestQuitRequestStopsClientAndPreservesQueuedEvents(t *testing.T) {
 	runClientTest(t, Config{Persist: true}, func(s *clientFixture) {
 		quit, p := s.startRequest(Request{Do: "quit", ID: "a"}), s.login()
 		p.sendLines(messageEventJSON(11))
@@ -329,7 +330,8 @@ func TestEventIteratorsStopWhenRunReturns(t *testing.T) {
 	})
 }
 
-// flood sends messages in the background, and then answers a request. It counts the messages that the client has read.
+// flood sends n message events in the background, and then answers a request. The returned counter shows how many of
+// the messages the client has read.
 func (c *fakeNodeConn) flood(n int) *atomic.Int32 {
 	var read atomic.Int32
 	go func() {
@@ -362,7 +364,7 @@ func TestClientStopsReadingWhenEventQueueIsFull(t *testing.T) {
 	})
 }
 
-func TestRunCanBeCancelledWithFullEventQueue(t *testing.T) {
+func TestClientCanBeCancelledWhileEventQueueIsFull(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.login().flood(2 * maxEvents)
 		s.stop()
@@ -385,7 +387,7 @@ func TestCallingDoFromEventHandlerDoesNotDeadlock(t *testing.T) {
 	})
 }
 
-func TestLogToSuppressesRepeatedErrors(t *testing.T) {
+func TestLoggingCallbackSuppressesRepeatedErrors(t *testing.T) {
 	var out strings.Builder
 	log, down := LogTo(&out), errors.New("is down")
 	for _, err := range []error{down, down, nil, down} {

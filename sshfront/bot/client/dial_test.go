@@ -54,7 +54,7 @@ func (n *sshNode) handleRequests(requests <-chan *ssh.Request) {
 	}
 }
 
-func TestOpenClosesTheConnectionOnlyWhenTheNodeIsSilent(t *testing.T) {
+func TestKeepaliveClosesConnectionOnlyIfNodeStopsResponding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n sshNode
 		ch, err := Open(n.connect(t))
@@ -78,7 +78,7 @@ func TestOpenClosesTheConnectionOnlyWhenTheNodeIsSilent(t *testing.T) {
 	})
 }
 
-func TestOpenClosesConnectionOnFailure(t *testing.T) {
+func TestConnectionIsClosedIfOpeningSubsystemFails(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			n := sshNode{noSubsystem: !silent}

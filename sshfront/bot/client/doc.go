@@ -7,9 +7,8 @@
 //     node, after the last event that it received.
 //   - Requests are executed in call order. An unanswered request is resent with the same ID, so a message is posted
 //     only once. Slash commands are never resent, because they must not run twice.
-//   - If the program does not consume events, they queue up on the node. While a request is outstanding, they queue
-//     up in the client instead, so that a program can call Do while it handles an event. Every program must therefore
-//     consume its events.
+//   - Every program must consume its events. Unconsumed events normally queue up on the node. While a request is
+//     outstanding, they queue up in the client instead, so that a program can call Do while it handles an event.
 //
 // # Files
 //

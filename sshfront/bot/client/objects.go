@@ -209,7 +209,7 @@ type Session struct {
 	Since time.Time `json:"since"`
 }
 
-// Ban is a ban or a mute.
+// Ban describes a user who is banned from a room or muted.
 type Ban struct {
 	Nick       string    `json:"nick"`
 	Owner      string    `json:"owner"`

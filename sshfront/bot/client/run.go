@@ -93,7 +93,7 @@ func (l *reconnectLoop) isPermanentError(err error) bool {
 		return false
 	case bye.Code == "erased": // logging in again would recreate the user
 		return true
-	case l.config.Persist, l.admitted && bye.Code == "limit": // the sessions on a dead node count until its lease ends
+	case l.config.Persist, l.admitted && bye.Code == "limit": // the user's sessions on a dead node count against the session limit until that node's lease expires
 		return false
 	}
 	return !slices.Contains([]string{"unreachable", "stopping", "silent"}, bye.Code)
@@ -144,7 +144,8 @@ func (l *reconnectLoop) serveConnection(ctx context.Context, node string) (serve
 	return v.served, err
 }
 
-// writeLoop sends the hello, and then requests until ctx ends. If a write fails, so does the next read.
+// writeLoop sends the hello, and then sends queued requests until ctx ends. It does not report write errors, because
+// the next read fails too.
 func (c *connection) writeLoop(ctx context.Context, conn io.Writer, hello any) {
 	_ = json.NewEncoder(conn).Encode(hello)
 	for wake := c.greeted; ; wake = c.send {
@@ -267,7 +268,8 @@ func (c *connection) handleHello(e Event) error {
 	return nil
 }
 
-// shouldTryAnotherNode reports whether to ask another node for the messages that this one lacks.
+// shouldTryAnotherNode reports whether to fail over because the current node lacks messages that the client has
+// missed.
 func (l *reconnectLoop) shouldTryAnotherNode() bool {
 	if l.gapSince.IsZero() {
 		l.gapSince = time.Now()
@@ -276,7 +278,7 @@ func (l *reconnectLoop) shouldTryAnotherNode() bool {
 }
 
 func (c *connection) handleResponse(e Event) (err error) {
-	first := true // a program may use an id again
+	first := true // complete only the first matching call, because a program may reuse a request ID
 	for _, pc := range c.removeCalls(func(pc *pendingCall) bool {
 		matched := first && pc.written && pc.ID == e.Request
 		first = first && !matched

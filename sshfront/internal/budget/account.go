@@ -13,8 +13,8 @@ const (
 	// each comma in a list of algorithms.
 	packetCopies = 20
 
-	// checkPeriod is the minimum time between two checks for empty queues. It must be longer than a goroutine waits
-	// for a CPU, because a reader that is about to wake looks idle.
+	// checkPeriod is the minimum time between two checks of whether an account's input queues are empty. A queue
+	// looks empty while its reader still waits for a CPU, so the period must be longer than such a wait.
 	checkPeriod = time.Second
 )
 
@@ -27,7 +27,7 @@ const (
 type Account struct {
 	node    *Node
 	evict   func(reason Reason, held int64)
-	writing atomic.Bool // while a write to the socket blocks, requests pile up in the library
+	writing atomic.Bool // set during a write to the socket; while the write blocks, requests pile up in the SSH library
 
 	mu          sync.Mutex
 	charged     int64 // bytes added by Charge
@@ -56,14 +56,15 @@ func (a *Account) EndEviction() { a.update(true, a.advancePeriodLocked) }
 // Close releases all bytes that are charged to the account. It may be called more than once.
 func (a *Account) Close() { a.update(true, func() { a.closed = true }) }
 
-// update calls f under the lock, reports the account's new excess to the node, and returns that excess.
+// update calls f under the lock. It then computes how many bytes the account holds beyond its Allowance, reports that
+// number to the node, and returns it.
 func (a *Account) update(endEviction bool, f func()) (excess int64) {
 	var evictions []eviction
 	a.mu.Lock()
 	f()
 	if !a.closed {
-		// The factor 3/2 covers the worst case, a packet with one byte of data, which takes 35 bytes on the wire and
-		// 48 in a queue.
+		// Queued bytes are multiplied by 3/2 to cover the worst case. A packet with one byte of data takes 35 bytes
+		// on the wire but 48 bytes in a queue.
 		excess = max(0, a.charged+packetCopies*a.maxPacket+a.queued*3/2-Allowance)
 	}
 	if excess != a.excess || endEviction {
@@ -77,8 +78,8 @@ func (a *Account) update(endEviction bool, f func()) (excess int64) {
 	return excess
 }
 
-// advancePeriodLocked starts a new period if checkPeriod has elapsed. If every queue was empty at some moment of the
-// old period, only the bytes that arrived during that period can still be queued.
+// advancePeriodLocked starts a new accounting period if checkPeriod has elapsed. If every input queue was empty at
+// some moment of the old period, bytes that arrived before that period no longer count as queued.
 func (a *Account) advancePeriodLocked() {
 	if time.Since(a.periodStart) < checkPeriod {
 		return
@@ -102,8 +103,9 @@ type meteredConn struct {
 	account *Account
 }
 
-// Read charges the received bytes to the account. The library reads a large packet straight into a buffer allocated
-// for that packet, so len(b) is at most 4 KiB less than the packet size.
+// Read charges the received bytes to the account, and uses len(b) as an estimate of the packet size. The estimate is
+// at most 4 KiB too low, because the SSH library reads a large packet straight into a buffer allocated for that
+// packet.
 func (c meteredConn) Read(b []byte) (int, error) {
 	a := c.account
 	if a.update(false, func() { a.maxPacket = max(a.maxPacket, int64(len(b))) }) > 0 {

@@ -13,7 +13,7 @@ package budget
 import "sync"
 
 const (
-	// Allowance is how many bytes of each connection do not count against the node.
+	// Allowance is the number of bytes that each connection may hold without being charged to the node's budget.
 	Allowance = 1 << 20
 	// MaxConnection is the maximum number of bytes that a connection may hold. Ten pipe sessions with full buffers
 	// need two thirds of this limit.
@@ -29,7 +29,7 @@ const (
 	NodeFull
 )
 
-// Node is the budget of a node. Its methods are safe for concurrent use.
+// Node is the memory budget that all connections of a node share. Its methods are safe for concurrent use.
 type Node struct {
 	limit int64
 
@@ -40,7 +40,7 @@ type Node struct {
 	evicted int64              // total bytes over the allowance in evicted accounts
 }
 
-// share is the node's record of an account.
+// share records how many bytes an Account holds beyond its Allowance, and whether the Account is evicted.
 type share struct {
 	excess  int64
 	ceiling int64 // an evicted account may read until its excess reaches this value; zero if not evicted
@@ -67,8 +67,8 @@ func (n *Node) Used() int64 {
 	return n.active + n.evicted
 }
 
-// setExcess records the excess of an account and returns the resulting evictions. If endEviction is set, it first
-// clears the account's evicted status.
+// setExcess records how many bytes an account holds beyond its Allowance, and returns the resulting evictions. If
+// endEviction is set, it first clears the account's evicted status.
 func (n *Node) setExcess(a *Account, excess int64, endEviction bool) (all []eviction) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -107,8 +107,8 @@ func (n *Node) putShareLocked(a *Account, s share) {
 	}
 }
 
-// evictLocked marks an account as evicted. The account may read another Allowance bytes, because the client's replies
-// to the closing of its channels arrive after the data that is already in flight.
+// evictLocked marks an account as evicted, but lets it read another Allowance bytes. The connection has to read past
+// the data in flight to receive the client's confirmation that its channels are closed.
 func (n *Node) evictLocked(a *Account, reason Reason) eviction {
 	excess := n.shares[a].excess
 	n.putShareLocked(a, share{excess: excess, ceiling: excess + Allowance})

@@ -36,7 +36,7 @@ func (c *fakeClient) sendBytes(n int) {
 	}
 }
 
-// idleThreePeriods lets three periods pass, with a small packet in each.
+// idleThreePeriods lets checkPeriod elapse three times, and sends one small packet each time.
 func (c *fakeClient) idleThreePeriods() {
 	for range 3 {
 		time.Sleep(checkPeriod)
@@ -79,7 +79,7 @@ func TestLargestAccountIsEvicted(t *testing.T) {
 	}
 }
 
-func TestAccountIsEvictedAboveConnectionLimit(t *testing.T) {
+func TestAccountIsEvictedWhenItExceedsPerConnectionLimit(t *testing.T) {
 	c := newFakeClient(NewNode(1 << 40))
 	c.Charge(MaxConnection)
 	if len(c.evicted) > 0 {
@@ -91,7 +91,7 @@ func TestAccountIsEvictedAboveConnectionLimit(t *testing.T) {
 	}
 }
 
-func TestLargePacketStaysCharged(t *testing.T) {
+func TestMemoryForLargePacketStaysChargedToAccount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNode(1 << 40)
 		c := newFakeClient(n)
@@ -123,9 +123,9 @@ func TestReadsWaitWhileEvictedAccountsHoldTooMuch(t *testing.T) {
 	})
 }
 
-// Packet headers and requests are read from the socket but never from an Input. They stay charged for as long as they
-// could be queued data.
-func TestOverheadIsReleasedOnlyAfterAllQueuesWereEmpty(t *testing.T) {
+// The bytes of packet headers and requests are read from the socket but never from an Input. The account cannot
+// distinguish them from queued data, so they stay charged until all queues have been empty.
+func TestPacketOverheadStaysChargedUntilAllQueuesAreEmpty(t *testing.T) {
 	for name, c := range map[string]struct {
 		unread, stuck bool
 	}{"every input is read": {}, "an input is not read": {unread: true}, "a write is stuck": {stuck: true}} {

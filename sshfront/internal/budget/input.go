@@ -30,7 +30,8 @@ func (a *Account) NewInput(stream io.Reader) *Input {
 	return in
 }
 
-// Read implements io.Reader. It fails once Discard was called, so that no reader gets text with a gap.
+// Read implements io.Reader. It fails after Discard has been called, so that the caller never receives input from
+// which bytes are missing.
 func (in *Input) Read(b []byte) (int, error) {
 	if in.discarding.Load() {
 		return 0, io.ErrClosedPipe

@@ -40,14 +40,14 @@ func TestEmptyHistoryOfNewPlaceIsNotReportedAsExpired(t *testing.T) {
 	}, "terminal")
 }
 
-func TestNextPageRequestWithoutPreviousPageReportsError(t *testing.T) {
+func TestRequestingNextPageFailsIfNoPageWasShown(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/history more\n", "/mentions more\n")
 		p.AssertShown("no /history to continue", "no /mentions to continue")
 	}, "terminal")
 }
 
-func TestNextMentionsPageOmitsAlreadyShownMentions(t *testing.T) {
+func TestNextPageOfMentionsRepeatsNoMention(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAdmin(fronttest.SettingCommand(setting.LimitRoomMessages, 20))
 		p.Post("bob", "ops", "alice: long ago")
@@ -111,7 +111,7 @@ func TestQuoteOfEvictedMessageIsReadFromArchive(t *testing.T) {
 	})
 }
 
-func TestNoMessageIsLostWhenFeedOverflowsDuringBacklog(t *testing.T) {
+func TestNoMessageIsLostIfFeedOverflowsWhileClientReadsHistory(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.PostNumberedLines(300)
 		s.Cluster.Events.Lose()
@@ -157,7 +157,7 @@ func quitSession(v *fronttest.Client) {
 	v.WaitIdle()
 }
 
-func TestRoomStaysUnreadUntilItsOlderMessagesAreSearched(t *testing.T) {
+func TestRoomStaysUnreadUntilArchiveIsSearchedForMentions(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Post("carol", "ops", "alice: long ago")
 		s.PostNumberedLines(30)

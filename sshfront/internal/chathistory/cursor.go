@@ -19,7 +19,7 @@ const (
 	DefaultWork = 2 << 20
 )
 
-// These constants limit the size of a page that is scanned for only a few of its rows.
+// These constants limit the size of a page when the filter is expected to reject most of its rows.
 const (
 	scanRows  = 16384
 	scanBytes = 2 << 20
@@ -74,8 +74,8 @@ type Budget struct {
 	Work  int // limit on the total Message.Cost of rows that Filter rejects, checked after each page
 	Pages int // limit on the pages read from the state or the archive
 
-	// StopAtGap ends a forward read before any lost messages, so that a reported gap never begins between the
-	// returned rows.
+	// StopAtGap makes a forward read stop when it reaches a range of lost messages. A reported gap then never begins
+	// between two returned rows.
 	StopAtGap bool
 }
 
@@ -130,12 +130,12 @@ func (c *Cursor) Position() id.Event {
 // Time returns the time of the last message that the cursor has scanned. It is valid until the cursor is done.
 func (c *Cursor) Time() id.Wall { return c.time }
 
-// Reached returns the event up to and including which the cursor is known to have returned every retained message. It
-// does not advance past messages that were unavailable. It is valid only if the state had applied all events before
-// Query.Before.
+// Reached returns the cursor's progress as an event ID. Every retained message up to and including that event has
+// been returned. The ID does not advance past messages that were unavailable. It is valid only if the state had
+// applied all events before Query.Before.
 func (c *Cursor) Reached() id.Event { return c.reached }
 
-// currentBound returns the bound of the remaining range at which the next read starts.
+// currentBound returns the event ID at which the cursor's next read starts.
 func (c *Cursor) currentBound() id.Event {
 	if c.remaining.Forward {
 		return c.remaining.After
@@ -169,8 +169,8 @@ type batch struct {
 	full        bool
 }
 
-// estimateRejected estimates how many rows and bytes the filter will reject before the batch is full. The estimate
-// makes pages grow while the filter rejects all their rows.
+// estimateRejected estimates how many rows and bytes the filter will reject before the batch is full. The estimate is
+// used to size the next page, so pages grow as long as the filter rejects every row.
 func (c *Cursor) estimateRejected(got *batch) (rows, bytes int) {
 	pages := 3.0 // expected number of further pages like the last one
 	if c.accepted.rows > 0 {

@@ -19,7 +19,7 @@ func idsOf(rows []archival.Row) (all []id.Event) {
 	return all
 }
 
-func TestCursorFiltersEachRowOnceWithAnyBudget(t *testing.T) {
+func TestCursorCallsFilterOncePerRowRegardlessOfBudget(t *testing.T) {
 	k := newHistoryFixture(t)
 	for _, forward := range []bool{true, false} {
 		for _, b := range []chathistory.Budget{{Rows: 1}, {Rows: 4}, {Rows: 99}, {Rows: 99, Bytes: 3}, {Rows: 5, Pages: 1}, {Rows: 5, Work: 1}} {
@@ -49,7 +49,7 @@ func TestCursorFiltersEachRowOnceWithAnyBudget(t *testing.T) {
 	}
 }
 
-func TestCursorReachedStopsAtUnavailableMessages(t *testing.T) {
+func TestCursorReportsNoProgressPastUnavailableMessages(t *testing.T) {
 	k := newHistoryFixture(t)
 	c := k.reader().Open(chathistory.Query{Places: chathistory.SpansOf("#ops"), Forward: true})
 	c.Next(chathistory.Budget{Rows: 5})
@@ -98,7 +98,7 @@ func TestGetBatchesRefsIntoOneArchiveQuery(t *testing.T) {
 	}
 }
 
-func TestInMemoryScanRespectsTimeLimitWithSlowMatch(t *testing.T) {
+func TestSlowInMemoryScanStopsAtTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newHistoryFixture(t)
 		slow := func(*archival.Row) bool {

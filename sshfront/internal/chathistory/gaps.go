@@ -14,14 +14,14 @@ import (
 // Gap is a range of events in which messages may have expired or been lost. It applies to one place or to all places.
 type Gap = archival.Floor
 
-// gapFilter decides which of the gaps in its pages a cursor reports.
+// gapFilter decides which gaps in the history a cursor reports to its caller.
 type gapFilter struct {
 	reader Reader
 	seen   map[Gap]bool
 }
 
 // newGaps returns the gaps that a cursor has reached for the first time, newest first. It omits gaps outside the
-// query's time range. Unless the cursor is done, the remaining query describes the range that has not been scanned.
+// query's time range. The remaining parameter is the part of the query that an unfinished cursor has yet to scan.
 func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Floor) (gaps []Gap) {
 	if f == nil {
 		return nil
@@ -56,8 +56,8 @@ func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Floor)
 	return gaps
 }
 
-// isCoveredByExpiry reports whether the part of gap g that the query covers is below another low watermark, so that
-// its messages would have expired anyway.
+// isCoveredByExpiry reports whether the messages that q would select from gap g have expired anyway, because floors
+// contains a later low watermark that applies to them.
 func isCoveredByExpiry(g Gap, q Query, floors []archival.Floor) bool {
 	onePlace := len(q.Places) == 1 && !q.Conversations && !q.Everywhere
 	if !onePlace && !g.Lost() {
@@ -93,9 +93,9 @@ func (r Reader) FirstAfter(g Gap) history.Message {
 	return history.Message{ID: row.ID, Wall: row.Wall}
 }
 
-// historyStart returns the message at which the retained history of all places starts. It also returns the preceding
-// gaps that may have contained messages after the given event and time. Only ID and Wall of the message are set, and
-// both are zero if no message is retained.
+// historyStart returns the first message of the cluster's retained history, and the gaps before that message. It
+// omits gaps that end before the given event or time. Only ID and Wall of the message are set, and both are zero if
+// no message is retained.
 func (r Reader) historyStart(after id.Event, since id.Wall) (oldest history.Message, gaps []Gap) {
 	archived, cut := false, false
 	r.View(func(st *fsm.State) {

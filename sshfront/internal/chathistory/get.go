@@ -27,8 +27,8 @@ type Ref struct {
 
 // Get returns the current versions of the referenced messages, in the order of refs. Deleted messages are returned as
 // tombstones. Messages that are no longer retained or that the user may not read are omitted. Get reports no gaps. It
-// sets missing.Unavailable if a message or a requested Version may be absent only because the archive did not answer
-// in time.
+// sets missing.Unavailable if it needed the archive for a message or its Version and the archive did not answer in
+// time.
 func (r Reader) Get(refs ...Ref) (rows []archival.Row, missing Missing) {
 	q := queryForRefs(refs)
 	if len(q.ids) == 0 {
@@ -69,8 +69,8 @@ func queryForRefs(refs []Ref) (q Query) {
 	return q
 }
 
-// SkipArchiveIfUnavailable returns the reader to use after a read that reported m. If the archive was unavailable,
-// the returned reader does not wait for the archive again.
+// SkipArchiveIfUnavailable returns a Reader that does not wait for the archive if m reports that the archive was
+// unavailable. Otherwise it returns r.
 func (r Reader) SkipArchiveIfUnavailable(m Missing) Reader {
 	if m.Unavailable != nil {
 		r.Archive = failedArchive{m.Unavailable}

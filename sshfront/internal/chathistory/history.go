@@ -3,8 +3,8 @@
 // that could not be returned.
 //
 //   - The user's permissions are checked against the state both before and after each read.
-//   - A page is served from memory if it is known to be complete there, and otherwise from the archive. An expensive
-//     search tries the archive first.
+//   - A page is served from memory if all its messages are known to be in memory, and otherwise from the archive. An
+//     expensive search tries the archive first.
 //   - If the archive does not answer, the page contains the in-memory messages and reports the error.
 //   - The work and the time for a page are bounded, and the state's lock is not held during the scan.
 package chathistory
@@ -54,8 +54,8 @@ type Reader struct {
 type page struct {
 	archival.Page
 
-	// err is set if the page may have needed the archive but holds only in-memory messages. The Floors field then
-	// shows where older messages may have been evicted from memory.
+	// err is the reason why the archive could not be read for this page. If err is set, the page holds only in-memory
+	// messages, and Floors shows where older messages may have been evicted from memory.
 	err error
 }
 

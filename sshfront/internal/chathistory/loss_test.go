@@ -60,7 +60,7 @@ func TestHistoryReportsLostRangeOnlyOnAffectedPage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestRoomHistoryLimitExcludesDirectMessages(t *testing.T) {
+func TestDirectMessagesDoNotCountTowardRoomHistoryLimit(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PostNumberedLines(30)
 		p.ApplyAsUser("carol", fsm.Post{To: fake.Name("alice").Key, Text: "in private"})
@@ -70,7 +70,7 @@ func TestRoomHistoryLimitExcludesDirectMessages(t *testing.T) {
 	}, "terminal")
 }
 
-func TestLoginAndMentionsDistinguishLossFromExpiry(t *testing.T) {
+func TestGapWarningsDistinguishLostFromExpiredMessages(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		server := fronttest.StartServer(s.T, s.Cluster.N1, nil)
 		server.LogIn("alice").Type("/join #lobby\r/quit\r")

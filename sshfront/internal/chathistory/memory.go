@@ -132,7 +132,7 @@ func (v *memoryView) markIncomplete(st *fsm.State, after id.Event) {
 	}
 }
 
-// mayBeComplete reports whether scanning memory might produce a page without consulting the archive.
+// mayBeComplete reports whether the in-memory messages might be enough for a page, so that the archive is not needed.
 func (v *memoryView) mayBeComplete() bool {
 	return v.completeFrom.IsZero() || (!v.query.Forward && v.completeFrom != maxEvent())
 }
@@ -155,7 +155,8 @@ func (v *memoryView) isExpensiveSearch() bool {
 	return false
 }
 
-// isCompleteUpTo reports whether all messages are in memory for a page whose scan stopped at the given event.
+// isCompleteUpTo reports whether memory holds every message in the range that a scan has covered. The scan stopped at
+// the given event.
 func (v *memoryView) isCompleteUpTo(next id.Event) bool { return !v.completeFrom.After(next) }
 
 // scan returns the first page of matching in-memory messages. When the page is full, it looks ahead for another

@@ -62,8 +62,8 @@ func (m Missing) RestrictTo(places ...archival.Span) Missing {
 	return m
 }
 
-// WithoutExpired returns a copy of m with only the gaps that were caused by data loss. It suits callers that have not
-// requested or not yet reached the oldest messages.
+// WithoutExpired returns a copy of m with only the gaps that were caused by data loss. Use it when a read does not
+// extend to the oldest messages, so that their expiry is irrelevant.
 func (m Missing) WithoutExpired() Missing {
 	m.Gaps = slices.DeleteFunc(slices.Clone(m.Gaps), func(g Gap) bool { return !g.Lost() })
 	return m

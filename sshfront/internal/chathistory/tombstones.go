@@ -6,9 +6,9 @@ import (
 	"moniker/fsm/id"
 )
 
-// TombstoneFilter hides most deleted messages. It lets through at most one tombstone per author and one per
-// consecutive run, so that users see that messages were deleted without tombstones filling their screen. The zero
-// value is ready to use.
+// TombstoneFilter hides most tombstones of deleted messages. It shows at most one tombstone per author, and never two
+// in a row. Users can then see that messages were deleted, but tombstones do not fill their screen. The zero value is
+// ready to use.
 type TombstoneFilter struct {
 	authors     map[id.Identity]bool
 	prevDeleted bool // the previous message was a tombstone

@@ -8,10 +8,10 @@ import (
 	"moniker/fsm/archival"
 )
 
-// OpenUnchecked returns a cursor for exports that checks no permissions. q.Everywhere selects every place in the
+// OpenUnchecked returns a cursor that checks no permissions. Exports use it. q.Everywhere selects every place in the
 // cluster, and a room name also selects earlier rooms with that name. The cursor waits for the archive until ctx
-// ends, and reads from memory only if there is no archive. It ends if the archive is unavailable, and it reports no
-// gaps.
+// ends, and reads from memory only if there is no archive. The cursor ends if the archive is unavailable, and it
+// reports no gaps.
 func (r Reader) OpenUnchecked(ctx context.Context, q Query) *Cursor {
 	c := r.Open(q)
 	c.gaps = nil

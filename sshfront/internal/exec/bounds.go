@@ -30,8 +30,9 @@ func (c command) parseEventID(into *record.ID, typed string) error {
 	return lang.New("%v.", err)
 }
 
-// referenceTime returns the current time in the zone that applies to a value of --since or --until. Dates and times
-// of day are in UTC, like the output. Words such as "today" use the user's time zone.
+// referenceTime returns the current time, in the time zone in which a --since or --until value is interpreted. The
+// zone is UTC for dates and times of day, because the output is in UTC. It is the user's own zone for words such as
+// "today".
 func (c command) referenceTime(typed string) time.Time {
 	if strings.ContainsFunc(typed, unicode.IsDigit) {
 		return c.Host.Now().UTC()

@@ -2,7 +2,7 @@
 // Channel, and has no access to the server or the connection. Package host enforces permissions and rate limits.
 //
 // The commands send, join, part, tail -f and mentions -f open a session, which operators can list and end. The other
-// commands have no session, and stop as soon as their client would no longer be admitted.
+// commands have no session. They stop as soon as their client loses access to the server.
 //
 // # Files
 //

@@ -33,7 +33,8 @@ type Channel struct {
 	Cancel context.CancelCauseFunc // cancels the context passed to Run
 	Go     func(func())            // starts a goroutine that the connection waits for
 
-	// Suspension reports whether the client is suspended. The channel is closed when that changes.
+	// Suspension reports whether the client is suspended. The returned channel is closed when the client is next
+	// suspended or resumed.
 	Suspension func() (suspended bool, changed <-chan struct{})
 	// Admin runs an admin command and returns its exit status. It is nil if the node offers no admin commands. The
 	// command invokes the changed callback after it has made all its changes.
@@ -50,7 +51,7 @@ type command struct {
 	text  string   // verbatim text after the command name
 }
 
-// sharedState is shared by the copies of a command.
+// sharedState holds the mutable flags that all copies of a command value share.
 type sharedState struct {
 	hasSession atomic.Bool
 	reported   bool // the user has been shown the result of a change, or why the session ended
@@ -123,7 +124,7 @@ func (c command) exit(err error) int {
 		return exitDone
 	}
 	cause := context.Cause(c.ctx)
-	c.Cancel(nil) // so that the report does not block on a client that is not reading
+	c.Cancel(nil) // cancel first, so that printing the error does not block on a client that is not reading
 	var end *host.End
 	switch {
 	case errors.Is(err, host.ErrUnknown):

@@ -12,7 +12,8 @@ import (
 const exportHelp = `The first line has your names, keys, addresses, preferences and rooms. Each further line is a message
 of yours, private ones too, oldest first. What others wrote is left out. The export is whole if the exit status is 0.`
 
-// export writes the user's own export. Each page counts as a read in the rate limit.
+// export implements the export command, which prints the user's own data. Each page of messages counts as one read
+// against the rate limit.
 func (c command) export() int {
 	if _, exit, ok := c.parseOptions(nil, 0, 0); !ok {
 		return exit

@@ -78,7 +78,7 @@ func TestSendWithPTYRequiresTextArgument(t *testing.T) {
 	}
 }
 
-func TestSendWithTextArgumentWarnsAboutPipedInput(t *testing.T) {
+func TestSendCommandWarnsIfGivenBothTextAndPipedInput(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	w.PauseCommits() // so that the piped text has arrived before the message is accepted
@@ -94,7 +94,7 @@ func TestSendWithTextArgumentWarnsAboutPipedInput(t *testing.T) {
 	}
 }
 
-func TestStreamContinuesAfterBadBytesAndRedraws(t *testing.T) {
+func TestPipedStreamSurvivesInvalidBytesAndRedrawnLines(t *testing.T) {
 	long.SkipIfShort(t, "it waits for five pauses in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -111,7 +111,7 @@ func TestStreamContinuesAfterBadBytesAndRedraws(t *testing.T) {
 	}
 }
 
-func TestStreamThatNeverPausesIsSent(t *testing.T) {
+func TestPipedInputIsSentEvenIfItNeverPauses(t *testing.T) {
 	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -128,7 +128,7 @@ func TestStreamThatNeverPausesIsSent(t *testing.T) {
 	}
 }
 
-func TestReusedIdempotencyKeyStillSendsDifferentText(t *testing.T) {
+func TestDifferentTextIsSentEvenIfIdempotencyKeyIsReused(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, c := range []struct{ input, said, stderr string }{
@@ -146,7 +146,7 @@ func TestReusedIdempotencyKeyStillSendsDifferentText(t *testing.T) {
 	}
 }
 
-func TestIdempotencyKeySkipsOnlyMatchingLongText(t *testing.T) {
+func TestRetriedSendSkipsAlreadySentTextOnlyIfUnchanged(t *testing.T) {
 	long.SkipIfShort(t, "it sends long texts")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -200,7 +200,7 @@ func TestPipedAndPastedCodeArrivesVerbatim(t *testing.T) {
 	bob.WaitForText("typed 🎉")
 }
 
-func TestLongPasteIsOfferedAsSeveralMessages(t *testing.T) {
+func TestTerminalOffersToSplitLongPasteIntoMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob := h.LogInToLobby("bob")

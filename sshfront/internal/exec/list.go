@@ -36,7 +36,7 @@ func (c command) beginRead() error {
 	return nil
 }
 
-// printTable prints a table, without a limit on its width if there is no terminal.
+// printTable prints a table. Its width is limited only if the client has a terminal.
 func (c command) printTable(columns []render.Column, rows [][]string) int {
 	_, _ = c.Out.Write([]byte(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false)))
 	return exitDone

@@ -50,7 +50,8 @@ type readCommand struct {
 	mentions bool // show the messages addressed to the user instead of the messages of one place
 }
 
-// notice is an output event about the command itself. It has no ID, because a client cannot resume from it.
+// notice is an output record that reports a condition, such as missing messages, instead of a chat event. It has no
+// event ID, because a client cannot resume from a notice.
 type notice struct {
 	Event  string    `json:"event"`
 	Room   string    `json:"room,omitempty"`   // room in which mentions may be missing
@@ -206,7 +207,7 @@ func (r *readCommand) follow(args []string) error {
 	})
 }
 
-// showNext shows the next page of old messages or of events, or waits for one.
+// showNext prints the next page of history or of live events. If no page is ready, it waits.
 func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	if follower.Live() { // old messages need no session
 		if err := s.maintain(); err != nil {
@@ -243,8 +244,8 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	return nil
 }
 
-// showHealth prints a notice if the node has lost or regained the majority. It reports whether there was anything to
-// show.
+// showHealth prints a notice if the node has lost or regained contact with a majority of the cluster. It reports
+// whether it has printed a notice or returns an error to show.
 func (r *readCommand) showHealth() (shown bool, err error) {
 	node, was := r.c.Host, r.outage.Level
 	switch worse, over, _ := r.outage.Follow(node.Health(), time.Now()); {
@@ -265,8 +266,8 @@ func (n noMajorityText) In(l lang.Lang) string {
 	return cmp.Or(n.CutOffIn(l), l.Text("%s cannot reach a majority", n.NodeName))
 }
 
-// showPage prints a page of history, preceded by notices about missing messages. The lost parameter is the number of
-// missed live events that the page replaces.
+// showPage prints a page of history, preceded by notices about missing messages. If the page was read to recover from
+// missed live events, lost is the number of those events.
 func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 	for _, n := range r.gapNotices(p, lost) {
 		if err := r.printNotice(n); err != nil {
@@ -281,7 +282,7 @@ func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 	if err := r.write(out); err != nil || last || len(p.Messages) > 0 {
 		return err
 	}
-	select { // an empty page causes no backpressure from the client, so pace the scan here
+	select { // an empty page writes nothing, so the client cannot slow the scan down; pause here instead
 	case <-time.After(time.Until(r.c.Host.Scheduler.NextScan())):
 		return nil
 	case <-r.c.ctx.Done():
@@ -308,7 +309,7 @@ func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
 	case p.Missing.Flags().Incomplete:
 		skipped.Incomplete, skipped.phrase = true, p.Missing.ExplainUnavailable()
 		all = []notice{skipped}
-	case r.mentions, lost == 0: // for mentions, the history replaces all lost events
+	case r.mentions, lost == 0: // lost events need no notice when following mentions, because the mentions are recovered from the history
 		return all
 	case len(all) == 0:
 		all = []notice{{Event: record.Skipped}}

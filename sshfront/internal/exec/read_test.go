@@ -22,7 +22,7 @@ import (
 	"moniker/sshfront/record"
 )
 
-func TestHistoryAndTailPrintMessages(t *testing.T) {
+func TestHistoryAndTailCommandsPrintMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")

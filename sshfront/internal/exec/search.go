@@ -25,7 +25,8 @@ Dates such as 2026-03-05, 2026-03, today, yesterday, mon or 2d are in the zone t
 // hitsPerPage limits how much work a search does between two checks of the client's permissions.
 const hitsPerPage = 1000
 
-// maxHits limits the memory of one search, which holds the IDs of all hits until it has found the oldest hit.
+// maxHits is the maximum number of hits of one search. It bounds memory use, because a search collects the IDs of all
+// hits before it prints any.
 const maxHits = 100_000
 
 // searchCommand holds the state of one invocation of search.

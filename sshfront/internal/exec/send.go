@@ -25,8 +25,8 @@ const (
 	// strayInputTimeout is how long a send command with a TEXT argument waits for piped input, so that it can warn
 	// that the input is ignored.
 	strayInputTimeout = 100 * time.Millisecond
-	// maxBytesWithoutMessage is how much input may be read without producing a message before it counts as one
-	// request against the rate limit. A progress bar, for example, can run forever without producing a message.
+	// maxBytesWithoutMessage applies the rate limit to input that produces no message, such as an endless progress
+	// bar. Each time this many bytes are read without a message, one request is charged.
 	maxBytesWithoutMessage = 4 << 20
 )
 
@@ -142,8 +142,8 @@ func (s *sendCommand) resolveAndJoinPlace() (err error) {
 }
 
 // run sends the input as it arrives. The first message waits until the input ends, fills the buffer or pauses. Input
-// that pauses is treated as a stream, and is sent despite invalid bytes because the sender cannot fix them. Other
-// input is treated as a file, and is rejected entirely if its encoding is unsupported.
+// that pauses is treated as a stream, and is sent even if it contains invalid bytes, because the user cannot fix a
+// running stream. Other input is treated as a file, and is rejected entirely if its encoding is unsupported.
 func (s *sendCommand) run() (err error) {
 	p := &s.packer
 	for err == nil && !p.Ended() && !p.Full() && !(s.paused && p.HasBufferedText()) {
@@ -178,7 +178,7 @@ func (s *sendCommand) run() (err error) {
 }
 
 // readInput waits for more input or for a pause in the input. With --id it ignores pauses, because a retried command
-// must produce the same messages.
+// must split its input into the same messages regardless of timing.
 func (s *sendCommand) readInput() error {
 	var until time.Time
 	if s.id == "" && !s.paused {
@@ -233,7 +233,7 @@ func (s *sendCommand) sendMessage(text string) error {
 	if at.IsZero() { // an earlier command already sent this message
 		return nil
 	}
-	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // other piped text is program output, whose mentions are accidental
+	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // ordinary piped text gets no warnings about mentions, because mentions in program output are accidental
 		for note := range strings.Lines(s.sender.Note()) {
 			if err := s.warnOnce(strings.TrimSpace(note)); err != nil {
 				return err

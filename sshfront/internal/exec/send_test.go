@@ -15,7 +15,7 @@ import (
 	"moniker/test/long"
 )
 
-func TestSendPostsTextVerbatim(t *testing.T) {
+func TestSendCommandPostsTextVerbatim(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob := h.LogInToLobby("bob")
@@ -73,8 +73,8 @@ func TestRefusedSendPrintsReason(t *testing.T) {
 	}
 }
 
-// Other users see a script join the room only once, however often it runs. The terminals of the script's own user are
-// unaffected.
+// A script runs the send command several times. Other users see only one announcement that its user has joined the
+// room, and that user's own terminals are unaffected.
 func TestSendDoesNotAnnounceLoginOrLogout(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -107,7 +107,7 @@ func TestSendDoesNotAnnounceLoginOrLogout(t *testing.T) {
 }
 
 // A user who has so far only run scripts is announced when they log in at a terminal.
-func TestTerminalLoginIsAnnouncedAfterEarlierSend(t *testing.T) {
+func TestTerminalLoginIsAnnouncedEvenIfUserRanSendCommandBefore(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob := h.LogInToLobby("bob")
@@ -168,7 +168,8 @@ func TestLargeFileArrivesCompleteDespiteLostResponses(t *testing.T) {
 	}
 }
 
-// A command that is repeated after an interruption sends only what is missing.
+// A send command is interrupted partway through a file. When the command is repeated, it sends only the rest of the
+// file.
 func TestRetriedSendResumesInterruptedFile(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

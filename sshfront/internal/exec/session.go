@@ -10,11 +10,11 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// session is the chat session of an exec command. The command must use it whenever it waits for input, for the rate
-// limit or for the client to read output, so that it notices a kick or a suspended client during the wait.
+// session is the chat session of an exec command. All of the command's waits (for input, the rate limit or a slow
+// client) must go through the session. Otherwise the waiting command would not notice a kick or a suspended client.
 type session struct {
 	*host.CommandSession
-	c         command // copy of the command whose output streams maintain the session while a write blocks
+	c         command // copy of the command; its output streams keep maintaining the session while a write blocks
 	suspended bool
 	changed   <-chan struct{} // closed when the suspended field becomes stale
 	due       time.Time       // when to call the maintain method again; zero means at the next wake-up
@@ -52,7 +52,8 @@ func (s *session) maintain() (err error) {
 	return err
 }
 
-// ensureLoggedIn waits while the client is suspended, and then logs it in unless it already has a session.
+// ensureLoggedIn waits until the client is not suspended. It then logs the client in, unless the client already has a
+// session.
 func (s *session) ensureLoggedIn() error {
 	for {
 		s.suspended, _ = s.c.Suspension()
@@ -111,7 +112,7 @@ func (s *session) sleep(d time.Duration) error {
 	return err
 }
 
-// sessionWriter is an io.Writer that maintains a session while a write blocks.
+// sessionWriter is an io.Writer that keeps calling session.maintain while a write blocks.
 type sessionWriter struct {
 	s *session
 	w io.Writer

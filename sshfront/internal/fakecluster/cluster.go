@@ -34,13 +34,13 @@ type Cluster struct {
 
 	clockMu sync.Mutex // Log.Now is written while holding both this lock and Mu, so either lock is enough to read it
 
-	// SeatsFollowState makes each seat sync with the state after each batch, so that it also notices when its node
-	// loses its lease. Otherwise the test triggers this with Seat.ForceDetach.
+	// SeatsFollowState makes each seat sync with the state after each batch, so that the seat detaches when its node
+	// loses its lease. If SeatsFollowState is false, a test detaches the seat by calling Seat.ForceDetach.
 	SeatsFollowState bool
 
 	LoseAnswer atomic.Bool // if set, the next seat command is committed but reported as having an unknown result
 
-	DeclinePosts atomic.Pointer[error] // the error with which seats decline messages; nil if they do not
+	DeclinePosts atomic.Pointer[error] // the error with which seats decline messages; nil if seats accept messages
 
 	BeforeSelect func()          // runs before a node reads a page of the archive; may be nil
 	Lost         archival.Ranges // archive ranges whose loss an operator has accepted
@@ -306,7 +306,7 @@ func (w *Cluster) Seats() []*Seat {
 	return slices.Clone(w.seats)
 }
 
-// ForgetSeats stops updating the seats that exist, so that a benchmark does not measure that work.
+// ForgetSeats makes the cluster stop updating its existing seats, so that a benchmark does not measure the updates.
 func (w *Cluster) ForgetSeats() { w.WithLock(func() { w.seats = nil }) }
 
 // Advance advances cluster time without renewing any lease.

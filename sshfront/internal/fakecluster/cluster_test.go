@@ -7,7 +7,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// Sessions read the clock inside View. If that took Mu again, a waiting commit would deadlock them.
+// Sessions call WallTime inside View, which holds a read lock on Mu. If WallTime locked Mu again, it would deadlock
+// with a commit that is waiting for the write lock.
 func TestWallTimeDoesNotTakeStateLock(t *testing.T) {
 	w := New(t)
 	want := w.WallTime().Add(time.Hour)

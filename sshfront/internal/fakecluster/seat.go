@@ -68,7 +68,7 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 			}
 			s.Mu.Unlock()
 			answer <- a
-			s.Wake() // the caller may have stopped waiting
+			s.Wake() // wake the session, because the caller of Take may have stopped waiting for the result
 		})
 	})
 	select {
@@ -155,7 +155,7 @@ func (s *Seat) handleEvent(e turn.Event) {
 		if e.Kind == turn.Renamed {
 			name := s.Node.Cluster.NickStatus(e.Key)
 			s.Mu.Lock()
-			if name.Token == e.Token { // otherwise a later entry in the batch has changed the nickname again
+			if name.Token == e.Token { // if the tokens differ, a later entry in the batch has changed the nickname again
 				s.holding.Nick, s.holding.Token = name.Nick, e.Token
 			}
 			s.Mu.Unlock()

@@ -30,7 +30,7 @@ func (b *Bot) Type(text string) {
 	}
 }
 
-// WaitExit waits for the exit status. It returns -1 if there was none.
+// WaitExit waits for the bot's exit status. It returns -1 if the server sent no exit status.
 func (b *Bot) WaitExit() int { return <-b.exit }
 
 // BotLine is a decoded JSON line that a bot receives.

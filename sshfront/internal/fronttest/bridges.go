@@ -56,7 +56,7 @@ func (v *Client) connectIRC(c *ssh.Client) {
 			io.Writer
 		}{lines, &v.Out})
 	})
-	v.Input = func(text string) { _, _ = io.WriteString(input, text) } // the bridge may have ended
+	v.Input = func(text string) { _, _ = io.WriteString(input, text) } // the error is ignored, because the bridge may have exited
 	v.Input("CAP REQ message-tags\nCAP END\n")
 }
 
@@ -88,7 +88,7 @@ func (v *Client) connectWebhook(c *ssh.Client) {
 	}
 	v.Input = func(body string) {
 		if body != "\n" { // skip the empty initial input
-			go post(body) // the goroutine exits when the webhook does
+			go post(body) // the goroutine exits when the webhook stops, at the latest
 		}
 	}
 }

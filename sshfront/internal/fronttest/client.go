@@ -52,7 +52,7 @@ func (v *Client) ExpandTemplate(template, arg string) string {
 		"{arg}", arg, "{id}", fmt.Sprint("r", v.requests)).Replace(template)
 }
 
-// Request makes a request, and waits until all goroutines are blocked without waiting for timers.
+// Request makes a request and waits until all goroutines are blocked. It does not wait for pending timers to fire.
 func (v *Client) Request(a Ability, arg string) {
 	if text := v.ExpandTemplate(v.Interface.Requests[a], arg); v.Interface.Has(StaysOpen) {
 		v.Input(text + "\n")
@@ -115,7 +115,7 @@ func (v *Client) OpenChannel(c *ssh.Client, requests ...ChannelRequest) {
 			v.Fatalf("the request %s failed: %v", r.Kind, err)
 		}
 	}
-	v.Input = func(text string) { _, _ = io.WriteString(ch, text) } // the server may have ended the channel
+	v.Input = func(text string) { _, _ = io.WriteString(ch, text) } // the error is ignored, because the server may have closed the channel
 }
 
 func (v *Client) connectPlain(c *ssh.Client) { v.OpenChannel(c, ChannelRequest{Kind: "shell"}) }

@@ -46,7 +46,7 @@ type Fixture struct {
 	Guest         bool                      // alice connects without a key
 	User          string                    // the user name that alice's clients send; "" means alice
 	Wrap          func(net.Conn) net.Conn   // wraps alice's connections; may be nil
-	quorumLostAt  atomic.Pointer[time.Time] // when n1 lost its quorum; nil while it has one
+	quorumLostAt  atomic.Pointer[time.Time] // when n1 lost its quorum; nil while n1 has a quorum
 	Starting      atomic.Bool               // n1 is still starting and has not served clients yet
 	requests      int
 	OtherSessions map[string]id.Session // bob's and carol's sessions, by nickname
@@ -135,8 +135,8 @@ func (f *Fixture) Attach(name string) (id.Session, id.Event) {
 	return sid, f.Cluster.MustApply(f.Cluster.N2.Inc, fsm.Attach{Session: sid, Identity: testkey.ID(name), Nick: fake.Name(name)}).Event
 }
 
-// ApplyAsUser commits a command on behalf of a user on n2. A user without a session there, such as alice, gets a
-// temporary one.
+// ApplyAsUser commits a command through n2 on behalf of a user. A user who has no session on n2, such as alice, gets
+// a temporary session.
 func (f *Fixture) ApplyAsUser(name string, c interface {
 	By(id.Session, id.Token) fsm.Command
 }) id.Event {
@@ -270,8 +270,8 @@ func (f *Fixture) PrepareClient(w Interface, place string) *Client {
 	return v
 }
 
-// Open starts a client of the given interface, and fails the test if it is refused. If the interface requires an
-// operator, alice is one only while the client starts.
+// Open starts a client of the given interface, and fails the test if the client is refused. If the interface is only
+// for operators, alice is made an operator just while the client starts.
 func (f *Fixture) Open(w Interface, c *ssh.Client, place string) *Client {
 	f.Helper()
 	if w.Has(ForOperators) {
@@ -297,7 +297,7 @@ func (f *Fixture) PostNumberedLines(n int) (all []id.Event) {
 	return all
 }
 
-// Expire erases the messages of #ops up to an event from the archive.
+// Expire erases the archived messages of #ops up to and including the given event.
 func (f *Fixture) Expire(through id.Event) {
 	f.Must(f.Cluster.Log.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: through, Place: "#ops", Through: through}}}, archival.Coverage{}))
 }

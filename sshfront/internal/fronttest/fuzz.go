@@ -16,7 +16,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-const maxFuzzInput = 16 << 10 // in bytes; the fake cluster's rate limit allows this many lines within seconds
+const maxFuzzInput = 16 << 10 // max size of a fuzz input in bytes; even at one line per byte, the fake cluster's rate limit passes the input within seconds
 
 // FuzzFixture is a fresh node with one message in the lobby and one channel opened by alice.
 type FuzzFixture struct {
@@ -26,9 +26,9 @@ type FuzzFixture struct {
 	Out io.Reader
 }
 
-// WithFuzzFixture runs the callback on a new FuzzFixture. It fails the test if the node and the client allocate
-// disproportionately much memory for size bytes of input. The node listens on a Unix socket, because a long run would
-// exhaust the TCP ports.
+// WithFuzzFixture runs the callback on a new FuzzFixture. size is the length of the fuzz input in bytes. The test
+// fails if the node and the client allocate memory out of proportion to that length. The node listens on a Unix
+// socket, because a long run would exhaust the TCP ports.
 func WithFuzzFixture(t *testing.T, size int, use func(FuzzFixture)) {
 	if size > maxFuzzInput {
 		return
@@ -71,9 +71,9 @@ func WithFuzzFixture(t *testing.T, size int, use func(FuzzFixture)) {
 	})
 }
 
-// Feed writes the whole input, and reads the output until the node ends it.
+// Feed writes the whole input to the channel, and reads the node's output until EOF.
 func (f FuzzFixture) Feed(input []byte) {
-	_, _ = f.in.Write(input) // the node may have ended the channel
+	_, _ = f.in.Write(input) // the error is ignored, because the node may have closed the channel
 	f.in.Close()
 	_, _ = io.Copy(io.Discard, f.Out)
 }

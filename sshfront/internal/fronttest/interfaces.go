@@ -28,15 +28,15 @@ const (
 	StaysOpen    Ability = 1 << iota // keeps running until it is ended
 	HasSession                       // holds a session while it runs
 	IsTerminal                       // is an interactive terminal, not a pipe, command or bot
-	FollowsKey                       // switches user when its key is reassigned
+	FollowsKey                       // the session switches to another user if its SSH key is reassigned to that user
 	HasPrompt                        // can prompt for a nickname or a key code
 	FailsOver                        // moves to another node automatically, and shows an outage only in its status row
 	ForOperators                     // is available only to operators
 	ShowsHistory                     // shows earlier messages when it opens
 	ShowsNew                         // shows new messages as they arrive
 	Resumes                          // resumes after the event ID given by the {old} placeholder
-	OnlyMentions                     // shows only mentions, from all places, so losing access to one place does not end it
-	IsBotRequest                     // is a kind of moniker-json request; the "bot" entry covers the connection itself
+	OnlyMentions                     // the interface shows only mentions, from all places, and keeps running if the user loses access to one place
+	IsBotRequest                     // the interface is one kind of moniker-json request; connection-level rules are tested on the "bot" interface instead
 	HasHuman                         // has a human user, who is asked for consent
 	IsBridge                         // is a protocol bridge, which survives node failures
 	OnlyPosts                        // can only post to rooms, and responds with an HTTP status

@@ -14,9 +14,9 @@ import (
 
 // Main runs the tests of a package, and fails if they leak a goroutine.
 func Main(m *testing.M) {
-	// The parallel tests mostly wait for timeouts on real connections, so parallelism can exceed the number of
-	// processors. The command line overrides this value. Fuzzing uses the default, because the same flag sets its
-	// number of worker processes.
+	// The parallel tests mostly wait for timeouts on real connections, so -test.parallel can exceed the number of
+	// processors. A flag on the command line overrides the value set here. Fuzzing keeps the default, because the
+	// same flag sets the number of fuzzing processes.
 	if !strings.Contains(strings.Join(os.Args, " "), "-test.fuzz") {
 		long.Parallel(16)
 	}
@@ -24,7 +24,7 @@ func Main(m *testing.M) {
 	goleak.VerifyTestMain(goroutineDrainRunner{m})
 }
 
-// MarkRealTimeTest marks a test as long and parallel, because it waits seconds for a timeout on a real TCP
+// MarkRealTimeTest marks a test as long and parallel. It is for tests that wait seconds for a timeout on a real TCP
 // connection. A test that needs no socket should use synctest.Test instead.
 func MarkRealTimeTest(t *testing.T) {
 	t.Helper()

@@ -39,7 +39,8 @@ func StartServer(t testing.TB, node *fakecluster.Node, configure func(*sshfront.
 
 // Listen returns a listener on loopback, or in memory if the test runs in virtual time.
 func Listen(t testing.TB) net.Listener {
-	// The clock of a synctest bubble starts in 2000. A goroutine that reads a socket would stop it.
+	// The year 2000 identifies a synctest bubble, whose clock starts in that year. A bubble needs an in-memory
+	// listener, because virtual time cannot advance while a goroutine reads a real socket.
 	if time.Now().Year() == 2000 {
 		return fake.Listen()
 	}
@@ -228,7 +229,8 @@ const (
 // Owner returns the identity that owns a nickname.
 func (h *Server) Owner(name string) id.Identity { return h.Cluster.NickStatus(name).Owner }
 
-// BlockingAdmin returns an admin handler that closes the running channel and then blocks until its context ends.
+// BlockingAdmin returns an admin handler that signals its start by closing the given channel, and then blocks until
+// its context ends.
 func BlockingAdmin(running chan<- struct{}) func(context.Context, sshfront.AdminRequest) int {
 	return func(ctx context.Context, _ sshfront.AdminRequest) int {
 		close(running)

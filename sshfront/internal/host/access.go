@@ -75,10 +75,10 @@ func (a *Access) isBeforeJoin(e *turn.Event) bool {
 	return i >= 0 && a.joinedAt[i].After(e.ID)
 }
 
-// Hears reports whether the user may receive an event. The event must be from a place that the user could read at the
-// time and can still read, or it must be about the user and contain no message. Messages from before the user joined
-// pass this check, and the Reader drops them unless they are in the history. The ignore list does not apply to
-// setting changes and the message of the day.
+// Hears reports whether the user may receive an event. Two kinds of event are allowed: events from a place that the
+// user could read at the time and can still read, and events about the user that contain no message. Messages from
+// before the user joined are allowed too, but the Reader drops them unless they are in the history. The ignore list
+// does not apply to setting changes and the message of the day.
 func (a *Access) Hears(e *turn.Event) bool {
 	if len(a.profile.Ignores) > 0 && e.Kind != turn.SettingSet && e.Kind != turn.MotdSet && a.profile.Ignoring(e.Identity) {
 		return false
@@ -96,9 +96,9 @@ func (a *Access) Hears(e *turn.Event) bool {
 	return mine && e.Kind != turn.Amended && e.Kind != turn.Reacted && e.Kind != turn.Unreacted
 }
 
-// revalidate reports whether the cached access is still valid after a batch of events, and if so advances it to the
-// head of the feed. The next parameter is the cursor after the batch. It does not need to read the state, because
-// messages never change a user's access.
+// revalidate reports whether the cached access is still valid after a batch of events. If the access is valid, its
+// cursor advances to the head of the feed. The next parameter is the cursor after the batch. revalidate does not read
+// the state, because events such as messages never change a user's access.
 func (a *Access) revalidate(events []turn.Event, next, head uint64) bool {
 	switch {
 	case !a.Live:

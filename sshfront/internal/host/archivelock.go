@@ -42,7 +42,7 @@ type serializedArchive struct {
 	who  id.Identity
 }
 
-// archiveOf returns the archive for a user, or nil if the node has none.
+// archiveOf returns an Archive that runs the given user's queries one at a time, or nil if the node has no archive.
 func (h *Host) archiveOf(who id.Identity) Archive {
 	if h.Archive == nil {
 		return nil

@@ -20,7 +20,7 @@ import (
 // Way identifies the interface through which a user is connected: a terminal, a pipe, an exec command or a bot.
 type Way string
 
-// These are the interfaces. Their values appear in the log.
+// These are the ways in which a user can be connected. The string values appear in the log.
 const (
 	Terminal Way = "terminal" // includes `moniker chat`
 	Pipe     Way = "pipe"     // lines that are piped into `ssh -T`
@@ -64,8 +64,8 @@ type programSeat interface {
 	ForPipe()
 }
 
-// seatsQueue is the scheduler queue for seat changes. They have their own queue because a new leader changes all
-// seats at once.
+// seatsQueue is the scheduler queue that notifies sessions of changes to their seats. These notifications have their
+// own queue, because a leader change affects all seats at once.
 const seatsQueue = "seats"
 
 // Reopen opens a new seat for the client's current identity. The caller must have left the old seat.
@@ -136,7 +136,7 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 		a.Log("changed name", "to", n.Display)
 		a.SetName(n)
 	default:
-		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // one log entry can grant many logins at once
+		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // pace the logins, because one log entry can grant many at once
 		a.SetName(n)
 		counts.begun.Add(1)
 		a.Log("joined")
@@ -144,8 +144,8 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 }
 
 // DropName clears the attachment's nickname and logs the logout with the given reason. It does not release the
-// nickname in the cluster. If the state records why the session ended, for example a ban, that reason is logged
-// instead.
+// nickname in the cluster. If the state records why the session ended, for example a ban, the recorded reason is
+// logged instead of the given reason.
 func (a *Attachment) DropName(reason string) {
 	if a.Named() {
 		if end := a.WhyEnded(); end != nil {
@@ -158,7 +158,7 @@ func (a *Attachment) DropName(reason string) {
 }
 
 // Close ends the session and waits for the cluster's answer, up to the timeout. Without an answer, the session ends
-// when the node's lease expires. Close then blocks until the scheduler lets it proceed.
+// when the node's lease expires. Before it returns, Close also waits for a slot from the scheduler.
 func (a *Attachment) Close(how fsm.Parting, reason string, timeout time.Duration) error {
 	a.StopListening()
 	a.auditor.stop()
@@ -166,7 +166,7 @@ func (a *Attachment) Close(how fsm.Parting, reason string, timeout time.Duration
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := a.Seat().Leave(ctx, how)
-	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.SharedQueue) // one log entry can answer many logouts at once
+	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.SharedQueue) // pace the logouts, because one log entry can complete many at once
 	return err
 }
 
@@ -312,8 +312,8 @@ func (e *End) Unwrap() error {
 	return Refusal(e.Text)
 }
 
-// WhyEnded returns the reason why the session has ended or must end, according to the state. If it returns nil, the
-// session is either live, or the node has lost its lease and will reattach the session.
+// WhyEnded returns the reason why the session has ended or must end, according to the state. It returns nil if the
+// session is live. It also returns nil if the node has only lost its lease and will reattach the session.
 func (a *Attachment) WhyEnded() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
@@ -358,7 +358,8 @@ func (a *Attachment) erasedError() *End {
 	return &End{Cause: Erased, Text: a.Texts().SessionEnded(turn.Erased), logReason: "erased"}
 }
 
-// TurnAway counts and logs that an admission rule rejected the client. Only the first call has an effect.
+// TurnAway records in the statistics and the log that an admission rule rejected the client. Only the first call has
+// an effect.
 func (a *Attachment) TurnAway() {
 	if !a.rejected {
 		a.rejected = true
@@ -366,9 +367,9 @@ func (a *Attachment) TurnAway() {
 	}
 }
 
-// sessionEndReason returns why a user's session ended, or zero if the state has no record of it. It searches the log
-// of the session's last known nickname and of the user's other nicknames, because an operator may have renamed the
-// user.
+// sessionEndReason returns why a user's session ended, or zero if the state has no record of the reason. It searches
+// the log of the session's last known nickname. It also searches the logs of the user's other nicknames, because an
+// operator may have renamed the user.
 func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Why {
 	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
 		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {

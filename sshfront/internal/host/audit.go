@@ -13,13 +13,13 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// maxResultWait is the longest time that the answer to a change is delayed while its result is written to the audit
+// maxResultWait limits how long the answer to an operator's change waits for the result to be written to the audit
 // log.
 const maxResultWait = time.Second
 
-// Apply proposes a change. See Propose for idempotencyKey and done. If the change requires an audit entry, the entry
-// is committed first. The exception is when this node learns only with the answer that the room is private, in which
-// case the entry is written after the change.
+// Apply proposes a change. See Propose for idempotencyKey and done. A change by which a cluster operator gives access
+// to a private room requires an audit entry, which is normally committed first. If this node learns that the room is
+// private only when the change is answered, the entry is written afterwards.
 func (a *Attachment) Apply(idempotencyKey string, change ops.Change, done func(fsm.Answer, error)) {
 	if change.Audit == nil {
 		a.Propose(idempotencyKey, change.Command, done)
@@ -75,7 +75,8 @@ func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAct, command st
 	return answer.Event, err
 }
 
-// auditor runs the goroutine of an audited change. A session has one change in flight at a time.
+// auditor manages the goroutine that applies a change and writes its audit entry. A session has only one change in
+// flight at a time.
 type auditor struct {
 	running sync.WaitGroup
 	cancel  context.CancelFunc // nil before the first start

@@ -111,7 +111,7 @@ type Backlog struct {
 	unavailable bool     // a page has reported that the archive is unavailable
 }
 
-// AllMessages asks Client.OpenBacklog for all messages of a selection.
+// AllMessages is the count to pass to Client.OpenBacklog to get all messages of a selection.
 const AllMessages = math.MaxInt
 
 // OpenBacklog returns an iterator over the last n messages of a selection. Selection.Backward may be set only if n is

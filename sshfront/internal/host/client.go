@@ -83,8 +83,8 @@ func (c *Client) Now() time.Time {
 	return c.host.Now().UTC()
 }
 
-// Identify looks up the current owner of the client's key. It returns false if the owner has removed the key, which
-// means that it can no longer log in.
+// Identify looks up the current owner of the client's key. It returns false if the owner has removed the key, because
+// a removed key can no longer log in.
 func (c *Client) Identify() (admitted bool) {
 	c.host.View(func(st *fsm.State) { c.who, admitted = st.Keys().Who(c.key) })
 	return admitted
@@ -126,8 +126,8 @@ func (r *admissionResult) rejectionReason() string {
 	return "refused by the cluster"
 }
 
-// checkAdmission applies the admission rules to the client. Network bans do not apply to operators, so that they can
-// lift the ban.
+// checkAdmission applies the admission rules to the client. Operators are exempt from network bans, so that an
+// operator on a banned network can still log in and lift the ban.
 func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
 	_, operator := st.Members().Operator(who)
@@ -155,8 +155,8 @@ func (c *Client) currentAdmission() admissionResult {
 	return fsm.Query(c.host.View, func(st *fsm.State) admissionResult { return c.checkAdmission(st) })
 }
 
-// NotAdmitted identifies the client, and returns why it may not begin a session or a command, or ""
-// if it may.
+// NotAdmitted looks up the client's identity and checks whether the client may start a session or a command. It
+// returns the reason for refusal, or "" if the client is admitted.
 func (c *Client) NotAdmitted() string {
 	v := c.currentAdmission()
 	c.who = v.who
@@ -212,8 +212,8 @@ func (r *admissionResult) banText(l lang.Lang) string {
 }
 
 // AwaitExclusion blocks until a command that runs as the given identity must stop, and returns the reason. It returns
-// "" if ctx ends first. A command with a session stops for the reasons that NotAllowed reports. A command without a
-// session stops as soon as it would no longer be admitted, because operators cannot see or end it.
+// "" if ctx ends first. A command with a session stops for the reasons that NotAllowed reports. Operators cannot see
+// or end a command without a session, so such a command stops as soon as any admission rule rejects its client.
 func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession func() bool) string {
 	news := NewSignal()
 	l := &subscriber{wake: news.Raise}
@@ -240,7 +240,7 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 	}
 }
 
-// TurnedAway counts and logs that an admission rule rejected the client.
+// TurnedAway records in the statistics and the log that an admission rule rejected the client.
 func (c *Client) TurnedAway() {
 	c.host.counts.rejected.Add(1)
 	c.LogTurnedAway()
@@ -257,8 +257,9 @@ func (c *Client) Log(what, reason string) {
 	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
 }
 
-// LoginName returns the nickname to claim when the client requests the given one. SSH clients send the local user
-// name by default, so a team member gets their team nickname unless they own the requested nickname.
+// LoginName returns the nickname to claim when the client logs in with the requested name. A team member who does not
+// own the requested nickname gets their team nickname instead. The requested name is often unintended, because SSH
+// clients send the local user name by default.
 func (c *Client) LoginName(requested string) string {
 	c.host.View(func(st *fsm.State) {
 		team, ofTeam := st.TeamName(c.who)

@@ -67,8 +67,8 @@ type Feed interface {
 	// Next returns up to limit events after a cursor, and the cursor that follows them. The caller must not modify
 	// the events. skipped is the number of preceding events that the ring has already dropped.
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
-	// Since returns the cursor after an event. It reports false if the ring may have lost events
-	// that came after it.
+	// Since returns the cursor that follows event e. It reports false if the ring buffer may have dropped events that
+	// came after e.
 	Since(e id.Event) (cursor uint64, complete bool)
 	// Watch calls wake when new events are available. One call may cover several events. wake must not block.
 	Watch(wake func()) (stop func())
@@ -99,8 +99,8 @@ type Seat interface {
 }
 
 // Holding describes the session and nickname of a seat. A node that has lost its incarnation reattaches its seats,
-// each with a new session ID. If reattaching is refused, the Refused field holds the answer until a later claim
-// succeeds.
+// each with a new session ID. If the cluster refuses to reattach the seat, the Refused field holds the refusal until
+// a later claim succeeds.
 type Holding struct {
 	Session  id.Session
 	Token    id.Token

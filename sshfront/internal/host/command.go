@@ -125,8 +125,8 @@ func (s *CommandSession) Keep(ctx context.Context, suspended bool) (retryAt time
 	return retryAt, nil
 }
 
-// markIdleIfPassive marks the session of a passive command as idle. It does so once per session ID, because a node
-// that has lost its lease attaches a new session.
+// markIdleIfPassive marks the session of a read-only command as idle. It marks each session ID once. The ID changes
+// when the node loses its lease and attaches a new session.
 func (s *CommandSession) markIdleIfPassive() {
 	if holds := s.Seat().Holds(); s.passive && holds.Attached && holds.Session != s.idle {
 		s.idle = holds.Session

@@ -15,12 +15,12 @@ type SlashRunner func(actor ops.Actor, line string) (ops.Change, error)
 
 // Run runs a slash command that changes the state. It counts as one message against the rate limit.
 //
-// Deprecated: Only programs of earlier releases use it.
+// Deprecated: Run exists only for programs that were written for earlier releases.
 func (s *Sender) Run(ctx context.Context, line string) error {
 	return s.Do(ctx, func(actor ops.Actor) (ops.Change, error) { return s.user.client.host.RunSlash(actor, line) })
 }
 
-// Range has the bounds of Client.Backlog. See Selection.
+// Range specifies which messages Client.Backlog returns. See Selection for the fields.
 //
 // Deprecated: Use Selection.
 type Range struct {
@@ -82,7 +82,7 @@ func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
 
 // Close logs the client out.
 //
-// Deprecated: Only a Sender from Client.NewSender needs it.
+// Deprecated: Close is needed only for a Sender that Client.NewSender returned.
 func (s *Sender) Close() { s.user.End() }
 
 // AttachOn returns a bot attachment that uses an existing seat. The caller remains responsible for leaving the seat.

@@ -5,10 +5,10 @@
 // # Guarantees
 //
 //   - Access is decided by the newest applied state, because events can be late or lost.
-//   - A reader gets the current text of a message, never a deleted or replaced text. It gets no events of a room from
-//     before its user joined, except for messages that are in the history.
+//   - A reader gets the current text of a message, never a deleted or replaced text. Of the events that happened in a
+//     room before its user joined, it gets only the messages that are still in the history.
 //   - A reader learns when events or messages are missing.
-//   - An exec command or a bot never evicts a terminal session of its user, and never slows one down.
+//   - An exec command or a bot never evicts or slows down a terminal session of the same user.
 //   - Each login and each logout is counted and logged exactly once.
 //
 // # Lifecycle of an exec command or bot
@@ -21,7 +21,8 @@
 //	reader := user.NewReader()                     reader.Next returns events; a Follower adds history
 //	user.Check()                                   after each wake-up, check whether the session has ended
 //
-// A terminal performs the same steps asynchronously, because it must stay responsive while it waits.
+// A terminal logs in, proposes commands and reads events asynchronously, because it must stay responsive while it
+// waits.
 //
 // # Files
 //

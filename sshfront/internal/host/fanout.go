@@ -74,9 +74,9 @@ func (f *fanout) redeliverFrom(sub *subscriber, from uint64) {
 	f.scheduler.Wake(scheduler.Events, scheduler.SharedQueue, sub.wake)
 }
 
-// subscribe replaces the groups of a subscriber. An event that changes a session's groups is always routed to one of
-// its old groups. Only the first unread event and later ones can therefore have been routed with stale groups, and
-// subscribe redelivers those events.
+// subscribe replaces the groups of a subscriber, and redelivers all events from its first unread event onward. Those
+// events may have been routed according to the old groups. Earlier events need no redelivery, because the event that
+// changes a session's groups is always routed to one of its old groups.
 func (f *fanout) subscribe(sub *subscriber, groups []subscriberGroup) {
 	if !slices.Equal(groups, sub.groups) {
 		from := f.nextRelevantCursor(sub, 0)
@@ -114,8 +114,8 @@ func (f *fanout) setGroups(sub *subscriber, to []subscriberGroup) {
 	}
 }
 
-// subscriberSet holds the subscribers of one group. Their order is stable, so that in a busy room each subscriber
-// waits for one pass through the group rather than up to two.
+// subscriberSet holds the subscribers of one group, which are woken in a stable order. If the order varied, a
+// subscriber in a busy room could be first in one pass and last in the next, and so wait twice as long.
 type subscriberSet struct {
 	all    []*subscriber
 	index  map[*subscriber]int // position of each subscriber in the slice
@@ -162,8 +162,9 @@ func (f *fanout) run(at uint64, stop <-chan struct{}) {
 	}
 }
 
-// routeEvents adds each event to the pending events of the groups on its route. The events are at the end of the
-// batch range. If lost is set, the feed has dropped the earlier part of that range, and all sessions are notified.
+// routeEvents adds each event to the pending events of the groups on its route. The events are the last ones in the
+// cursor range given by batch. If lost is set, the feed has dropped the earlier events of that range, and all
+// sessions are notified.
 func (f *fanout) routeEvents(groups pendingEvents, events []turn.Event, batch cursorRange, lost bool) {
 	if lost {
 		groups.add(subscriberGroup{}, batch)
@@ -176,9 +177,10 @@ func (f *fanout) routeEvents(groups pendingEvents, events []turn.Event, batch cu
 	}
 }
 
-// wakeGroups asks the scheduler to wake each group that has pending events. If a group is still being woken, its
-// events stay pending, so messages are coalesced only while the node is short of CPU time. The done signal is raised
-// whenever a group has been woken. The caller must have routed all events before the dispatched cursor.
+// wakeGroups asks the scheduler to wake each group that has pending events. If the previous wake-up of a group has
+// not finished, the group's events stay pending. Messages are therefore coalesced only while the node is short of CPU
+// time. The done signal is raised whenever a group has been woken. The caller must have routed all events before the
+// dispatched cursor.
 func (f *fanout) wakeGroups(groups pendingEvents, dispatched uint64, done Signal, stop <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

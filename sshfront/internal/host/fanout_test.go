@@ -21,8 +21,8 @@ type feedOnlyCluster struct {
 
 func (c feedOnlyCluster) Feed() Feed { return c.feed }
 
-// The subscriber may be ahead of or behind the fanout, and may change its rooms at any time. It must never skip an
-// event from one of its rooms.
+// A subscriber's cursor may be ahead of or behind the fanout's cursor, and the subscriber may change its rooms at any
+// time. The subscriber must never skip an event from one of its rooms.
 func TestSubscriberNeverSkipsEventsOfSubscribedRooms(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		feed := &fake.Feed{}

@@ -111,7 +111,7 @@ func TestGuestLimitIsEnforced(t *testing.T) {
 
 // The cluster is at its user limit. A new user is rejected without being asked for another nickname, and a known user
 // can still log in.
-func TestUserLimitRejectsNewUserWithoutNickPrompt(t *testing.T) {
+func TestFullClusterRejectsNewUserInsteadOfAskingForAnotherNick(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitPeople, 10)
 	h := fronttest.StartServer(t, w.N1, nil)

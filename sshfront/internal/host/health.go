@@ -39,7 +39,8 @@ func (h *Host) CutOffIn(l lang.Lang) string {
 	return l.Text("%s has no majority for %s", h.NodeName, lang.Span(render.Ago(max(now.For, now.Away))))
 }
 
-// Trouble returns the reason why the node cannot accept a terminal session now, or "" if it can.
+// Trouble returns the reason why the node cannot accept a terminal session now. It returns "" if the node accepts
+// sessions.
 func (h *Host) Trouble() string {
 	if is := h.Health(); is.outageLevel() > 0 || is.Standing == Starting {
 		return h.NoMajority()
@@ -76,8 +77,8 @@ func (h *Host) OtherNodes(introduction, name, user string) string {
 // NoMajority returns a text that says that the node cannot reach a majority.
 func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majority" }
 
-// Outage tracks what one client has been shown about the node's loss of its majority. It is zero while the node is
-// serving.
+// Outage tracks which warnings one client has been shown while its node cannot reach a majority. It is zero while the
+// node is serving.
 type Outage struct {
 	Level Standing // worst level so far: Waiting, ReadOnly or Lost
 	Began time.Time

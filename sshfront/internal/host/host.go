@@ -41,7 +41,7 @@ type Limits struct {
 	Paste     time.Duration // pause after which input no longer counts as part of a paste; default 1 s
 }
 
-// Validate returns an error if something is missing or out of range.
+// Validate returns an error if a required field of c is unset or a value is out of range.
 func (c Config) Validate() error {
 	l := c.Limits
 	switch {
@@ -55,7 +55,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// withDefaults returns c with each zero replaced by its default.
+// withDefaults returns a copy of c in which each unset field has its default value.
 func (c Config) withDefaults() Config {
 	setDefault := func(d *time.Duration, usual time.Duration) {
 		if *d == 0 {
@@ -155,9 +155,9 @@ func (h *Host) Counts() Counts {
 	}
 }
 
-// LogSeldom logs an event that any client can trigger at will. Each message is rate-limited per address and overall,
-// and the log line includes the number of suppressed lines. The address is taken from the "from" key in args. It is
-// logged first, before any client-controlled text.
+// LogSeldom writes a rate-limited log line about an event that any client can trigger at will. Each message is
+// limited per address and overall, and the line includes the number of suppressed lines. The address is taken from
+// the "from" key in args. The address is logged before any client-controlled text.
 func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
 	h.logLimiter.log(h.Logger, level, message, reason, args)
 }

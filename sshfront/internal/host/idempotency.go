@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// The idempotency key of a message consists of parts with these lengths, followed by the message's sequence number in
-// base 36.
+// These are the lengths of the digests that make up a message's idempotency key. The key ends with the message's
+// sequence number in base 36.
 const (
 	scopeLen  = 8 // digest of the user-chosen key and the place
 	headLen   = 6 // digest of the first headBytes of the text
@@ -25,13 +25,13 @@ const (
 	headBytes = 512 << 10
 )
 
-// ErrIdempotencyKeyReused means that a different text was already sent with the same idempotency key, and that the
-// texts differ only beyond the part that the command reads ahead.
+// ErrIdempotencyKeyReused means that a different text with the same beginning was already sent under this idempotency
+// key. The command mistook its text for a retry, because it reads ahead only the beginning.
 var ErrIdempotencyKeyReused = lang.New("This id was used for another long text with the same beginning. Nothing was sent. Use another id.")
 
 // idempotencyKeys generates an idempotency key for each message of a command. The cluster remembers the most recent
-// keys of each user. From the newest key, a retried command learns the number and the digest of the messages that
-// were already sent. It skips those messages only if its own text begins with exactly the same messages.
+// keys of each user. From the newest key, a retried command learns how many messages were already sent, and their
+// digest. The command skips those messages only if its own text begins with exactly the same messages.
 type idempotencyKeys struct {
 	prefix string // common prefix of all generated keys
 	number int    // sequence number of the last message
@@ -73,7 +73,7 @@ func newIdempotencyKeys(commandKey, place string, remembered []people.Line, ahea
 	}
 	name := scope + head[:headLen]
 	if !complete && n < before.sent && strings.HasPrefix(before.prefix, name) {
-		return &before // the next method verifies that the rest matches too
+		return &before // idempotencyKeys.next later verifies that the rest of the text matches too
 	}
 	return &idempotencyKeys{prefix: name + digest(last)[:saltLen]}
 }

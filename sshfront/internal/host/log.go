@@ -20,7 +20,7 @@ const (
 	maxLogSources               = 1024 // number of addresses tracked per message
 )
 
-// logLimiter keeps a flood from filling the log.
+// logLimiter rate-limits log lines, so that a flood of client requests cannot fill the log.
 type logLimiter struct {
 	mu       sync.Mutex
 	messages map[string]*messageLimit

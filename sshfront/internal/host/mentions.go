@@ -21,7 +21,8 @@ func (c *Client) mentionRule() mention.Rule {
 	return r
 }
 
-// mentionsQuery returns a query with the places and the filter for a selection that has Mentions set.
+// mentionsQuery returns a history query for the messages that are addressed to the user. It is used if s.Mentions is
+// set.
 func (c *Client) mentionsQuery(s Selection) (q chathistory.Query) {
 	rule := c.mentionRule()
 	c.host.View(func(st *fsm.State) {

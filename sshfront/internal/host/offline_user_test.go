@@ -11,7 +11,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestAutoRegisteredUserReceivesDirectMessageSentWhileOffline(t *testing.T) {
+func TestDirectMessageWaitsForOfflineAutoRegisteredUser(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.RegistrationAuto, 1)

@@ -14,8 +14,9 @@ import (
 const maxAnnouncedRoomSize = 200
 
 // appendPresenceGroups appends the groups of terminals that should be shown the join, leave or rename in e. Muted
-// users are not announced, because they could use their nickname to send text. For direct conversations only a
-// cluster-wide mute counts, because the other user has chosen to view the conversation.
+// users are not announced, because they could evade the mute by putting text in their nickname. In a direct
+// conversation, only a cluster-wide mute suppresses the announcement, because the other user has chosen to view that
+// conversation.
 func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 	view(func(st *fsm.State) {
 		if !isVisiblePresenceChange(st, e) {
@@ -39,7 +40,7 @@ func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *
 
 // ShouldAnnounce reports whether a user's joins, leaves and renames are announced in a room.
 func ShouldAnnounce(st *fsm.State, room string, who id.Identity) bool {
-	_, sessions := st.Lease().Counts() // members stay in a room when they log out
+	_, sessions := st.Lease().Counts() // the number of sessions caps the room's size, which also counts members who have logged out
 	return min(st.Rooms().Size(room), sessions) <= maxAnnouncedRoomSize && !st.Muted(room, who)
 }
 
@@ -59,8 +60,9 @@ func isVisiblePresenceChange(st *fsm.State, e *turn.Event) bool {
 	return isAnnouncedLogout(st, e)
 }
 
-// isAnnouncedLogin reports whether a new session on an already owned nickname is announced. It is announced if the
-// owner had quit, or was gone for longer than the grace period while exec commands held the nickname.
+// isAnnouncedLogin reports whether to announce the login of a user who already owns their nickname. The login is
+// announced if the user had quit. It is also announced if only exec commands have held the nickname for longer than
+// the grace period.
 func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
 	if e.Why == turn.ForCommand {
 		return false
@@ -74,7 +76,8 @@ func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
 	return false
 }
 
-// wasAlreadyConnected reports whether the user who logs in with e has another session that is at least as old.
+// wasAlreadyConnected reports whether the user in login event e has another session that started no later than that
+// login.
 func wasAlreadyConnected(st *fsm.State, e *turn.Event) bool {
 	return slices.ContainsFunc(st.Lease().Connections(st.Lease().Of(e.Identity)), func(sid id.Session) bool {
 		row, _ := st.Lease().Session(sid)

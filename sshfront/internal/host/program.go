@@ -55,9 +55,9 @@ func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
 	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
 }
 
-// claimNickForProgram claims the first nickname of a non-terminal session, whose login must not evict a terminal
-// session. Below sessionPurposeLevel the node enforces this itself, by refusing the claim if the user is at the session
-// limit.
+// claimNickForProgram claims the first nickname of a non-terminal session. Such a login must not evict a terminal
+// session. Below sessionPurposeLevel the state machine does not prevent the eviction, so the node itself refuses the
+// claim if the user is at the session limit.
 func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
 	level := fsm.QueryLevel(h.View)
 	if level >= sessionPurposeLevel {
@@ -114,9 +114,9 @@ func (l *loginLocks) lock(ctx context.Context, who id.Identity) (unlock func(), 
 	}
 }
 
-// Check returns an *End if the session of an exec command or bot has ended permanently. It also picks up a nickname
-// that an operator has assigned. Callers invoke it after each wake-up, which is cheap unless an event may have
-// changed the user's access.
+// Check returns an *End if the session of an exec command or bot has ended permanently. It also updates the
+// attachment's nickname if an operator has renamed the user. Call Check after each wake-up. The call is cheap unless
+// an event may have changed the user's access.
 func (a *Attachment) Check() error {
 	h, holds := a.client.host, a.Seat().Holds()
 	if holds.Attached && holds.Nick.Key != a.name.Key {
@@ -150,9 +150,9 @@ func ShouldRetry(answer fsm.Answer, err error) bool {
 	return err != nil || answer.Code == fsm.NoSession || answer.Code == fsm.Stale || answer.Code == fsm.Fenced
 }
 
-// Do proposes a change and waits for the answer. It retries until the state machine accepts or refuses the command or
-// the node declines it, so the command must be idempotent. wake must be the signal that the attachment raises. Any
-// error is an *End, ErrDiskFull or ErrBusy, or wraps ErrUnsent or ErrUnknown.
+// Do proposes a change and waits for the answer. The command must be idempotent, because Do retries it. The retries
+// stop when the state machine accepts or refuses the command, or when the node declines it. wake must be the signal
+// that the attachment raises. Any error is an *End, ErrDiskFull or ErrBusy, or wraps ErrUnsent or ErrUnknown.
 func (a *Attachment) Do(ctx context.Context, wake Signal, idempotencyKey string, change ops.Change) (fsm.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

@@ -114,7 +114,8 @@ func (s *rateLimiters) forceAcquireToken(b limiterKey, now time.Time) {
 	}
 }
 
-// NextStep returns the step that follows an accepted change, and counts its command against the write rate limit.
+// NextStep returns the next change of a multi-step operation, after the previous change was accepted. The command of
+// the next change counts against the write rate limit.
 func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
 	next, err := accepted.NextStep()
 	if next.Command != nil {

@@ -15,8 +15,8 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// confirmTime is the part of a lease renewal interval within which the server asks a client to confirm what it has
-// received.
+// confirmTime is how long a test waits for the server to ask a client to confirm what it has received. It is shorter
+// than the lease renewal interval.
 const confirmTime = 2300 * time.Millisecond
 
 // checkMarkedRead renews the lease and checks whether alice's stored read position in #ops covers the message.
@@ -57,7 +57,7 @@ func TestReceivedMessagesAreMarkedReadRegardlessOfKeepalives(t *testing.T) {
 	}
 }
 
-func TestClientKeepalivesDoNotConfirmReceipt(t *testing.T) {
+func TestClientKeepalivesDoNotMarkMessagesRead(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		alice, tap := fronttest.StartServer(s.T, s.Cluster.N2, nil).LogInPausable("alice")
 		defer s.Wait(2 * time.Second)

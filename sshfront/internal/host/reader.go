@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-// maxEvents is how many events are read from the feed at a time. The feed's page size is a multiple of it.
+// maxEvents is how many events are read from the feed at a time. The feed's page size is a multiple of maxEvents.
 const maxEvents = 256
 
 // Position is a point in the event stream.
@@ -32,7 +32,7 @@ func (h *Host) currentPosition() Position {
 type Reader struct {
 	user      *Attachment
 	feed      Feed
-	at        Position // current position; any events between its event ID and its cursor are irrelevant to the session
+	at        Position // current position; at.Event and at.Cursor may be apart, but only by events that are irrelevant to the session
 	visible   []*turn.Event
 	revisions revisions
 }
@@ -133,8 +133,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	return b, true
 }
 
-// firstPageLen returns how many of the events make up one page. Batches are kept small because a program can take
-// hours to read one, and its texts are not refreshed in the meantime.
+// firstPageLen returns how many of the leading events fit in one batch. Batches are kept small, because a program can
+// take hours to read a batch and would see no edits or deletions to it in the meantime.
 func firstPageLen(events []turn.Event) (n int) {
 	for size := 0; n < len(events) && size < pageBytes; n++ {
 		size += len(events[n].Text)
@@ -143,7 +143,8 @@ func firstPageLen(events []turn.Event) (n int) {
 }
 
 // collectVisibleEvents sets r.visible to the events that the session may receive. The from parameter is the cursor
-// before the first event. It reports whether any of the texts may be stale even if the feed has no later events.
+// before the first event. The result reports whether the events themselves make it necessary to check for stale
+// texts, for example because they include an edit.
 func (r *Reader) collectVisibleEvents(events []turn.Event, from uint64) (revised bool) {
 	access, routes := &r.user.Access, &r.user.client.host.fanout.routes
 	r.visible = r.visible[:0]

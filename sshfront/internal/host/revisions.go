@@ -26,8 +26,9 @@ func canReviseEarlierEvent(k turn.Kind) bool {
 // edits and topics, and the actions of erased users. The from parameter is the cursor before the events. It returns
 // false if a current text cannot be determined.
 //
-// The in-memory history is authoritative. The feed reaches further back than the history of a busy room, so the text
-// of a message that is no longer in memory is derived from the later events in the feed.
+// The current text of a message is taken from the in-memory history if possible. In a busy room, a message can be
+// evicted from that history while it is still in the feed. Its text is then derived from the later events in the
+// feed.
 func (r *Reader) applyRevisions(from uint64) (known bool) {
 	if len(r.visible) == 0 {
 		return true
@@ -74,8 +75,8 @@ func (r *Reader) applyRevisions(from uint64) (known bool) {
 	return true
 }
 
-// ephemeralDeliveryWindow is how long a message in a room that retains nothing is still delivered to a reader that
-// lags or resumes.
+// ephemeralDeliveryWindow applies to rooms that retain no history. For this long after a message is posted there, a
+// reader that lags or resumes still receives the message.
 const ephemeralDeliveryWindow = id.Minute
 
 // withCurrentText returns e, or a copy of e, with the message's current text. It returns nil if the message was
@@ -99,7 +100,8 @@ type revisions struct {
 	cleared map[room.Participant]id.Event // by room and author, the event before which messages are erased; an empty room or author matches all
 }
 
-// scan records the revisions between two cursors. It reports false if the feed has lost some.
+// scan records the edits and deletions between two feed cursors. It reports false if the feed has lost events in that
+// range.
 func (v *revisions) scan(feed Feed, from, to uint64) bool {
 	if v.texts == nil {
 		v.texts, v.cleared = map[id.Event]string{}, map[room.Participant]id.Event{}

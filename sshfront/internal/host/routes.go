@@ -28,8 +28,8 @@ const (
 
 func userGroup(who id.Identity) subscriberGroup { return subscriberGroup{groupUser, string(who)} }
 
-// routeEvent returns the groups whose sessions show an event, or may be changed or ended by it. Routing does not
-// check permissions, which is the job of Access.
+// routeEvent returns the subscriber groups that need an event, because their sessions display it or may be changed or
+// ended by it. routeEvent checks no permissions. Access checks them.
 func routeEvent(view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 	to := make([]subscriberGroup, 0, 4)
 	if one, other, private := room.Partners(e.Place); private && e.Kind != turn.BotCalled {

@@ -49,8 +49,9 @@ func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (ski
 	return s.keys.sent
 }
 
-// Behind returns ErrIdempotencyKeyReused if Send has so far skipped fewer messages than the earlier command sent. At
-// the end of the input, this means that the earlier command sent a different text.
+// Behind checks, at the end of the input, that a retried command had all the messages of the earlier command with the
+// same idempotency key. It returns ErrIdempotencyKeyReused if Send has skipped fewer messages than the earlier
+// command sent, because the two texts must then differ.
 func (s *Sender) Behind() error {
 	if s.keys != nil && s.keys.number < s.keys.sent {
 		return ErrIdempotencyKeyReused

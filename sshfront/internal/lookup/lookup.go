@@ -1,8 +1,9 @@
 // Package lookup finds the owner of a nickname. Its functions read the state, so the caller must hold the state's
 // lock.
 //
-// A look-alike of an owned nickname resolves to the owned nickname. A caller that sends a message to the owner, or
-// takes action against them, must therefore compare the keys of the two nicknames.
+// A look-alike of an owned nickname resolves to the owned nickname. Before a caller sends a message to the owner or
+// takes action against them, it must therefore compare the key of the requested nickname with the key of the nickname
+// that was found.
 package lookup
 
 import (

@@ -86,10 +86,10 @@ func PlacesSince(st *fsm.State, who id.Identity, after id.Event, shown func(plac
 	return all
 }
 
-// LoadOlder loads older messages into the places for which HasMore is true. It serves the places round-robin, so that
-// a busy room cannot starve a quiet one. Places may remain incomplete, because the work is bounded or because the
-// archive is unavailable. The result reports an unavailable archive and the gaps that this call has added to the
-// places.
+// LoadOlder loads older messages into the places for which HasMore is true. It reads the places round-robin, so that
+// a busy room cannot starve a quiet room. Places may remain incomplete, because the work is bounded or because the
+// archive is unavailable. The result lists the gaps that this call has found, and says whether the archive was
+// unavailable.
 func LoadOlder(r chathistory.Reader, places []Place) (missing chathistory.Missing) {
 	batches, began := batchesToLoad(places), time.Now()
 	older := map[*Place][]history.Message{} // newest first
@@ -114,7 +114,7 @@ func LoadOlder(r chathistory.Reader, places []Place) (missing chathistory.Missin
 		}
 		for _, p := range batches[0] {
 			p.Cursor = cursor.Position()
-			if len(p.Messages)+len(older[p]) > 0 { // a quiet place has an old read position even if the user has missed nothing
+			if len(p.Messages)+len(older[p]) > 0 { // skip places without messages, where an old read position does not mean that the user has missed anything
 				here := missed.RestrictTo(p.span())
 				p.Missing.Add(here)
 				missing.Add(here)
@@ -180,9 +180,9 @@ func (r *Rule) Query(places []Place) chathistory.Query {
 	return q
 }
 
-// UnreadQuery returns a query for the mentions in the result of UnreadPlaces. A gap that affects all places is
-// reported only if the user has read nothing after it, because a quiet place has an old read position even if the
-// user has missed nothing.
+// UnreadQuery returns a query for the unread mentions in the given places, which come from UnreadPlaces. A gap that
+// affects all places is reported only if the user has read no later message in any place. Otherwise the old read
+// position of a quiet place would cause a false warning.
 func (r *Rule) UnreadQuery(places []Place) chathistory.Query {
 	q := r.Query(places)
 	for _, p := range places {

@@ -89,7 +89,7 @@ func TestChangingKeywordsRecountsMentions(t *testing.T) {
 	})
 }
 
-func TestEditAddingMentionRingsBellOnce(t *testing.T) {
+func TestEditThatAddsMentionRingsBellOnce(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, _ *fakecluster.Cluster, _ *fronttest.Server, alice, bob *fronttest.User) {
 		typeLines(bob, "/notify #ops mentions")
 		typeLines(alice, "please look")
@@ -132,7 +132,7 @@ func TestUnreadAtHereMentionSurvivesLogout(t *testing.T) {
 	})
 }
 
-func TestSelfAddressedScriptMessageAlertsUser(t *testing.T) {
+func TestScriptCanAlertItsOwnUserByMention(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/set keywords backup\n")
 		for _, text := range []string{"alice is fine", "backup: fine", "alice2: fine", "@here fine", "alice: failed", "@Alice broken", "alice：坏了"} {
@@ -145,7 +145,7 @@ func TestSelfAddressedScriptMessageAlertsUser(t *testing.T) {
 	})
 }
 
-func TestNickHereTakesPrecedenceOverAtHere(t *testing.T) {
+func TestUserNamedHereOverridesRoomWideHereMention(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, _ *fakecluster.Cluster, h *fronttest.Server, alice, bob *fronttest.User) {
 		here := h.LogInToLobby("here")
 		typeLines(here, "/join #ops")
@@ -161,7 +161,7 @@ func parseDesktopNotifications(out string) (all []string) {
 	return all
 }
 
-func TestNotificationsShowPrivateTextOnlyWithPreviewOn(t *testing.T) {
+func TestNotificationsShowPrivateTextOnlyIfPreviewIsEnabled(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, _ *fakecluster.Cluster, _ *fronttest.Server, alice, bob *fronttest.User) {
 		gets := func(typed string, want ...string) {
 			t.Helper()
@@ -200,7 +200,7 @@ func TestWindowTitleCountsUnseenMentions(t *testing.T) {
 	})
 }
 
-func TestTitleIsSavedAndRestoredOnceAcrossNodes(t *testing.T) {
+func TestWindowTitleIsSavedAndRestoredOnceDespiteNodeSwitch(t *testing.T) {
 	for _, end := range []string{"at a node", "without a node"} {
 		t.Run(end, func(t *testing.T) {
 			runNotifyTest(t, func(t *testing.T, w *fakecluster.Cluster, n1 *fronttest.Server, alice, _ *fronttest.User) {
@@ -240,8 +240,8 @@ func TestMentionSearchStaysCorrectBeyondLookupLimit(t *testing.T) {
 	bob.WaitForText(" #ops 2 ")
 	h.LogIn("bob").WaitForText(" #ops 2 ")
 
-	// Each of these messages requires 100 nickname lookups. After the lookup limit is reached, a path must still not
-	// count as a mention, and a real mention must still count.
+	// Each of these messages requires 100 nickname lookups. After the lookup limit is reached, a nickname inside a
+	// file path must still not count as a mention, and a real mention must still be detected.
 	alice.Type(strings.Repeat(strings.Repeat("bob/", 99)+"x\r", 11))
 	bob.WaitForText(" #ops 13 ")
 	h.LogIn("bob").WaitForText(" #ops 13 ")

@@ -2,8 +2,8 @@
 // notifications, /mentions and `ssh host mentions` all use the same Rule.
 //
 // Mentions are read from the history rather than stored as copies, so deleted text and closed rooms disappear from
-// all lists. The state's lock is held only to locate the messages of each place. Searching them without the lock is
-// safe, because the history never modifies a slice that it has returned.
+// all lists. The state's lock is held only to locate the messages of each place. The messages can be searched without
+// the lock, because the history never modifies a slice that it has returned.
 //
 //	rule.go    classifies one message for a user
 //	find.go    loads unread messages from memory and the archive, and finds the mentions
@@ -30,13 +30,14 @@ type Priority byte
 
 // These are the priorities, from lowest to highest.
 const (
-	Silent  Priority = iota // not counted as unread, by its nature or because of the room's notification level
+	Silent  Priority = iota // not counted as unread, because the message can never be unread or because of the room's notification level
 	Counted                 // counted as unread in the status row
 	ForUser                 // a direct message or mention, shown whichever place the user is viewing
 )
 
-// Rule classifies messages for one user. Its work is bounded for each run of consecutive messages from the same
-// place. Its methods take the state's lock, so the caller must not hold it.
+// Rule decides which messages are addressed to one user. Its search for mentions has a work limit, which is reset
+// whenever a message comes from a different place than the previous message. Its methods take the state's lock, so
+// the caller must not hold that lock.
 type Rule struct {
 	view   func(func(*fsm.State))
 	who    id.Identity
@@ -61,7 +62,8 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
-// IgnoreOwn makes all messages of the user silent, so that a program which answers mentions never answers itself.
+// IgnoreOwn makes the rule classify all of the user's own messages as Silent, so that a program which answers
+// mentions never answers itself.
 func (r *Rule) IgnoreOwn() { r.names = nil }
 
 // Classify returns the priority of a message in a place.
@@ -132,13 +134,13 @@ func (r *Rule) isSelfAddressed(m *history.Message) bool {
 	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.Rivals.Own(word)
 }
 
-// OtherUsers looks up the nicknames of all users except one.
+// OtherUsers checks whether a nickname is owned by a user other than Except.
 type OtherUsers struct {
 	View   func(func(*fsm.State))
 	Except id.Identity
 }
 
-// Own implements render.Rivals. It takes the state's lock.
+// Own reports whether another user owns the nickname. It implements render.Rivals, and takes the state's lock.
 func (u OtherUsers) Own(name string) (is bool) {
 	u.View(func(st *fsm.State) {
 		who, found := ownerOf(st, name)

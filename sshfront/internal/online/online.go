@@ -1,6 +1,6 @@
-// Package online lists the users who are connected. It iterates over sessions, because they are far fewer than
-// memberships and nicknames, which outlast sessions. The listing functions lock the state for one group of sessions
-// at a time, so the caller must not hold that lock.
+// Package online lists the users who are connected. It iterates over sessions, because there are far fewer sessions
+// than memberships or nicknames, which also exist for offline users. The listing functions lock the state for one
+// group of sessions at a time, so the caller must not hold that lock.
 package online
 
 import (
@@ -59,8 +59,8 @@ func countsAsConnected(st *fsm.State, s lease.Session) bool {
 }
 
 // Connected reports whether a user is connected at a terminal, through `ssh -T` or as a bot. An exec command such as
-// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not count. The state records the difference
-// from feature level 3 on. All texts and lists use this definition.
+// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not make the user count as connected. The
+// state distinguishes exec commands from feature level 3 on. All texts and lists use this definition of connected.
 func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(who) }
 
 // InUse reports whether the owner of a nickname is connected under that nickname.

@@ -99,8 +99,8 @@ func (a Actor) Unignore(who User) (Change, error) {
 	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.staticNote("You no longer ignore %s.", who.Name)}, nil
 }
 
-// EraseAccount erases the actor's account. The code must match the confirmation code that EraseAccountPrompt has just
-// issued.
+// EraseAccount erases the actor's account. The code argument must match the confirmation code that EraseAccountPrompt
+// has just issued.
 func (a Actor) EraseAccount(code string) (Change, error) {
 	if _, err := a.identitiesToErase(); err != nil {
 		return Change{}, err

@@ -59,8 +59,8 @@ func ambiguousAudienceRefusal(format string, args ...any) *Refusal {
 	return r
 }
 
-// PrivateRoomJoinEvent returns the event by which a user joined a private room, which serves to identify the room. It
-// returns zero for other places.
+// PrivateRoomJoinEvent returns the event by which a user joined a private room. The event distinguishes the room from
+// other rooms that have had the same name. The result is zero if the place is not a private room.
 func PrivateRoomJoinEvent(st *fsm.State, place string, who id.Identity) id.Event {
 	if r, _ := st.Rooms().Room(place); !r.Private {
 		return id.Event{}
@@ -82,8 +82,8 @@ func (a Actor) checkStillPrivate() (err error) {
 	return err
 }
 
-// checkSameOwner asks for confirmation if a user at a terminal may mean a previous owner of a nickname. The action
-// parameter distinguishes the confirmations of different commands.
+// checkSameOwner asks a user at a terminal for confirmation if a nickname has changed owner and the user may mean the
+// previous owner. The action parameter distinguishes the confirmations of different commands.
 func (a Actor) checkSameOwner(action string, current lease.Status) error {
 	question := action + current.Token.String()
 	if !a.needsConfirmation(question) || a.Target.Shown.IsZero() {
@@ -127,8 +127,9 @@ func (a Actor) mayMeanEarlierOwner(st *fsm.State, current lease.Status) bool {
 	return false
 }
 
-// lastSeenDirectMessage returns the newest message that the actor has seen in their conversation with a user while
-// that user had the given nickname. It searches only recent messages, and returns zero if there is none.
+// lastSeenDirectMessage returns the newest message that the actor has seen in their conversation with another user.
+// It considers only recent messages from the time when the other user had the given nickname. It returns zero if
+// there is no such message.
 func (a Actor) lastSeenDirectMessage(st *fsm.State, who id.Identity, name string) id.Event {
 	for _, m := range slices.Backward(st.History().Last(room.Conversation(a.Who, who), fsm.AmendBack)) {
 		theirs := m.Nick
@@ -147,8 +148,8 @@ func (a Actor) hasSeen(m *history.Message) bool {
 	return !a.Target.isUnseen(m.ID) || (m.From == a.Who && !m.ID.After(a.LastSent))
 }
 
-// ReplyRecipient returns a current nickname of the user who sent the last direct message that the actor received before
-// they began typing.
+// ReplyRecipient finds the last direct message that the actor received before they began typing, and returns a
+// current nickname of its author.
 func (a Actor) ReplyRecipient() (to lease.Status, err error) {
 	last, found := a.lastDirectMessageAuthor()
 	if !found {
@@ -256,8 +257,9 @@ func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Pick a message here with Alt-Up.")
 }
 
-// findConflictingMessage returns a message from another place that also matches c and is below the chosen message on
-// the screen. The row is zero if the message on the screen can no longer be read.
+// findConflictingMessage returns a message that the actor may mean instead of the chosen message. Such a message also
+// matches c, is from another place, and appears lower on the screen. The row is zero if the message on the screen can
+// no longer be read.
 func (a Actor) findConflictingMessage(c MessageSelector, chosen id.Event) (archival.Row, bool) {
 	lowest := a.Target.Other
 	if c.Author == a.Who {

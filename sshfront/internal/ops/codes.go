@@ -45,9 +45,9 @@ func (a Actor) CheckNoKeyCodeLeak(text string) error {
 	return newRefusal(fsm.BadValue, "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }
 
-// CheckMayRedeemKeyCode returns an error if the allowlist rejects the actor's key, because using a code would add the
-// key to the list. The state machine does not enforce this, so that a node can add the key contained in an
-// allowlisted certificate.
+// CheckMayRedeemKeyCode returns an error if the actor's key is not on the allowlist, because redeeming a /key add
+// code would put the key on the list. The state machine does not make this check, because a node must be able to add
+// the key contained in an allowlisted certificate.
 func (a Actor) CheckMayRedeemKeyCode() error {
 	unlisted := false
 	a.View(func(st *fsm.State) {

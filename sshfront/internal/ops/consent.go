@@ -18,7 +18,8 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// needsConfirmation reports whether the actor is a human who has not just been asked this question.
+// needsConfirmation reports whether the actor must still confirm an action. Only humans must confirm, and repeating
+// the action right after the question counts as confirmation.
 func (a Actor) needsConfirmation(question string) bool {
 	return a.IsHuman && a.PendingConfirmation != question
 }
@@ -78,8 +79,8 @@ func (a Actor) confirmLeave(name string) error {
 	return confirmationError(name, "You are the last member of %s, so leaving erases %s, for good. To do that, type again: /part %[1]s", name, formatMessageCount(a.countRoomMessages(0, name)))
 }
 
-// confirmRemoveLastMember asks for confirmation before a cluster operator who is not in a room removes its last
-// member.
+// confirmRemoveLastMember asks for confirmation before the last member of a room is removed by a cluster operator
+// from outside the room.
 func (a Actor) confirmRemoveLastMember(who User) error {
 	question := fmt.Sprint("/kick ", a.Place, " ", who.ID)
 	if !a.needsConfirmation(question) || a.CheckOperator() != nil {
@@ -114,9 +115,9 @@ func (a Actor) confirmDeleteAll(who User, typed string, messages *lang.Phrase) e
 	return confirmationError(question, "This deletes %s of %s in %s, for good. To do that, type again: /delete %s all", messages, who.Name, a.Place, typed)
 }
 
-// ConfirmRedeemKeyCode asks for confirmation before a /key add code ends the actor's account, if they would lose
-// messages or a registered nickname. The prompt does not depend on whether the code is valid, so it cannot be used to
-// guess codes.
+// ConfirmRedeemKeyCode asks for confirmation if redeeming a /key add code would end the actor's current account and
+// cost them messages or a registered nickname. The prompt does not depend on whether the code is valid, so the prompt
+// cannot be used to guess codes.
 func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	question := "/key " + string(code)
 	if !a.needsConfirmation(question) || a.CheckMayRedeemKeyCode() != nil { // a code that will be refused needs no confirmation
@@ -138,9 +139,9 @@ func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 		"private conversations. That user can erase them, and reads all that you write from then on. If you made the code yourself, enter it again.")
 }
 
-// EraseAccountPrompt returns a description of what EraseAccount would erase, and the command that confirms it. The
-// command contains a random code, so that a pasted, repeated or typed-ahead line cannot confirm the erasure. Programs
-// need the code too.
+// EraseAccountPrompt returns a description of what EraseAccount would erase, and the command that confirms the
+// erasure. The command contains a random code, so that a pasted, repeated or typed-ahead line cannot confirm the
+// erasure. Programs must supply the code too.
 func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	all, err := a.identitiesToErase()
 	if err != nil {

@@ -22,7 +22,7 @@ func lastOwner(st *fsm.State, key string) (User, bool) {
 	return User{last.Identity, last.Nick}, known
 }
 
-// hasLeftUnderNick reports whether a user owns no nickname and last used former.Name.
+// hasLeftUnderNick reports whether a user currently owns no nickname, and their last nickname was former.Name.
 func hasLeftUnderNick(st *fsm.State, former User) bool {
 	p, _ := st.People().Get(former.ID)
 	return len(st.Lease().Owned(former.ID)) == 0 && strings.EqualFold(p.Nick, former.Name)
@@ -40,8 +40,8 @@ func (a Actor) explainUnownedNick(n lease.Nick) (reason *lang.Phrase) {
 }
 
 // DescribeDepartedUser describes what happened to a user who no longer owns a nickname, and suggests how to reach
-// them. It returns nil unless the actor shares a room or a conversation with that user, and so could have seen them
-// leave.
+// them. It returns nil if the actor shares no room or conversation with that user, because the actor could then not
+// have seen the user leave.
 func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	p, known := st.People().Get(former.ID)
 	shares, shared := a.sharedRoom(st, former.ID)

@@ -7,8 +7,9 @@
 //
 //   - Audience. A text reaches only the audience that its author saw when they began typing. If the place, the
 //     partner or the target has changed or is ambiguous, the text is returned to the author with the reason.
-//   - Consent. A human must confirm an action that destroys messages or shows private messages to more users, unless
-//     the action names the single message or reader. Programs are not asked to confirm.
+//   - Consent. A human must confirm an action that destroys messages or shows private messages to more users. No
+//     confirmation is needed if the action explicitly names the one message to destroy or the one user to admit.
+//     Programs are not asked to confirm.
 //
 // The caller decides which place an input line applies to. At a terminal, package queue holds back lines that were
 // typed for a different place.

@@ -15,14 +15,13 @@ import (
 const (
 	hereWord = "here"
 
-	// maxHereCheckRoomSize is the size of the largest room in which the author of an @here is warned that no other
-	// member is connected.
+	// maxHereCheckRoomSize is the largest room size for which an @here is checked for recipients. Up to this size,
+	// the author is warned if no other member is connected.
 	maxHereCheckRoomSize = 1_000
 )
 
-// findRoomWideMention returns the word with which a text addresses the whole room, without the @. The word is "here"
-// or an equivalent from other chat systems, such as "all". It returns "" if there is none. A word that is a member's
-// nickname mentions that member instead.
+// findRoomWideMention looks for @here, or an equivalent from other chat systems such as @all, in a text. It returns
+// the word without the @, or "" if there is none. A word that is also a member's nickname is not a room-wide mention.
 func (a Actor) findRoomWideMention(text string, form fsm.Form) string {
 	if a.PartnerNick != "" || !strings.ContainsAny(text, "@＠") {
 		return ""
@@ -37,8 +36,8 @@ func (a Actor) findRoomWideMention(text string, form fsm.Form) string {
 	return ""
 }
 
-// atHereWarning explains why the room-wide mention in the message that the user has just sent alerted no one. It
-// returns "" if members were alerted or if word is empty.
+// atHereWarning returns a warning if the @here or similar word in a message that was just sent alerted no one. The
+// warning gives the reason. The result is "" if members were alerted or if word is empty.
 func (a Actor) atHereWarning(word, text string) (note string) {
 	if word == "" {
 		return ""

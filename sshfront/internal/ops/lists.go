@@ -128,9 +128,9 @@ func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
 	return all
 }
 
-// CoOperatorCandidate suggests a second operator for a room in which the given user is the only operator with access.
-// The candidate is the longest-standing other member who has a key and access, and is neither muted nor a bot. The
-// result is empty if there is no such member, or if the user is not the room's only operator.
+// CoOperatorCandidate suggests a second operator for a room in which the given user is the only operator who can log
+// in. The candidate is the longest-standing other member who has a key, can log in, and is neither muted nor a bot.
+// The result is empty if there is no such member, or if the user is not the room's only operator.
 func CoOperatorCandidate(st *fsm.State, name string, operator id.Identity) id.Identity {
 	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
 	operators := st.Rooms().Operators(name)

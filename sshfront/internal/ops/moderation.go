@@ -85,8 +85,8 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	return change, nil
 }
 
-// SetOperator grants or revokes a member's operator status in the actor's room. A member who is standing in for
-// operators without access keeps a granted status when those operators return.
+// SetOperator grants or revokes a member's operator status in the actor's room. A member can be a temporary operator
+// while the regular operators have no access. Granting the status to that member makes it permanent.
 func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	if a.Place == room.Lobby {
 		return Change{}, newRefusal(fsm.NotAllowed, "%s is run by the operators of the cluster.", a.Place).withHint("To add one: moniker admin operator add KEY")
@@ -125,8 +125,8 @@ func formatBanDuration(d id.Duration) *lang.Phrase {
 	return lang.New("for %s", texts.DurationAsTyped(d))
 }
 
-// ReplacedBanNote returns a sentence, with a leading space, that says that the user's existing ban or mute in the
-// actor's room is being replaced. It returns "" if there is none.
+// ReplacedBanNote returns a note that the user's existing ban or mute in the actor's room is being replaced. The note
+// begins with a space. It is "" if the user has no such ban or mute.
 func (a Actor) ReplacedBanNote(kind ban.Kind, who User) (note string) {
 	a.View(func(st *fsm.State) {
 		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {

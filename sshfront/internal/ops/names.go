@@ -46,11 +46,11 @@ func ParseNickToClaim(st *fsm.State, who id.Identity, typed string) (lease.Nick,
 	return WithCompatibleSkeletons(st, who, n), nil
 }
 
-// WithCompatibleSkeletons returns n with the skeletons that the user's claim should carry. The state machine compares
-// skeletons as bytes, and may hold skeletons from an earlier release that detected fewer look-alikes. A user who
-// already owns the nickname keeps the old skeletons if the new ones would conflict with another user's nickname. Any
-// other user gets the variant that matches an existing look-alike or a nickname that operators have blocked, so that
-// the state machine detects the conflict.
+// WithCompatibleSkeletons returns n with the skeletons to use when the given user claims it. The state machine
+// compares skeletons as bytes, and may hold skeletons from an earlier release that detected fewer look-alikes. A user
+// who already owns the nickname keeps the old skeletons if the new skeletons would conflict with another user's
+// nickname. For any other user, the function selects the version of the skeletons that matches an existing look-alike
+// or a blocked nickname, so that the state machine detects the conflict.
 func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	taken := func(n nick.Name) bool {
 		_, is := st.Lease().Rival(lease.Nick(n), who)
@@ -81,8 +81,8 @@ func IsOwnedByOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
 	return ok && has.Owner != who
 }
 
-// parseName parses a name that may have been pasted. Its error calls a newline "a line break", where nick.Parse would
-// show the code point.
+// parseName parses a nickname or room name. If the name contains a newline, as a pasted name may, the error says "a
+// line break" instead of showing the code point.
 func parseName(typed string) (nick.Name, error) {
 	n, err := nick.Parse(typed)
 	if e, ok := err.(*nick.Error); ok && e.About == "U+000A" {
@@ -118,8 +118,8 @@ func ParseRoom(typed string) (string, error) {
 
 func parseRoom(typed string) (nick.Name, error) { return parseName(strings.TrimPrefix(typed, "#")) }
 
-// ReachableNick returns a nickname at which an identity can be reached. It prefers lastKnown if the identity still
-// owns it, then a nickname that is in use, then any other.
+// ReachableNick returns a nickname at which an identity can be reached. It returns lastKnown if the identity still
+// owns that nickname. Otherwise it prefers a nickname that is in use to the identity's other nicknames.
 func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, bool) {
 	var best lease.Status
 	for _, key := range st.Lease().Owned(who) {

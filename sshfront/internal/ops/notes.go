@@ -19,9 +19,9 @@ import (
 	"moniker/sshfront/render"
 )
 
-// The author of a message is shown a note about each mentioned user who will not see the message now. Whether the
-// author has already had that note is derived from the history, so the result is the same on every node and
-// interface. Notes never depend on the other user's ignore list or notification settings.
+// These constants limit the notes that warn an author that a mentioned user will not see the message now. The history
+// determines whether the author has already been warned, so every node and interface decides alike. Notes never
+// depend on the mentioned user's ignore list or notification settings.
 
 const (
 	maxNotes           = 3             // maximum number of notes shown after one message
@@ -30,7 +30,7 @@ const (
 	maxSearchCost      = 1 << 19       // limit on message length times the number of members to search for
 	noteLookback       = 200           // number of recent messages that are searched for an earlier mention
 	noteRepeatInterval = id.Hour       // a note is repeated after this long without a mention
-	longAbsence        = 168 * id.Hour // after this long, a member without a nickname must be addressed explicitly
+	longAbsence        = 168 * id.Hour // a mention of a member who has no nickname and has been gone this long causes a note only if it is explicit
 )
 
 // mentionCandidate is a user whom a message may mention.
@@ -39,9 +39,9 @@ type mentionCandidate struct {
 	addressed bool // explicitly addressed with "bob:", "@bob" or a reply
 }
 
-// absentMentionNotes returns notes about the absent users whom a newly posted or edited room message mentions. m.ID
-// is zero unless the message was edited. For an edit, the before parameter is the previous version, and users whom it
-// already mentioned are skipped.
+// absentMentionNotes returns a note for each absent user who is mentioned in room message m. For a new message, m.ID
+// is zero. For an edit, the before parameter is the previous version, and users who were already mentioned in that
+// version get no note.
 func (a Actor) absentMentionNotes(m, before history.Message) string {
 	var notes []string
 	var noted []User
@@ -147,8 +147,9 @@ func addressedNames(text string) (all []lease.Nick) {
 	return all
 }
 
-// absenceNote explains why a user will not see a message in a place now, or returns "" if they will. It also returns
-// the messages posted there during the absence, going back at most noteRepeatInterval.
+// absenceNote explains why a user will not see a message in a place now. The note is "" if the user will see the
+// message. It also returns the messages posted in that place while the user was absent, going back at most
+// noteRepeatInterval.
 func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (note string, recent []history.Message) {
 	recent = st.History().Last(place, noteLookback)
 	since := func(is func(history.Message) bool) []history.Message {
@@ -186,8 +187,9 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 	return "", nil
 }
 
-// hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. It skips
-// the message that the note is about, which is the edited message or, if edited is zero, the actor's latest mention.
+// hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. The message
+// that was just edited or posted does not count as an earlier mention. If edited is zero, that message is taken to be
+// the actor's latest mention.
 func (a Actor) hasEarlierMention(recent []history.Message, edited id.Event, mentionsUser func(*history.Message) bool) bool {
 	skipsLast := edited.IsZero()
 	for i := len(recent) - 1; i >= 0; i-- {
@@ -201,8 +203,8 @@ func (a Actor) hasEarlierMention(recent []history.Message, edited id.Event, ment
 	return false
 }
 
-// directMessageNote returns the note to show after the actor has sent a direct message. If the actor ignores the
-// recipient, the note says so every time.
+// directMessageNote returns the note to show after the actor has sent a direct message. If the recipient is on the
+// actor's ignore list, a warning about the ignore list follows every message.
 func (a Actor) directMessageNote(to lease.Status) string {
 	note, recent := "", []history.Message(nil)
 	place := room.Conversation(a.Who, to.Owner)

@@ -91,7 +91,8 @@ func (a Actor) PlaceTitle() string {
 	return a.Place
 }
 
-// RoomRow returns the state's record of the actor's room. It is zero if there is no such room.
+// RoomRow returns the properties of the actor's room as stored in the state. The result is zero if there is no such
+// room.
 func (a Actor) RoomRow() (r room.Room) {
 	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(a.Place) })
 	return r

@@ -22,8 +22,8 @@ func (a Actor) Join(name string) (Change, error) {
 	return change, a.CheckNoKeyCodeLeak(strings.TrimPrefix(name, "#"))
 }
 
-// CreatePrivate creates a room and then makes it private. The room is public between the two steps, so the operation
-// fails if another user has joined it. It is safe to retry after either step.
+// CreatePrivate creates a room and then makes it private. The room is public between the two steps, and the operation
+// fails if another user joins during that time. The operation is safe to retry after either step.
 func (a Actor) CreatePrivate(name string) (Change, error) {
 	a = a.WithPlace(name)
 	join, err := a.Join(name)
@@ -94,7 +94,8 @@ func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 }
 
 // Leave removes the actor from a room, on all their sessions. If it is their only room, Change.PredictedErr is set,
-// because a terminal needs a place to show. Only the JSON interface can therefore leave the last room.
+// because a terminal needs a place to show. The JSON interface ignores PredictedErr, so it is the only interface
+// through which a user can leave their last room.
 func (a Actor) Leave(name string) (Change, error) {
 	var rooms []string
 	var archived, safely bool
@@ -105,7 +106,7 @@ func (a Actor) Leave(name string) (Change, error) {
 		safely = a.needsConfirmation(name) && st.Level() >= fsm.KindPartSafely.Level()
 	})
 	change := Change{Command: fsm.Part{Room: name}.By, Note: func() string { return a.leaveNote(name, archived) }}
-	if safely { // If the other members leave first, this is refused with InUse, and the caller calls Leave again.
+	if safely { // If the other members leave first, the command is refused with InUse, and the caller calls Leave again.
 		change.Command = fsm.PartSafely{Room: name}.By
 	}
 	switch {

@@ -77,9 +77,9 @@ func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
 	return owned, a.checkSameOwner("/msg", owned)
 }
 
-// ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. If
-// it has no owner, it resolves to the member who last had it, or else to the last user who posted under it in the
-// room. A key prefix also identifies a member.
+// ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. A
+// nickname without an owner resolves to the member who last owned it, or else to the last user who posted in the room
+// under that nickname. A key prefix also identifies a member.
 func (a Actor) ResolveMember(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
@@ -136,8 +136,9 @@ func (a Actor) ResolveGloballyMutedUser(typed string) (User, bool) {
 	return a.findBanned(ban.Mute, typed, clusterWideMutes)
 }
 
-// findBanned returns the owner of a nickname if one of the bans applies to them, or else the user who was most
-// recently banned under that nickname. It also accepts a key prefix.
+// findBanned resolves a nickname or key prefix to a user in the list of bans. A nickname resolves to its current
+// owner if that owner is in the list. Otherwise it resolves to the user who was most recently banned under that
+// nickname.
 func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, string) []ban.Ban) (who User, found bool) {
 	now, unknown := a.ResolveMember(typed)
 	typed = strings.TrimPrefix(typed, "@")
@@ -162,7 +163,8 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 	return who, found
 }
 
-// membersByKey returns the members of the user's room whose identity, or whose key in /whois, begins with prefix.
+// membersByKey returns the members of the actor's room who match a key prefix. The prefix is compared with each
+// member's identity and with the key that /whois shows.
 func (a Actor) membersByKey(prefix string) []User {
 	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return st.Rooms().Crowd(a.Place) })
 	var found []id.Identity
@@ -209,8 +211,8 @@ func (a Actor) filterByLastNick(all []id.Identity, match func(last string) bool)
 	return found
 }
 
-// formerOwnerHint explains how to refer by key to the members who previously had a nickname. It returns "" if there
-// are none, or if the current owner is a member.
+// formerOwnerHint returns a hint on how to select the former owners of a nickname by their key. It returns "" if no
+// former owner is in the room, or if the current owner is in the room.
 func (a Actor) formerOwnerHint(who User) string {
 	in := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(a.Place, who.ID) })
 	if in {

@@ -1,9 +1,8 @@
 // Package packer splits a text into messages. It is used for input piped into `send` and for long pastes. Each
 // message holds as many complete lines as fit. A line that is too long is split, at a space if possible.
 //
-// Package plain decodes the text, and the resulting messages do not depend on how the input is chunked. The text
-// stays in a single buffer and messages are cut from it on demand, so that short lines take no more memory than long
-// ones.
+// Package plain decodes the text. The resulting messages do not depend on how the input is chunked. The text stays in
+// a single buffer and messages are cut from it on demand, so that memory use does not grow with the number of lines.
 package packer
 
 import (
@@ -26,13 +25,13 @@ const (
 	// chunk is less than twice as large.
 	MaxChunk = 16 << 10
 
-	// maxReadAhead is the size of the buffer for text that has been read but not sent. A line that the decoder has
-	// held back may exceed it.
+	// maxReadAhead is the size of the buffer for text that has been read but not sent. The buffer may grow beyond
+	// this size when the decoder releases a line that it has held back.
 	maxReadAhead = 1 << 20
 	// maxLine is how many bytes of a line are cut into messages at a time.
 	maxLine = 64 << 10
-	// maxBlank is the maximum amount of blank input, in bytes, between two messages. The limit is needed because the
-	// rate limit applies only to messages.
+	// maxBlank is the maximum amount of blank input, in bytes, between two messages. Blank input produces no
+	// messages, so the message rate limit would never slow it down.
 	maxBlank = 1 << 20
 )
 
@@ -117,7 +116,7 @@ func (p *Packer) Peek() iter.Seq[string] {
 	}
 }
 
-// completeRunesLen returns the length of b without an incomplete character at its end.
+// completeRunesLen returns the length of b, not counting an incomplete UTF-8 sequence at its end.
 func completeRunesLen(b []byte) int {
 	for n := 1; n < utf8.UTFMax && n <= len(b); n++ {
 		if last := b[len(b)-n:]; utf8.RuneStart(last[0]) {
@@ -154,8 +153,8 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 	return "", false
 }
 
-// takeLine takes the next line from the buffer, or maxLine bytes of a longer one. It reports false if
-// there is none yet.
+// takeLine consumes the next line from the buffer, up to maxLine bytes at a time. It reports false if no line is
+// available yet.
 func (p *Packer) takeLine() bool {
 	if p.blank > maxBlank {
 		p.fail(lang.New("the text has more than %d MiB of empty lines and blanks before line %d", maxBlank>>20, p.taken+1))

@@ -112,7 +112,7 @@ func TestBlankTextProducesNoMessage(t *testing.T) {
 	}
 }
 
-func TestMemoryStaysBoundedWithShortLines(t *testing.T) {
+func TestManyShortLinesUseBoundedMemory(t *testing.T) {
 	piece := []byte(strings.Repeat("y\n", MaxChunk/2))
 	p := Packer{MaxChars: 4000, MaxRows: 1}
 	var before, after runtime.MemStats

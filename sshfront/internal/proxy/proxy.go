@@ -94,7 +94,7 @@ var plainIPv4 = regexp.MustCompile(` (\d+\.)`)
 // RemoteAddr returns the address of the client.
 func (c *Conn) RemoteAddr() net.Addr { return c.client }
 
-// Read reads what follows the header.
+// Read reads the connection's data that follows the PROXY header.
 func (c *Conn) Read(b []byte) (int, error) {
 	if len(c.rest) == 0 {
 		return c.Conn.Read(b)

@@ -126,7 +126,7 @@ func TestHangUpBeforeAuthenticationIsNotLoggedAsFailure(t *testing.T) {
 	})
 }
 
-func TestRefusalAtOpenFileLimitIsLoggedWithHint(t *testing.T) {
+func TestServerLogsHintWhenOpenFileLimitCausesRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &fake.Tape{}
 		h := fronttest.ProxiedServer{Server: fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {

@@ -6,8 +6,9 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// contextChangeLag is how long input waits for the client to acknowledge output that changes the meaning of a
-// command. A user cannot react to such output any sooner.
+// contextChangeLag is the longest time for which input is paused after output that changes the meaning of a command,
+// such as a direct message that changes who receives /reply. The pause ends earlier if the client acknowledges the
+// output. A user cannot react to the output in less than contextChangeLag.
 const contextChangeLag = 250 * time.Millisecond
 
 // RecordContextChange records output that changes the meaning of a command. Such output is a question, or a direct
@@ -34,8 +35,8 @@ func (q *Queue) RecordReplyExpansion() {
 	}
 }
 
-// holdBackReply returns an entered /reply to the prompt because the user cannot have seen who would receive it. It
-// reports whether l was such a reply.
+// holdBackReply puts an entered /reply back into the prompt, unsent, if the user cannot have seen who would receive
+// it. It reports whether the line was held back.
 func (q *Queue) holdBackReply(l chat.Line) bool {
 	_, bare := chat.CutReply(l.Typed)
 	addressed := q.blindReply && l.Private()

@@ -21,8 +21,8 @@ const UnknownPlace = "elsewhere"
 // Draft holds the unsent lines of a place.
 type Draft struct {
 	Place  string
-	Joined id.Event // the user's join event, which distinguishes the room from a later one with the same name
-	Lines  []string // the first line goes into the prompt
+	Joined id.Event // the event at which the user joined the room; distinguishes the room from a later room with the same name
+	Lines  []string // the unsent lines; when the draft is restored, the first line goes into the prompt
 }
 
 func (d Draft) size() (n int) {
@@ -119,7 +119,8 @@ func (q *Queue) PushSwitchKey(key string) {
 	q.recordExplicitMove()
 }
 
-// returnDraft makes the draft that PushSwitchKey saved in l the next line to go back into the prompt.
+// returnDraft takes the draft that was saved with a queued place-switching shortcut, and makes it the next line to go
+// back into the prompt.
 func (q *Queue) returnDraft(l chat.Line) {
 	if l.Draft != "" {
 		q.returned = slices.Insert(q.returned, 0, l.Draft)

@@ -48,9 +48,9 @@ func (q *Queue) prefixPastedDraft(draft string) {
 	}
 }
 
-// holdBackPastedLine returns an entered line to the prompt if it continues a pasted direct message, and reports
-// whether it did so. Text is returned as a single direct message, so that another Enter cannot post it to the room. A
-// paste that contains only commands so far is allowed to run.
+// holdBackPastedLine puts an entered line back into the prompt if the line continues a pasted direct message. It
+// reports whether the line was held back. Held-back lines are joined into one direct message, so that another Enter
+// cannot post them to the room. Lines are not held back as long as the paste has contained only commands.
 func (q *Queue) holdBackPastedLine(l chat.Line) bool {
 	p, s := &q.paste, q.screen
 	text, isText := l.Typed, l.Plain() || (!l.BuiltIn() && l.NeedsPlace())

@@ -12,7 +12,7 @@ type holdReason byte
 const (
 	reasonUnexpectedMove holdReason = iota // the user did not expect to arrive in this place
 	reasonMoveFailed                       // the user tried to switch places and is still here
-	reasonPartFailed                       // the user is still here after /part, which they may repeat to confirm it
+	reasonPartFailed                       // the user's /part did not leave the room; the user may repeat /part to confirm it
 	reasonRoomOpened                       // the room is no longer private
 )
 
@@ -36,8 +36,9 @@ func (g *placeGuard) finishLine() bool {
 	return inDoubt
 }
 
-// isResetBy reports whether l makes the place of the following lines unambiguous. A /part does so only if it repeats
-// a failed /part, because its destination depends on the current place.
+// isResetBy reports whether the line l is a command that makes clear which place the following lines are for. A /part
+// normally does not qualify, because where it takes the user depends on the current place. A /part that repeats a
+// failed /part does qualify.
 func (g *placeGuard) isResetBy(l chat.Line) bool {
 	if l.Parts() {
 		return g.reason == reasonPartFailed
@@ -78,9 +79,9 @@ func (q *Queue) HoldAfterRoomOpened() {
 // HoldUntilReceipt holds back new lines until the client has acknowledged the current prompt.
 func (q *Queue) HoldUntilReceipt() { q.placeGuard.window.openUntilReceived() }
 
-// ReturnTypeAhead is called after a move whose destination the user could not predict. It returns to the prompt the
-// already typed lines that would act on the new place. It stops at the next queued command that switches places, and
-// reports whether there is such a command.
+// ReturnTypeAhead is called after the user has moved to a place that they could not predict. Lines that were already
+// typed and would act on the new place go back into the prompt. ReturnTypeAhead stops at the next queued command that
+// switches places, and reports whether there is such a command.
 func (q *Queue) ReturnTypeAhead(title string) (hasNextMove bool) {
 	q.placeGuard.reason = reasonUnexpectedMove
 	all, before := q.waiting, len(q.returned)

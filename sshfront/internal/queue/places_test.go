@@ -22,7 +22,7 @@ func TestDraftMovesToPromptHistoryWhenRecipientReleasesNickname(t *testing.T) {
 	})
 }
 
-func TestDraftsOfTwoDisconnectedTerminalsAreRestoredPerPlace(t *testing.T) {
+func TestDraftsFromTwoTerminalsAreEachRestoredInTheirOwnPlace(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		one, two := o.H1.LogInToLobby("alice"), o.H2.LogInToLobby("alice")
 		o.Press(one, "same", "\x1b2", "same", "\x1b3", "ops one", "\x1b1", "/query bob\r", "for bob")
@@ -56,7 +56,7 @@ func TestDraftTypedAfterPendingSwitchIsNotSavedForOldPlace(t *testing.T) {
 	})
 }
 
-func TestDraftsSurviveClientSuspend(t *testing.T) {
+func TestDraftsSurviveWhileClientIsSuspended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := fronttest.TwoNodeFixture{Cluster: fronttest.NewShortKeepaliveCluster(t), T: t}
 		alice, tap := fronttest.StartServer(t, o.N1, nil).LogInPausable("alice")

@@ -9,8 +9,8 @@ import (
 // bracketedPasteStart is what a terminal sends before pasted text.
 const bracketedPasteStart = "\x1b[200~"
 
-// restoredLine is an unsent line that was put back into the prompt. Its time is set only if the line was put back
-// automatically.
+// restoredLine is an unsent line that was put back into the prompt. Its timestamp is zero unless the line was put
+// back automatically.
 type restoredLine struct {
 	text string
 	at   time.Time
@@ -103,17 +103,18 @@ func (q *Queue) mayBeUnseen(r restoredLine, now time.Time) bool {
 	return !r.at.IsZero() && (now.Sub(r.at) < q.reactionTime || slices.ContainsFunc(q.windows(), (*typeAheadWindow).isOpen))
 }
 
-// pinRestoredLineIfSeen keeps a restored line in the prompt if the user has already seen it. It is called before
-// another user's action opens a type-ahead window, which would otherwise make the line count as unseen.
+// pinRestoredLineIfSeen prevents a line that was put back into the prompt from being withdrawn again, provided that
+// the user has already seen the line. It is called before another user's action opens a type-ahead window, because a
+// restored line counts as unseen while such a window is open.
 func (q *Queue) pinRestoredLineIfSeen() {
 	if !q.mayBeUnseen(q.restored, time.Now()) {
 		q.restored.at = time.Time{}
 	}
 }
 
-// withdrawRestoredLine removes the restored line from the prompt if the input p would be appended to it by mistake.
-// That is the case if p starts a command, or is text typed before the user can have seen the line. The line comes
-// back when the prompt is empty.
+// withdrawRestoredLine temporarily removes a restored unsent line from the prompt, so that the new input p is not
+// appended to it by mistake. The line is removed if p starts a command, or if p is text typed before the user could
+// have seen the line. The line is restored again once the prompt is empty.
 func (q *Queue) withdrawRestoredLine(p []byte, now time.Time) {
 	r, ed := q.restored, q.screen.Editor
 	q.restored = restoredLine{}

@@ -74,12 +74,12 @@ func (q *Queue) MoveUnsentToHistoryAfterResume(title string) {
 	q.MoveUnsentToHistory(title)
 	if !q.screen.IsPipe() {
 		q.lostPlace = lostPlace{title: title}
-		q.placeGuard.window.close() // Lines that this window would hold back go into the history instead.
+		q.placeGuard.window.close() // Close the type-ahead window, because lines typed ahead go into the prompt history instead of being held back.
 	}
 }
 
-// MarkLossNoticeReceived records that the client has received the notice that the user has lost a place, along with
-// all other output from before MoveUnsentToHistoryAfterResume returned.
+// MarkLossNoticeReceived records that the client has received the notice that the user lost access to a place. The
+// client must have received all output up to the end of the call to MoveUnsentToHistoryAfterResume.
 func (q *Queue) MarkLossNoticeReceived(now time.Time) { q.lostPlace.until = now.Add(q.reactionTime) }
 
 // SaveToHistory appends the unsent lines of a place to the prompt history and notifies the user.
@@ -166,7 +166,7 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 		*l = interruptedLine{}
 	}
 	l.lastTyped = now
-	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // Other keys may have been typed before the user saw the notice.
+	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // The Up key suggests that the user has read the notice. Ordinary keys may have been typed before the notice appeared.
 	if up || string(p) == "\x03" {                       // the user knows that the line is gone
 		q.placeGuard.holdNextLine = false
 	}

@@ -51,7 +51,7 @@ func (q *Queue) RequestReceipts(whenReceived func(func())) {
 	if len(asking) == 0 {
 		return
 	}
-	whenReceived(func() { // The windows share one request, because a connection allows only one in flight.
+	whenReceived(func() { // The type-ahead windows share one receipt request, because a connection allows only one such request in flight.
 		for _, w := range asking {
 			w.onReceipt()
 		}

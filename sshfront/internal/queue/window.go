@@ -13,8 +13,8 @@ const noticeableLag = 100 * time.Millisecond
 // client acknowledges that output with a receipt. If the receipt is late, the window stays open for a further
 // reactionTime.
 //
-// Input that depends on the receipt is not read until the receipt arrives or is late, so that each line can be
-// classified as soon as it is entered.
+// While a receipt from the client could still close the window, reading of input is paused until the receipt arrives
+// or becomes late. The queue can therefore decide whether to hold back a line as soon as the line is entered.
 type typeAheadWindow struct {
 	lag          time.Duration // delay after which a receipt counts as late
 	reactionTime time.Duration
@@ -85,7 +85,8 @@ func (w *typeAheadWindow) onReceipt() {
 	w.awaitingReceipt, w.lateAt = false, time.Time{}
 }
 
-// pausesInput reports whether input must wait, because a timely receipt could still close the window.
+// pausesInput reports whether reading input must pause, which is the case while a timely acknowledgement from the
+// client could still close the type-ahead window.
 func (w *typeAheadWindow) pausesInput() bool {
 	return w.until.Before(w.lateAt) && time.Now().Before(w.lateAt)
 }

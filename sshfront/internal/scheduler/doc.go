@@ -11,8 +11,8 @@
 //
 //   - A goroutine that was woken does not have to report back to the scheduler. It may block indefinitely.
 //   - Each Class has its own quota in every round, so none starves.
-//   - The queues of a class are served round-robin, so a small room waits one round for each large room. Each queue
-//     is FIFO.
+//   - The queues of a class are served round-robin. Each large room therefore delays a small room by only one round.
+//     Each queue is FIFO.
 //
 // The scheduler is called only at the points where work enters the node. Keepalive replies bypass it, because a burst
 // of work must not make other clients look unresponsive.

@@ -4,7 +4,8 @@ package scheduler
 
 import "runtime"
 
-// poller only yields the processor, because Go does not poll pipes on non-Unix systems.
+// poller is the fallback for non-Unix systems, where Go does not poll pipes. It yields the processor instead of
+// waiting for the network poller.
 type poller struct{}
 
 func (*poller) await() { runtime.Gosched() }

@@ -13,8 +13,8 @@ import (
 type poller struct{ r, w *os.File }
 
 // await blocks until the Go runtime has polled the network. The runtime polls when a core's run queue is empty, and
-// otherwise only every 10 to 20 ms (see findRunnable and sysmon in runtime/proc.go). Yielding is not enough, because
-// the goroutine would stay runnable and each Raft message would wait for the periodic poll.
+// otherwise only every 10 to 20 ms (see findRunnable and sysmon in runtime/proc.go). A goroutine that only yielded
+// would stay runnable, so the run queue would never empty, and each Raft message would wait for the periodic poll.
 func (p *poller) await() {
 	if err := p.roundTrip(); err != nil { // for example, too many open files
 		runtime.Gosched()

@@ -29,8 +29,8 @@ type Outbox struct {
 	broken     bool
 }
 
-// newOutbox returns an empty outbox. evict is called whenever a write has been blocked for too long. It may make the
-// write fail or let it continue.
+// newOutbox returns an empty outbox. The evict callback runs whenever a write has been blocked for too long. The
+// callback may make the write fail or let the write continue.
 func newOutbox(shared *Shared, out, err io.Writer, wake, evict func()) *Outbox {
 	o := &Outbox{shared: shared, out: out, err: err, wake: wake}
 	o.stall.init(shared.stallTimeout, evict)
@@ -141,7 +141,8 @@ func (o *Outbox) startDrain() <-chan struct{} {
 	return done
 }
 
-// WaitDrained waits up to limit for all pending output to be written, and reports whether it was.
+// WaitDrained waits until all pending output is written or the time limit has passed. It reports whether all output
+// was written.
 func (o *Outbox) WaitDrained(limit time.Duration) (all bool) {
 	select {
 	case <-o.startDrain():
@@ -253,8 +254,8 @@ func (s *stallDetector) begin() {
 
 func (s *stallDetector) end() { s.writeStart.Store(0) }
 
-// onTimer calls evict if the current write has stalled. A write that starts concurrently is either seen here or arms
-// the timer itself.
+// onTimer calls evict if the current write has stalled. A write that starts while onTimer runs is not missed, because
+// either onTimer sees the write or the write arms the timer again.
 func (s *stallDetector) onTimer() {
 	s.armed.Store(false)
 	since := s.writeStart.Load()

@@ -15,7 +15,7 @@ import (
 )
 
 // Writing a line must not allocate, because the cost is multiplied by the number of sessions.
-func TestPutAllocatesNothing(t *testing.T) {
+func TestWritingToOutboxDoesNotAllocate(t *testing.T) {
 	if long.Race {
 		t.Skip("pools forget at random under the race detector")
 	}

@@ -117,7 +117,7 @@ func (z *zoneCache) lookup(name string) (*time.Location, bool) {
 	if z.all == nil {
 		z.all = map[string]*time.Location{}
 	}
-	if len(z.all) < maxCachedZones { // The cache needs a limit because a zone name has many spellings.
+	if len(z.all) < maxCachedZones { // The cache needs a limit, because clients could fill it with different spellings of the same zone name.
 		z.all[name] = loc
 	}
 	return loc, true

@@ -84,7 +84,7 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 	case term.Dumb():
 		s.Editor = line.NewDumb()
 		s.Editor.Resize(width, height)
-		width = 0 // the terminal wraps by itself
+		width = 0 // disable wrapping, because the terminal wraps long lines by itself
 	default:
 		s.Editor = line.New(width, height)
 		if term.family() == "tmux" {
@@ -197,7 +197,7 @@ func (s *Screen) ShowMessage(m *Message) {
 // or a direct message.
 func (s *Screen) RingBell(addressed bool) {
 	if !addressed && s.Prefs.bell != profile.On {
-		return // This is the common case, and it avoids reading the clock.
+		return // Return before reading the clock, because most messages ring no bell.
 	}
 	if !s.IsPipe() && s.Prefs.shouldRingBell(addressed, time.Since(s.lastBell)) {
 		s.lastBell = time.Now()
@@ -302,8 +302,8 @@ func (s *Screen) Zone() string {
 	return "UTC"
 }
 
-// Columns returns the maximum width of a response in cells, or 0 if there is no terminal. It also returns a width for
-// a dumb terminal, which wraps text by itself, because tables must not wrap.
+// Columns returns the maximum width of a response in cells, or 0 if there is no terminal. A dumb terminal wraps
+// ordinary text by itself, but still gets a width so that tables can be laid out to fit.
 func (s *Screen) Columns() int {
 	if s.IsPipe() || !s.IsDumb() {
 		return s.style.Width

@@ -13,9 +13,9 @@ type scrollTracker struct {
 	tracked     Row // the last row returned by ShowTrackedMessage
 }
 
-// ShowTrackedMessage shows a message and returns the row that determines whether the message is visible. This is
-// normally its first row. For a message taller than half the screen it is a later row, because printing such a
-// message again would not show more of it.
+// ShowTrackedMessage shows a message and returns the row that must be on the screen for the message to count as
+// visible. That row is normally the message's first row. A message taller than half the screen uses a later row,
+// because its first row may scroll away every time it is printed.
 func (s *Screen) ShowTrackedMessage(m *Message) Row {
 	s.flushCoalescedLines()
 	s.countRows()

@@ -27,8 +27,8 @@ func NewShared(now func() time.Time, stallTimeout, coalescePeriod time.Duration)
 
 const maxPooledBuffer = 64 << 10 // larger buffers are left to the garbage collector
 
-// bufferPool pools output buffers, so that an idle session holds none. A sync.Pool stores pointers, so the emptied
-// pointers are pooled too. As a result, neither get nor put allocates.
+// bufferPool pools output buffers, so that an idle session holds none. A sync.Pool stores each buffer behind a
+// pointer. bufferPool also pools the unused pointers, so that neither its get nor its put method allocates.
 type bufferPool struct{ full, empty sync.Pool } // both pools hold *[]byte
 
 func (p *bufferPool) get() []byte {

@@ -52,9 +52,10 @@ func parseTimeFilter(filter, value string, now time.Time) (p Period, is bool, er
 	return p, !errors.As(err, new(when.NotTimeError)), err
 }
 
-// joinMultiWordTimes merges a time filter with the words that follow it if the filter is invalid without them, as in
-// "after:5 Mar 08:00", or if they form a timestamp copied from command output. In other cases, such as "on:today
-// 10:00", the words remain search terms, and the returned hint explains how to make them part of the time.
+// joinMultiWordTimes merges a time filter with the words that follow it in two cases: the filter is invalid on its
+// own, as in "after:5 Mar 08:00", or the words form a timestamp copied from command output. Otherwise, as in
+// "on:today 10:00", the words remain search terms. The returned hint then explains how to make the words part of the
+// time.
 func joinMultiWordTimes(parts []string, now time.Time) (joined []string, hint *lang.Phrase) {
 	for len(parts) > 0 && len(joined) <= maxTerms+maxFilters { // a longer query is refused
 		part, n := parts[0], 1

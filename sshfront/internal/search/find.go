@@ -18,8 +18,8 @@ import (
 type Finder struct{ chathistory.Reader }
 
 // Find returns up to limit messages that match any of the queries and are older than the given event. A zero event
-// starts at the newest message. The time and work are bounded. The first query determines how far back the page
-// reports having searched.
+// starts at the newest message. The time and work are bounded. Page.Reach, which says how far back the search went,
+// is based on the first query.
 func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	// Run each query separately, because the index can only filter on criteria that all hits share.
 	var rows []archival.Row
@@ -102,9 +102,9 @@ func (f Finder) Read(hits []chathistory.Ref) ([]chathistory.Said, chathistory.Mi
 	return chathistory.MessagesWithPlaces(slices.DeleteFunc(rows, archival.Row.Deleted)), missing
 }
 
-// ReadBatch returns the current messages for a prefix of the hits, and the number of hits that it consumed. The hits
-// must come from q and be sorted oldest first. If there are many hits, it runs q again, which is faster than looking
-// up each hit. In that case it omits messages that were edited and no longer match.
+// ReadBatch returns the current messages for the first hits in the list, and the number of hits that it consumed. The
+// hits must come from q and be sorted oldest first. If there are many hits, it runs q again, which is faster than
+// looking up each hit. Running q again omits messages that were edited and no longer match.
 func (f Finder) ReadBatch(q Query, hits []chathistory.Ref) (all []chathistory.Said, done int, missing chathistory.Missing) {
 	const fewHits, pageHits, pageBytes = 16, 500, 64 << 10
 	if len(hits) <= PageHits {
@@ -132,9 +132,9 @@ func (f Finder) ReadBatch(q Query, hits []chathistory.Ref) (all []chathistory.Sa
 	return chathistory.MessagesWithPlaces(rows), done, chathistory.Missing{Unavailable: missing.Unavailable}
 }
 
-// Around returns a message with up to n messages before and after it, oldest first. It returns nothing if Read would
-// omit the message itself. The Missing result explains why there are fewer than n earlier messages, or reports lost
-// messages in the range.
+// Around returns the given message and up to n messages on each side of it, oldest first. It returns nothing if the
+// given message is deleted, expired or hidden from the user. The Missing result explains why there are fewer than n
+// earlier messages, or reports lost messages in the range.
 func (f Finder) Around(at id.Event, n int) (all []chathistory.Said, missing chathistory.Missing) {
 	hit, missing := f.Read([]chathistory.Ref{{ID: at}})
 	if len(hit) == 0 {

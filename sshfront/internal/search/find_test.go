@@ -45,7 +45,7 @@ func TestFinderEnforcesReadPermissions(t *testing.T) {
 	}
 }
 
-func TestReadOmitsHitDeletedAfterFind(t *testing.T) {
+func TestHitIsOmittedIfMessageIsDeletedAfterSearch(t *testing.T) {
 	k := searchFixture{st: fsm.New()}
 	place, f := k.postDirectMessage("bob", alice, "needle"), k.finder()
 	page := f.Find([]search.Query{{Terms: []string{"needle"}}}, id.Event{}, search.PageHits)

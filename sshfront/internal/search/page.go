@@ -88,8 +88,8 @@ type Recall struct {
 	Forgotten int        // number of previously shown hits that were dropped from Hits
 }
 
-// With returns a new cursor that continues after p and includes the messages that were shown, which may be in any
-// order.
+// With returns a copy of the search cursor that continues after page p and also remembers the shown messages as hits.
+// The messages may be in any order.
 func (r Recall) With(p Page, shown []chathistory.Said) *Recall {
 	r.Next, r.Hits = p.Next, slices.Clone(r.Hits)
 	for _, m := range shown {

@@ -138,8 +138,8 @@ func ParseLiteral(typed string) (Query, error) {
 	return q, q.validate()
 }
 
-// addText adds a word or phrase to the query. If it folds to the empty string, it does not become a term, because it
-// would match every text.
+// addText adds a word or phrase to the query. Text that is empty after folding does not become a search term, because
+// an empty term would match every message.
 func (q *Query) addText(typed string) {
 	q.Texts = append(q.Texts, typed)
 	if term := words.CollapseWhitespace(render.Fold(typed)); term != "" {
@@ -148,8 +148,8 @@ func (q *Query) addText(typed string) {
 	}
 }
 
-// addFilter adds a filter to the query. It returns false if the value shows that the part is ordinary text, as in
-// "in:valid".
+// addFilter adds a name:value filter to the query. It returns false if the pair only looks like a filter and should
+// be searched for as text, such as "in:valid".
 func (q *Query) addFilter(name, value string, now time.Time, place func(string) (string, error)) (taken bool, err error) {
 	switch name {
 	case "from":

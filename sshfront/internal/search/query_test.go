@@ -60,7 +60,7 @@ func TestDateFiltersAcceptCommonFormats(t *testing.T) {
 	}
 }
 
-func TestDayStartsAtOneWhenDSTSkipsMidnight(t *testing.T) {
+func TestDayStartsAt1AMWhenDSTSkipsMidnight(t *testing.T) {
 	now := mustParseTime(t, "America/Havana", "2024-03-10 12:00:00")
 	if q, _ := search.Parse("on:today", now, fakeResolvePlace); formatPeriod(q.Period, now.Location()) != "2024-03-10 01:00..2024-03-11" {
 		t.Error(formatPeriod(q.Period, now.Location()))

@@ -76,8 +76,9 @@ func TestSearchWordsAreBold(t *testing.T) {
 	p.WaitForText("  other disks\r\n")
 }
 
-// The user has two unread messages in #ops. A listing may mark them as read only if it shows both.
-func TestListingDoesNotMarkOmittedMessagesRead(t *testing.T) {
+// The user has two unread messages in #ops. A command that lists messages may mark the two as read only if it shows
+// both.
+func TestMessagesOmittedFromListingStayUnread(t *testing.T) {
 	t.Parallel()
 	for lines, want := range map[string]bool{"/search all needle\n": false, "/history #ops 1\n": false, "/history #ops\n": true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -125,7 +126,7 @@ func TestSearchContinuesOnAnotherNode(t *testing.T) {
 	alice.WaitForText("line 35.")
 }
 
-func TestSearchExecCommandPrintsHitsAndSearchedRange(t *testing.T) {
+func TestSearchCommandPrintsHitsAndHowFarBackItSearched(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

@@ -89,7 +89,8 @@ func (u User) retentionNotice(e *turn.Event) string {
 }
 
 // isInRoom reports whether the user is a member of a room. It returns true for "", which stands for the whole
-// cluster. Actions against the user in other rooms are shown when the user joins them.
+// cluster. Callers use it to skip notices about other rooms, because the user learns of a moderation action there
+// upon joining.
 func (u User) isInRoom(place string) bool {
 	return fsm.Query(u.View, func(st *fsm.State) bool { return place == "" || st.Rooms().In(place, u.Who) })
 }
@@ -141,8 +142,8 @@ func (u User) subjectNick(e *turn.Event) string {
 	return name
 }
 
-// KeyNotice returns a warning that one of the user's other keys was added or removed, in case the user did not do it.
-// It returns "" if the event is about something else or was caused by the given session.
+// KeyNotice returns a warning that one of the user's other keys was added or removed, so that the user notices an
+// unauthorized change. It returns "" if the event is not such a key change or was caused by the given session.
 func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	if e.Identity != u.Who || e.Session == session || (e.Kind == turn.KeyRemoved && e.Key == string(u.Key)) {
 		return ""

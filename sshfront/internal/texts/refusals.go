@@ -118,8 +118,8 @@ func (u User) explainDirectMessagePolicy(policy string) string {
 	return u.Lang.Text("That user takes private messages and invitations only from users they know. Ask them in a room to write to you first.")
 }
 
-// Renamed reports whether a command was refused because an operator renamed its author while it
-// was in flight.
+// Renamed reports whether a command was refused because an operator changed the user's nickname while the command was
+// in flight.
 func (u User) Renamed(a fsm.Answer) bool {
 	return a.Code == fsm.Fenced && u.Held.Key != "" && u.Held.Key != u.Name.Key
 }

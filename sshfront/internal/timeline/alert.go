@@ -16,7 +16,7 @@ const maxAlerted = 16
 type alerter struct {
 	host   *host.Host
 	screen *screen.Screen
-	recent []id.Event // recent messages addressed to the user, so that editing one does not ring again
+	recent []id.Event // recent messages addressed to the user; an edit to one of them does not ring the bell again
 }
 
 // add records a message, and reports whether it is new.

@@ -35,7 +35,7 @@ type arrivalKind byte
 const (
 	arrivalLogin        arrivalKind = iota // new login; messages addressed to the user in other places are shown too
 	arrivalResume                          // quick reconnect; everything that the terminal missed is shown
-	arrivalAfterAbsence                    // reconnect after an absence; output from just before it counts as unseen
+	arrivalAfterAbsence                    // reconnect after an absence; output written just before the absence counts as unseen
 	arrivalSwitch                          // switch from another place
 )
 
@@ -169,7 +169,7 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
 		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
-	case len(a.others) == 1: // The other node may have just failed, so the text mentions only the login.
+	case len(a.others) == 1: // The greeting says only that the user logged in elsewhere, not that they are still connected, because the other node may have just failed.
 		o := a.others[0]
 		return s.Text("Welcome back, %s. You also logged in on %s at %s; both are you.", name, o.node, s.FormatTime(o.since)) + "\n" + here
 	case len(a.others) > 1:
@@ -241,7 +241,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave f
 		t.reader.Seek(a.at)
 	}
 	if t.user.Access.Reads(t.Place) {
-		t.unread.places[t.Place] = unreadPlace{stale: true} // Messages addressed to the user may still be unread there.
+		t.unread.places[t.Place] = unreadPlace{stale: true} // Messages addressed to the user may still be unread in the place being left.
 	}
 	delete(t.unread.places, place)
 	t.unread.updateSummary()

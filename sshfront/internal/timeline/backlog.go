@@ -11,12 +11,12 @@ import (
 	"moniker/sshfront/internal/mention"
 )
 
-// backlog holds the messages to show when a user arrives in a place. That place comes first in each list of places. A
-// backlog shares memory with the state.
+// backlog holds the messages to show when a user arrives in a place. The place of arrival comes first in each list of
+// places. The messages are not copied, and share memory with the cluster state.
 type backlog struct {
 	kind        arrivalKind
 	unread      []mention.Place   // all of the user's places; after a switch, only the new place
-	inView      int               // messages may be shown for this many places at the start of the unread list
+	inView      int               // number of places, counted from the start of the unread field, whose messages may be shown
 	newMessages []mention.Place   // the places that may be shown, with the messages that are new to this terminal
 	before      []history.Message // older messages of the place, shown as context
 	resumeAfter id.Event          // the last event that a resuming terminal has processed; otherwise zero
@@ -54,7 +54,8 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 	return b
 }
 
-// extendFromArchive adds the messages up to end that are no longer in memory. It does a bounded amount of work.
+// extendFromArchive adds messages that are no longer in memory by reading them from the archive, up to the given
+// event. It does a bounded amount of work.
 func (b *backlog) extendFromArchive(r chathistory.Reader, end id.Event) {
 	b.missing = mention.LoadOlder(r, b.unread)
 	r = r.SkipArchiveIfUnavailable(b.missing)

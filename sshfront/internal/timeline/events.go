@@ -147,7 +147,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 		t.bannedRooms[e.Place] = e.Why == turn.Barred
 	case e.Kind == turn.Unbanned && mine:
 		if !t.bannedRooms[e.Place] {
-			return // the user did not know of the ban
+			return // do not report the lifting of a ban that the user did not know about
 		}
 		delete(t.bannedRooms, e.Place)
 	}

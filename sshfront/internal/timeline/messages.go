@@ -25,7 +25,7 @@ import (
 type displayMessage struct {
 	place string
 	history.Message
-	missed bool         // the terminal missed the message, so it may ring if it is addressed to the user
+	missed bool         // the terminal missed the message earlier, so the bell may ring if the message is addressed to the user
 	listed bool         // the message is in a list that spans places, so its room is shown
 	fresh  bool         // the message was just posted, so the bell may ring
 	edited string       // formatted time of the original message; set only when showing an edit
@@ -180,9 +180,9 @@ func (t *Timeline) recordLastShown(p *displayMessage) {
 	}
 }
 
-// restoreLastShown undoes the effect of a listing on the implicit target of commands, if the listing ended with
-// messages from the current place. Listing messages can therefore make the target ambiguous, but never resolves an
-// ambiguity.
+// restoreLastShown is called after a list of messages has been printed. If the list ended with messages from the
+// current place, it restores the default target of commands to its value from before the list. A list can therefore
+// make the default target ambiguous, but cannot resolve an existing ambiguity.
 func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage) {
 	for _, m := range listed {
 		switch {
@@ -199,7 +199,7 @@ func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage)
 // is a placeholder that gives the reason.
 func (t *Timeline) lookupQuote(p *displayMessage) (by, text string) {
 	quoter := p.quoter
-	if quoter == nil { // All readers of a place get a new message at once, so they must not query the archive for it.
+	if quoter == nil { // Do not look up the quote in the archive. All readers of a place get a new message at once, and would all query the archive together.
 		quoter = &host.Quoter{Client: t.user.Client(), StateOnly: p.fresh}
 	}
 	q := quoter.Quote(p.place, p.ReplyTo)
@@ -272,9 +272,9 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 	}
 }
 
-// showChangeContext identifies an edited or deleted message by quoting the message before it. This is needed because
-// the old text is gone and many messages may have the same time. Nothing is shown for an edit of the author's latest
-// message.
+// showChangeContext identifies an edited or deleted message by quoting the preceding message. The changed message
+// cannot identify itself, because its old text is gone and many messages may share its timestamp. Nothing is shown
+// for an edit of the author's latest message.
 func (t *Timeline) showChangeContext(e *turn.Event) {
 	const cells = 40
 	var all []history.Message
@@ -297,8 +297,8 @@ func (t *Timeline) showChangeContext(e *turn.Event) {
 	t.screen.ShowSystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
 }
 
-// handleBulkDelete shows that an operator deleted many messages of a user at once. For another room, the notice is
-// shown only if a mention that this terminal printed no longer exists.
+// handleBulkDelete shows that an operator deleted many messages of a user at once. If the deletion is not in the
+// current room, the notice is shown only if it removed a mention that this terminal had printed.
 func (t *Timeline) handleBulkDelete(e *turn.Event) {
 	t.unread.invalidateAfterErasure(e.Place)
 	n, _ := strconv.Atoi(e.Text)

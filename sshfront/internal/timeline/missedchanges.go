@@ -18,7 +18,7 @@ import (
 
 const (
 	maxOtherPlaceLookups = 50 // maximum number of messages from other places whose versions are looked up at once
-	maxDeletionLines     = 3  // more deletions for one author in one place are summarized in a single line
+	maxDeletionLines     = 3  // if one author has more deleted messages than this in one place, the deletions are summarized in a single line
 )
 
 // missedChanges holds the changes to earlier messages that happened while the terminal was not showing their places.
@@ -68,7 +68,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).With(t.Place, here)
 	}
 	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
-	if topic := t.takeChangedTopic(); r.kind.isResume() { // On other arrivals the heading shows the topic.
+	if topic := t.takeChangedTopic(); r.kind.isResume() { // Only a resumed terminal needs a topic notice. After a login or a switch, the place's heading shows the topic.
 		c.topic = topic
 	}
 	return c
@@ -85,7 +85,7 @@ func (t *Timeline) showChangesInGap(reader chathistory.Reader, after id.Event) {
 // message has ever changed, but only the archive records when. If the archive cannot supply the time, every changed
 // message is included.
 func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.Event) (c missedChanges) {
-	end = end.Previous() // Stop one event early, so that preserveLoginRoom can use a later one.
+	end = end.Previous() // Stop one event early, so that preserveLoginRoom can still give the current room a newer read position than any other place.
 	var here, elsewhere []chathistory.Ref
 	for _, f := range q.knownUpTo {
 		for _, m := range t.changedMessageIDs(f.Place, t.changeCandidates(reader, f), q.login) {
@@ -116,8 +116,9 @@ func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.
 	return c
 }
 
-// changeCandidates returns the messages of a place that are checked for changes. These are the last messages up to
-// the mark, plus the newer messages that are in memory. The result may share memory with the state.
+// changeCandidates returns the messages of a place that must be checked for missed edits, deletions and reactions.
+// They are the most recent messages up to the last event that the user knows of, plus any newer messages in memory.
+// The result may share memory with the state.
 func (t *Timeline) changeCandidates(reader chathistory.Reader, known screen.Mark) (last []history.Message) {
 	newer, cut := 0, false
 	t.host.View(func(st *fsm.State) {

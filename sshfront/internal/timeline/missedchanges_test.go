@@ -133,7 +133,7 @@ func TestMissedChangesAreShownAfterFailover(t *testing.T) {
 	})
 }
 
-func TestChangesToReadMessagesAreShownOnlyAtNextLogin(t *testing.T) {
+func TestNextLoginShowsChangesToAlreadyReadMessagesOnce(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		o.Press(o.Bob, "alice: push\r", "/query alice\r", "at ten\r", "tpyo\r", "/edit typo\r")
 		checkPrintedAtLogin(o, 1, "at ten", "typo", "alice: push")
@@ -171,7 +171,7 @@ func TestManyMissedDeletionsAreSummarized(t *testing.T) {
 	})
 }
 
-func TestMissedEditsWithoutArchiveAreShownOnRoomSwitchButNotAtLogin(t *testing.T) {
+func TestNodeWithoutArchiveShowsMissedEditsOnRoomSwitchButNotAtLogin(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		o.Log.Archive.Fail(archival.ErrNone)
 		alice := o.H1.LogInToLobby("alice")
@@ -184,7 +184,7 @@ func TestMissedEditsWithoutArchiveAreShownOnRoomSwitchButNotAtLogin(t *testing.T
 	})
 }
 
-func TestShowingMissedEditKeepsCommandTargetAmbiguous(t *testing.T) {
+func TestAmbiguousCommandTargetStaysAmbiguousAfterMissedEditIsShown(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
 		alice.WaitForText("#lobby alice> ")

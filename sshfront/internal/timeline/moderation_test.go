@@ -13,7 +13,7 @@ import (
 
 // A user cannot undo a forced rename. Spam is deleted in bulk and leaves no trace for later arrivals. A room or the
 // whole server can be limited to registered users.
-func TestOperatorCanForceRenameBulkDeleteAndRequireRegistration(t *testing.T) {
+func TestOperatorCanRenameUserDeleteSpamAndRequireRegistration(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, troll := h.LogInToOps("alice"), h.LogInToOps("sh1thead")

@@ -38,8 +38,8 @@ func (s *ScrollbackState) setTopic(text string) bool {
 	return s.Topic != was
 }
 
-// shouldShowChanges reports whether changes to m are shown when focus mode is off. That is the case if the message
-// itself was shown or would be shown.
+// shouldShowChanges reports whether edits and other changes to the message m are shown when focus mode is off.
+// Changes are shown if the terminal has shown, or would show, the message itself.
 func (t *Timeline) shouldShowChanges(place string, m *history.Message) bool {
 	if place == t.Place || isConversation(place) || slices.Contains(t.Printed.Mentions, m.ID) {
 		return true

@@ -56,14 +56,14 @@ func (t *Timeline) markCurrentPlaceRead(upTo id.Event) {
 	t.markRead(t.Place, t.reading.maxReadPosition(t.Place))
 }
 
-// markOtherPlaceRead advances the read position of another place towards upTo. The position stops before the first
-// unread message that is not in the seen set. However, it passes messages that are not addressed to the user if the
-// user was viewing the place when they arrived.
+// markOtherPlaceRead advances the read position of a place that the user is not viewing, at most to upTo. The
+// position stops before the first unread message that is not in the given set of seen messages. A message does not
+// stop the position if it is not addressed to the user and arrived while the user was viewing the place.
 func (t *Timeline) markOtherPlaceRead(place string, upTo id.Event, seen map[id.Event]bool) {
 	rule := t.mentionRule()
 	unread := messageRange{place, t.readPosition(place), t.reading.clampBeforeUnseen(place, upTo)}
 	looked := t.reading.viewed.LastShown(place)
-	passed := false // Advancing without passing a message would only change the room where the next login starts.
+	passed := false // The read position is updated only if it passes a message. Otherwise the update would merely change the room in which the next login starts.
 	at := t.lastEventBeforeMatch(unread, func(m *history.Message) bool {
 		passes := seen[m.ID] || !rule.CanBeUnread(m) || (!m.ID.After(looked) && rule.Classify(place, m) != mention.ForUser)
 		passed = passed || passes
@@ -75,8 +75,8 @@ func (t *Timeline) markOtherPlaceRead(place string, upTo id.Event, seen map[id.E
 	}
 }
 
-// recordPrinted marks printed messages as seen if the user requested them, and otherwise holds them until the next
-// keypress. The caller must then call markCurrentPlaceRead.
+// recordPrinted marks printed messages as seen if the user requested them. Otherwise the messages addressed to the
+// user stay unread until the next keypress. The caller must then call markCurrentPlaceRead.
 func (t *Timeline) recordPrinted(all []displayMessage, cause PrintCause) {
 	if cause == UserRequested {
 		t.markSeen(all)
@@ -117,9 +117,9 @@ func (t *Timeline) markSeen(all []displayMessage) {
 	})
 }
 
-// advancePastSeenMessages advances read positions past the messages that the user has seen, in the other places that
-// match the given filter. Seen messages that follow unread ones are remembered, because another terminal may read the
-// earlier messages.
+// advancePastSeenMessages advances read positions past the messages that the user has seen. It covers the places that
+// match the filter, except for the current place. A seen message that follows an unread message is remembered, so
+// that the position can advance once another terminal has read the earlier message.
 func (t *Timeline) advancePastSeenMessages(wanted func(place string) bool) {
 	seen := map[id.Event]bool{}
 	var newest, read screen.Marks
@@ -233,8 +233,9 @@ func (t *Timeline) prunePendingReads() {
 	})
 }
 
-// preserveLoginRoom gives the current room the newest read position, if it has no unread messages. A login starts in
-// the room with the newest read position, and reading a mention from another room must not change that room.
+// preserveLoginRoom makes sure that the next login starts in the current room, even if the user has just read a
+// mention from another room. A login starts in the room with the newest read position, so preserveLoginRoom advances
+// the current room's position. It does nothing if the current room has unread messages.
 func (t *Timeline) preserveLoginRoom() {
 	own := t.Read.LastShown(t.Room)
 	overtaken := func(m screen.Mark) bool { return !isConversation(m.Place) && m.At.After(own) }

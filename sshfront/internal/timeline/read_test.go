@@ -124,7 +124,7 @@ func TestKeypressDoesNotReprintDeletedOrAlreadyReadMessages(t *testing.T) {
 	})
 }
 
-func TestMentionAfterUnprintedMessagesStaysUnread(t *testing.T) {
+func TestMentionStaysUnreadIfEarlierMessagesWereNotPrinted(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.postFiller("spare", 1)
 		d.sendToAlice("spare", 1)
@@ -135,7 +135,7 @@ func TestMentionAfterUnprintedMessagesStaysUnread(t *testing.T) {
 	})
 }
 
-func TestNextCommandGoesToMentionMarkedReadWhileTyping(t *testing.T) {
+func TestSlashNextGoesToMentionEvenIfTypingMarkedItRead(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("spare", 1)
 		d.postFiller("lobby", 1)
@@ -146,7 +146,7 @@ func TestNextCommandGoesToMentionMarkedReadWhileTyping(t *testing.T) {
 	})
 }
 
-func TestReadingMentionDoesNotChangeLoginRoom(t *testing.T) {
+func TestReadingMentionDoesNotChangeWhereNextLoginStarts(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("spare", 1)
 		d.press("/quit\r")
@@ -218,7 +218,7 @@ func TestKeysTypedDuringOutageDoNotMarkMessagesRead(t *testing.T) {
 	})
 }
 
-func TestReprintingMentionKeepsCommandTargetAmbiguous(t *testing.T) {
+func TestAmbiguousCommandTargetStaysAmbiguousAfterMentionIsReprinted(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("ops", 1)
 		d.postFiller("ops", 30)

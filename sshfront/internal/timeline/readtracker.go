@@ -8,8 +8,8 @@ import (
 	"moniker/sshfront/internal/screen"
 )
 
-// maxUnseen is the maximum number of messages that wait for a keypress to be marked as read. Further messages stay
-// unread until they are listed.
+// maxUnseen is the maximum number of printed messages that the next keypress can mark as read. Any further messages
+// stay unread until they are printed in a mention list.
 const maxUnseen = 5 * maxPrinted
 
 // readTracker records what a terminal has printed or skipped but not yet marked as read.
@@ -22,8 +22,8 @@ type readTracker struct {
 	seenAhead  []chathistory.Ref // seen messages in other places that are still beyond the read position
 }
 
-// unseenMessage is a mention or direct message that was printed without a request. It stays unread until the next
-// keypress.
+// unseenMessage is a mention or direct message that was printed although the user did not ask for it. It stays unread
+// until the next keypress.
 type unseenMessage struct {
 	place string
 	id    id.Event

@@ -158,8 +158,9 @@ func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause
 	t.preserveLoginRoom()
 }
 
-// showRecapMentions lists the messages addressed to the user below a recap, and returns those that it printed. The
-// list is omitted if all of them are already on the screen and will stay visible after the given number of hints.
+// showRecapMentions lists the messages addressed to the user below a recap, and returns the messages that it printed.
+// hints is the number of hint lines that will follow. The list is omitted if all its messages are already on the
+// screen and the hint lines will not scroll them away.
 func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 	const rowsOfHint, rowsOfPrompt = 4, 2
 	printed := map[id.Event]*displayMessage{}
@@ -191,8 +192,9 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 	return t.showMentionHits(list, rest, r.resumeAfter)
 }
 
-// showMentionHits prints the messages in the first slice and leaves those in the second unread. If ringAfter is not
-// zero, later messages may ring the bell. It returns the printed messages.
+// showMentionHits prints the mentions in its first argument and returns the printed messages. The mentions in its
+// second argument are not printed and stay unread. If ringAfter is not zero, messages newer than ringAfter may ring
+// the bell.
 func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event) (listed []displayMessage) {
 	for _, hit := range list {
 		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})

@@ -26,8 +26,8 @@ const (
 type terminalTracker struct {
 	host             *host.Host
 	reconnectedUntil time.Time                  // the status row shows "reconnected" until this time
-	lostNodes        map[id.Node]bool           // nodes whose loss was shown
-	down             map[id.Incarnation]id.Node // the node of each recently ended incarnation; needed because the state drops it before its events are shown
+	lostNodes        map[id.Node]bool           // nodes that were reported to the user as lost
+	down             map[id.Incarnation]id.Node // the node of each recently ended incarnation; stored here because the state forgets an incarnation before the events about it are shown
 
 	programs map[id.Session]bool // the user's exec commands and bots, whose loss is not shown
 }
@@ -63,9 +63,9 @@ func (t *terminalTracker) setReconnected(lost bool) {
 	}
 }
 
-// terminalLostNotice records that another node with one of the user's sessions was lost, and returns a notice about
-// it, or "". If ownSession began after that node last renewed its lease, the user probably reconnected because of the
-// failure, so the status row shows "reconnected".
+// terminalLostNotice records the loss of another node on which the user had a session. It returns a notice for the
+// user, or "" if none is needed. If ownSession began after the lost node last renewed its lease, the user probably
+// reconnected because of the failure. In that case the status row shows "reconnected".
 func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSession id.Session) string {
 	node := l.Text("another node")
 	late := false
@@ -93,8 +93,8 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 	return l.Text("Your terminal on %s is gone: nothing is heard of %s.", node, node)
 }
 
-// terminalBackNotice returns a notice if e attaches a session on a node that was reported as lost but was only cut
-// off. Otherwise it returns "".
+// terminalBackNotice returns a notice that the user's other terminal is back, if the event attaches a session on a
+// node that was reported as lost. Such a node was only partitioned. For other events it returns "".
 func (t *terminalTracker) terminalBackNotice(l lang.Lang, e *turn.Event) string {
 	var at id.Node
 	node := ""

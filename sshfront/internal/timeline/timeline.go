@@ -131,8 +131,9 @@ func (t *Timeline) DefaultTarget() chat.Target {
 	return t.target
 }
 
-// InvalidateLastOwnMessage is called when the user enters a direct message. Until one of their messages is shown,
-// commands cannot refer to their last message implicitly, because the direct message may still be refused.
+// InvalidateLastOwnMessage stops commands such as /edit from defaulting to the user's last message, until the user's
+// next message is shown. It is called when the user enters a direct message. That message may still be refused, and a
+// command meant for it would then act on an older message.
 func (t *Timeline) InvalidateLastOwnMessage() {
 	unknownMessage := id.Event{Sub: 1} // no log entry has the index 0
 	t.target.Own = unknownMessage
@@ -234,8 +235,9 @@ func (t *Timeline) showNextBatch(head uint64) bool {
 	return more
 }
 
-// handleFeedGap shows how many messages the user missed in a gap in the feed, and lists those addressed to the user.
-// The messages are counted in the history, because most of the lost events are not messages.
+// handleFeedGap shows how many messages the user missed in a gap in the feed, and lists the messages addressed to the
+// user. The count comes from the message history and not from the size of the gap, because most events are not
+// messages.
 func (t *Timeline) handleFeedGap(after, until id.Event) {
 	var places []mention.Place
 	g := feedGap{t: t, after: after.Max(t.gapEnd)}

@@ -65,9 +65,9 @@ func (t *Timeline) keepUnread(place string, message id.Event) {
 	}
 }
 
-// scheduleMentionSearch starts a background search of the messages after the given event that mention.LoadOlder did
-// not reach. It covers only the current place and direct conversations. Other rooms are searched when the user enters
-// them, because otherwise every login would search them again.
+// scheduleMentionSearch starts a background search for mentions. It covers the messages after the given event that
+// mention.LoadOlder did not load, in the current place and in direct conversations. Other rooms are searched only
+// when the user enters them, so that their search is not repeated at every login.
 func (t *Timeline) scheduleMentionSearch(places []mention.Place, after id.Event) {
 	rule := t.mentionRule()
 	for _, p := range places {

@@ -44,8 +44,9 @@ type unreadPlace struct {
 	last      id.Event // the newest message that is counted
 	with      string   // in a direct conversation, the nickname of the latest sender
 
-	// classified is the last message that was checked for mentions. All messages up to it that are addressed to the
-	// user lie in the range [from, to], so the others need not be checked again.
+	// The classified field is the last message that was checked for mentions. Among the checked messages, all those
+	// addressed to the user lie in the range [from, to]. Checked messages outside that range need not be checked
+	// again.
 	classified, from, to id.Event
 }
 
@@ -109,7 +110,8 @@ func (p *unreadPlace) carryOverEvicted(prev unreadPlace, loaded mention.Place) {
 	}
 }
 
-// isTracked reports whether unread messages are counted for a place, as they are for the user's other rooms.
+// isTracked reports whether unread messages are being counted for a place. They are counted for each of the user's
+// rooms except the current room.
 func (u *unreadCounts) isTracked(place string) bool {
 	_, in := u.places[place]
 	return in
@@ -274,8 +276,9 @@ func (t *Timeline) RefreshUnreadAfterLocalReads() {
 	}
 }
 
-// revalidateEvicted looks up the evicted messages that carryOverEvicted would retain for stale places. If such a
-// message no longer counts, it discards the previous count of the place and loads its messages from the archive.
+// revalidateEvicted checks the unread messages that a stale count refers to and that are no longer in memory. If one
+// of them no longer counts as unread, the place's previous count is discarded and its messages are loaded from the
+// archive.
 func (t *Timeline) revalidateEvicted(places []mention.Place, rule *mention.Rule) {
 	reader := t.user.Client().Past()
 	for i, loaded := range places {

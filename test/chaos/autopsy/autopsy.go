@@ -1,5 +1,6 @@
-// Package autopsy reads the data directory of a stopped node. The node program itself calls this package, so that the
-// state machine that wrote the data also reads it, whatever its version and even if it has a planted bug.
+// Package autopsy reads the data directory of a stopped node. The package is linked into the node program, so the
+// data is read by the same build of the state machine that wrote it. This matters if the build is an older version or
+// has a planted bug.
 package autopsy
 
 import (
@@ -97,8 +98,8 @@ func listSnapshots(dir string) (raft.SnapshotStore, []*raft.SnapshotMeta, error)
 	return store, all, err
 }
 
-// loadNewestSnapshot returns the state of the newest readable snapshot that is not newer than the index,
-// or an empty state if there is none.
+// loadNewestSnapshot returns the state stored in the newest readable snapshot at or before the given log index. It
+// returns an empty state if there is no such snapshot.
 func loadNewestSnapshot(dir string, index uint64) (*fsm.State, error) {
 	snaps, all, err := listSnapshots(dir)
 	if err != nil {

@@ -31,8 +31,9 @@ func IsArchiveWorkloadRoom(room string) bool { return strings.Contains(room, arc
 // ArchiveWorkload generates the load for the archive invariants. Its users post, edit, delete and read messages, and
 // its operator erases and exports them. Times in its ledger are relative to the start of the run.
 //
-// An unanswered command may take effect at any later time. After such a command, the workload continues as a new user
-// and, if the command erases a room, in a new room. Otherwise the command could mask the loss of later messages.
+// A command that gets no reply may still take effect at any later time. If that command could erase later messages, a
+// real loss of those messages would go undetected. The workload therefore continues as a new user, and also moves to
+// a new room if the command erases a room.
 type ArchiveWorkload struct {
 	generator *Generator
 	rng       *rand.Rand
@@ -203,9 +204,9 @@ func (w *ArchiveWorkload) readRoomRandomly(ctx context.Context, room string) {
 // readRoom reads a room and records its texts. It returns the reason why the result is incomplete, or "" if it is
 // complete.
 //
-// The node has applied all previously acknowledged commands when it answers. An export guarantees this because it
-// goes through the leader. History and search are preceded by a join on the same connection, which also goes through
-// the leader.
+// Before the node serves the read, it must have applied all acknowledged commands. An export guarantees this because
+// it goes through the leader. For history and search, readRoom first sends a join on the same connection, because a
+// join also goes through the leader.
 func (w *ArchiveWorkload) readRoom(ctx context.Context, method, room string) (reason string) {
 	conn, command := w.reader, "history --json "+room[1:]
 	switch method {

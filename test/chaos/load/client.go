@@ -48,7 +48,7 @@ func (c *client) randomSessionEnd(rng *rand.Rand) sessionEnd {
 	return []sessionEnd{endedByRelease, endedByRelease, endedByEOF, endedByClose, endedByClose, endedBySilence, endedBySilence}[rng.IntN(7)]
 }
 
-// runTerminal runs one session after the other until ctx ends.
+// runTerminal simulates one terminal of the client. It runs sessions one after another until ctx is done.
 func (c *client) runTerminal(ctx context.Context, seed uint64) {
 	rng := rand.New(rand.NewPCG(uint64(c.generator.cfg.Seed), seed))
 	name := c.ownName
@@ -62,7 +62,7 @@ func (c *client) runTerminal(ctx context.Context, seed uint64) {
 		reconnect := c.runSession(ctx, rng, name)
 		pause := time.Duration(rng.Float64() * float64(pauseMax))
 		if reconnect {
-			pause = 0 // an owner whose session was lost reconnects at once
+			pause = 0 // a client that owned its nickname and lost its session reconnects immediately
 		}
 		select {
 		case <-time.After(pause + 50*time.Millisecond):
@@ -88,7 +88,7 @@ func (c *client) runSession(ctx context.Context, rng *rand.Rand, name string) bo
 		closed: make(chan struct{}), changed: make(chan struct{}), abandoned: make(chan struct{}),
 		answerTimeout: minAnswerTimeout + time.Duration(rng.Float64()*float64(answerTimeoutJitter)),
 	}
-	// From here on, the server may have received the claim.
+	// From here on, the server may have received the client's claim of the nickname.
 	op := record.Op{
 		Kind: record.Claim, Name: name, Client: c.number, Identity: c.key.fingerprint, Session: s.number, Node: n.Name, Began: begun,
 	}

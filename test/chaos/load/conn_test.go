@@ -111,7 +111,7 @@ func TestUnreachableConnSendsNoEOF(t *testing.T) {
 		}
 		w.closeWrite()
 		within := 20 * time.Second
-		if cut { // a shorter wait is enough for something that must not arrive
+		if cut { // no EOF is expected in this case, so a shorter wait is enough
 			within = 100 * time.Millisecond
 		}
 		_ = theirs.SetReadDeadline(time.Now().Add(within))

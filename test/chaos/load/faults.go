@@ -92,7 +92,8 @@ func (c *Generator) scheduleFaultEnd(duration time.Duration, end func()) {
 	})
 }
 
-// startUnknownClients starts unknown clients, each on a random node.
+// startUnknownClients starts count clients that are not among the simulated users. Each client runs the given
+// function against a random node.
 func (c *Generator) startUnknownClients(count int, do func(Node, *rand.Rand), rng *rand.Rand) {
 	nodes := c.cfg.Nodes()
 	if len(nodes) == 0 {
@@ -137,8 +138,8 @@ func (c *Generator) sendGarbage(n Node, rng *rand.Rand, duration time.Duration) 
 	_, _ = w.Read(b)
 }
 
-// sendFlood logs in with a key that is not in the record and sends commands without reading the
-// answers.
+// sendFlood logs in and sends commands without reading the replies. It uses a key that belongs to none of the
+// recorded clients.
 func (c *Generator) sendFlood(n Node, rng *rand.Rand, duration time.Duration) {
 	w, err := dial(c.ctx, n)
 	if err != nil {

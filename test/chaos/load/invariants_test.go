@@ -21,9 +21,9 @@ import (
 	"moniker/test/rig"
 )
 
-// TestInvariantsHoldWhenNodeIsKilled is a small chaos run on loopback, without package stage: ten
-// clients and one killed node. CHAOS_PROGRAM names a program that is already built, CHAOS_RECORD a
-// file for the record, and CHAOS_FOR the length of the run.
+// TestInvariantsHoldWhenNodeIsKilled runs ten clients against a cluster on loopback and kills one node. It does not
+// use package stage. Three optional environment variables configure the test. CHAOS_PROGRAM is the path of a prebuilt
+// program, CHAOS_RECORD is the file to save the record to, and CHAOS_FOR is the length of the run.
 func TestInvariantsHoldWhenNodeIsKilled(t *testing.T) {
 	long.Only(t, "ten clients use three node processes for 12 s")
 	dir := t.TempDir()

@@ -94,7 +94,7 @@ type Generator struct {
 	delayedCloses []*delayedClose
 }
 
-// delayedClose closes a silent connection after a while.
+// delayedClose is the scheduled closing of a connection whose client has stopped responding.
 type delayedClose struct {
 	timer *time.Timer
 	end   func()
@@ -207,7 +207,8 @@ func (c *Generator) sessions() []*session {
 	return all
 }
 
-// scheduleClose calls end, which closes a silent connection, after a delay or when the generator is stopped.
+// scheduleClose calls the end function after a delay, or when the generator is stopped. The function closes the
+// connection of a client that has stopped responding.
 func (c *Generator) scheduleClose(after time.Duration, end func()) {
 	g := &delayedClose{end: end, done: make(chan struct{})}
 	run := func() { g.once.Do(func() { g.end(); close(g.done) }) }

@@ -198,6 +198,6 @@ func (c *Generator) readNameOwner(ctx context.Context, d *commandConn, attempt i
 		c.recorder.complete(op, record.OK, func(o *record.Op) { o.Node = node })
 	default:
 		c.recorder.complete(op, record.Unknown, func(o *record.Op) { o.Node, o.Reason = node, shortReason(out) })
-		d.close() // a node that is cut off takes seconds to refuse, so use another one
+		d.close() // switch to another node, because a partitioned node takes seconds to reject each read
 	}
 }

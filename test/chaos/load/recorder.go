@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// These limits keep the record below about 100 MB, however long the run is. The budget of lines grows with the
-	// elapsed fraction of the run, so that clients can still post near the end.
+	// These limits keep the record of a run below about 100 MB. The number of chat lines that may be recorded grows
+	// as the run progresses, so that clients can still post near the end.
 	linesMax     = 600_000
-	linesAtStart = 40_000 // budget of lines at the start of the run
+	linesAtStart = 40_000 // number of chat lines that may be recorded at the start of the run
 	reasonMax    = 200    // maximum recorded length of a server message, in bytes
 )
 
@@ -52,7 +52,7 @@ func (r *recorder) begin(op record.Op) *record.Op {
 	return o
 }
 
-// complete records the outcome of an operation. Only the first call counts.
+// complete records the outcome of an operation. Later calls for the same operation are ignored.
 func (r *recorder) complete(op *record.Op, outcome record.Outcome, update func(*record.Op)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,7 +93,7 @@ func (r *recorder) backdate(op *record.Op, began time.Time) {
 	op.Call = min(op.Call, began.Sub(r.began))
 }
 
-// countFailure counts a post that will get no answer.
+// countFailure counts a post as failed because its reply will never arrive.
 func (r *recorder) countFailure(op *record.Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -114,7 +114,7 @@ func (r *recorder) takeRecentName() string {
 	return name
 }
 
-// addLine records a message on a client's screen.
+// addLine records that a message appeared on a client's screen.
 func (r *recorder) addLine(l record.Line) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -41,8 +41,8 @@ func TestRecorderIsBoundedAndReservesSpaceForEndOfRun(t *testing.T) {
 	}
 }
 
-// TestReadingOutcomeDoesNotRaceWithCompletion checks for a data race between a client that gives up
-// waiting and the answer that arrives at that moment.
+// TestReadingOutcomeDoesNotRaceWithCompletion checks that there is no data race when a client times out and reads an
+// operation's outcome just as the reply arrives.
 func TestReadingOutcomeDoesNotRaceWithCompletion(t *testing.T) {
 	b := newRecorder(time.Now(), time.Minute)
 	op := b.begin(record.Op{Kind: record.Claim, Name: "nova"})

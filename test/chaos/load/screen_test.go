@@ -48,7 +48,7 @@ func TestScreenRowsAreParsed(t *testing.T) {
 	}
 }
 
-func TestNameStateIsReadFromRefusals(t *testing.T) {
+func TestNicknameStateIsParsedFromErrorMessage(t *testing.T) {
 	for row, want := range map[string]string{
 		"alice belongs to another key, and its owner is here.":                             "held",
 		"alice belongs to another key; its owner left 2 s ago.":                            "grace",

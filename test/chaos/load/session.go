@@ -15,8 +15,8 @@ import (
 const (
 	readSize = 64 << 10
 
-	// A client waits for an answer for minAnswerTimeout plus a random part of answerTimeoutJitter. Some clients
-	// therefore wait long enough for a partitioned node to reconnect.
+	// A client waits for a reply for minAnswerTimeout plus a random duration of up to answerTimeoutJitter. The jitter
+	// is large so that some clients are still waiting when their partitioned node reconnects to the cluster.
 	minAnswerTimeout, answerTimeoutJitter = 5 * time.Second, 30 * time.Second
 )
 
@@ -27,7 +27,7 @@ type session struct {
 	node          string
 	shell         *shell
 	rng           *rand.Rand
-	closed        chan struct{} // closed when both readers have ended
+	closed        chan struct{} // closed when the goroutines that read stdout and stderr have both exited
 	abandoned     chan struct{} // closed when the client abandons a dead connection
 	abandonOnce   sync.Once
 	answerTimeout time.Duration
@@ -37,9 +37,9 @@ type session struct {
 	place        string
 	roomEntries  int
 	pending      *record.Op    // the operation that awaits its answer, or nil
-	changingRoom bool          // a room change awaits its answer
+	changingRoom bool          // whether the client is waiting for the reply to a room change
 	marker       string        // an invalid command that is sent as a barrier; the server's error for it proves that all earlier commands are done
-	refusal      string        // the first error that arrived before the error for the marker command
+	refusal      string        // the server's first error for the pending command, if any
 	changed      chan struct{} // closed and replaced when one of these fields changes
 }
 
@@ -62,7 +62,8 @@ func (s *session) send(line string) {
 	_, _ = s.shell.in.Write([]byte(line + "\n"))
 }
 
-// awaitAnswer waits until nothing is pending. It returns false if there is no answer in time.
+// awaitAnswer waits until the server has answered the session's pending command. It returns false if no answer
+// arrives in time.
 func (s *session) awaitAnswer(ctx context.Context) bool {
 	timeout := time.NewTimer(s.answerTimeout)
 	defer timeout.Stop()
@@ -213,7 +214,7 @@ func (s *session) handleStderrLine(row string) {
 	case marker != "":
 		if contains(marker) {
 			if strings.HasPrefix(row, "Not sent: ") && s.hasNoRefusal() {
-				return // The session is ending, so the outcome of the command before the marker remains unknown.
+				return // The session is ending, so the outcome of the pending command remains unknown.
 			}
 			s.handleMarkerError()
 		}
@@ -238,8 +239,8 @@ func isOpenSSHDiagnostic(row string) bool {
 	}, func(start string) bool { return strings.HasPrefix(row, start) })
 }
 
-// handleMarkerError completes the pending operation. It is called when the error for the marker command arrives,
-// which means that all earlier commands are done.
+// handleMarkerError completes the pending operation when the server rejects the marker. The marker is a deliberately
+// invalid command, and its rejection proves that the server has processed all earlier commands.
 func (s *session) handleMarkerError() {
 	var refusal string
 	var op *record.Op
@@ -266,7 +267,7 @@ func (s *session) handleMarkerError() {
 	}
 }
 
-// hasNoRefusal reports whether the server has sent no error for the command that precedes the marker command.
+// hasNoRefusal reports whether the server has so far sent no error for the pending command.
 func (s *session) hasNoRefusal() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -301,7 +302,8 @@ func (s *session) handleLoginRefusal(row string) {
 	}
 }
 
-// parseNameState extracts the state of another user's nickname from the text of a refusal.
+// parseNameState extracts the state of a nickname from the error that the server prints when another user owns that
+// nickname.
 func parseNameState(row string) string {
 	switch {
 	case strings.Contains(row, "its owner is here"):
@@ -390,8 +392,9 @@ func (s *session) newText() string {
 	return fmt.Sprintf("c%d-%d-%04x", s.c.number, s.c.messages.Add(1), s.rng.Uint32()&0xffff)
 }
 
-// rename claims another nickname with /nick. The server does not confirm success, so rename also sends a deliberately
-// unknown marker command. The claim succeeded if no refusal precedes the marker's error.
+// rename claims another nickname with /nick. The server does not confirm success, so rename follows /nick with a
+// deliberately invalid command. The claim succeeded if the first error to arrive is the error for the invalid
+// command.
 func (s *session) rename(ctx context.Context, to string) bool {
 	s.mu.Lock()
 	left := s.name
@@ -400,15 +403,16 @@ func (s *session) rename(ctx context.Context, to string) bool {
 	return s.awaitAnswer(ctx) && s.c.generator.recorder.outcome(op) != record.Unknown
 }
 
-// changeRoom sends a command that changes the room. If it is refused, the room stays the same.
+// changeRoom sends a command that switches the session to another room. If the server refuses the command, the
+// session stays in its current room.
 func (s *session) changeRoom(ctx context.Context, command string) bool {
 	s.update(func() { s.changingRoom = true })
 	s.send(command + "\n" + s.newMarker())
 	return s.awaitAnswer(ctx)
 }
 
-// newMarker returns a unique command that the server does not know. The session uses the server's error for it to
-// detect that all earlier commands are done.
+// newMarker returns a unique, invalid command for use as a barrier. When the server rejects that command, the session
+// knows that all earlier commands have been processed.
 func (s *session) newMarker() string {
 	word := fmt.Sprintf("/zz%dq", s.c.messages.Add(1))
 	s.update(func() { s.marker, s.refusal = word, "" })

@@ -128,7 +128,8 @@ func (c *skewedClock) Now() time.Time {
 	return c.Clock.Now().Add(time.Duration(c.offset.Load()))
 }
 
-// redirectingNetwork is a TCP network that replaces some addresses, and whose connections go through a relay.
+// redirectingNetwork is a TCP network that can redirect a dial to a different address. Its connections pass through a
+// relay, which can delay their data.
 type redirectingNetwork struct {
 	transport.TCP
 	redirects map[string]string
@@ -136,7 +137,7 @@ type redirectingNetwork struct {
 	zoneFile  string // file with the host names
 }
 
-// Dial connects to addr, or to the address that replaces it.
+// Dial connects to addr. If a redirect is configured for addr, Dial connects to the redirect's target instead.
 func (n redirectingNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	addr, err := resolver.Resolve(ctx, n.zoneFile, addr)
 	if err != nil {

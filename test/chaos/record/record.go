@@ -101,17 +101,17 @@ type Fault struct {
 	Steady SteadyPeriod `json:"steady,omitzero"`
 }
 
-// SteadyPeriod is an interval during a lasting fault in which a majority was healthy and had no reason to change its
-// leader.
+// SteadyPeriod is an interval during a long-lasting fault in which a majority of the nodes was healthy, so that no
+// election should have occurred.
 type SteadyPeriod struct {
 	From      time.Duration `json:"from"`
 	To        time.Duration `json:"to"`
-	Elections int           `json:"elections"` // increase of the raft term
+	Elections int           `json:"elections"` // how much the raft term increased during the period
 }
 
 // CrowdImpact describes how the cluster was affected by a crowd of clients while no other fault was active.
 type CrowdImpact struct {
-	Elections int      `json:"elections"` // increase of the raft term
+	Elections int      `json:"elections"` // how much the raft term increased during the fault
 	ReadOnly  []string `json:"read_only"` // the nodes that became read-only
 }
 
@@ -125,8 +125,8 @@ const (
 	NoEffect  Effect = "none"
 )
 
-// ProgressMax is the time within which each node of a majority must accept a command. It allows for
-// elections among nodes with slow disks.
+// ProgressMax is how long each node in a connected majority may take to accept a command. It is long enough for an
+// election among nodes with slow disks.
 const ProgressMax = 30 * time.Second
 
 // ProgressCheck records whether each node of a majority accepted a command while faults were active.
@@ -137,8 +137,8 @@ type ProgressCheck struct {
 	Took  map[string]time.Duration `json:"took"`    // time until each node accepted a command; no entry if it accepted none
 }
 
-// StatusProbe compares the result of `admin status --strict` with whether the voters really accept messages. No fault
-// begins or ends during a probe.
+// StatusProbe records one check of whether `admin status --strict` is accurate. The check compares the command's
+// result with actual attempts to post through each voter. No fault begins or ends during a probe.
 type StatusProbe struct {
 	What   string        `json:"what"` // description of the preceding faults
 	From   time.Duration `json:"from"`
@@ -146,14 +146,14 @@ type StatusProbe struct {
 	Second ProbeRound    `json:"second,omitzero"` // set only if a voter accepted no message in the first round
 }
 
-// ProbeRound is the result of running the status command on each node and then, if it passed on any node, posting a
-// message through each voter.
+// ProbeRound is the result of one round of a status probe. A round runs `admin status --strict` on each node. If the
+// command succeeds on any node, the round then posts a message through each voter.
 type ProbeRound struct {
 	Passed  []string `json:"passed"`  // the nodes on which the status exited with 0
 	Refused []string `json:"refused"` // the voters that accepted no message
 }
 
-// RaftIndexes are raft's own indexes on one node.
+// RaftIndexes holds the log indexes that the raft library reports on one node.
 type RaftIndexes struct {
 	Applied uint64 `json:"applied"`
 	Last    uint64 `json:"last"` // last index in the node's log or snapshot
@@ -165,8 +165,8 @@ type NodeView struct {
 	Voters  []string `json:"voters"` // sorted node names in a Sample, sorted node IDs in FinalState
 }
 
-// Configuration is a raft configuration in a node's log or snapshot. The From and To fields are the first and the
-// last log index at which that node knows it to be in effect.
+// Configuration is a raft configuration found in a node's log or snapshot. According to that node's data, the
+// configuration was in effect from log index From through log index To.
 type Configuration struct {
 	From    uint64   `json:"from"`
 	To      uint64   `json:"to"`

@@ -25,8 +25,8 @@ const (
 	claimedSuffix = ".taken-by-"
 )
 
-// HoldRequest selects the connection whose data is held back. It matches data by size, because connections are
-// encrypted.
+// HoldRequest asks the nodes to hold back one burst of data on one connection. It identifies the burst by size,
+// because the content is encrypted.
 type HoldRequest struct {
 	To      string // the address that the connection was dialled to
 	Bytes   int    // the minimum size of the burst of data that is held
@@ -46,7 +46,7 @@ func (r HoldRequest) Publish(path string) error {
 	return os.Rename(path+".new", path)
 }
 
-// Holder returns the name of the node that has claimed the hold request, or "" if no node has.
+// Holder returns the name of the node that has claimed the hold request, or "" if the request is unclaimed.
 func Holder(path string) string {
 	found, _ := filepath.Glob(path + claimedSuffix + "*")
 	if len(found) == 0 {
@@ -56,7 +56,7 @@ func Holder(path string) string {
 }
 
 // Release withdraws the hold request, so that held data is delivered. It returns the name of the node that had
-// claimed the request, or "" if no node had.
+// claimed the request, or "" if the request was unclaimed.
 func Release(path string) (holder string) {
 	_ = os.Remove(path) // the file no longer exists if a node has claimed the request
 	holder = Holder(path)
@@ -114,7 +114,7 @@ func (r *Relay) awaitRelease() {
 	}
 }
 
-// Wrap returns a connection that obeys the hold requests for addr.
+// Wrap wraps a connection to addr so that a HoldRequest for addr can delay its writes.
 func (r *Relay) Wrap(c net.Conn, addr string) net.Conn { return &conn{Conn: c, relay: r, addr: addr} }
 
 // conn is a connection whose writes can be held back. While there is a hold request for its address, it queues writes
@@ -151,7 +151,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// forward delivers the queue until it is empty.
+// forward sends the queued writes to the underlying connection until the queue is empty.
 func (c *conn) forward() {
 	for c.continueForwarding() {
 		<-time.After(burstTime)

@@ -82,7 +82,7 @@ func TestHoldRequestDelaysOnlyOneConnection(t *testing.T) {
 	})
 }
 
-func TestHalfwayHoldDeliversOnlyFirstHalfOfBurst(t *testing.T) {
+func TestRelayCanHoldBackSecondHalfOfBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, path := newRelayWithRequest(t, HoldRequest{To: "n2", Halfway: true})
 		w := dial(t, r, "n2")

@@ -192,7 +192,7 @@ func (b *svgBuilder) drawPlot(name string, samples []record.Sample, lines []plot
 	b.y += plotHeight + 10
 }
 
-// drawLine draws one line. A zero means that there is no value, except for the counts of posts.
+// drawLine draws one line of a plot. It treats a zero as a missing value, unless the line shows a count of posts.
 func (b *svgBuilder) drawLine(samples []record.Sample, l plotLine, y func(float64) float64) {
 	counted := l.class == "ok" || l.class == "bad"
 	var path strings.Builder

@@ -96,7 +96,8 @@ func All() []Bug {
 // faultyArchives is the import path of the faulty archive stores that archiveBug uses.
 const faultyArchives = "moniker/test/ledger/faulty"
 
-// archiveBug returns a bug that wraps the archive of each node in a store of package faulty.
+// archiveBug returns a planted bug that wraps each node's archive in one of the deliberately broken stores from
+// package faulty.
 func archiveBug(name, summary, store, faults, invariant string) Bug {
 	const file = "cmd/moniker/app/node.go"
 	return Bug{Name: name, Summary: summary, Faults: faults, Duration: 15 * time.Second, Invariants: []string{invariant}, replacements: []replacement{
@@ -105,11 +106,11 @@ func archiveBug(name, summary, store, faults, invariant string) Bug {
 	}}
 }
 
-// keepSessions is injected source code that lets the lease of a node expire without ending its sessions. Only the
-// grace periods of their nicknames begin. Removing only the state machine's fencing checks would have no visible
-// effect, because an isolated node applies the end of its incarnation before it can reach the leader again, and its
-// old connections have timed out by then. This bug therefore keeps the incarnation from ending. Exposing it requires
-// short leases and partitions that outlast them.
+// keepSessions is the source code of a planted bug. When a node's lease expires, the bug starts the grace periods of
+// the node's nicknames but ends neither its sessions nor its incarnation. Exposing the bug requires short leases and
+// partitions that outlast them. A simpler bug that only removed the fencing checks would be invisible. An isolated
+// node applies the end of its incarnation before it can reach the leader again, and its old connections have timed
+// out by then.
 const keepSessions = `	if reason == turn.NodeExpired {
 		for _, s := range t.sessions.Sorted() {
 			if s.ID.Incarnation == inc {
@@ -122,7 +123,8 @@ const keepSessions = `	if reason == turn.NodeExpired {
 	}
 `
 
-// applyStored is injected source code that applies every entry as soon as it is stored.
+// applyStored is the source code of a planted bug that applies each log entry as soon as it is stored, without
+// waiting for it to be committed.
 const applyStored = `
 var hasty *Machine
 

@@ -5,8 +5,9 @@ package sabotage
 // The first hook makes a node take a snapshot on SIGUSR1. A node normally waits for a megabyte of log and at least 20
 // s between snapshots, so a short run would never compact its log.
 //
-// The second hook writes raft's applied index and last index to the file MONIKER_CHAOS_INDEXES, because no command
-// shows the last index. It reads the applied index first, so that a growing log never appears too short.
+// The second hook writes raft's applied index and last index to the file named by MONIKER_CHAOS_INDEXES, because no
+// command shows the last index. The hook reads the applied index first. In the opposite order, new entries could make
+// the applied index appear to exceed the last index.
 func hooks() []replacement {
 	const file, begin = "cluster/node.go", "func (n *Node) backgroundLoops(ctx context.Context) []func() {\n" // few packages import package cluster, so few need recompiling
 	return []replacement{

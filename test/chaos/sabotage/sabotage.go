@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Bug is a planted bug and how to detect it.
+// Bug describes a deliberately planted bug and the chaos run that should detect it.
 type Bug struct {
 	Name       string
 	Summary    string        // short description of the bug
@@ -49,9 +49,9 @@ func Find(name string) (Bug, error) {
 	return all[i], nil
 }
 
-// Overlay writes the modified files and the overlay description for go build into dir, and returns
-// the path of the description. The working directory must be inside the module. The zero Bug gives
-// the overlay of correct nodes, which have only the hooks.
+// Overlay writes the bug's modified source files into dir, together with a file for `go build -overlay`. It returns
+// the path of the overlay file. The working directory must be inside the module. For the zero Bug, the overlay adds
+// only the test hooks.
 func (s Bug) Overlay(dir string) (string, error) {
 	replace := map[string]string{}
 	for i, w := range slices.Concat(hooks(), s.replacements) {
@@ -73,8 +73,9 @@ func (s Bug) Overlay(dir string) (string, error) {
 	return path, os.WriteFile(path, data, 0o600)
 }
 
-// apply returns the path and the modified text of the file. The map gives the modified copies of files that earlier
-// replacements changed, keyed by original path.
+// apply performs the replacement in memory, and returns the source file's path and its modified text. If an earlier
+// replacement changed the same file, apply starts from the modified copy, which it looks up in the map by original
+// path.
 func (r replacement) apply(replaced map[string]string) (path, text string, err error) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
 	if err != nil {

@@ -22,8 +22,8 @@ import (
 
 const nodeProgram = "moniker/test/chaos/node"
 
-// TestEveryPlantedBugAppliesAndTypeChecks checks that the replaced text still exists and that the modified
-// product has no compile errors. Whether a run detects the bug is tested by go run ./test/chaos -prove.
+// TestEveryPlantedBugAppliesAndTypeChecks checks that the source text that each planted bug replaces still exists,
+// and that the modified source type-checks. To test that the bugs are detected, use `go run ./test/chaos -prove`.
 func TestEveryPlantedBugAppliesAndTypeChecks(t *testing.T) {
 	long.SkipIfShort(t, "it checks the types of the program once for each bug")
 	sources.Depend(t, nodeProgram)
@@ -97,7 +97,7 @@ func (all *packageSet) parse(path string) (*ast.File, error) {
 	return file, nil
 }
 
-// typeCheck returns the compile errors of the program with a bug.
+// typeCheck applies a planted bug to the node program and returns the resulting compile errors.
 func (all *packageSet) typeCheck(t *testing.T, s Bug) []error {
 	c := &typeChecker{packageSet: all, replaced: readOverlay(t, s), checked: map[string]*types.Package{}}
 	if _, err := c.Import(nodeProgram); err != nil {

@@ -45,8 +45,8 @@ func pollAgreement(ctx context.Context, check func(context.Context) (uint64, err
 	return index, nil
 }
 
-// agreedIndex returns the index that all members have applied. If there is none, the error names the
-// members that differ from the leader.
+// agreedIndex returns the applied index if it is the same on all members. Otherwise it returns an error that names
+// the members that differ from the leader.
 func agreedIndex(members []string, all map[string]status) (uint64, error) {
 	var lead status
 	for name, st := range all {

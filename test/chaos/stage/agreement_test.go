@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAgreedIndexErrorNamesUnrecoveredNode(t *testing.T) {
+func TestRecoveryErrorIdentifiesNodeThatDidNotRecover(t *testing.T) {
 	members := []string{"n1", "n2", "n3"}
 	for want, change := range map[string]func(map[string]status){
 		"<nil>":                                        func(map[string]status) {},
@@ -34,7 +34,7 @@ func TestAgreedIndexErrorNamesUnrecoveredNode(t *testing.T) {
 	}
 }
 
-func TestPollAgreementIgnoresErrorOfCanceledCheck(t *testing.T) {
+func TestPollingReturnsErrorFromLastUninterruptedCheck(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	calls := 0

@@ -28,9 +28,9 @@ func archiveFaults() []FaultKind {
 	}
 }
 
-// archiveFaultInjector returns an inject function that runs the begin callback on a running node. The repair kills
-// the node, runs the end callback and restarts the node. Either callback may be nil. Only one node at a time may have
-// lost data, so that no message is lost permanently.
+// archiveFaultInjector returns a function that injects an archive fault by calling begin on a running node. To repair
+// the fault, the harness kills the node, calls end and restarts the node. Either callback may be nil. Only one node
+// at a time is allowed to lose data, so that every message survives on another node.
 func archiveFaultInjector(begin, end func(*node, *faultRand) (string, error)) func(context.Context, *Stage, *faultRand) (*ActiveFault, error) {
 	return func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 		if len(s.pendingRepairs()) > 0 || s.hasDamagedNode() {

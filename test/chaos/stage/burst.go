@@ -14,8 +14,8 @@ const (
 	burstGapMax = 700 * time.Millisecond // about the length of an election
 )
 
-// faultBurst is a rapid sequence of faults, repairs and admin commands, each at most one election's duration after
-// the previous one.
+// faultBurst is a rapid sequence of faults, repairs and admin commands. The pause between two steps is at most about
+// as long as an election.
 type faultBurst struct {
 	scenario *scenario
 	repairs  map[*node]func() error // how to repair each node
@@ -36,7 +36,7 @@ func (s *scenario) runBurstAndKillLeader(ctx context.Context) error {
 }
 
 // runRoleChangeBurst runs a burst of faults that includes demotions and promotions. It leaves all nodes running
-// afterwards, because any of them may be the only voter.
+// afterwards, because the demotions may have left a single voter, and killing that voter would stop the cluster.
 func (s *scenario) runRoleChangeBurst(ctx context.Context) error {
 	s.undo = append(s.undo, s.promoteAll)
 	if err := s.runBurst(ctx, "lead", "demote", "demote", "promote"); err != nil {

@@ -130,7 +130,7 @@ func (s *Stage) stopAll() []error {
 	return errs
 }
 
-// unexpectedExits returns the exits and hangs that no fault explains.
+// unexpectedExits describes each time that a node exited or hung without an injected fault as the cause.
 func (s *Stage) unexpectedExits() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// snapshotBytes is the size threshold by which a relay recognizes a snapshot. It is larger than a TLS record and
-// smaller than any snapshot after enlargeState.
+// snapshotBytes is the size above which the test relay assumes that a burst of encrypted data is a snapshot. The
+// value is larger than a TLS record, and smaller than any snapshot taken after enlargeState has padded the state.
 const snapshotBytes = 20 << 10
 
 // enlargeState adds about 45 KB of incompressible data to the audit log in the replicated state. A snapshot then

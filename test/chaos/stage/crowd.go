@@ -22,8 +22,8 @@ import (
 
 const (
 	crowdSize = 300
-	// maxConcurrentLogins is high enough to keep a node busy. More concurrent logins would delay packets between the
-	// nodes, because this process also simulates their network.
+	// maxConcurrentLogins limits how many of the crowd's clients log in at once. The limit is high enough to keep a
+	// node busy. A higher limit would overload this process, which also forwards the packets between the nodes.
 	maxConcurrentLogins = 24
 
 	readOnlyLogMessage = "read-only: the lease of this node may have ended" // what a node logs when it becomes read-only

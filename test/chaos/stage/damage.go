@@ -23,9 +23,9 @@ func damageFaults() []FaultKind {
 
 var errNothingToDamage = errors.New("the file to damage does not exist or is empty")
 
-// damageNode returns an inject function that kills a node and damages its files. The repair restarts the node. A node
-// that reports the damage is removed and rejoins as a new node, which is what its error message advises. Only one
-// node at a time may have lost data.
+// damageNode returns a function that injects a fault by killing a node and damaging its files. The repair restarts
+// the node. If the node then reports the damage, the repair removes it from the cluster and adds it as a new node, as
+// the error message advises. Only one node at a time is allowed to lose data.
 func damageNode(damageFiles func(*node, *faultRand) (string, error)) func(context.Context, *Stage, *faultRand) (*ActiveFault, error) {
 	return func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 		if len(s.pendingRepairs()) > 0 || s.hasDamagedNode() {
@@ -79,9 +79,9 @@ func (s *Stage) hasDamagedNode() bool {
 	return false
 }
 
-// restoreVoter waits until a damaged node serves clients and votes again, with its old data if
-// possible or as a new node. Until then the cluster has one voter less. Damaging another node
-// meanwhile could leave it without a majority.
+// restoreVoter waits until a node with damaged files serves clients and votes again. The node keeps its old data if
+// possible, and otherwise rejoins as a new node. No other node may be damaged in the meantime, because the cluster
+// could lose its majority.
 func (s *Stage) restoreVoter(ctx context.Context, n *node) error {
 	if err := s.restoreNode(ctx, n); err != nil {
 		return err

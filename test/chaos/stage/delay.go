@@ -63,8 +63,8 @@ func (s *scenario) holdSnapshot(ctx context.Context, to *node, halfway bool) (se
 	return sender, nil
 }
 
-// delaySnapshot delivers a stale snapshot to a follower that has already caught up. The snapshot predates the last
-// membership change.
+// delaySnapshot holds back a snapshot and delivers it only after the follower has caught up. By then the membership
+// has changed, so the snapshot contains an outdated configuration.
 func (s *scenario) delaySnapshot(ctx context.Context) error {
 	const observationTime = 7 * time.Second // long enough for the samples to show whether the configurations differ
 	lagging, err := s.makeFollowerNeedSnapshot(ctx)

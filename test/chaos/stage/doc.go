@@ -14,8 +14,8 @@
 // them. Some repairs need a majority, for example replacing a node that lost its data. These repairs are retried
 // until they succeed.
 //
-// A scenario (scenario.go) is a multi-step fault that runs with no other fault active. It may check that the nodes it
-// left running still accept commands, and records how long they took.
+// A scenario (scenario.go) is a multi-step fault that runs with no other fault active. A scenario may check that the
+// surviving nodes still accept commands, and record how long each node took to accept one.
 //
 // This package knows nothing about invariants or about the messages of clients.
 package stage

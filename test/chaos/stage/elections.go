@@ -8,8 +8,8 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// countElections waits for the duration and records how much the raft term increased. The nodes that are up must form
-// a healthy majority with a leader.
+// countElections waits for the duration and records how much the raft term increased meanwhile. The caller must
+// ensure that a healthy majority is running and has a leader.
 func (s *scenario) countElections(ctx context.Context, duration time.Duration) error {
 	from := s.elapsed()
 	before := s.highestTerm(ctx)

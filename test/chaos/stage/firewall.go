@@ -31,7 +31,8 @@ func blockInboundConnections(_ context.Context, s *Stage, d *faultRand) (*Active
 }
 
 // blockLeaderInbound blocks inbound peer connections to the leader and checks that the other nodes make progress. It
-// also counts the elections after the leader change, because the blocked node can still request votes.
+// then counts further elections, because the blocked node can still send vote requests and could disrupt the new
+// leader.
 func (s *scenario) blockLeaderInbound(ctx context.Context) error {
 	leader, _, err := s.leaderAndFollowers(ctx)
 	if err != nil {

@@ -19,7 +19,7 @@ type FaultKind struct {
 	MinDuration time.Duration
 	MaxDuration time.Duration // a fault lasts between MinDuration and MaxDuration, and in long runs up to ten times MaxDuration
 	Exclusive   bool          // no other fault may be active at the same time, and Inject blocks until all steps are done
-	ClientsOnly bool          // the fault does not manipulate nodes and requests no snapshot
+	ClientsOnly bool          // the fault involves only clients; it does not disturb any node or trigger a snapshot
 
 	unavailable func(*Stage) string // returns why this machine cannot inject the fault; nil if every machine can
 	inject      func(context.Context, *Stage, *faultRand) (*ActiveFault, error)
@@ -61,7 +61,7 @@ type ActiveFault struct {
 	from   time.Duration
 	locked []*node
 	repair func(context.Context) error // nil if there is nothing to repair
-	effect record.Effect               // may change until the repair has finished
+	effect record.Effect               // whether the fault had its intended effect; may change until the repair has finished
 	impact record.CrowdImpact
 	steady record.SteadyPeriod
 	id     int
@@ -159,7 +159,7 @@ func (s *Stage) lockNodes(d *faultRand, faultName string, count int, first *node
 	return taken, nil
 }
 
-// unlockNode unlocks a node, unless a repair is pending for it.
+// unlockNode makes a node available to other faults again, unless a repair is still pending for the node.
 func (s *Stage) unlockNode(n *node) {
 	s.mu.Lock()
 	_, pending := s.repairs[n]
@@ -172,7 +172,8 @@ func (s *Stage) unlockNode(n *node) {
 	n.mu.Unlock()
 }
 
-// minoritySize returns how many nodes may fail without losing the majority, and at least 1.
+// minoritySize returns how many nodes can fail before the cluster loses its majority. The result is never less than
+// 1.
 func (s *Stage) minoritySize() int { return max((len(s.members())-1)/2, 1) }
 
 func nodeNames(nodes []*node) []string {

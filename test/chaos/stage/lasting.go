@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// lastingFaults returns the faults that leave a connected majority and are not repaired until that majority has made
-// progress.
+// lastingFaults returns the faults of the "lasting" family. Each leaves a majority of the nodes connected, and stays
+// in effect until those nodes have accepted commands.
 func lastingFaults() []FaultKind {
 	needs := func(more func(*Stage) string) func(*Stage) string {
 		return func(s *Stage) string { return cmp.Or(requireNodes(3)(s), more(s)) }
@@ -101,7 +101,7 @@ func (s *scenario) slowDownLeaderDisk(ctx context.Context) error {
 	if err := s.slowDownDisk(ctx, leader, s.rng.durationBetween(500*time.Millisecond, 2*time.Second)); err != nil {
 		return err
 	}
-	s.down = append(s.down, leader) // the others are a majority, and the slow node need not serve
+	s.down = append(s.down, leader) // count the slow leader as down, because only the other nodes are required to accept commands
 	return s.checkProgress(ctx)
 }
 
@@ -168,7 +168,8 @@ func (s *scenario) moveNodeAndMoveBack(ctx context.Context) error {
 }
 
 // replaceMemberWhileVoterIsDown permanently replaces a member with a spare node while another voter is down. It then
-// checks progress with a majority that needs that voter. The old member becomes a spare.
+// restarts the voter and checks that the cluster makes progress when that voter is needed for a quorum. The replaced
+// member becomes a spare.
 func (s *scenario) replaceMemberWhileVoterIsDown(ctx context.Context) error {
 	_, followers, err := s.leaderAndFollowers(ctx)
 	if err != nil {

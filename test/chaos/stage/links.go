@@ -9,7 +9,7 @@ import (
 // directedLink identifies the one-way link from one machine to another.
 type directedLink struct{ from, to string }
 
-// linkState is what happens to data in one direction. The zero value is a link without faults.
+// linkState describes the faults on one direction of a network link. The zero value is a healthy link.
 type linkState struct {
 	cut           bool
 	delay, jitter time.Duration
@@ -30,7 +30,8 @@ func (l linkState) combine(m linkState) linkState {
 	return l
 }
 
-// linkTable is the state of all links. Each active fault adds a layer.
+// linkTable holds the state of all network links. Each active fault contributes a layer of link states, and a link's
+// effective state combines all layers.
 type linkTable struct {
 	mu     sync.RWMutex
 	layers map[int]map[directedLink]linkState
@@ -89,7 +90,7 @@ func (s *deliverySchedule) deliveryTime(now time.Time, l linkState, size int) ti
 	return at
 }
 
-// delayedData is data on a slow link.
+// delayedData is data that is in transit on a slow link, together with its delivery time.
 type delayedData struct {
 	data []byte
 	due  time.Time

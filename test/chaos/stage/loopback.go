@@ -27,8 +27,8 @@ type loopbackNetwork struct {
 	wg       sync.WaitGroup
 }
 
-// loopbackMachine has the addresses of one node, and the proxies through which it reaches the
-// others.
+// loopbackMachine is a simulated host on the loopback device. It holds one node's addresses and the proxies through
+// which that node reaches its peers.
 type loopbackMachine struct {
 	network           *loopbackNetwork
 	name              string

@@ -72,7 +72,7 @@ func (n *node) restartOnOtherPort(portOffset int) error {
 	return n.start()
 }
 
-// isAddressRegistered reports whether the leader's state has the present address of a node.
+// isAddressRegistered reports whether the node's current address is recorded in the leader's replicated state.
 func (s *Stage) isAddressRegistered(ctx context.Context, n *node) bool {
 	return s.statusRowFromLeader(ctx, n).Peer == n.advertisedAddr()
 }
@@ -141,7 +141,7 @@ func joinNode(ctx context.Context, s *Stage, _ *faultRand) (*ActiveFault, error)
 	return b, nil
 }
 
-// inviteSpare locks a spare node and starts it with a join token.
+// inviteSpare reserves a spare node for the current fault and starts the node with a join token.
 func (s *Stage) inviteSpare(ctx context.Context, leader *node) (*node, error) {
 	var n *node
 	for _, x := range s.nodes {
@@ -204,8 +204,8 @@ func (s *Stage) decommissionNode(ctx context.Context, n *node) error {
 	return n.wipeData()
 }
 
-// replaceNode kills a node, and the repair replaces it with a new node. The node's data is lost, so this fault never
-// overlaps with faults that damage data.
+// replaceNode injects the permanent loss of a node. It kills the node, and the fault's repair adds a new node in its
+// place. Because the node's data is lost, this fault never overlaps with faults that damage data.
 func replaceNode(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	if len(s.pendingRepairs()) > 0 || s.hasDamagedNode() {
 		return nil, ErrBusy

@@ -62,7 +62,7 @@ func newSwitchedNetwork(w *linkTable) (network, error) {
 	l := &switchedNetwork{links: w, nsCalls: make(chan func()), machines: map[[4]byte]*nsMachine{}}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // never unlocked, because other goroutines must not run in a namespace
+		runtime.LockOSThread() // The thread is never unlocked, so that no other goroutine runs on it while it is in a node's namespace.
 		var err error
 		l.homeNS, err = unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 		started <- err
@@ -80,7 +80,7 @@ func (l *switchedNetwork) describe() string {
 	return "each node in a network namespace, connected by a simulated switch"
 }
 
-// inNamespace runs f in a namespace, on the dedicated thread.
+// inNamespace runs f inside the network namespace ns, on the OS thread that is reserved for namespace operations.
 func (l *switchedNetwork) inNamespace(ns int, f func() error) error {
 	done := make(chan error)
 	l.nsCalls <- func() {
@@ -112,7 +112,8 @@ func (l *switchedNetwork) addMachine(name string) (machine, error) {
 	return p, nil
 }
 
-// open creates the namespace and its device. It must run on the dedicated thread.
+// open creates the machine's network namespace and TUN device. It must run on the OS thread that switchedNetwork
+// reserves for namespace operations.
 func (p *nsMachine) open(home int) (err error) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 // clientMachineName is the machine that all clients connect from.
 const clientMachineName = "people"
 
-// Ports of nodes that have a machine of their own.
+// These are the ports that a node listens on when it has its own network namespace.
 const (
 	sshPort  = "2022"
 	peerPort = 7201 // the initial peer port, which a movableMachine can change

@@ -127,7 +127,7 @@ func (n *node) signal(sig syscall.Signal) {
 	n.current.Signal(sig)
 }
 
-// expectExit marks that the process may end by itself because of a fault.
+// expectExit records that a fault may make the node's process exit, so that the exit is not reported as an error.
 func (n *node) expectExit() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -136,7 +136,8 @@ func (n *node) expectExit() {
 	}
 }
 
-// expectKill records that the process is about to be killed, even if it ends before that.
+// expectKill records that the node's process is about to be killed. The process counts as killed even if it exits by
+// itself first.
 func (n *node) expectKill() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -204,7 +205,8 @@ func (n *node) lastOutput(p *process) string {
 	return text
 }
 
-// raftIndexes returns the indexes that the running process has written within the last second.
+// raftIndexes reads raft's applied index and last index from the node's index file. ok is false unless the running
+// process wrote the file within the last second.
 func (n *node) raftIndexes() (at record.RaftIndexes, ok bool) {
 	p := n.runningProcess()
 	info, err := os.Stat(n.indexFile)

@@ -13,9 +13,9 @@ import (
 	"moniker/test/rig"
 )
 
-// TestPowerCutLosesDataWithoutFsync checks that data is kept after fsync and lost without it.
-// Otherwise the fault could not expose a missing fsync.
-func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
+// TestPowerCutLosesUnsyncedData checks that a simulated power failure preserves synced data and loses unsynced data.
+// If unsynced data survived, the fault could not expose a missing fsync.
+func TestPowerCutLosesUnsyncedData(t *testing.T) {
 	long.Only(t, "it mounts a file system, as root")
 	dir := filepath.Join(t.TempDir(), "n1")
 	if err := os.Mkdir(dir, 0o700); err != nil {

@@ -20,9 +20,9 @@ const (
 	probeTimeout = 6 * time.Second // applies separately to the status command and to the probe message
 )
 
-// ProbeStatus runs `admin status --strict` on every node, and posts a message through each voter that a passing
-// status lists. No fault may begin or end during the probe. The status needs time to reflect a fault, so ProbeStatus
-// runs a second round if a voter accepts no message.
+// ProbeStatus records whether `admin status --strict` is accurate. It runs the command on every node and, if the
+// command succeeds, posts a message through each listed voter. If a voter accepts no message, ProbeStatus repeats
+// both steps, because the status needs time to reflect a fault. No fault may begin or end during the probe.
 func (s *Stage) ProbeStatus(ctx context.Context, what string) {
 	p := record.StatusProbe{What: what, From: s.elapsed()}
 	p.First = s.runProbeRound(ctx)
@@ -45,8 +45,8 @@ func (s *Stage) Probes() []record.StatusProbe {
 	return slices.Clone(s.probes)
 }
 
-// checkProgressAndStatus checks that the live nodes accept commands, and then probes their status even if they did
-// not.
+// checkProgressAndStatus checks that the live nodes accept commands and then calls ProbeStatus. It calls ProbeStatus
+// even if the first check fails.
 func (s *scenario) checkProgressAndStatus(ctx context.Context) error {
 	err := s.checkProgress(ctx)
 	s.ProbeStatus(ctx, s.describeSteps())

@@ -165,8 +165,8 @@ func (s *scenario) joinSpareNode(ctx context.Context) (*node, error) {
 	return n, nil
 }
 
-// checkProgress sends commands through every node that is up until each has accepted one, and records how
-// long that took. It returns errNoProgress if a node has accepted none in time.
+// checkProgress retries a command on every live node until the node accepts it, and records how long each node took.
+// It returns errNoProgress if any node fails to accept a command in time.
 func (s *scenario) checkProgress(ctx context.Context) error {
 	nodes := s.liveNodes()
 	d := record.ProgressCheck{What: s.describeSteps(), From: s.elapsed(), Nodes: nodeNames(nodes), Took: map[string]time.Duration{}}

@@ -22,8 +22,8 @@ func slowLinkFaults() []FaultKind {
 	}
 }
 
-// nodeLinkLayer returns a layer for the link table that applies l to all peer links of n, or to all links between
-// nodes if n is nil.
+// nodeLinkLayer returns a map that assigns the link state l to every link between node n and its peers. If n is nil,
+// the map covers the links between all nodes.
 func (s *Stage) nodeLinkLayer(n *node, l linkState) map[directedLink]linkState {
 	layer := map[directedLink]linkState{}
 	for _, a := range s.members() {

@@ -40,7 +40,7 @@ func (s *Stage) startFrequentSnapshots() (stop func() int) {
 	before := count()
 	stopAsking := s.repeatInBackground(func(context.Context) time.Duration {
 		for _, n := range s.members() {
-			if _, started := n.raftIndexes(); started { // the signal kills a process that has no handler yet
+			if _, started := n.raftIndexes(); started { // skip nodes that are still starting, because the snapshot signal would kill a process that has not installed its handler
 				n.signal(syscall.SIGUSR1)
 			}
 		}

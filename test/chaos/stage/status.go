@@ -89,8 +89,8 @@ func (s *Stage) ChangeSetting(ctx context.Context, name, value string) error {
 	return err
 }
 
-// runAdminOnAnyNode runs an admin command on one running node after the other until one succeeds. Nodes
-// that are cut off refuse commands that other nodes accept.
+// runAdminOnAnyNode tries an admin command on each running node until the command succeeds. It tries several nodes
+// because a partitioned node refuses commands that the other nodes accept.
 func (s *Stage) runAdminOnAnyNode(ctx context.Context, excluded *node, args ...string) ([]byte, error) {
 	err := errors.New("no node runs")
 	for _, n := range s.members() {
@@ -108,7 +108,7 @@ func (s *Stage) runAdminOnAnyNode(ctx context.Context, excluded *node, args ...s
 	return nil, err
 }
 
-// fetchStatuses asks all nodes at once for their status. Nodes that do not answer in time are missing.
+// fetchStatuses requests the status of all nodes concurrently. The result omits nodes that do not answer in time.
 func (s *Stage) fetchStatuses(ctx context.Context, timeout time.Duration) map[string]status {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

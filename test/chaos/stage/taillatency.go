@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Parameters of the tail latency faults. The affected disks and links are fast most of the time, so timeouts that
-// adapt to the median latency do not account for them.
+// Parameters of the tail latency faults. These faults delay only a few fsync calls or packets, so timeouts that adapt
+// to the median latency do not allow for the delays.
 const (
 	tailDelay            = 400 * time.Millisecond
 	tailFsyncs           = 20  // one in every tailFsyncs fsync calls is slow

@@ -42,7 +42,8 @@ func checkArchives(run *record.Run) (kept, erased Finding) {
 }
 
 // postsInRooms returns the clients' posts as ledger entries. It takes the room of each post from the final history,
-// because another terminal of the author may just have left the intended room.
+// because a post may land in a different room than the client intended. That happens if the author has just left the
+// intended room from another terminal.
 func postsInRooms(run *record.Run) (acts []ledger.Op) {
 	places := map[string]string{}
 	for _, l := range run.End.History {

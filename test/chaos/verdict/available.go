@@ -22,9 +22,9 @@ func recoveryLimit(kind string) time.Duration {
 	return recoveryMax
 }
 
-// checkAvailability checks that commands are accepted again soon after faults begin or end, while a majority of nodes
-// is unaffected. It checks each period between two such changes separately, and only if the period is long enough. If
-// the leader is killed every two seconds, the cluster need not accept anything in between.
+// checkAvailability checks that the cluster accepts commands again soon after each start or end of a fault, provided
+// that a majority of the nodes is unaffected. It skips the check if the next fault starts or ends too soon. For
+// example, if the leader is killed every two seconds, the cluster need not accept anything between the kills.
 func checkAvailability(run *record.Run) Finding {
 	f := passingFinding("Available", "commands were accepted again soon after every fault")
 	var done []record.Op
@@ -142,7 +142,8 @@ func allNodes(run *record.Run) map[string]bool {
 	return nodes
 }
 
-// checkClientIsolation checks that posts are not delayed while only other clients misbehave.
+// checkClientIsolation checks that misbehaving clients do not delay the posts of other clients. It considers only
+// periods without node faults.
 func checkClientIsolation(run *record.Run) Finding {
 	f := passingFinding("Nobody waits for anybody", "no post took longer than "+postMax.String()+" while only clients misbehaved")
 	c := newClusterClock(run)

@@ -11,8 +11,8 @@ import (
 // Limits that a run is checked against, in addition to its TTL, Grace and KeepaliveTimeout. They are generous,
 // because one machine runs the nodes, the clients and other programs.
 const (
-	// recoveryMax is the maximum time until posts are accepted again. It counts from the start of a fault that leaves
-	// a majority, or from the repair of a fault that does not.
+	// recoveryMax is how long the cluster may take to accept posts again after a fault. If the fault leaves a working
+	// majority, the time is measured from the start of the fault. Otherwise it is measured from the repair.
 	recoveryMax = 5 * time.Second
 	// postMax is the maximum latency of a post while only client faults are active.
 	postMax = 3 * time.Second
@@ -22,8 +22,8 @@ const (
 	visibleMax = 3 * time.Second
 	// nodeLeaseExtra is the extra time that the invariant "Never late" allows beyond the lease of a dead node.
 	nodeLeaseExtra = time.Second
-	// stopMax is the maximum duration of a graceful stop, after which a node is killed. It is used if the record
-	// lacks the time of the stop request.
+	// stopMax is how long a node may take to stop gracefully before it is killed. The checks use stopMax to estimate
+	// when a stop was requested if that time was not recorded.
 	stopMax = 20 * time.Second
 	// commitMax is how long an entry may stay unapplied before cluster time stops.
 	commitMax = time.Second
@@ -91,8 +91,8 @@ func (c clusterClock) overlapsNodeFault(from, to time.Duration) bool {
 	})
 }
 
-// latestExpiry returns the time in the run by which a duration of cluster time, counted from the given start, has
-// certainly elapsed.
+// latestExpiry returns the latest time in the run at which a timer with the given start and duration can expire. The
+// timer runs on cluster time, which pauses while there is no leader.
 func (c clusterClock) latestExpiry(from, duration time.Duration) time.Duration {
 	end := from + duration
 	for _, f := range c.stopped {

@@ -44,7 +44,7 @@ func TestRunWithoutErasuresLeavesArchiveInvariantsUnchecked(t *testing.T) {
 	}
 }
 
-func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
+func TestRunIsInconclusiveIfFaultHadNoEffect(t *testing.T) {
 	r := largeRun()
 	r.Faults = append(r.Faults, record.Fault{Kind: "cut", What: "n3 | n1 n2", Node: []string{"n3"}, From: secs(55), To: secs(56)})
 	err := CheckConclusive(r)
@@ -53,7 +53,7 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 	}
 }
 
-func TestMaintenanceWithoutEffectIsInconclusive(t *testing.T) {
+func TestRunIsInconclusiveIfMaintenanceFaultHadNoEffect(t *testing.T) {
 	for _, kind := range []string{"join", "replace", "rotate", "move", "repair-replace", "late-snapshot", "crowd-rush"} {
 		r := largeRun()
 		// The leader is killed at the same time. The resulting client errors must not count as an effect of this
@@ -89,9 +89,9 @@ func TestClusterTimeStopsWithoutLeader(t *testing.T) {
 	}
 }
 
-// TestMissingDataIsReportedAsUnchecked checks that an invariant whose data is missing is reported neither as held nor
-// as violated.
-func TestMissingDataIsReportedAsUnchecked(t *testing.T) {
+// TestInvariantIsReportedAsUncheckedIfItsDataIsMissing checks that an invariant whose data is missing is reported
+// neither as held nor as violated.
+func TestInvariantIsReportedAsUncheckedIfItsDataIsMissing(t *testing.T) {
 	r := exampleRun()
 	r.End.History, r.End.Digest, r.End.Configurations = nil, nil, nil
 	for _, f := range CheckInvariants(r, "") {

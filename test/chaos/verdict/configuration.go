@@ -44,12 +44,15 @@ func findVoterDisagreements(samples []record.Sample) (violations []string) {
 	return violations
 }
 
-// isPersistentDisagreement reports whether two nodes kept their voter lists of the first sample even after both had
-// applied all entries that were then in flight. It returns an upper bound on the index of those entries. The bound
-// comes from the second sample, because a view is older than its sample. A later sample must confirm the voter lists,
-// because the status command reads the voters before the applied index. In that sample the slower node must have
-// reached the faster node's earlier index, because the faster node may have applied a change and its reversal between
-// two samples.
+// isPersistentDisagreement reports whether nodes a and b disagree about the voters for longer than an in-flight
+// membership change can explain. That is the case if both still report their voter lists from the first sample after
+// applying all entries that were in flight at that time. index is an upper bound on the indexes of those entries.
+//
+// Three precautions prevent false positives:
+//   - The bound comes from the second sample, because a node's status is older than the sample that contains it.
+//   - A later sample must confirm the voter lists, because the status command reads them before the applied index.
+//   - In the confirming sample, the slower node must have reached the faster node's earlier index. The faster node
+//     may have applied both a change and its reversal between two samples.
 func isPersistentDisagreement(samples []record.Sample, a, b string) (index uint64, ok bool) {
 	var faster uint64 // the higher of the two applied indexes when both nodes first reached the bound
 	for i, s := range samples {

@@ -9,9 +9,9 @@ import (
 
 const noHistory = "the final history was not read"
 
-// checkDurability checks that accepted messages are in the final history, unless they were
-// evicted together with all older ones. Rooms other than the lobby are deleted with their history
-// when the last user leaves.
+// checkDurability checks that every accepted message is in the final history. A message may be missing only if all
+// older messages in its room are missing too. That happens when old messages are evicted, or when a room other than
+// the lobby is deleted because its last user left.
 func checkDurability(w *messageIndex) Finding {
 	f := passingFinding("Acknowledged is kept", "every accepted post is in the final history")
 	if len(w.run.End.History) == 0 {

@@ -7,8 +7,8 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// electionsMax is the allowed term increase while a majority is healthy. It tolerates one stall of a busy machine
-// followed by a split vote.
+// electionsMax is how much the raft term may increase while a majority is healthy. It allows for one election caused
+// by an overloaded test machine, and a second election after a split vote.
 const electionsMax = 2
 
 // checkElectionCount checks that the term increased by at most electionsMax while a majority was healthy.

@@ -208,7 +208,7 @@ func changeViews(r *record.Run, node string, from, to int, change func(*record.N
 	}
 }
 
-// shortenLog puts the end of n2's log below its applied index in some samples.
+// shortenLog sets node n2's last log index below its applied index in the given samples.
 func shortenLog(r *record.Run, samples ...int) {
 	for _, i := range samples {
 		r.Samples[i].Indexes["n2"] = record.RaftIndexes{Applied: 32, Last: 18}

@@ -97,9 +97,9 @@ func ownershipIntervals(run *record.Run) map[string][]ownershipInterval {
 	return all
 }
 
-// findPostsByNonOwners returns the messages that were posted under a nickname while another user owned it. It needs
-// no tolerance for slow clients, because both bounds on the commit time are certain. A message was committed after
-// all earlier messages in its room were sent, and before it appeared on any screen.
+// findPostsByNonOwners returns the messages that were posted under a nickname while another user owned that nickname.
+// It infers when each message was committed from two facts that hold even for slow clients. The commit happened after
+// all earlier messages in the room were sent, and before the message appeared on any screen.
 func (w *messageIndex) findPostsByNonOwners() []string {
 	if w.hasCycle {
 		return nil // the order of the messages is not known
@@ -141,15 +141,15 @@ func (w *messageIndex) findPostsByNonOwners() []string {
 	return all
 }
 
-// observedToken is a token that a read returned.
+// observedToken is a fencing token that a client saw when it looked up a nickname's owner.
 type observedToken struct {
 	op    record.Op
 	token uint64
 	since time.Duration // the token was granted after this time; zero if unknown
 }
 
-// checkTokensIncrease checks that a token belongs to one grant and is larger than all tokens granted
-// before.
+// checkTokensIncrease checks that every grant of a nickname gets a unique fencing token that is larger than all
+// earlier tokens.
 func checkTokensIncrease(run *record.Run) Finding {
 	f := passingFinding("Tokens only grow", "every grant had a larger token than all earlier grants")
 	var seen []observedToken

@@ -70,8 +70,8 @@ func (w *messageIndex) hasSkipNotice(at sessionID, from, to time.Duration) bool 
 	return false
 }
 
-// findRepeats returns the messages that a session was shown twice in one visit to a room, or twice as
-// new.
+// findRepeats returns the messages that a session was wrongly shown twice. A message must not appear twice during one
+// stay in a room, and must never appear twice as a new message.
 func (w *messageIndex) findRepeats() []string {
 	var all []string
 	live := map[sessionID]map[string]bool{}
@@ -139,8 +139,8 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 	return all
 }
 
-// wasShownEarlier reports whether the session was shown a text in an earlier visit. A terminal that returns to a
-// room is not shown those messages again.
+// wasShownEarlier reports whether the session already saw a message during an earlier stay in the room. The server
+// does not repeat such messages when the session returns to the room.
 func (w *messageIndex) wasShownEarlier(s roomVisit, text string) bool {
 	return slices.ContainsFunc(w.visits, func(v roomVisit) bool {
 		return v.session == s.session && v.roomEntries < s.roomEntries && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })

@@ -29,8 +29,8 @@ type nameHold struct {
 	livenessProofs         []livenessProof // sorted by knownBy
 }
 
-// livenessProof is evidence from an accepted post that a session was alive. It holds the time when the session was
-// alive, and the time when the answer that proves it arrived.
+// livenessProof records that a session was alive at a certain time, as shown by an accepted post. The knownBy field
+// is when the client received the post's acknowledgement.
 type livenessProof struct{ knownBy, at time.Duration }
 
 type sessionID struct{ client, session int }
@@ -92,8 +92,9 @@ func holdsByName(run *record.Run, c clusterClock) map[string][]*nameHold {
 	return all
 }
 
-// sortedOps returns the operations sorted by call time, except that the end of a session follows all other operations
-// of that session. The exception is needed because a connection may have been lost before its last use.
+// sortedOps returns the operations sorted by call time, but places each session's disconnect after that session's
+// other operations. A disconnect can have an earlier call time, because a client may keep sending on a connection
+// that is already dead.
 func sortedOps(all []record.Op) []record.Op {
 	last := map[sessionID]time.Duration{}
 	ends := func(op record.Op) bool { return op.Kind == record.Drop || op.Kind == record.Quit }
@@ -151,7 +152,7 @@ func (h *nameHold) setEndBounds(run *record.Run, c clusterClock, op record.Op) {
 	h.endLatest = c.latestExpiry(seen, need)
 }
 
-// precompute computes values that the search needs often.
+// precompute caches values that the linearizability checker reads often.
 func (h *nameHold) precompute(run *record.Run, c clusterClock) {
 	if h.endLatest != forever {
 		h.freeLatest = c.latestExpiry(h.endLatest, run.Grace+visibleMax)
@@ -197,9 +198,9 @@ func (h *nameHold) limitToNodeLifetime(run *record.Run, silent bool) {
 	}
 }
 
-// earliestGraceStart returns the earliest time at which a node's exit may start the grace periods of its clients. It
-// considers the process that was running at the given time, and returns the constant forever if that process did not
-// exit.
+// earliestGraceStart returns the earliest time at which a node's exit can start the grace periods of the nicknames
+// held on that node. It looks at the node's process that was running at the given time. If that process never exited,
+// the result is the constant forever.
 //
 // A killed node cannot notify the cluster, so its nicknames stay held until its lease expires or its next process
 // replaces it. A node that stops gracefully releases its sessions no earlier than the stop request. If the process

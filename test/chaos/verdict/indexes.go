@@ -8,9 +8,9 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// shortLogSamples is the number of consecutive samples in which the last index must be below the applied index to
-// count as a violation. One sample is not enough, because raft raises its applied index first when it installs a
-// snapshot.
+// shortLogSamples is how many consecutive samples must show raft's last index below its applied index before a
+// violation is reported. One sample is not enough, because raft updates the applied index before the last index when
+// it installs a snapshot.
 const shortLogSamples = 3
 
 // checkLogCoversAppliedIndex checks that raft's last index did not stay below its applied index. In that state, a

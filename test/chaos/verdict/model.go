@@ -18,8 +18,8 @@ import (
 // session may have been lost by the end of the step. The step must find it free if the session was certainly lost
 // before the step began.
 //
-// An unanswered operation may or may not have happened. It can only add a session to those that hold the nickname, so
-// it never frees a nickname earlier.
+// An operation that got no reply may or may not have taken effect. In the model, such an operation can only add
+// another session that holds the nickname. It can never make the nickname free sooner.
 
 // ruleSet selects the invariants that the model checks in addition to "One owner". A history that satisfies all rules
 // satisfies each subset of them.
@@ -134,7 +134,7 @@ func (m nameModel) minGracePeriod() time.Duration {
 // under every rule set, because a live session never loses its nickname.
 func minSessionLifetime(s *nameHold) time.Duration { return max(s.minLife-clockTolerance, 0) }
 
-// mayHaveEnded reports whether the session may have lost the nickname by the end of the step.
+// mayHaveEnded reports whether session s may have lost its nickname by the time operation t ended.
 func (m nameModel) mayHaveEnded(s *nameHold, t *step) bool {
 	return t.end >= s.earliestLoss(t.start, minSessionLifetime(s))
 }

@@ -407,8 +407,9 @@ func setAliceDisconnect(r *record.Run, reason string, call, lastAcked float64) {
 	d.Reason, d.Call, d.Return, d.LastAcked = reason, secs(call), secs(call+0.1), secs(lastAcked)
 }
 
-// addDelayedPost adds a message that alice sent as nova at 4.9 s and that appears at 29.5 s. The message precedes
-// message b4 if offset is 0 and follows it if offset is 1. bob owns nova from 22 s to 43 s and posts b4 in that time.
+// addDelayedPost adds a message that alice sends under the nickname nova at 4.9 s, but that first appears at 29.5 s.
+// From 22 s to 43 s bob owns the nickname, and he posts the message "b4" during that time. Her message is placed
+// before "b4" if offset is 0, and after "b4" if offset is 1.
 func addDelayedPost(r *record.Run, offset int) {
 	o := *findPost(r, "a1")
 	o.ID, o.Call, o.Return, o.Text, o.Outcome = 1000, secs(4.9), 0, "a8", record.Unknown

@@ -49,7 +49,8 @@ func checkOwnership(run *record.Run, artifactDir string) ownershipResults {
 	return o
 }
 
-// satisfiesStricterRules reports whether the nickname has already passed a rule set that includes r.
+// satisfiesStricterRules reports whether the nickname's history has already passed a check that included all the
+// rules in r.
 func (o ownershipResults) satisfiesStricterRules(name string, r ruleSet) bool {
 	for stricter, results := range o.results {
 		if stricter&r == r && results[name].outcome == legal {

@@ -7,9 +7,9 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// checkPrivacyAndAttribution checks that a direct message is shown only to its author and one other identity, and
-// that every post is shown under its author's nickname and in only one room. The room may differ from the intended
-// one, because another of the author's terminals may just have left the intended room.
+// checkPrivacyAndAttribution checks that each direct message is shown only to its author and one recipient. It also
+// checks that each post is shown under its author's nickname and in only one room. That room need not be the room the
+// client intended, because the author may have just left the intended room from another terminal.
 func checkPrivacyAndAttribution(w *messageIndex) Finding {
 	f := passingFinding("Whose words", "every message was shown under its author's name, and private messages only to their recipients")
 	var all []string

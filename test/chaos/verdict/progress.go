@@ -8,8 +8,8 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// checkMajorityProgress checks that every node of a majority accepted a command in time, while the
-// faults of the other nodes lasted.
+// checkMajorityProgress checks that while a minority of the nodes was faulty, each healthy node accepted a command in
+// time.
 func checkMajorityProgress(run *record.Run) Finding {
 	f := passingFinding("A majority makes progress", "while faults lasted, every node of the majority accepted a command within "+record.ProgressMax.String())
 	if len(run.ProgressChecks) == 0 {

@@ -23,18 +23,17 @@ type messageIndex struct {
 	identities map[int]string // identity of each client
 }
 
-// roomVisit holds the messages that one session was shown between entering a room and entering the next, in screen
-// order. It omits the user's list of mentions, because that list has its own order and repeats messages that the
-// client had not acknowledged when it went silent.
+// roomVisit holds the messages that one session was shown during one stay in a room, in screen order. It omits the
+// user's list of mentions, because that list is ordered differently and may repeat messages.
 type roomVisit struct {
 	session     sessionID
 	roomEntries int
 	lines       []record.Line
 }
 
-// sequences splits a visit into the message sequences whose order must match other screens. Direct messages that
-// arrived while the user was away are shown below the messages already read, however old they are. The history of
-// each direct conversation is therefore a separate sequence.
+// sequences splits the messages of a room visit into sequences, each of which must be ordered consistently with other
+// clients' screens. The history of each direct conversation is a separate sequence, because the server shows unread
+// direct messages below all read messages, even if the unread ones are older.
 func (v roomVisit) sequences() [][]record.Line {
 	var all [][]record.Line
 	at := map[string]int{"": 0}

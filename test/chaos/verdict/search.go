@@ -48,7 +48,8 @@ type linearizationSearch struct {
 	brokenAt   int
 }
 
-// stepEnd is the end of a step. The step must have taken effect by then.
+// stepEnd is the point in a history at which an operation returns. The operation must have taken effect by that
+// point.
 type stepEnd struct {
 	number        int
 	at            time.Duration
@@ -64,8 +65,9 @@ type stepEnd struct {
 // openStep is an in-flight step and its position in a slotSet.
 type openStep struct{ step, slot int }
 
-// searchBranch is a candidate state to explore just before a step ends. By default the ending step is applied first.
-// If othersFirst is set, the other in-flight steps are tried instead.
+// searchBranch is a state that the search has yet to explore, just before an operation returns. By default, the
+// search applies the returning operation next. If othersFirst is set, the search first applies one of the other
+// in-flight operations.
 type searchBranch struct {
 	stepEnd int
 	candidate
@@ -107,8 +109,8 @@ func (s *linearizationSearch) run() searchResult {
 	return searchResult{outcome: illegal, failedStep: s.steps[s.stepEnds[furthest].step]}
 }
 
-// prepare computes everything that depends only on the steps. It returns the step that exceeds
-// openMax, or nil.
+// prepare precomputes the search data that depends only on the history's steps. If more than openMax steps are ever
+// in flight at once, it returns the first step over that limit. Otherwise it returns nil.
 func (s *linearizationSearch) prepare() *step {
 	slotOfStep := make([]int, len(s.steps))
 	var taken [openMax]bool
@@ -209,7 +211,8 @@ func (s *linearizationSearch) applyOtherOpenSteps(m *stepEnd, f searchBranch) (n
 	return next
 }
 
-// sortByLikelihood sorts the states so that those consistent with the token of the next read come first.
+// sortByLikelihood sorts the possible states of a nickname so that the likeliest come first. A state is likely if it
+// is consistent with the fencing token that the next read returns.
 func (m *stepEnd) sortByLikelihood(all []nameState) []nameState {
 	penalty := func(h nameState) int {
 		switch {
@@ -273,8 +276,8 @@ func (s *linearizationSearch) dropRedundantHolds(m *stepEnd, h nameState) nameSt
 	return h
 }
 
-// outlives reports whether hold b ends no earlier than hold a, from the viewpoint of every operation that has yet to
-// take effect.
+// outlives reports whether session b holds the nickname at least as long as session a. The bounds on a session's end
+// vary by operation, so the comparison must hold for every operation that has not taken effect yet.
 func (s *linearizationSearch) outlives(m *stepEnd, b, a *nameHold) (does bool) {
 	if a.endLatest > b.endLatest {
 		return false
@@ -339,9 +342,9 @@ func newCandidateSet() *candidateSet { return &candidateSet{byHash: map[uint64][
 
 func (s *candidateSet) add(p candidate) bool { return s.addUnlessSubsumed(p, slotSet{}) }
 
-// addUnlessSubsumed adds p unless an existing candidate subsumes it, and reports whether p was added. A candidate
-// subsumes p if it has the same state, and has applied the same required operations and a subset of p's optional
-// ones.
+// addUnlessSubsumed adds p to the set unless an existing candidate makes p redundant, and reports whether p was
+// added. p is redundant if an existing candidate has reached the same state with the same required operations and
+// only a subset of p's optional operations.
 func (s *candidateSet) addUnlessSubsumed(p candidate, optional slotSet) bool {
 	required := p.applied.without(optional)
 	h := p.state.hash()

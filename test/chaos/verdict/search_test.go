@@ -213,8 +213,8 @@ func TestSearchAgreesWithPorcupine(t *testing.T) {
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareWithPorcupine(t, seed, 14, seed%4 != 0, count) })
 	}
-	// In this history, an unanswered operation that ends at 6.01 s is needed only by an operation at 6.14 s. The
-	// search must apply the unanswered operation at its end, although nothing requires it yet.
+	// In this history, an operation at 6.14 s depends on an unanswered operation that ends at 6.01 s. The search must
+	// try applying the unanswered operation by 6.01 s, before it can see the dependency.
 	t.Run("seed 67 of 25", func(t *testing.T) { compareWithPorcupine(t, 67, 25, true, count) })
 	t.Log(count)
 	for _, r := range []ruleSet{ownerOnly, noEarlyExpiry, noLateExpiry, allRules} {
@@ -254,9 +254,9 @@ func compareWithPorcupine(t *testing.T, seed uint64, ops int, broken bool, count
 	}
 }
 
-// TestSearchKeepsDisconnectedSessionWhenAnotherReleasesName has one session release a nickname while a disconnected
-// session still holds it. The nickname is then in its grace period, not free. The search must therefore not drop a
-// session from a state in favor of a session that will release the nickname.
+// TestSearchKeepsDisconnectedSessionWhenAnotherReleasesName covers a nickname that two sessions hold. One session
+// disconnects, and the other then releases the nickname. The nickname must enter its grace period instead of becoming
+// free, so the search must not prune the disconnected session as redundant.
 func TestSearchKeepsDisconnectedSessionWhenAnotherReleasesName(t *testing.T) {
 	for seed := range uint64(20) {
 		run := withDefaults(twoSessionsRun(rand.New(rand.NewPCG(seed, 6))))
@@ -295,8 +295,8 @@ func twoSessionsRun(rng *rand.Rand) *record.Run {
 	return run
 }
 
-// TestStricterRulesAllowFewerHistories checks that a history that satisfies all rules satisfies
-// each of them.
+// TestStricterRulesAllowFewerHistories checks that a history that passes under all rules combined also passes under
+// each rule alone.
 func TestStricterRulesAllowFewerHistories(t *testing.T) {
 	long.SkipIfShort(t, "it searches 400 histories")
 	for seed := range uint64(100) {
@@ -333,10 +333,10 @@ func TestTimedOutSearchIsReportedAsUndecided(t *testing.T) {
 	}
 }
 
-// TestSearchCompletesWithManyUnansweredLogins simulates an outage in which clients reconnect repeatedly without an
+// TestSearchCompletesDespiteManyUnansweredLogins simulates an outage in which clients reconnect repeatedly without an
 // answer. Each of dozens of logins on one nickname may or may not have happened. The search must still reach a result
 // quickly.
-func TestSearchCompletesWithManyUnansweredLogins(t *testing.T) {
+func TestSearchCompletesDespiteManyUnansweredLogins(t *testing.T) {
 	long.SkipIfShort(t, "it searches a large history to its end")
 	for _, token := range []string{"2", "1"} { // alice's lease expires during the outage, so only a new token is legal
 		run := withDefaults(outageRun(token))

@@ -8,8 +8,9 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// checkStatusAccuracy checks that `admin status --strict` did not pass while a voter was unable to accept messages. A
-// violation requires the same passing node and the same failing voter in both rounds of a probe.
+// checkStatusAccuracy checks that `admin status --strict` did not succeed while a voter was unable to accept
+// messages. Each probe has up to two rounds. A violation is reported only if, in both rounds, the command succeeded
+// on the same node and the same voter accepted no message.
 func checkStatusAccuracy(run *record.Run) Finding {
 	f := passingFinding("Status is true", "status --strict exited with 0 only while every voter accepted a line")
 	if len(run.Probes) == 0 {

@@ -122,9 +122,9 @@ func CheckConclusive(run *record.Run) error {
 	return errors.Join(errs...)
 }
 
-// hadEffect reports whether the record shows an effect of the fault. Clients should not notice maintenance faults, so
-// package stage confirms their effect instead. Concurrent faults may prevent a confirmation, so one confirmed fault
-// counts for all faults of its kind.
+// hadEffect reports whether the record shows that the fault had an effect. Maintenance faults should be invisible to
+// clients, so for them hadEffect relies on a confirmation recorded by package stage. One confirmation is enough for
+// all faults of the same kind, because concurrent faults can prevent a confirmation.
 func hadEffect(run *record.Run, f record.Fault) bool {
 	if f.Effect != "" {
 		return slices.ContainsFunc(run.Faults, func(g record.Fault) bool { return g.Kind == f.Kind && g.Effect == record.Confirmed })
@@ -200,8 +200,8 @@ func passingFinding(invariant, what string) Finding {
 	return Finding{Law: invariant, Held: true, What: what}
 }
 
-// withViolations returns f marked as violated, with the first violation and the number of others as its text. It
-// returns f unchanged if there are no violations.
+// withViolations marks the finding f as violated and returns it. The finding's text gives the first violation and how
+// many more there are. If there are no violations, f is returned unchanged.
 func withViolations(f Finding, violations []string) Finding {
 	if len(violations) == 0 {
 		return f

@@ -31,8 +31,9 @@ type message struct {
 // Writer simulates both a user who posts to rooms and sends direct messages, and an operator who erases messages. It
 // is not safe for concurrent use.
 //
-// An erasure without a response may take effect at any later time, so it would mask the loss of all later messages.
-// After such an erasure, the writer switches to a new identity or a new room.
+// An erasure that got no response may take effect at any later time. The checker would then have to accept the loss
+// of any later message of the same user or room. After such an erasure, the writer therefore switches to a new
+// identity or a new room.
 type Writer struct {
 	recorder *Recorder
 	rand     *rand.Rand

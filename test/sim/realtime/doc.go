@@ -1,3 +1,3 @@
-// Package realtime has the scenarios of test/sim that cannot run in virtual time. They have real
-// deadlines, so CI must not run them at the lowest priority, as it does with test/sim.
+// Package realtime contains the cluster tests that cannot run in virtual time. CI runs test/sim at the lowest CPU
+// priority, but must not do so for this package, because these tests have real deadlines.
 package realtime

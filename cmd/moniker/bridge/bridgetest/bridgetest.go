@@ -1,6 +1,6 @@
-// Package bridgetest runs the IRC bridge and the webhook on connections that a test provides. It also works in
-// virtual time. The front end's tests need it, because the bridges and the fake cluster are in different internal
-// directories. Only tests may import it.
+// Package bridgetest runs the IRC bridge and the webhook on connections that a test provides, in real or virtual
+// time. The tests of package sshfront use it to combine the bridges with the fake cluster. They cannot import the
+// bridges directly, because the bridges are internal to cmd/moniker. Only tests may import this package.
 package bridgetest
 
 import (

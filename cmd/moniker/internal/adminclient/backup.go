@@ -56,7 +56,7 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Strea
 
 // saveBackupToStdout requests a backup and writes it to standard output, which must not be a terminal.
 func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
-	if stdio.IsTerminal(s.Out) { // checked in the client, because the node mistakes a terminal without a width for a file
+	if stdio.IsTerminal(s.Out) { // the client must detect the terminal itself, because the node would mistake a zero-width terminal for a file
 		return 0, admin.BackupToTerminal()
 	}
 	info, commit := statWriter(s.Out), func() error { return nil }
@@ -91,8 +91,9 @@ func statWriter(w io.Writer) (info os.FileInfo) {
 	return info
 }
 
-// receiveBackup streams a backup to out, and calls commit once the backup is complete. It reports the result to the
-// node before the node records the command's outcome. saveErr is the error from writing or committing.
+// receiveBackup streams a backup to out, and calls the commit callback once the backup is complete. It then reports
+// to the node whether the backup was saved, so that the node can record the command's real outcome. saveErr is the
+// error from writing or committing.
 func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, saveErr, err error) {
 	written := &stdio.CheckedWriter{Writer: out}
 	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.FormatSize(written.Count()) + " written" })
@@ -106,7 +107,7 @@ func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Wri
 	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
 	var stderrBuf bytes.Buffer
 	exit, err = callNode(ctx, dir, confirming, stdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
-	if err == nil && exit == cli.Usage { // a 0.2.0 node does not support admin.Confirm, so retry without it
+	if err == nil && exit == cli.Usage { // a node of release 0.2.0 rejects the --confirm-saved flag, so retry without the flag
 		stderrBuf.Reset()
 		exit, err = callNode(ctx, dir, call, stdio.Streams{Out: written, Err: &stderrBuf})
 	}
@@ -124,8 +125,9 @@ func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Wri
 	return exit, saveErr, err
 }
 
-// saveAckReader is the standard input of a backup command that uses admin.Confirm. Its first Read commits the backup.
-// It then yields admin.Saved, or the reason why the commit failed.
+// saveAckReader acknowledges to the node that a backup was saved. It serves as the standard input of `admin backup
+// --confirm-saved`. Its first Read commits the backup file. It then yields the text admin.Saved, or the reason why
+// the commit failed.
 type saveAckReader struct {
 	finish func() error
 	answer io.Reader

@@ -30,7 +30,7 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 	return &cobra.Command{
 		Use: "admin [--dir DIR] COMMAND", Short: "inspect and change the cluster", DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // checked here because --dir is not forwarded to the node
+			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // the client checks the flags too, because the node never sees --dir and cannot check it
 				return err
 			}
 			rawArgs := args
@@ -81,8 +81,9 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 	}
 }
 
-// warnOfRepeatedClientOptions warns if --dir, --to or --from is repeated, because the node never sees these options.
-// It prints nothing if the warning could end up inside a backup, as with 2>&1.
+// warnOfRepeatedClientOptions warns if --dir, --to or --from is repeated. The node cannot warn about these flags,
+// because the client does not forward them. Nothing is printed if the warning could end up inside a backup, as with
+// 2>&1.
 func warnOfRepeatedClientOptions(args []string, s stdio.Streams) {
 	_, rest, _ := extractDirOption(args)
 	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(statWriter(s.Out), statWriter(s.Err)) {
@@ -92,7 +93,7 @@ func warnOfRepeatedClientOptions(args []string, s stdio.Streams) {
 
 // newPrompter returns a function that shows a node's question to the user and reads the answer. It returns nil unless
 // standard input and standard error are both terminals. A terminal of width zero counts as non-interactive, because
-// sshd allocates one when a script runs `ssh -tt`.
+// sshd allocates such a terminal when a script runs `ssh -tt`.
 func newPrompter(s stdio.Streams) func(context.Context, string) string {
 	if width, _ := terminalCapabilities(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
 		return nil
@@ -140,8 +141,9 @@ func markFailedIfReadOnly(args []string, err error) error {
 	return err
 }
 
-// callNode sends a call to the node in dir. If dir is a demo directory, it tries each node until one has a leader.
-// Only the last error is shown, because a node without a leader changes nothing.
+// callNode sends an admin command to the node whose data directory is dir. If dir belongs to a demo, it tries each
+// node until it finds a node that has a leader. Attempts on leaderless nodes change nothing, so only the last
+// attempt's error is shown.
 func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	asked := map[string]bool{}
 	conn, name, demo := socket.Other(dir, asked)
@@ -155,7 +157,7 @@ func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams
 	}
 	for {
 		asked[name] = true
-		in := stdio.NewContextReader(context.WithoutCancel(ctx), s.In) // socket.Do reports a cancellation itself
+		in := stdio.NewContextReader(context.WithoutCancel(ctx), s.In) // the reader ignores cancellation, because socket.Do detects and reports it
 		var errs bytes.Buffer
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: in, Out: s.Out, Err: &errs})
 		if err == nil && exit == cli.NoLeader && in.Count() == 0 && demo {

@@ -34,7 +34,7 @@ func TestAdminSelectsFirstDirWithRunningNode(t *testing.T) {
 	}
 }
 
-func TestEmptyDirEnvVarDoesNotSelectUserDataDir(t *testing.T) {
+func TestDefaultDataDirIsNotUsedIfDirEnvVarIsEmpty(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")

@@ -16,9 +16,10 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// readOperand reads the files or standard input that the last argument of an admin command refers to, because a node
-// does not open files for clients. It returns the arguments and the input to send to the node. Free text is sent as
-// an argument, because a 0.2.0 node would treat "-" as the text itself.
+// readOperand reads the files or standard input that the last argument of an admin command refers to. The client must
+// read them, because a node does not open files for clients. It returns the arguments and the input to send to the
+// node. Free-form text is sent as an argument rather than as input, because a node of release 0.2.0 would take the
+// argument "-" literally.
 func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string, io.Reader, error) {
 	kind, rest, words := admin.SplitOperand(args)
 	if s.In == nil {

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 )
 
-// tempInfix separates the final name from the random suffix in the name of a temporary file. The name also starts
-// with a dot, which hides the file from shell globs.
+// tempInfix separates the final name from the random suffix in the name of a temporary file. A temporary file's name
+// also starts with a dot, which hides the file from shell globs.
 const tempInfix = ".new-"
 
 // File writes a file with mode 0600 atomically, using a temporary name until Commit. An existing file at the target
@@ -55,7 +55,7 @@ func (f *File) Commit() error {
 		return err
 	}
 	if dir, err := os.Open(filepath.Dir(f.path)); err == nil {
-		dir.Sync() // best effort: Windows and some network file systems cannot sync a directory, and the file is complete under either name
+		dir.Sync() // the error is ignored, because Windows and some network file systems cannot sync a directory; the file's content is already synced
 		dir.Close()
 	}
 	return nil

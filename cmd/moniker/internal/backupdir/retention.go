@@ -9,17 +9,18 @@ import (
 	"moniker/fsm/archival"
 )
 
-// obsoleteBackups returns the old backups that may be deleted, given the coverage of the newest backup. It retains
-// the last backup taken before each gap, hole or accepted loss appeared in the archive. The decision depends only on
-// the files, so it also works in a shared directory and after a restart. Accepted losses count because release 0.3.0
-// accepts losses without asking an operator.
+// obsoleteBackups returns the old backups that may be deleted, given the archive coverage of the newest backup. For
+// each range of messages that is missing from the archive, the last backup taken before the range went missing is
+// retained. This rule also covers ranges that were accepted as lost, because release 0.3.0 accepts losses without
+// asking an operator. The decision depends only on the backup files, so it also works in a shared directory and after
+// a restart.
 func (s *Schedule) obsoleteBackups(ctx context.Context, old []backupFile, newest archival.Coverage) (all []backupFile) {
 	surplus := len(old) + 1 - s.Keep
 	if surplus <= 0 {
 		return nil
 	}
-	// Track the entries that every newer backup lacks. Gaps and holes are also tracked separately, because they may
-	// appear inside a range that is already lost.
+	// Track the log entries that are missing from all newer backups. Gaps and holes (damaged messages) are also
+	// tracked separately, because they may appear inside a range that was already accepted as lost.
 	gapsAndHoles, missing := newest.Lacks(), newest.Missing()
 	for i, e := range slices.Backward(old) {
 		retain := false

@@ -28,13 +28,13 @@ const (
 	stopTimeout        = 500 * time.Millisecond // how long Run waits for an in-flight backup to delete its temporary file
 )
 
-// Schedule writes a backup whenever the cluster's newest backup in Dir is older than the interval. The timing is
-// derived from the directory listing alone, so a restart only delays a backup, and the directory may be local or
-// shared.
+// Schedule writes a backup whenever the cluster's newest backup in Dir is older than the interval. It decides when a
+// backup is due from the directory listing alone. A node restart can therefore delay a backup but not skip it, and
+// several nodes may share the directory.
 //
 // In a shared directory, a temporary file signals that a node is writing a backup. A node creates its own temporary
-// file first, and yields if it then sees another node's. This needs no file system locks, and a hung node delays the
-// others by at most abandonAfter.
+// file first, and backs off if it then sees another node's temporary file. This protocol needs no file system locks,
+// and a hung node delays the other nodes by at most abandonAfter.
 type Schedule struct {
 	Dir           string
 	Interval      time.Duration
@@ -99,10 +99,11 @@ func (s *Schedule) loop(ctx context.Context) {
 }
 
 // startupDelay returns how long the node waits after startup before it writes a backup. If the node crashed during a
-// backup, startupDelay records a failure and extends the delay, because the backup may have exhausted memory.
+// backup, startupDelay records a failure and extends the delay. That backup may have exhausted memory, so an
+// immediate retry could crash the node again.
 func (s *Schedule) startupDelay() time.Duration {
 	pause := rand.N(s.StartJitter + 1)
-	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew)) // backUpIfDue reports listing errors
+	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew)) // the error is ignored here, because backUpIfDue lists the directory again and reports any error
 	if slices.ContainsFunc(l.unfinished, func(e backupFile) bool { return e.node == s.Node }) {
 		pause += min(maxRetryDelay, s.Interval)
 		s.Stats.RecordFailure()
@@ -165,8 +166,9 @@ func (s *Schedule) backUpIfDue(ctx context.Context) (wait time.Duration, err err
 	return max(wait, min(s.Interval, pollInterval)/2), err // always pause, even if the backup took longer than the interval
 }
 
-// checkDue lists the directory, and returns a zero wait if a backup is due and no other node is writing one. It also
-// deletes this node's temporary files other than ownTempFile, because they are left over from a crash.
+// checkDue lists the backup directory and returns how long to wait. The wait is zero if a backup is due and no other
+// node is writing a backup. checkDue also deletes this node's temporary files other than ownTempFile, because they
+// are left over from a crash.
 func (s *Schedule) checkDue(ctx context.Context, ownTempFile string) (l listing, wait time.Duration, err error) {
 	now := s.Now()
 	if l, err = listBackups(s.Dir, s.Cluster, now.Add(min(maxClockSkew, s.Interval))); err != nil || ctx.Err() != nil {
@@ -191,7 +193,7 @@ func (s *Schedule) checkDue(ctx context.Context, ownTempFile string) (l listing,
 	switch age := now.Sub(l.newestTime()); {
 	case age < s.Interval:
 		return l, min(s.Interval-max(age, 0), pollInterval), nil
-	case busy: // two nodes may yield to each other, so retry after a random delay
+	case busy: // two nodes may both back off when they see each other's temporary file, so retry after a random delay
 		return l, 1 + rand.N(min(maxJitter, s.Interval)), nil
 	}
 	return l, 0, nil

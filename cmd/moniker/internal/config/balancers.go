@@ -29,7 +29,7 @@ func ParseProxyFrom(list string) (all []netip.Prefix, err error) {
 		switch {
 		case err != nil:
 			return nil, clierror.Usage("invalid address for --proxy-from: "+formatInvalidValue(entry)+".", proxyFromHint)
-		case p != p.Masked(): // a prefix with host bits is ambiguous, because `ip address` prints a single host in this form
+		case p != p.Masked(): // reject a prefix with host bits set; it could mean the network or, as in the output of `ip address`, a single host
 			return nil, clierror.Usage(entry+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
 		case p.Addr().Is4In6():
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)

@@ -69,8 +69,8 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// JoinTargets returns the addresses in Join except the node's own, so that all nodes can share one list. If the list
-// has no other address, it is returned unfiltered.
+// JoinTargets returns the --join addresses without the node's own address, so that all nodes can share one list. If
+// the node's own address is the only entry, JoinTargets returns that address.
 func (c Config) JoinTargets(r folder.Record) []string {
 	if others := slices.DeleteFunc(splitList(c.Join), func(addr string) bool { return addr == PeerAddress(r) }); len(others) > 0 {
 		return others

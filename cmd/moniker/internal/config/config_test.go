@@ -27,7 +27,7 @@ func TestPlaceholderInExistingDirOrSavedOptionIsAllowed(t *testing.T) {
 	}
 }
 
-func TestPeersOptionDiscardsSavedOptions(t *testing.T) {
+func TestSavedOptionsAreIgnoredWhenPeersFlagIsSet(t *testing.T) {
 	was := folder.Record{Name: "n1", Node: "x", Cluster: "c", SSH: "a:22", Peer: "a:1", Metrics: "a:3"}
 	c := Config{Dir: "x", Peers: "a:1,b:1", Secret: "@/secret"}
 	r, err := c.Merge(was, true)
@@ -101,7 +101,7 @@ func TestReachableAddressReplacesWildcardWithPeerHost(t *testing.T) {
 	}
 }
 
-func TestInitDefaultsHandleUnusualHostnames(t *testing.T) {
+func TestDefaultsForInitFlagHandleUnusualHostnames(t *testing.T) {
 	for host, want := range map[string][2]string{
 		"Anns-MacBook.local":    {"Anns-MacBook", "Anns-MacBook.local"},
 		"localhost.localdomain": {"localhost", "HOST"},

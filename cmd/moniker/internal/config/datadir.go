@@ -12,8 +12,8 @@ import (
 const DemoDir = "./moniker-demo"
 
 // userDataDir returns a node's data directory under the per-user data location, such as ~/.local/share. It returns ""
-// if the environment defines no such location. The node uses the subdirectory moniker/node, because on macOS the
-// clients store their files in moniker itself.
+// if the environment defines no such location. The node uses the subdirectory "moniker/node", because on macOS the
+// chat clients store their files directly in "moniker".
 func userDataDir(goos string, env func(string) string) string {
 	base, subdir := env("HOME"), ".local/share"
 	switch xdg := env("XDG_DATA_HOME"); {
@@ -46,9 +46,10 @@ func DefaultDir() string {
 	return userDataDir(runtime.GOOS, os.Getenv)
 }
 
-// ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory, provided that the directory
-// already holds a node or --init is given. In all other cases it returns "". Only --init may create a node there,
-// because a member started without --dir by mistake would assume that its disk was lost and replace itself.
+// ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory if that directory already
+// holds a node or --init is given. In all other cases it returns "". The restriction protects a member that is
+// started without --dir by mistake. In an empty default directory, it would assume that its disk was lost and rejoin
+// as a replacement node.
 func (c Config) ResolveDataDir() string {
 	dir := DefaultDir()
 	if c.Dir != "" || dir == "" {

@@ -26,7 +26,7 @@ func TestUserDataDirFollowsOSConventions(t *testing.T) {
 	}
 }
 
-func TestOnlyInitCreatesNodeInDefaultDir(t *testing.T) {
+func TestCreatingNodeInDefaultDirRequiresInitFlag(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")

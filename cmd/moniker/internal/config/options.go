@@ -22,7 +22,7 @@ import (
 // persistentOption describes an option of `moniker serve` that is saved in the data directory.
 type persistentOption struct {
 	flag     string
-	given    *string // points to the Config field; an empty value keeps the saved one
+	given    *string // points to the option's field in Config; if that field is empty, the saved value is used
 	saved    *string // points to the field in the saved record
 	usage    string
 	check    func(flag, value string) error // validates the value; if nil, any value is accepted
@@ -108,7 +108,7 @@ func CheckPlaceholders(prev, r folder.Record) (warnings []string, err error) {
 	before := persistentOptions(new(Config), &prev)
 	for i, o := range persistentOptions(new(Config), &r) {
 		switch err := cli.CheckPlaceholder("--"+o.flag, *o.saved); {
-		case err == nil || o.flag == "secret": // a wrong --secret path is detected anyway, because the file is read at startup
+		case err == nil || o.flag == "secret": // skip --secret, because a placeholder in its path already causes an error when the file is read at startup
 		case *o.saved == *before[i].saved:
 			warnings = append(warnings, err.Error())
 		default:

@@ -39,8 +39,8 @@ func checkPeers(flag, list string) error {
 	return nil
 }
 
-// HasPeers reports whether --peers is set. Such a configuration is shared by all nodes and managed externally, so all
-// saved options except the node's name are ignored.
+// HasPeers reports whether --peers is set. With --peers, the configuration is assumed to be managed externally and
+// shared by all nodes. The node therefore ignores all options saved in its data directory, except for its name.
 func (c Config) HasPeers() bool { return c.Peers != "" && c.Peers != offValue }
 
 // recordWithPeersDefaults builds the record for a start with --peers. It discards all saved options except the node's
@@ -69,10 +69,10 @@ func commonPort(list string) (common string) {
 	return common
 }
 
-// DroppedOptions returns the options from the previous start that no longer apply, because c uses --peers and does
-// not repeat them.
+// DroppedOptions returns the options that were saved by the previous start but no longer apply. A start with --peers
+// drops every saved option that is not given again.
 func (c Config) DroppedOptions(prev, r folder.Record) (all []string) {
-	if prev.Peer == loopbackPeer { // not worth a warning, because a standalone server must drop its loopback address to add nodes
+	if prev.Peer == loopbackPeer { // do not warn about the default loopback --peer address, because a standalone server has to drop it to add nodes
 		prev.Peer = ""
 	}
 	current := persistentOptions(&c, &r)

@@ -76,14 +76,14 @@ type SharedSecret struct {
 	BootstrapErr error               // why the secret must not be used to bootstrap a cluster; nil if it is acceptable
 }
 
-// LoadSecret reads the shared secret at startup, and logs a warning if the secret is unfit for bootstrapping. A new
-// node may still use such a secret, because it may be joining a cluster that already has it. The new node fails only
-// if no cluster would accept the secret.
+// LoadSecret reads the shared secret at startup. If the secret is not safe for bootstrapping a new cluster,
+// LoadSecret only logs a warning, because the node may be joining a cluster that already uses the secret. For a new
+// node, it returns an error if no cluster could accept the secret.
 func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, error) {
 	const unusable = "no node can join by the secret here: "
 	secret, err := c.readSecret(r)
 	switch {
-	case err != nil && c.Secret == "" && c.SecretText == "": // the file saved from an earlier start is no longer readable
+	case err != nil && c.Secret == "" && c.SecretText == "": // the secret file whose path was saved by an earlier start is no longer readable
 		log.Warn(unusable + err.Error())
 	case err != nil || secret.BootstrapErr == nil:
 		return secret, err
@@ -122,7 +122,8 @@ func (c Config) readSecret(r folder.Record) (SharedSecret, error) {
 }
 
 var (
-	// plainSecretPattern matches base64, hex and words. Nearly all placeholders contain other punctuation.
+	// plainSecretPattern matches secrets that consist of base64, hex or plain words. It excludes nearly all
+	// unexpanded placeholders, because they contain other punctuation.
 	plainSecretPattern = regexp.MustCompile(`^[\pL\pM\pN+/_.,-]+=*$`)
 	// variableNamePattern matches placeholders that plainSecretPattern would accept, such as __CLUSTER_SECRET__.
 	variableNamePattern = regexp.MustCompile(`^[A-Z0-9]*_[A-Z0-9_]*$`)
@@ -144,7 +145,7 @@ func parseSecret(text, source string) (secret SharedSecret, err error) {
 	case !plainSecretPattern.MatchString(text) || variableNamePattern.MatchString(text) || cli.LooksLikePath(text):
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is base64, hex or words, with nothing around it.\n"+generateSecretHint)
-		fallthrough // an existing cluster may already use this secret
+		fallthrough // still derive the token, because an existing cluster may already use this secret
 	default:
 		secret.Token, err = transport.SecretToken(text)
 	}

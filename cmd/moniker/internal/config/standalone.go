@@ -10,7 +10,7 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-// The defaults of --init.
+// These are the default option values for a node that is started with --init.
 const (
 	loopbackPeer     = "127.0.0.1:7201"
 	fallbackNodeName = "n1" // used if the hostname is not a valid node name
@@ -31,8 +31,8 @@ func NodeNameFromHost(host string) string {
 	return name
 }
 
-// withInitDefaults fills in the default options of a standalone server. A node that advertises a peer address expects
-// connections from other machines, so its --peer does not default to loopback.
+// withInitDefaults fills in the default options of a standalone server. The --peer listen address defaults to
+// loopback, unless the node advertises a peer address and therefore expects connections from other machines.
 func withInitDefaults(r folder.Record, host string) folder.Record {
 	r.Name = cmp.Or(r.Name, NodeNameFromHost(host), fallbackNodeName)
 	r.SSH = cmp.Or(r.SSH, defaultSSH)

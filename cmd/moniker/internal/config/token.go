@@ -18,9 +18,9 @@ import (
 // maxTokenFileSize is the maximum size in bytes of the input that is searched for a token.
 const maxTokenFileSize = 64 << 10
 
-// NewTokenLoader returns a function that reads the join token. The first argument is the value of --token, which is
-// @FILE or "-" for standard input. If it is empty, the loader falls back to the value from the environment, which is
-// the token itself or @FILE. NewTokenLoader returns nil if both are empty.
+// NewTokenLoader returns a function that reads the join token. The first argument is the value of the --token flag,
+// which is @FILE or "-" for standard input. If the flag is empty, the loader uses the second argument, which comes
+// from the environment and is the token itself or @FILE. NewTokenLoader returns nil if both arguments are empty.
 func NewTokenLoader(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
 	if value == stdio.StdinPath {
 		value = "@" + stdio.StdinPath

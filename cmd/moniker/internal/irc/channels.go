@@ -177,7 +177,7 @@ func (s *session) handleJoin(l line) {
 // believe that the key protects the room.
 func (s *session) joinChannel(l line, channel string, hasKey bool) {
 	delete(s.consent.bounced, foldName(channel))
-	if s.roster.channels[foldName(channel)] != nil { // clients rejoin all their channels on every start
+	if s.roster.channels[foldName(channel)] != nil { // already joined; this is common, because IRC clients send JOIN for all their channels whenever they start
 		return
 	}
 	if hasKey && !s.roomExists(channel) {
@@ -228,9 +228,10 @@ func (s *session) leaveChannel(l line, channel string) {
 	s.reportRefusal(l, r, err)
 }
 
-// rejoinAfterRefusedPart puts the client back into a channel. It echoes the PART before the JOIN, because weechat
-// would otherwise complete a pending /cycle when the user really leaves later. It never echoes the PART twice in a
-// row, because a client may respond to a PART with another PART.
+// rejoinAfterRefusedPart puts the client back into a channel after the cluster has refused to let the user leave. It
+// echoes the PART before sending the JOIN. Without the echo, weechat would keep a /cycle command pending and rejoin
+// the channel when the user really leaves later. The echo is omitted on every second refusal to prevent a loop,
+// because a client may respond to a PART with another PART.
 func (s *session) rejoinAfterRefusedPart(p client.Place) {
 	s.consent.bounced[p.Room] = !s.consent.bounced[p.Room]
 	if s.consent.bounced[p.Room] {

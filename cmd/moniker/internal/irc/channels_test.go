@@ -169,13 +169,13 @@ func TestSecretModeMakesRoomPrivate(t *testing.T) {
 	bob.sendAndExpect("JOIN #ops", "473 ...")
 }
 
-func TestUnsettingUnsupportedModeDoesNotBlockMakingRoomPublic(t *testing.T) {
+func TestModeLineMakesRoomPublicEvenIfItAlsoUnsetsUnsupportedMode(t *testing.T) {
 	alice, _ := startNode(t).setUpOpsRoom()
 	alice.sync("MODE #ops +i")
 	alice.sendAndExpect("MODE #ops -ik key", ":alice MODE #ops -i", "472 ...", "NOTICE ...")
 }
 
-func TestNickAppendedByIrssiIsNotParsedAsModes(t *testing.T) {
+func TestNickThatIrssiAppendsToModeStringIsNotParsedAsModeLetters(t *testing.T) {
 	alice, bob := startNode(t).setUpOpsRoom()
 	alice.sendAndExpect("MODE #ops +votim bob", "472 ...", "NOTICE ...", "461 ...", "NOTICE #ops :The rest...: tim")
 	bob.expect()
@@ -200,7 +200,7 @@ func TestKickHandlesNickListWithTrailingComma(t *testing.T) {
 	alice.sendAndExpect("KICK #ops bob,", ":alice KICK #ops bob ...", "461 ...")
 }
 
-func TestKickDoesNotModifyBanReplacedByOtherSession(t *testing.T) {
+func TestKickReasonIsNotAddedToBanThatAnotherSessionChanged(t *testing.T) {
 	n := startNode(t)
 	alice, _ := n.setUpOpsRoom()
 	elsewhere := n.logIn("alice")
@@ -211,7 +211,7 @@ func TestKickDoesNotModifyBanReplacedByOtherSession(t *testing.T) {
 	}
 }
 
-func TestBanReasonIsAlsoShownOutsideChannel(t *testing.T) {
+func TestBannedUserAlsoGetsReasonInPrivateNotice(t *testing.T) {
 	alice, bob := startNode(t).setUpOpsRoom()
 	alice.sync("MONIKER #ops ban bob spam")
 	bob.expect("NOTICE #ops :You are banned...", ":alice KICK ...", "NOTICE bob :You were removed from #ops by alice: banned: spam")

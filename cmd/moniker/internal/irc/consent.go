@@ -21,9 +21,9 @@ func (a action) isKickOrBan() bool { return a.do == "kick" || a.do == "ban" }
 
 // consentState tracks the confirmation prompts that were shown to the user.
 type consentState struct {
-	current, previous action          // the request that needed confirmation in the user's current action, and the one in the previous action
+	current, previous action          // the requests for which the user was asked to confirm, during the current command and during the previous command
 	leavePrompted     map[string]bool // rooms for which a prompt to confirm leaving may still be pending at the node
-	bounced           map[string]bool // channels whose last PART was refused by echoing the PART and then sending a JOIN
+	bounced           map[string]bool // channels for which the bridge answered the last refused PART by echoing the PART and then sending a JOIN
 }
 
 func newConsentState() consentState {
@@ -38,7 +38,7 @@ func isUserAction(l line) bool {
 		return true
 	case "TOPIC":
 		return len(l.Params) > 1
-	case "MODE": // queries for the modes or for a list do not count
+	case "MODE": // a MODE line that only queries the modes or a list is not a user action
 		return len(l.Params) > 2 || strings.Trim(l.param(1), "+bqeI") != ""
 	case "TAGMSG":
 		return l.HasTag("+draft/react") || l.HasTag("+draft/unreact")
@@ -46,8 +46,9 @@ func isUserAction(l line) bool {
 	return false
 }
 
-// beginLine must be called for each line. A user action expires older prompts, because only the action directly after
-// a prompt can confirm it.
+// beginLine must be called before each line from the client is handled. If the line is a user action, beginLine
+// expires all confirmation prompts except the prompt from the previous action, because a confirmation must directly
+// follow its prompt.
 func (c *consentState) beginLine(l line) {
 	if isUserAction(l) || l.Command == "BATCH" {
 		c.previous, c.current = c.current, action{}
@@ -59,8 +60,9 @@ func (c *consentState) hasPrompted() bool { return c.current != action{} }
 // isConfirmation reports whether r repeats the request that caused a prompt during the user's previous action.
 func (c *consentState) isConfirmation(r client.Request) bool { return c.previous == actionOf(r) }
 
-// followsRemovalPrompt reports whether r is a kick or ban that follows a prompt about another kick or ban in the same
-// room, as happens with /kickban. A node would mistake r for the confirmation.
+// followsRemovalPrompt reports whether r is a kick or ban that arrives just after the user was asked to confirm a
+// different kick or ban in the same room. A client's /kickban command causes this sequence. If r were forwarded, the
+// node would mistake r for the user's confirmation.
 func (c *consentState) followsRemovalPrompt(r client.Request) bool {
 	a := actionOf(r)
 	isRemovalInRoom := func(asked action) bool { return asked.isKickOrBan() && asked.room == a.room }
@@ -94,8 +96,9 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 	return s.cluster.Do(s.ctx, sent)
 }
 
-// doLeave sends a "leave" request. Only a MONIKER command typed by the user can confirm it, because clients send PART
-// for /cycle and when a window is closed, and some send it twice.
+// doLeave asks the cluster to remove the user from a room. If leaving needs confirmation, the user must confirm by
+// typing a MONIKER command. A repeated PART is not a confirmation, because clients send PART automatically for /cycle
+// or a closed window, sometimes twice.
 func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	if !typed && s.consent.leavePrompted[r.Room] {
 		if err := s.localPrompt(r); err != nil {
@@ -103,7 +106,7 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 		}
 	}
 	answer, err := s.doRequest(r)
-	if code, _ := refusalCodeAndText(err); code == codeConfirm && typed && s.consent.isConfirmation(r) { // the user has already confirmed a prompt from the bridge or another node
+	if code, _ := refusalCodeAndText(err); code == codeConfirm && typed && s.consent.isConfirmation(r) { // the user has already confirmed, in response to the bridge or another node, so repeat the request to answer this node's prompt
 		answer, err = s.doRequest(r)
 	}
 	if err == nil {
@@ -112,8 +115,9 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	return answer, err
 }
 
-// localPrompt returns the bridge's own confirmation prompt for r as an error, or nil if r needs none. Unlike a node,
-// it does not check whether any messages would be lost.
+// localPrompt returns an error that asks the user to confirm r, or nil if r needs no confirmation. The bridge
+// generates this prompt itself. Unlike a node, the bridge prompts without checking whether r would actually destroy
+// any messages.
 func (s *session) localPrompt(r client.Request) error {
 	name, args := r.Do, ""
 	if r.Do == "command" {
@@ -148,7 +152,7 @@ func removalPrompt(room string) error {
 // showPrompt shows a confirmation prompt with instructions for confirming it from IRC, and records the prompt as
 // pending.
 func (s *session) showPrompt(l line, r client.Request, text string) {
-	const again = "type again: " // in a node's prompt, the command in terminal syntax follows this text
+	const again = "type again: " // in a node's confirmation prompt, this text precedes the slash command that a terminal user would repeat
 	s.consent.current = actionOf(r)
 	switch start, _, hasLine := strings.Cut(text, again); {
 	case r.Do == "leave":

@@ -102,7 +102,7 @@ func TestErasingMessagesOrMakingRoomPublicNeedsConfirmation(t *testing.T) {
 	})
 }
 
-func TestKickDoesNotConfirmPrecedingBanPrompt(t *testing.T) {
+func TestKickDoesNotCountAsConfirmationOfPrecedingBan(t *testing.T) {
 	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
 		bob := n.logIn("bob")
 		bob.sync("JOIN #own", "PRIVMSG #own :precious")
@@ -116,7 +116,7 @@ func TestKickDoesNotConfirmPrecedingBanPrompt(t *testing.T) {
 	})
 }
 
-func TestBanDoesNotConfirmPromptForDifferentHost(t *testing.T) {
+func TestBanningOneHostDoesNotCountAsConfirmationForAnother(t *testing.T) {
 	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
 		n.logIn("carol")
 		bob := n.logIn("bob")
@@ -128,7 +128,7 @@ func TestBanDoesNotConfirmPromptForDifferentHost(t *testing.T) {
 	})
 }
 
-func TestInFlightPartCommandNeedsConfirmationAfterFailoverToOlderRelease(t *testing.T) {
+func TestLeavingRoomStillNeedsConfirmationAfterFailoverToOlderNode(t *testing.T) {
 	var failed atomic.Bool
 	alice := startNode(t).setUpPrivateRooms(func(line []byte) []byte {
 		switch {
@@ -145,7 +145,7 @@ func TestInFlightPartCommandNeedsConfirmationAfterFailoverToOlderRelease(t *test
 	alice.checkPrivateRoomsIntact()
 }
 
-func TestCommandsHaveNoDefaultPlace(t *testing.T) {
+func TestCommandsDoNotFallBackToDefaultRoomOrConversation(t *testing.T) {
 	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
 		bob := n.logIn("bob")
 		alice.sync("PRIVMSG #lobby :good morning", "PRIVMSG bob :the code is 1234")
@@ -159,11 +159,11 @@ func TestCommandsHaveNoDefaultPlace(t *testing.T) {
 	})
 }
 
-func TestNickResolvesToIdentityInClientMemberList(t *testing.T) {
+func TestDirectMessageIsRefusedIfClientMissedChangeOfNickOwner(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
 	mallory := n.logIn("mallory")
-	alice.sync("MONIKER ignore bob", "MONIKER ignore mallory") // alice's member lists will therefore miss the renames
+	alice.sync("MONIKER ignore bob", "MONIKER ignore mallory") // alice ignores both users, so that her member lists miss their renames
 	bob.sync("NICK robert", "MONIKER release bob")
 	mallory.sync("NICK bob")
 	alice.sendAndExpect("PRIVMSG bob :secret", "404 alice bob :Not sent, because bob is another user now...")
@@ -171,7 +171,7 @@ func TestNickResolvesToIdentityInClientMemberList(t *testing.T) {
 	mallory.expect()
 }
 
-func TestQueryWindowKeepsPartnerAcrossConnections(t *testing.T) {
+func TestQueryWindowRefersToSameUserAfterReconnect(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
 	alice.sync("PRIVMSG bob :hello")

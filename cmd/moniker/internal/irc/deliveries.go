@@ -144,8 +144,8 @@ type pongCallback struct {
 	run  func()
 }
 
-// schedulePing schedules a PING and returns its sequence number. Only an urgent PING is sent while an earlier PING is
-// unanswered.
+// schedulePing schedules a PING and returns its sequence number. Unless urgent is true, the PING is not sent until
+// the client has answered the earlier PINGs.
 func (r *receiptTracker) schedulePing(urgent bool) int {
 	r.needed = r.sent + 1
 	r.urgent = r.urgent || urgent

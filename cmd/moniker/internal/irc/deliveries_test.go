@@ -6,7 +6,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestDeliveriesEvictOrdinaryMessagesBeforeMentions(t *testing.T) {
+func TestDeliveryTrackingEvictsOrdinaryMessagesBeforeMentions(t *testing.T) {
 	all := deliveries{}
 	room, conversation := place{room: "#ops"}, place{partner: "bob"}
 	const n = 3 * maxDeliveries

@@ -9,8 +9,8 @@
 //     through splitText.
 //   - Distinct nicknames stay distinct in both directions of the translation. A direct message never goes to a later
 //     owner of a nickname.
-//   - No command has a default place. A line that a client may send automatically never answers a confirmation
-//     prompt.
+//   - No command falls back to a default room or conversation. An IRC line that a client may send automatically,
+//     without user input, never counts as the user's answer to a confirmation prompt.
 //   - Only PRIVMSG and MARKREAD advance a read position. They never advance it past a mention or direct message that
 //     the client has not acknowledged on that connection.
 //

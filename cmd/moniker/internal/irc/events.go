@@ -74,9 +74,10 @@ func eventLine(e client.Event, source, command string, params ...string) ircmsg.
 	return m
 }
 
-// displayName returns the nickname under which the client sees another user. If the client already associates that
-// nickname with its own user or a third user, the start of the key fingerprint is appended. This applies in channels
-// too, because a client renames a query window on every NICK line from that window's nick.
+// displayName returns the nickname under which the IRC client sees another user. If the client already associates
+// that nickname with a different user, displayName appends the start of the key fingerprint. The suffix is needed
+// even in channels. Without the suffix, a NICK line from this user would make the client rename its query window for
+// the other user.
 func (s *session) displayName(name, owner string) string {
 	known := s.roster.resolveOwner(name)
 	if foldName(name) == foldName(s.name) || (known != "" && known != owner && known != s.owner) {
@@ -96,7 +97,8 @@ func (s *session) userSource(name, owner string) string {
 	return hostmask(s.displayName(name, owner), owner)
 }
 
-// pinPartner pins a nickname to the identity of a direct message partner, and returns the partner's IRC source.
+// pinPartner records that a nickname refers to the given direct message partner, so that replies cannot go to a later
+// owner of the nickname. It returns the partner's IRC source (nick!user@host).
 func (s *session) pinPartner(name, owner string) string {
 	if owner != s.owner && name != "" {
 		s.roster.pin(s.displayName(name, owner), owner)
@@ -104,8 +106,8 @@ func (s *session) pinPartner(name, owner string) string {
 	return s.userSource(name, owner)
 }
 
-// authorSource returns the IRC source for the author of a message event. For a direct message it also pins the
-// author's nickname.
+// authorSource returns the IRC source (nick!user@host) for the author of a message. For a direct message, it also
+// binds the author's nickname to the author's identity, so that replies reach the same user.
 func (s *session) authorSource(e client.Event) string {
 	if e.Private {
 		return s.pinPartner(e.Nick, e.Owner)
@@ -173,7 +175,7 @@ func (s *session) showLeave(e client.Event) {
 	}
 	if e.Owner == s.owner {
 		s.roster.removeChannel(e.Room)
-		if listed && e.Why != "" { // senpai closes the window on a KICK and does not show the reason
+		if listed && e.Why != "" { // repeat the reason in a notice, because the IRC client senpai closes the window on a KICK without showing the reason
 			e.Reason = reason
 			s.sendNotice("", "You were removed from "+e.Room+formatActorAndReason(e))
 		}
@@ -189,8 +191,8 @@ func (s *session) showQuit(e client.Event, owner, reason string) {
 	}
 }
 
-// showRename sends a NICK line for another user's rename. It always does so for a direct message partner. For other
-// users in the roster it does so only if the rename is announced.
+// showRename sends a NICK line when another user changes nickname. The line is always sent if that user is a direct
+// message partner. Otherwise the line is sent only if the user is in the roster and the announced argument is true.
 func (s *session) showRename(e client.Event, announced bool) {
 	listed, partner := s.roster.names[e.Owner], s.roster.partners[foldName(e.Old)] == e.Owner
 	if e.Owner == s.owner || listed == e.Nick || (!partner && (listed == "" || !announced)) {
@@ -208,8 +210,9 @@ func (s *session) showRename(e client.Event, announced bool) {
 	}
 }
 
-// showOwnRename sends a NICK line for the user's own rename. If a query window has the new nickname, that window is
-// renamed first, because it would otherwise follow the user's next NICK.
+// showOwnRename sends a NICK line when the bridge's own user changes nickname. If the client knows a direct message
+// partner by the new nickname, the partner is first renamed to an alias. Otherwise the user's next rename would also
+// rename the partner's query window.
 func (s *session) showOwnRename(e client.Event) {
 	s.evictPreviousOwner(e, e.Nick, s.owner)
 	if partner := s.roster.partners[foldName(e.Nick)]; partner != "" && foldName(e.Nick) != foldName(s.name) {

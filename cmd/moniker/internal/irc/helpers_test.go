@@ -164,8 +164,9 @@ func (c *ircClient) readUntil(text string) (all []string) {
 	return nil
 }
 
-// sync sends lines followed by a PING, and returns everything received until the PING has been handled. It detects
-// that point by the error reply to an extra invalid command, because a slow bridge answers a PING out of order.
+// sync sends lines followed by a PING, and returns everything that the bridge sends until it has handled the PING.
+// The PONG is not a reliable end marker, because a slow bridge may send it early. sync therefore also sends an
+// invalid command and waits for the error reply.
 func (c *ircClient) sync(lines ...string) []string {
 	c.Helper()
 	c.send(append(lines, "PING synced", "CAP synced")...)

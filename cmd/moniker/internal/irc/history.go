@@ -17,9 +17,9 @@ const (
 	maxPages   = 20   // max pages per query, because the session shows nothing else while it fetches them
 )
 
-// fetchMessages returns up to limit messages matching r, oldest first, and the response for the last page. If a page
-// is short because its messages are long, it fetches further pages, because a client treats a short reply as the end
-// of the history.
+// fetchMessages returns up to limit messages matching r, oldest first, and the node's response for the last page. A
+// node returns fewer messages than requested if the messages are long. fetchMessages then fetches further pages,
+// because an IRC client takes a reply with too few messages for the end of the history.
 func (s *session) fetchMessages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
 	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
 		r.Limit = min(limit-len(all), pageSize)
@@ -48,9 +48,10 @@ const (
 	maxScannedMessages      = 50
 )
 
-// pinPartnersFromHistory restores which identity each nickname in recent conversations refers to, because a client's
-// query windows outlive its connection. A nickname is pinned to the identity that the user last messaged under that
-// nickname. If there is none, it is pinned to the first sender who used the nickname.
+// pinPartnersFromHistory reads recent direct conversations to restore which identity each nickname refers to. The
+// mapping must survive a reconnect, because the client's query windows stay open. Each nickname is bound to the
+// identity that the user last messaged under that nickname. If the user never messaged the nickname, it is bound to
+// the first sender who used it.
 func (s *session) pinPartnersFromHistory(conversations []client.Place) {
 	newest := slices.SortedFunc(slices.Values(conversations), func(a, b client.Place) int { return cmp.Compare(b.LastUS, a.LastUS) })
 	var all []client.Event
@@ -128,7 +129,7 @@ func (s *session) handleChatHistory(l line) {
 		limit = min(cmp.Or(limit, maxHistory), maxHistory)
 		found := s.selectMessages(subcommand, s.requestForTarget("history", target), first, second, limit)
 		s.showHistory(subcommand, target, found)
-		if subcommand == "AFTER" && found.more && limit == maxHistory { // some clients request the maximum once and never fetch another page
+		if subcommand == "AFTER" && found.more && limit == maxHistory { // warn the user about the remaining messages, because some clients never request a second page
 			s.sendNotice(foldName(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
 		}
 	}
@@ -206,7 +207,7 @@ func (s *session) showHistory(subcommand, target string, found historyResult) {
 			for _, m := range found.messages {
 				switch partnerName, _ := s.conversationPartner(m); {
 				case !m.Private || foldName(partnerName) == foldName(name) || len(name) > rules.MaxBytes:
-				case m.Owner == s.owner: // the client chooses the window by the nick in the message
+				case m.Owner == s.owner: // use the requested nickname for the partner, because the client picks the query window by the nickname in each message
 					m.To = name
 				default:
 					m.Nick = name

@@ -22,7 +22,7 @@ func (s *session) sendISupport(hello client.Event) {
 		"BOT=B",
 		"CASEMAPPING=ascii",
 		"CHANMODES=" + listModes + ",,," + flagModes,
-		"CHANNELLEN=" + formatInt(room.MaxName), // in bytes, because clients do not recognize a longer name as a channel
+		"CHANNELLEN=" + formatInt(room.MaxName), // the limit is advertised in bytes, because clients do not treat a name with more bytes than CHANNELLEN as a channel
 		"CHANTYPES=#",
 		"CHATHISTORY=" + formatInt(maxHistory),
 		"CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact",
@@ -31,8 +31,9 @@ func (s *session) sendISupport(hello client.Event) {
 		"MODES", // no limit on mode changes per line
 		"MSGREFTYPES=msgid,timestamp",
 		"NETWORK=moniker",
-		// NICKLEN counts characters rather than bytes, because weechat reserves NICKLEN bytes in every message. No
-		// text is lost if a nick has more bytes, because each recipient's bridge splits the message again.
+		// NICKLEN is the maximum number of characters, not the much larger maximum number of bytes, because weechat
+		// shortens every outgoing line by NICKLEN bytes. A nickname with more bytes causes no loss of text, because
+		// each recipient's bridge splits long messages again.
 		"NICKLEN=" + formatInt(len("_")+rules.MaxLetters),
 		"PREFIX=(o)@",
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:,WHOWAS:",

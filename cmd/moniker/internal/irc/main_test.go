@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	long.Parallel(8) // the tests mostly wait for a real node
+	long.Parallel(8) // run many tests in parallel, because they spend most of their time waiting for a real node
 	os.Exit(m.Run())
 }

@@ -60,10 +60,10 @@ func (s *session) handleMarkRead(l line) {
 	}
 }
 
-// markReadByTime marks a place as read through the end of the given millisecond, and replies with the resulting
-// position. The update is deferred until the client has acknowledged all messages sent so far, because a client may
-// send MARKREAD for a message before it processes the following PING. Such a client gets the old position immediately
-// and the new position after its PONG.
+// markReadByTime marks a room or conversation as read through the end of the given millisecond, and replies with the
+// new read position. The update waits until the client has acknowledged all messages sent so far by answering a PING.
+// If a client sends MARKREAD before it answers that PING, it gets the old position immediately and the new position
+// after its PONG.
 func (s *session) markReadByTime(target string, at time.Time) {
 	last, _, _ := s.fetchMessages(withUpperBound(s.requestForExistingMessages("history", target), historyBound{at: at.Add(time.Millisecond)}), 1)
 	if len(last) == 0 {

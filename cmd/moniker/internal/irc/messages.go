@@ -98,7 +98,7 @@ func (s *session) postMessage(l line, target, body string) {
 	}
 	r := s.requestForTarget("say", target)
 	r.Text, r.Emote, _ = parseMessageBody(body)
-	if r.To != "" && r.ToOwner != "" { // pin immediately, because a NICK may arrive before the message's event
+	if r.To != "" && r.ToOwner != "" { // bind the nickname to the recipient now, because the recipient's rename may arrive before the event for this message
 		s.roster.pin(r.To, r.ToOwner)
 	}
 	r.ReplyTo, r.Verbatim = messageIDFromMsgid(replyMsgid(l)), chat.FormOf(r.Text) == fsm.Verbatim
@@ -225,7 +225,8 @@ func (s *session) handleRedact(l line) {
 	}
 }
 
-// reportUnsent counts a text that may not have been sent because the session ended, and shows it to the user.
+// reportUnsent shows the user a text that may not have been sent because the session ended. It also increments the
+// session's count of unsent texts.
 func (s *session) reportUnsent(heading, channel, text string) {
 	s.unsent++
 	s.sendNotice(foldName(channel), heading+": "+text)

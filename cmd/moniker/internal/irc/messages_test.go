@@ -99,7 +99,7 @@ func TestFormattingCodesAreStrippedWithTheirParameters(t *testing.T) {
 	bob.expect(":alice KICK #ops bob :"+want, "NOTICE bob :You were removed from #ops by alice: "+want)
 }
 
-func TestEditMsgidResolvesToOriginalMessage(t *testing.T) {
+func TestMsgidOfEditRefersToOriginalMessage(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom("message-tags", "draft/message-redaction")
 	bob.sync("PRIVMSG #ops :Friday?")
@@ -191,7 +191,7 @@ func TestNoticeAtSizeLimitIsSplitWithoutLoss(t *testing.T) {
 	alice.expect(":bob NOTICE #ops :" + half)
 }
 
-func TestEchoPrecedesReplyToNextCommand(t *testing.T) {
+func TestMessageIsEchoedBeforeNextCommandIsAnswered(t *testing.T) {
 	alice := startNode(t).logIn("alice", "echo-message")
 	for range 20 {
 		alice.sendAndExpect("PRIVMSG #lobby :hi\r\nMOTD", ":alice PRIVMSG #lobby :hi", "422 ...")

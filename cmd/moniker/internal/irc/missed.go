@@ -95,8 +95,8 @@ func (s *session) reportRemainingMentions(mentions []client.Event, truncated boo
 	}
 }
 
-// reportUnshownMentions notifies the user, once per place, that the given messages stay unread until they have been
-// shown.
+// reportUnshownMentions warns the user that the given mentions stay unread until the bridge has shown them. It sends
+// one warning per room or conversation.
 func (s *session) reportUnshownMentions(all []client.Event) {
 	reported := map[place]bool{}
 	for _, m := range all {

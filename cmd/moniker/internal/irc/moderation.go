@@ -11,7 +11,8 @@ import (
 // recentBan is a ban that was just set with +b. A following KICK can still supply its reason.
 type recentBan struct{ channel, host string }
 
-// endKickban clears the recent bans if l is a user action that cannot be part of a /kickban.
+// endKickban forgets the recently set bans if l is a user action that cannot be part of a /kickban (a ban followed by
+// a KICK). The bans stay in force, but a later KICK can no longer add a reason to them.
 func (s *session) endKickban(l line) {
 	if isUserAction(l) && l.Command != "MODE" && l.Command != "KICK" {
 		s.recentBans = nil
@@ -48,7 +49,7 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 			s.recentBans = append(s.recentBans, recentBan{channel, cmp.Or(host, hostForOwner(s.ownerOfName(name)))})
 		}
 	case c.letter() == "o":
-		r.Nick = cmp.Or(name, host) // the error numeric includes the nick
+		r.Nick = cmp.Or(name, host) // set the nickname only so that the error reply can show it
 		s.reportRefusal(l, r, err)
 	case code == "no such name" && host != "":
 		refuse("No user is known by that host. Try their nick.")
@@ -63,7 +64,7 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 // the change.
 func (s *session) showMemberModeChange(channel string, c modeChange, owner, event string) {
 	switch {
-	case c.letter() != "o": // only the target of a ban or mute gets an event
+	case c.letter() != "o": // generate the MODE line here, because the node reports a ban or mute only to the affected user
 		m := makeLine(s.ownSource(), "MODE", channel, c.mode, c.param)
 		m.SetTag("msgid", event)
 		s.send(m)
@@ -149,8 +150,8 @@ func (s *session) kickUser(l line, r client.Request) {
 	switch code, _ := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
-		s.syncMembers(r.Room) // kicking an ignored user delivers no event
-		if !listed {          // withdrawing an invitation delivers no event
+		s.syncMembers(r.Room) // refresh the member list, because no event arrives if the kicked user is on this user's ignore list
+		if !listed {          // confirm with a notice, because no event arrives if the kick only withdrew an invitation
 			s.sendNotice(r.Room, toIRCNick(r.Nick)+" is now neither in "+r.Room+" nor invited.")
 		}
 	case code != "not there" || !s.addKickReasonToBan(l, r):
@@ -158,9 +159,9 @@ func (s *session) kickUser(l line, r client.Request) {
 	}
 }
 
-// addKickReasonToBan copies the reason of a kick to the preceding ban. /kickban sends the ban first, and the ban
-// already removes the target, so the kick fails. It reports false unless this client has just banned the target with
-// +b and the ban is unchanged.
+// addKickReasonToBan copies the reason of a kick to the ban that preceded the kick. A client's /kickban sends the ban
+// first. The ban removes the target from the room, so the kick fails and its reason would be lost. The function
+// returns false unless this client has just banned the target with +b and the ban has not been changed since.
 func (s *session) addKickReasonToBan(l line, kick client.Request) bool {
 	owner := s.ownerOfName(kick.Nick)
 	found, _ := s.cluster.Do(s.ctx, client.Request{Do: "bans", Room: kick.Room})

@@ -54,15 +54,16 @@ func (c modeChange) isUnsupported() bool {
 	return slashCommandForMode(c.mode) == "" && requestForMode(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
 }
 
-// mayReplaceInviteOnly reports whether a user might set this mode to protect the room instead of invite-only mode. An
-// example is the channel key in "-i+k".
+// mayReplaceInviteOnly reports whether a user might set this mode as a substitute for invite-only mode. For example,
+// "-i+k" is meant to replace invite-only access with a channel key.
 func (c modeChange) mayReplaceInviteOnly() bool {
 	return c.mode == "+s" || (c.isAdd() && c.isUnsupported())
 }
 
 // parseModes returns the changes in a MODE line and any leftover words. It also recognizes common modes that moniker
 // does not support, so that a channel key is never mistaken for a nick. Parsing stops after an unknown letter or a
-// letter whose parameter is missing, because irssi sends "+k room" as "+kroom", and "+vo bob tim" as "+votim bob".
+// letter whose parameter is missing, because the remaining letters may really be a parameter. For example, irssi
+// sends "+k room" as "+kroom".
 func parseModes(letters string, params []string) (all []modeChange, extra []string) {
 	letters = strings.Replace(letters, "+ki", "+ik", 1) // reorder so that irssi's "+ki KEY" still makes the room private
 	sign := "+"
@@ -140,7 +141,7 @@ func (s *session) changeModes(l line, p client.Place) {
 				s.reply("472", c.letter(), "is an unknown mode")
 			}
 			s.sendNotice(p.Room, c.mode+" was not done, because "+unsupportedModeReason(c, p.Room))
-		case isUserAction(l) && s.consent.hasPrompted(): // the rest of the line must not confirm the pending prompt
+		case isUserAction(l) && s.consent.hasPrompted(): // skip the remaining mode changes, so that the node cannot mistake them for the answer to its confirmation prompt
 			s.sendNotice(p.Room, notDone+"of that question.")
 		case c.mode == "-i" && !mayOpen:
 			s.sendNotice(p.Room, notDone+"it opens the room to everybody, and the rest of the line may be meant to prevent that.")
@@ -185,7 +186,7 @@ func (s *session) changeRoomMode(l line, p client.Place, c modeChange) {
 		if c.mode == "+s" && !p.Private {
 			s.sendNotice(p.Room, p.Room+" is now secret and also invite-only, because a private room is both. To let a user in: /invite NICK "+p.Room)
 		}
-	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // slash commands use the same error code for every refusal
+	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // all refused slash commands have the same error code, so check the roster to see whether the user lacks operator status
 		s.reply("482", p.Room, text)
 	default:
 		s.reportRefusal(l, r, err)

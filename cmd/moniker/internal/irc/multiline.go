@@ -10,7 +10,7 @@ type draft struct {
 	command string // PRIVMSG or NOTICE, the same for all lines of the batch
 	text    string
 	lines   int
-	invalid bool // a line was refused, so nothing is sent
+	invalid bool // a line of the batch was refused, so the whole message is discarded
 }
 
 func (d *draft) invalidate() {

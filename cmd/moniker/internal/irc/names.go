@@ -100,8 +100,9 @@ func fingerprintPrefixFromHost(host string) string {
 	return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host)
 }
 
-// parseBanMask returns the nickname and host in a ban mask, one of which may be "". A mask without a host generated
-// by the bridge is valid only if it has an exact nick and no ident or address from another network.
+// parseBanMask returns the nickname and the host in a ban mask. One of the two may be "". A mask is valid if its host
+// has the form that the bridge generates. Otherwise the mask is valid only if its nick has no wildcards and its user
+// and host parts are absent or match every user.
 func parseBanMask(mask string) (name, host string, ok bool) {
 	rest, host, hasHost := strings.Cut(mask, "@")
 	nick, user, hasUser := strings.Cut(rest, "!")

@@ -11,7 +11,7 @@ import (
 type readPosition struct {
 	read         id.Event
 	timeUS       int64    // time of the last read message, in Unix microseconds
-	lastReported id.Event // the last undelivered message about which the user got a "stays unread" notice
+	lastReported id.Event // ID of the last message for which the bridge warned the user that it stays unread because it has not been shown
 }
 
 // markReadOnPost marks a place as read when the user posts there, up to the last message that the client has
@@ -82,8 +82,9 @@ func (s *session) resendPositions() {
 	}
 }
 
-// furthestSafePosition returns how far the read position can advance from start towards end without passing a mention
-// or direct message that the client has not acknowledged. It also returns the first such message, if it finds one.
+// furthestSafePosition returns how far the read position can advance from start towards end. The position must stop
+// before any mention or direct message whose receipt the client has not acknowledged. The second result is the
+// message that stopped the advance, if any.
 func (s *session) furthestSafePosition(p place, start, end id.Event) (reached id.Event, missing client.Event) {
 	r := p.newRequest("history")
 	for range maxPages {

@@ -44,7 +44,7 @@ func (r readFixture) connectAlice(caps string) (*ircClient, []string) {
 
 func (r readFixture) disconnect(alice *ircClient) {
 	r.Helper()
-	r.bob.sync() // bob gets a QUIT only after he has seen alice connect
+	r.bob.sync() // wait until bob has seen alice connect, because otherwise he would not get her QUIT
 	alice.quit()
 	r.bob.readUntil("QUIT")
 }
@@ -79,7 +79,7 @@ func (r readFixture) checkOutputContains(lines []string, text string) {
 	}
 }
 
-func TestPlaceIsImplicitlyMarkedReadOnlyByPostingThere(t *testing.T) {
+func TestPostingIsOnlyActionThatImplicitlyMarksMessagesAsRead(t *testing.T) {
 	r := newReadFixture(t)
 	alice, _ := r.connectAlice("")
 	r.bob.sync("PRIVMSG #lobby :hello", "PRIVMSG #ops :alice: look", "PRIVMSG alice :psst")
@@ -95,7 +95,7 @@ func TestPlaceIsImplicitlyMarkedReadOnlyByPostingThere(t *testing.T) {
 	r.quitAndCheckUnread(alice)
 }
 
-func TestMarkingReadRequiresClientAcknowledgement(t *testing.T) {
+func TestMessagesStayUnreadUntilClientAcknowledgesReceipt(t *testing.T) {
 	r := newReadFixture(t)
 	alice, _ := r.connectAlice("")
 	alice.ignoresPings = true
@@ -110,7 +110,7 @@ func TestMarkingReadRequiresClientAcknowledgement(t *testing.T) {
 }
 
 func TestReadPositionStopsAtUndeliveredMention(t *testing.T) {
-	for _, before := range []int{1, 210} { // puts the mention on the first page of history, then on a later page
+	for _, before := range []int{1, 210} { // with 1 earlier message the mention is on the first page of history; with 210 it is on a later page
 		t.Run("", func(t *testing.T) {
 			r := newReadFixture(t)
 			r.bob.sync(append(numberedLines("PRIVMSG #ops :line %d", 0, before), "PRIVMSG alice :psst", "PRIVMSG #ops :plain", "PRIVMSG #ops :alice: urgent")...)

@@ -9,8 +9,9 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// repeatReasonAsNotice sends the reason for an error as a notice if clients such as irssi replace the numeric's text
-// with their own. 403 and 473 need no notice, because the clients' texts are sufficient.
+// repeatReasonAsNotice repeats the reason for an error reply in a NOTICE, because clients such as irssi show their
+// own fixed text for some numerics and hide the server's text. It sends no notice for numerics 403 and 473, where the
+// fixed text is enough.
 func (s *session) repeatReasonAsNotice(numeric, subject, reason string) {
 	replaced := []string{"401", "405", "433", "474", "475", "476"}
 	if !slices.Contains(replaced, numeric) {
@@ -27,8 +28,9 @@ func (s *session) repeatReasonAsNotice(numeric, subject, reason string) {
 	s.sendNotice("", reason)
 }
 
-// countUnsentIfDisconnected counts a refused user action as unsent if the client may have disconnected and would miss
-// the refusal.
+// countUnsentIfDisconnected is called when a command is refused. If the command is a user action and the client may
+// already have disconnected, the user would never see the refusal, so the command is added to the session's count of
+// unsent lines.
 func (s *session) countUnsentIfDisconnected() {
 	if s.out.forUserAction && (s.hungUp.Load() || s.ctx.Err() != nil) {
 		s.unsent++
@@ -53,7 +55,7 @@ func (s *session) refusalReason(r client.Request, err error) string {
 	case "not in room":
 		return "You are not in " + r.Room + "."
 	case "other owner":
-		s.roster.pin(r.To, r.ToOwner) // pin the old owner, so that the remaining lines of a paste are refused too
+		s.roster.pin(r.To, r.ToOwner) // keep the nickname bound to its previous owner, so that the remaining lines of a paste are refused instead of going to the new owner
 		text = toIRCNick(r.To) + " is another user now."
 		if u, found := s.lookUpUser(r.To); found && u.Owner != s.owner {
 			text += " To reach that user, use the nick " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
@@ -94,13 +96,13 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
 		s.reply("441", user, target, text)
-	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.resolveOwner(r.Nick)): // for a user who is not in the channel, "exists" may mean already invited
+	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.resolveOwner(r.Nick)): // reply "already on channel" only for a member, because the "exists" code may also mean that the user is already invited
 		s.reply("443", user, target, text)
 	case code == "not operator":
 		s.reply("482", target, text)
 	default:
 		s.reply("400", l.Command, text)
-		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // clients show numeric 400 in another window
+		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // also send a notice to the channel, because clients show numeric 400 in a different window
 			s.sendNotice(channel, text)
 		}
 	}
@@ -118,7 +120,7 @@ func (s *session) joinNumeric(code, room string) string {
 	case "bad request", "looks like another room":
 		return "476"
 	case "limit":
-		if s.roomExists(room) { // creating a room may have hit the cluster's room limit rather than the user's
+		if s.roomExists(room) { // reply "too many channels" only if the room exists; for a new room, the exceeded limit may be the cluster's total number of rooms
 			return "405"
 		}
 	}

@@ -168,9 +168,9 @@ func (s *session) tryRegister() {
 	}
 }
 
-// refuseLoginNick rejects the nick given during registration and asks for another. Clients automatically retry a
-// taken nick with a character appended. If that nick is invalid, the reply includes both reasons, because senpai
-// shows only the second refusal.
+// refuseLoginNick rejects the nick given during IRC registration and asks for another. When a nick is taken, clients
+// automatically retry with a character appended. If the modified nick is invalid, the reply also says that the
+// original nick is taken, because the client senpai shows only the last refusal.
 func (s *session) refuseLoginNick(numeric, reason string) {
 	r := &s.registration
 	if numeric == "433" {
@@ -216,9 +216,9 @@ func (s *session) sendWelcome(hello client.Event) {
 	s.sendISupport(hello)
 	s.showMotd(line{})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
-	s.pinPartnersFromHistory(conversations.Places) // must come first, because the nicks in member lists depend on the pins
+	s.pinPartnersFromHistory(conversations.Places) // bind nicknames to direct message partners before sending member lists, because the bindings determine which members need an alias
 	places := s.syncChannels()
-	if !s.bot { // a bot would execute old commands in the replayed messages
+	if !s.bot { // do not replay missed messages to a bot, because the bot would execute any old commands in them
 		s.replayMissed(slices.Concat(places, conversations.Places))
 	}
 	s.outage.enable(s.wire)

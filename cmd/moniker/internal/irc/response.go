@@ -105,7 +105,7 @@ func (s *session) reply(command string, params ...string) {
 	if refuses {
 		s.countUnsentIfDisconnected()
 	}
-	if s.ctx.Err() != nil { // the reply may be wrong, because a cancelled request returns an empty result
+	if s.ctx.Err() != nil { // send nothing once the session is ending, because the reply may be based on the empty result of a cancelled request
 		return
 	}
 	s.send(serverLine(command, append([]string{s.nick()}, params...)...))

@@ -30,7 +30,7 @@ func newRoster() roster {
 // Direct messages to the alias go to that user.
 func (r *roster) makeAlias(name, owner string) string {
 	distinct := name + "[" + hostForOwner(owner) + "]"
-	for n := 2; r.pin(distinct, owner) != owner; n++ { // two hosts may differ only in case
+	for n := 2; r.pin(distinct, owner) != owner; n++ { // add a number if the alias is taken, which can happen when two users' hosts differ only in case
 		distinct = name + "[" + hostForOwner(owner) + formatInt(n) + "]"
 	}
 	return distinct

@@ -25,8 +25,9 @@ type Server struct {
 	// Password is the password that clients must send with PASS or SASL PLAIN. It is empty if the listener itself
 	// restricts access.
 	Password string
-	// OnUnsentLines, if not nil, is called when a session ends before all its lines were sent. It is needed because the IRC
-	// client may have disconnected and missed the notices about those lines.
+	// OnUnsentLines, if not nil, is called when a session ends before all of the client's lines have reached the
+	// cluster. It gives the caller a way to report the loss, because a disconnected IRC client does not see the
+	// bridge's notices.
 	OnUnsentLines func(lines int)
 
 	delivered sharedDeliveries

@@ -231,7 +231,7 @@ func (s *session) handleLine(table map[string]command, l line) {
 	case !utf8.ValidString(strings.Join(l.Params, " ")):
 		s.sendFail(l.Command, "INVALID_UTF8", "Not done, because the line is not UTF-8. Set your client to UTF-8.")
 		s.draft.invalidate()
-	case !known: // checked even before the login, because clients probe for extensions at that stage and hide only this error
+	case !known: // reply "unknown command" even before login, because clients probe for extensions then and would show any other error to the user
 		s.reply("421", l.Command, "Unknown command. To list the commands of moniker: /quote MONIKER help")
 	case !loggedIn && c.when == afterLogin:
 		s.reply("451", "You have not registered")
@@ -266,7 +266,7 @@ func (s *session) showPendingEvents(ownEvent id.Event) {
 			return
 		}
 		s.out.unsolicited = e.Event != "named" && (ownEvent.IsZero() || parseEventID(e.ID).Index != ownEvent.Index)
-		if e.ID != "" && e.Event != "hello" { // a hello's ID is newer than the replayed events that follow it
+		if e.ID != "" && e.Event != "hello" { // do not record the ID of a hello event, because the replayed events that follow a hello have older IDs
 			s.lastEvent = parseEventID(e.ID)
 		}
 		s.showEvent(e)
@@ -328,7 +328,7 @@ func (s *session) handlePong(l line) { s.receipts.recordPong(l.Params) }
 
 func (s *session) handleQuit(l line) {
 	if s.cluster != nil {
-		s.receipts.flush() // a bot that quits on a chat command never answers the PING, and must not be sent that command again
+		s.receipts.flush() // run the deferred read position updates now; a bot that a chat message told to quit never answers the PING, and must not receive that message again
 		ctx, cancel := context.WithTimeout(s.ctx, closeTimeout)
 		defer cancel()
 		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without this request the cluster treats the session as a lost connection

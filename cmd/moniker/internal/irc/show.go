@@ -81,13 +81,13 @@ func (s *session) showEdit(e client.Event) {
 // line carries the msgid.
 func (s *session) sendText(command string, e client.Event) {
 	source, target := s.authorSource(e), s.messageTarget(e)
-	if e.Emote && command == "NOTICE" { // an ACTION inside a NOTICE would be a CTCP reply
+	if e.Emote && command == "NOTICE" { // write the emote as plain text, because clients would treat a CTCP ACTION inside a NOTICE as a CTCP reply
 		e.Text, e.Emote = "* "+nickFromSource(source)+" "+e.Text, false
 	}
-	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) { // clients highlight only messages that contain their nick
+	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) { // append the user's nick, because IRC clients highlight only messages that contain it
 		e.Text += " (cc " + s.nick() + ")"
 	}
-	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // always quote, because no capability indicates that a client renders replies
+	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // always quote the original message, because the bridge cannot tell whether the client displays replies itself
 		q.Text, _ = cutNoticeMark(q.Text)
 		quote := "↳ " + cmp.Or(q.Missing, toIRCNick(q.Nick)+": "+splitText(q.Text, noticeSize/3)[0].text)
 		m := makeLine(source, "NOTICE", target, quote)
@@ -162,7 +162,7 @@ func (s *session) showReaction(e client.Event) {
 		return
 	}
 	target := s.messageTarget(e)
-	if e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the event does not name its conversation
+	if e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the event does not identify the conversation partner, so use the target of the client's command
 		target = s.out.reactionTarget
 		if s.out.unsolicited || target == "" {
 			return

@@ -104,7 +104,7 @@ func (s *session) runSlashInvite(l line, place string, words []string) {
 		s.sendNotice(foldName(place), "Not done. Name the users and one room: /quote MONIKER #ROOM invite NICK...")
 		return
 	}
-	for _, nick := range nicks[1:] { // check the nicks first, because an unknown nick may be a typo for the intended room
+	for _, nick := range nicks[1:] { // check the nicks before inviting anyone; an unknown nick may be a mistyped room name, and the invitations would then go to the wrong room
 		if name := s.requestForTarget("whois", nick).To; name != "" {
 			if _, ok := s.tryRequest(l, client.Request{Do: "whois", Nick: name}); !ok {
 				return
@@ -126,7 +126,7 @@ func (s *session) runSlashCommand(l line, place, command string) {
 	answer, err := s.doRequest(r)
 	switch code, reason := refusalCodeAndText(err); {
 	case err == nil:
-		if !chat.Parse(command).Reads() { // after a read-only command, the sync would count as a second read against the rate limit
+		if !chat.Parse(command).Reads() { // skip catching up after a read-only command, because the sync request would count as a second read against the rate limit
 			s.catchUp(answer.ID)
 		}
 		s.showCommandOutput(foldName(r.Room), answer)

@@ -28,9 +28,9 @@ func parseMessageBody(body string) (text string, emote, ok bool) {
 // isBlank reports whether text has no characters that are visible in a terminal.
 func isBlank(text string) bool { return strings.TrimSpace(safe.Text(plain.Text(text))) == "" }
 
-// noticeMark is appended to the stored text of a NOTICE, because the cluster has no notice message type. It is a
-// suffix because the start of a message determines whom the message addresses. It must not change, because stored
-// messages contain it.
+// noticeMark is appended to the stored text of a NOTICE, because the cluster has no notice message type. The mark
+// cannot be a prefix, because a message addresses the user whose nickname it starts with. The value must not change,
+// because stored messages contain it.
 const noticeMark = "(notice)"
 
 // appendNoticeMark returns the text to store for a NOTICE, which ends with noticeMark.

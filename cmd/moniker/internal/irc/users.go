@@ -166,7 +166,7 @@ func (s *session) handleWho(l line) {
 		mask = "*"
 	}
 	found, err := s.cluster.All(s.ctx, r)
-	if err != nil && s.roomExists(r.Room) { // an empty list would suggest that the room has no members
+	if err != nil && s.roomExists(r.Room) { // report the error, because an empty reply alone would suggest that the room has no members
 		s.reportRefusal(l, r, err)
 	}
 	for _, u := range found.Users {
@@ -238,7 +238,7 @@ func (s *session) handleUserMode(l line) {
 			change = sign + "B"
 		}
 	}
-	if strings.Trim(l.param(1), "+-Biw") != "" { // i and w cause no error, because clients request them automatically and the reply shows that they are not set
+	if strings.Trim(l.param(1), "+-Biw") != "" { // the unsupported modes i and w are ignored without an error, because clients request them automatically
 		s.reply("501", "The only mode of a user is B, for bots")
 	}
 	switch {

@@ -99,7 +99,7 @@ func TestAdvertisedLimitsMatchEnforcedLimits(t *testing.T) {
 	}
 }
 
-func TestAdvertisedTargmaxModesAndCaseMappingMatchBehaviour(t *testing.T) {
+func TestBridgeBehavesAsItsISupportTokensAdvertise(t *testing.T) {
 	n := startNode(t)
 	bob, alice := n.logIn("bob"), n.connect("alice", "alice")
 	tokens := parseAdvertisedTokens(alice.sync("JOIN #a,#b"))
@@ -332,7 +332,7 @@ func TestRegistrationHandlesEarlyCommandsAndNickRetries(t *testing.T) {
 	}
 }
 
-func TestNoticeRefusedLocallyAfterDisconnectCountsAsUnsent(t *testing.T) {
+func TestRefusedNoticeCountsAsUnsentIfClientHasDisconnected(t *testing.T) {
 	slow := scriptedNode(func(client.Request) string {
 		<-time.After(time.Second)
 		return answerDone

@@ -167,7 +167,7 @@ func formatServerTime(at time.Time) string { return at.UTC().Format(timeFormat) 
 func parseTimestamp(param string) (time.Time, bool) {
 	text, is := strings.CutPrefix(param, "timestamp=")
 	at, err := time.Parse(time.RFC3339, text)
-	if at.UnixMilli() <= 0 { // a node treats Go's zero time and the Unix epoch as "no bound"
+	if at.UnixMilli() <= 0 { // clamp to just after the Unix epoch, because a node treats the epoch and Go's zero time as "no bound"
 		at = time.UnixMicro(1)
 	}
 	return at, is && err == nil && at.Year() < 9999

@@ -1,9 +1,9 @@
-// Package lineage tracks the earlier clusters from which a cluster was restored or recovered. This determines which
-// backups contain the cluster's own messages.
+// Package lineage tracks a cluster's ancestors, which are the earlier clusters from which it was restored or
+// recovered. The ancestors determine which backups contain the cluster's own messages.
 //
-// Each ancestor is recorded by the entry that restore or recover adds to the audit log. The audit log is part of the
+// `moniker restore` and `moniker recover` record the ancestor in an audit log entry. The audit log is part of the
 // replicated state, so joining nodes and backups include it. Release 0.3.0 writes such entries too. Because the audit
-// log drops old entries, each node also stores them in a file.
+// log drops old entries, each node also stores the ancestors in a file.
 package lineage
 
 import (
@@ -63,7 +63,8 @@ func Load(f *folder.Folder) Ancestors {
 	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(l string) bool { return !auditTextPattern.MatchString(l) })
 }
 
-// Persist adds the ancestors in the node's audit log to the file in its data directory.
+// Persist reads the cluster's ancestors from the audit log and adds them to the ancestors file in the node's data
+// directory.
 func Persist(f *folder.Folder, view func(func(*fsm.State))) error {
 	known := Load(f)
 	all := fsm.Query(view, func(s *fsm.State) Ancestors { return known.MergeAuditLog(s) })
@@ -90,7 +91,8 @@ func (a Ancestors) CheckBackup(s *fsm.State, b backup.Contents) error {
 		}
 		last, _ := strconv.ParseUint(m[3], 10, 64)
 		term, _ := strconv.ParseUint(m[4], 10, 64)
-		// A leader of a later term may have replaced entries that the recovered node had.
+		// Compare the term as well as the index, because a leader of a later term may have overwritten log entries
+		// that the recovered node had.
 		return errIfDiverged(b.State.Applied() > id.Index(last) || b.State.Term() > term)
 	}
 	return ErrUnrelatedCluster

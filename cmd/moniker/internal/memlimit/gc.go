@@ -17,9 +17,9 @@ const (
 	maxGCPercent    = 400
 )
 
-// An idle node does not need GC headroom. After an idleInterval with no collection and few messages, the node forces
-// a collection and returns memory to the OS, unless there is little to gain. A busy node does not, because the
-// collection would delay messages.
+// An idle node does not need GC headroom. After an idleInterval with no garbage collection and few messages, the node
+// forces a collection and returns memory to the OS, unless little memory would be freed. A busy node never forces a
+// collection, because that would delay messages.
 const (
 	idleInterval    = 10 * time.Second
 	maxIdleMessages = 10 // max messages per idleInterval for a node to count as idle
@@ -98,7 +98,8 @@ func targetGCPercent(used uint64) int {
 	return int(min(max(100*gcHeadroomBytes/max(used, 1), minGCPercent), maxGCPercent))
 }
 
-// softMemoryLimit returns the value for debug.SetMemoryLimit. The GC percentage alone is not safe, because it reacts
-// to sudden growth one collection late. Half of the process limit is reserved for threads and for growth during a
-// collection, unless the state needs that memory.
+// softMemoryLimit returns the value for debug.SetMemoryLimit. A soft limit is needed because the GC percentage adapts
+// to sudden heap growth only after the next collection. The result is half of the process's memory limit, which
+// leaves room for threads and for growth during a collection. For a large heap, it rises to 1.5 times the memory in
+// use.
 func softMemoryLimit(limit, used int64) int64 { return max(limit/2, used+used/2) }

@@ -13,8 +13,9 @@ import (
 const (
 	unlimited = math.MaxInt64
 
-	// The budget for clients is an eighth of the memory, because clients can hold twice their budget for a few
-	// seconds, and garbage doubles that amount again. minClientMemory is enough for a few pipe sessions.
+	// The memory budget for clients is an eighth of the available memory, because actual use can reach four times the
+	// budget. Clients can hold twice their budget for a few seconds, and uncollected garbage doubles that amount
+	// again. minClientMemory is enough for a few pipe sessions.
 	clientShare     = 8
 	minClientMemory = 16 << 20
 )

@@ -10,8 +10,8 @@ import (
 	"moniker/sshfront"
 )
 
-// oldClockMetric is exported for compatibility. It duplicates moniker_clock_ahead_seconds, whose name follows the
-// Prometheus conventions.
+// oldClockMetric names a metric that is still served for backward compatibility. It duplicates
+// moniker_clock_ahead_seconds, whose name follows the Prometheus conventions.
 const oldClockMetric = "moniker_clock_ahead_milliseconds"
 
 func TestEveryCounterHasOneMetric(t *testing.T) {

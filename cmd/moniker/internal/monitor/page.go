@@ -34,7 +34,7 @@ type PageNode interface {
 func StatusPage(n PageNode, now func() time.Duration) func() page.View {
 	var lines rateMeter
 	return func() page.View {
-		v := statusView(n.Status(context.Background())) // takes less than a second
+		v := statusView(n.Status(context.Background())) // no timeout is needed, because Status returns within about a second
 		v.Lines = lines.addSample(now(), n.Counts().Messages)
 		n.View(func(s *fsm.State) { v.NamesHidden = s.Settings().Get(setting.PageNames) == 0 })
 		if !v.NamesHidden {
@@ -112,7 +112,8 @@ func nickRow(s *fsm.State, n lease.Status) page.Name {
 	return row
 }
 
-// rateMeter measures how fast a counter grows. It needs two samples within rateWindow.
+// rateMeter measures how fast a counter grows. It can compute a rate only if it has at least two samples within
+// rateWindow.
 type rateMeter struct {
 	at    []time.Duration
 	count []int64

@@ -48,8 +48,8 @@ func newFakeNode(t *testing.T) *fakeNode {
 	return n
 }
 
-// apply commits a command and fails the test if it is rejected. Pass incarnation 0 for a command that is not part of
-// a stream.
+// apply commits a command on behalf of a node incarnation, and fails the test if the command is rejected. Pass
+// incarnation 0 for a command that needs no sequence number.
 func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 	t.Helper()
 	if out := n.log.Commit(from, c); out.Answers[0].Code != fsm.OK {
@@ -123,7 +123,7 @@ func TestRateMeterUsesSlidingWindow(t *testing.T) {
 	}
 }
 
-func TestStatusPageAndMetricsDistinguishArchiveGapKinds(t *testing.T) {
+func TestStatusPageAndMetricsDistinguishKindsOfArchiveGap(t *testing.T) {
 	some := archival.Ranges{{Through: 9}}
 	gap := archival.Coverage{Gaps: some}
 	for want, a := range map[string]cluster.ArchiveReport{

@@ -10,9 +10,10 @@ import (
 	"moniker/fsm"
 )
 
-// readyTimeout is how long `systemctl start` waits for a node that has no quorum. Without this limit, an operator who
-// starts the nodes one after another could never start the second node. The timeout is extended while a new node is
-// copying the cluster's data, so that a rolling replacement waits for the copy.
+// readyTimeout is how long `systemctl start` waits for a node that has no quorum. Without this limit, starting the
+// first node would block forever, and an operator who starts the nodes one after another would never reach the
+// second. The timeout is extended while a new node is copying the cluster's data, so that a rolling replacement waits
+// for the copy.
 const readyTimeout = 30 * time.Second
 
 // statusInterval is how often the status line in `systemctl status` is refreshed.

@@ -70,7 +70,7 @@ func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
 
 // writeWithArchive writes a backup that includes the archive, and returns the log ranges that the archive covers.
 func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage archival.Coverage, err error) {
-	if image := b.node.Image(); !b.node.Archive().Report().Kept { // capture the state first, so that a concurrent upgrade cannot produce a state that needs an archive
+	if image := b.node.Image(); !b.node.Archive().Report().Kept { // capture the state before checking for an archive; in the reverse order, a concurrent upgrade could yield a backup whose state needs an archive but has none
 		return coverage, backup.Write(w, b.header(), image)
 	}
 	err = backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (image *fsm.Image, _ archival.Coverage, err error) {
@@ -134,8 +134,8 @@ func (b Service) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// checkFreeSpace returns ENOSPC if every directory has less free space than the reserve. That suggests that the
-// directories share one nearly full disk.
+// checkFreeSpace returns ENOSPC only if all of the given directories have less free space than the reserve. In that
+// case the directories are probably on the same, nearly full disk.
 func checkFreeSpace(free func(dir string) int64, reserve int64, dirs ...string) error {
 	for _, dir := range dirs {
 		if n := free(dir); n < 0 || n >= reserve {

@@ -32,7 +32,7 @@ func TestAsyncWriterCountsDroppedLines(t *testing.T) {
 				t.Fatalf("got %q, want %q", got, want)
 			}
 		}
-		// The number of lost lines is written although no other line follows.
+		// The notice about lost lines must be written even though no further line is logged.
 		if got := <-reader; got != "(3 lines lost here: the output was blocked)\n" {
 			t.Errorf("got %q", got)
 		}

@@ -16,7 +16,8 @@ type logFile struct {
 	needsReopen atomic.Bool // set by the Reopen method to make the next write reopen the file
 }
 
-// openLog opens the log at path, so that a file that cannot be written is reported at once.
+// openLog opens the log file at path immediately rather than on the first write, so that an unwritable file is
+// reported at startup.
 func openLog(path string) (*logFile, error) {
 	l := &logFile{path: path}
 	return l, l.open(0)

@@ -19,8 +19,9 @@ import (
 	"moniker/transport"
 )
 
-// Reporter handles a node's output while the data directory is locked. It writes the log to DIR/log and standard
-// error, and messages for the operator to standard output. Only Close can block on a disk or a reader.
+// Reporter handles a node's output once the node has locked its data directory. It writes the log to DIR/log and
+// standard error, and messages for the operator to standard output. No method except Close blocks on a slow disk or
+// output stream.
 type Reporter struct {
 	Log hclog.Logger
 

@@ -15,8 +15,8 @@ type nodeInfo struct {
 	DialedBy string   `json:"called"` // the cluster member that recently dialed the node; empty if none did
 }
 
-// dialedByClusterReason returns the reason not to bootstrap if an existing cluster recently dialed the node at addr.
-// Otherwise it returns "".
+// dialedByClusterReason checks whether an existing cluster recently dialed the node at addr, which rules out
+// bootstrapping a new cluster. It returns a message that explains this, or "" if no cluster dialed the node.
 func (n nodeInfo) dialedByClusterReason(addr string) string {
 	if n.DialedBy == "" {
 		return ""
@@ -41,7 +41,7 @@ func bootstrapBlocker(selfID string, local nodeInfo, probes []probeResult) strin
 		switch {
 		case s.addr == local.Peer && s.node != "" && s.node != selfID:
 			return fmt.Sprintf("another node answers at %s, the address of this one. Correct --peer or --advertise-peer", s.addr)
-		case s.addr == local.Peer: // a node behind NAT may not reach itself
+		case s.addr == local.Peer: // skip the node's own address, because a node behind NAT may be unable to dial itself
 		case s.node == selfID:
 			return fmt.Sprintf("this node answers at both %s and %s. Each address of --peers needs a node of its own", local.Peer, s.addr)
 		case s.cluster != "":

@@ -102,8 +102,9 @@ func (d Discoverer) Discover(ctx context.Context) (Result, error) {
 	}
 }
 
-// FindMemberAddr returns the local node's entry in the peer list, or "" if it cannot be determined. It is for a node
-// that is already a member. The node retains prevAddr as long as that address is listed, because DNS may be stale.
+// FindMemberAddr returns the peer list entry of the local node, which is already a cluster member. It returns "" if
+// the entry cannot be determined. It returns prevAddr whenever that address is still listed, because probing could be
+// misled by stale DNS records.
 func (d Discoverer) FindMemberAddr(ctx context.Context, prevAddr string) string {
 	prevAddr = strings.ToLower(prevAddr)
 	if slices.Contains(d.Peers, prevAddr) {
@@ -133,8 +134,8 @@ func (d Discoverer) probe(ctx context.Context, addrs []string) []probeResult {
 	return probes
 }
 
-// attempt probes all peers once and tries to join any cluster that it finds. If it neither joins nor returns a reason
-// to wait, the node should bootstrap the cluster.
+// attempt probes all peers once and tries to join any cluster that it finds. If the node must keep waiting, attempt
+// returns the reason. If the node has not joined and the reason is empty, the node should bootstrap a new cluster.
 func (s *discovery) attempt(ctx context.Context, elapsed time.Duration) (result Result, reason string) {
 	probes := s.probe(ctx, s.Peers)
 	s.mu.Lock()

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// selfUnreachableWaitFactor multiplies the quiet period when a node cannot reach itself at the only address in its
-// peer list. The node may just be behind NAT. But the address may also still point to a machine that this node
-// replaces, in which case existing members are dialing the old machine.
+// selfUnreachableWaitFactor multiplies the time that a node waits before bootstrapping if the node cannot reach
+// itself at the only address in its peer list. The node may just be behind NAT. But the address may also still point
+// to a machine that this node replaces. Members of an existing cluster would then need longer to reach this node.
 const selfUnreachableWaitFactor = 30
 
 // Resolver resolves host names. It is implemented by *net.Resolver.
@@ -24,7 +24,7 @@ type Resolver interface {
 // confirm such a list, so the checker probes every IP address that the entry resolves to.
 type singleEntryChecker struct {
 	Discoverer
-	otherNodeAt string // first address at which another node answered; never reset, because a load balancer routes there only occasionally
+	otherNodeAt string // first address at which another node answered; never reset, because a load balancer may route only a few probes to that node
 }
 
 // bootstrapBlocker returns the reason why the node must not bootstrap a cluster, or "" if it may. entryProbe is the

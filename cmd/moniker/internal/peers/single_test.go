@@ -72,7 +72,7 @@ func firstWaitReason(t *testing.T, s Discoverer) (first string) {
 	return first
 }
 
-func TestSingleEntryListBootstrapsOnlyIfNodeIsAlone(t *testing.T) {
+func TestNodeWithOneEntryPeerListBootstrapsOnlyIfAlone(t *testing.T) {
 	const own, other, silent = "203.0.113.1", "203.0.113.2", "203.0.113.3"
 	for name, c := range map[string]struct {
 		ips       string
@@ -107,7 +107,7 @@ func TestSingleEntryListBootstrapsOnlyIfNodeIsAlone(t *testing.T) {
 	}
 }
 
-func TestNoBootstrapAfterLoadBalancerRoutedToAnotherNode(t *testing.T) {
+func TestNodeDoesNotBootstrapAfterFindingAnotherNodeBehindLoadBalancer(t *testing.T) {
 	s := newDiscoverer(t, "chat:1")
 	other := startOtherNode(t)
 	network := fakeNetwork{ips: "203.0.113.1", to: map[string]net.Listener{"chat:1": other, "203.0.113.1:1": s.Listener}}
@@ -126,7 +126,7 @@ func TestNoBootstrapAfterLoadBalancerRoutedToAnotherNode(t *testing.T) {
 }
 
 // Two members have restarted with swapped IP addresses, and DNS has not been updated yet.
-func TestMemberRetainsAddressWhileInPeerList(t *testing.T) {
+func TestMemberRetainsAddressThatIsStillInPeerList(t *testing.T) {
 	s := newDiscoverer(t, "a:1", "b:1")
 	s.Network = fakeNetwork{to: map[string]net.Listener{"a:1": s.Listener, "b:1": startOtherNode(t)}}
 	for was, want := range map[string]string{"B:1": "b:1", "old:1": "a:1"} {

@@ -18,9 +18,9 @@ import (
 	"moniker/sshfront/render"
 )
 
-// pendingChangesFile holds the changes that bring the archive up to date for a new epoch. The archive is too large to
-// be copied and replaced along with the other files in the data directory. It therefore stays in place, and
-// OpenArchive applies this file to it after the other files have been replaced.
+// pendingChangesFile names the file that holds the changes to apply to the message archive after a restore or
+// recovery. The archive is too large to be copied and replaced along with the other files in the data directory. The
+// archive therefore stays in place, and OpenArchive applies the changes after the other files have been replaced.
 const pendingChangesFile = "archive.sequel"
 
 // archiveOwner returns the owner ID that ties an archive to its node.

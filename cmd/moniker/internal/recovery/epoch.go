@@ -58,7 +58,7 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epochData, errs io.Writ
 	}
 	keys := folder.Keys{Host: signers[0], HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}
 	if len(host.Next) > 0 {
-		keys.Version = max(keys.Version, 1) // nodes that join fetch only keys that have a version
+		keys.Version = max(keys.Version, 1) // give the host keys a non-zero version, because joining nodes do not fetch unversioned keys
 	}
 	if keys.Node, err = transport.NewNodeKey(rand.Reader); err != nil {
 		return err
@@ -144,8 +144,9 @@ func writeEpoch(files *folder.Folder, r folder.Record, keys folder.Keys, state *
 	return keys.Credentials(r.Cluster).Validate()
 }
 
-// printHostKeys prints the fingerprints of a new epoch's SSH host keys, because only the operator can know whether
-// the keys are the latest. The source argument names the node or backup that they came from.
+// printHostKeys prints the fingerprints of the SSH host keys that a restored or recovered cluster will use, so that
+// the operator can check that the keys are not outdated. The source argument names the node or backup that the keys
+// came from.
 func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 	signers, err := nodekeys.ParseHostKeys(host)
 	if err != nil {
@@ -161,8 +162,9 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
-// gapWarning returns a warning about an archive's missing or corrupt messages, which no peer can backfill in a new
-// epoch. It returns "" if there are none. The owner argument names the node or backup that the archive belongs to.
+// gapWarning returns a warning if an archive has missing or corrupt messages, and "" otherwise. A restored or
+// recovered cluster has no peer from which to backfill such messages. The owner argument names the node or backup
+// that the archive belongs to.
 func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, owner string) (lines string) {
 	if len(c.Gaps) > 0 {
 		lines = fmt.Sprintf("The archive of %s lacks messages %s.\nThat gap stays, and hides older messages, until you fill it or accept the loss on the running node.\n"+

@@ -75,7 +75,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	case !r.Initialised:
 		return cli.Failf("", "%s has never been in a cluster, so there is nothing to recover.", r.Name)
 	}
-	f, err := folder.Open(dir, folder.Node) // fails while the node runs
+	f, err := folder.Open(dir, folder.Node) // opening the data directory fails if the node is still running
 	if err != nil {
 		return err
 	}

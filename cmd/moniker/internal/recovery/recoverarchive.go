@@ -43,7 +43,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, stor
 		err = db.Check(ctx)
 	}
 	if errors.Is(err, archival.ErrDamaged) {
-		if coverage.Through == 0 { // the coverage is unreadable, and only the repair shows whether there is a gap
+		if coverage.Through == 0 { // the archive's record of which log entries it holds is unreadable, so a gap can be detected only after the archive is repaired
 			warning = ""
 		}
 		warning += "The archive of " + r.Name + " is damaged. The node saves what is readable, and `admin status` then shows\n" +

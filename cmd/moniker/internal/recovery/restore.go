@@ -100,7 +100,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	if err := folder.CheckEmpty(c.Dir); err != nil {
 		return err
 	}
-	r.ArchiveOwner = "restored/" + rand.Text() // use a random owner, because the new cluster has no ID yet
+	r.ArchiveOwner = "restored/" + rand.Text() // give the archive a random owner ID; the usual owner ID includes the cluster ID, which does not exist yet
 	target := &archiveRestorer{dir: c.Dir, record: r}
 	defer target.close()
 	b, err := readBackup(ctx, from, s, target.addBatch)
@@ -191,10 +191,10 @@ func (r *archiveRestorer) finish(b backup.Contents) error {
 }
 
 // buildArchiveFromState builds an archive from the in-memory messages, for a backup that was made without the
-// archive. Older messages are marked as lost instead of as a gap, because the operator chose to omit them. They can
-// still be backfilled from a full backup.
+// archive. Older messages are recorded as an accepted loss rather than as a gap to be filled, because the operator
+// chose to omit them. They can still be backfilled from a full backup.
 func buildArchiveFromState(s *fsm.State) (b archival.Batch, c archival.Coverage) {
-	version := archival.MadeUpVersion(s.Applied()) // newer than any row that is backfilled from a full backup
+	version := archival.MadeUpVersion(s.Applied()) // this row version is newer than that of any row that is later backfilled from a full backup
 	for _, l := range s.Logs() {
 		for _, m := range l.Messages {
 			version.Sub++

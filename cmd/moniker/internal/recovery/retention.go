@@ -11,13 +11,13 @@ import (
 	"moniker/sshfront/fsmtime"
 )
 
-// retentionCommands holds a state's retention periods in the form of the admin commands that set them. A cluster that
-// starts from an old state has its retention periods cleared, because they would erase the messages that the operator
-// wants back.
+// retentionCommands lists the admin commands that would set a state's retention periods again. The periods are
+// cleared when a cluster starts from an old state, because they would otherwise erase the old messages that the
+// operator wants back.
 type retentionCommands []string
 
-// listRetentionCommands returns the admin commands that set the retention periods of s. Rooms come first, because a
-// room cannot be given a longer retention period than the cluster has.
+// listRetentionCommands returns the admin commands that set the retention periods of s. The commands for rooms come
+// before the cluster-wide command. Once the cluster-wide period is set, a longer period for a room would be rejected.
 func listRetentionCommands(s *fsm.State) (all retentionCommands) {
 	format := func(age id.Duration) string {
 		return strings.NewReplacer(" ", "", ",", "").Replace(amount.FormatSpan(fsmtime.ToDuration(age)))

@@ -46,8 +46,9 @@ type prompter struct {
 	refusals []error // errors from nodes that were skipped during the first login
 }
 
-// showRefusals warns about the nodes that were skipped because of a refusal. It is called before a prompt and after
-// the login, because Dial's errors are otherwise shown only if all nodes fail.
+// showRefusals prints a warning for each node that was skipped during the first login because of a non-retryable
+// error. It is called before each prompt and after the login. Without these warnings, the user would see the errors
+// only if every node failed.
 func (p *prompter) showRefusals() {
 	for _, err := range p.refusals {
 		p.warn("%s.", err)
@@ -181,7 +182,7 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 		return nil, err
 	}
 	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
-	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) } // while the user is prompted, only the node's timeout applies
+	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) } // the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
 	_ = nc.SetDeadline(time.Now().Add(r.timeout))
 	var hostKeyErr, signErr error
 	offer.beforeSign, offer.afterSign = clearDeadline, func(err error) {
@@ -213,7 +214,7 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 	switch {
 	case hostKeyErr != nil:
 		return nil, &resume.RefusedError{Err: hostKeyErr}
-	case signErr != nil: // fail even if the handshake succeeded, because the user would be logged in as a guest
+	case signErr != nil: // signing failed, so a successful handshake can only be a guest login, which the user did not intend
 		_ = d.storeBanner("") // discard the banner, which refers to the guest login
 		err = lang.New("%s: %s", resume.ErrKey, signErr)
 		if d.prompter.firstLoginDone.Load() {

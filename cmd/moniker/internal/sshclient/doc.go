@@ -10,8 +10,8 @@
 //   - All nodes share one host key, so a node that is missing from known_hosts is accepted if it presents the known
 //     key of another node on the command line. The node is not added to known_hosts, because OpenSSH does not update
 //     a key that is listed under two names.
-//   - An unknown node is refused if, for any node on the command line, known_hosts has a different key or revokes the
-//     presented key.
+//   - A node that is missing from known_hosts is checked against the entries of all nodes on the command line. It is
+//     refused if any of those entries has a different key or revokes the presented key.
 //   - The key given with -i is offered before the agent's keys.
 //   - A proxy can prompt the user only during the first login. ProxyUseFdpass and "ProxyCommand -" are errors.
 //   - A key that only OpenSSH can use is skipped with a warning.

@@ -190,7 +190,7 @@ func (n *fakeNode) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan
 			if err != nil {
 				return
 			}
-			if r, ok := <-requests; ok { // this is the shell request; ssh sends any proof request before it
+			if r, ok := <-requests; ok { // wait for the shell request; if ssh asks for a host key proof, it does so before requesting the shell
 				for len(reqs) > 0 {
 					n.handleRequest(conn, <-reqs)
 				}

@@ -79,7 +79,7 @@ func fallbackConfig(t target, o Options) config {
 		"userknownhostsfile": {"~/.ssh/known_hosts ~/.ssh/known_hosts2"}, "globalknownhostsfile": {globalHosts + " " + globalHosts + "2"},
 		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
-	if o.Key == "" { // the order is that of release 0.2.0, not OpenSSH, so that its users keep their key and identity
+	if o.Key == "" { // try the default keys in the order of release 0.2.0, not OpenSSH's order, so that upgraded users log in with the same key as before
 		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
 	}
 	return c
@@ -104,7 +104,7 @@ func resolveHost(t target, o Options) (*host, error) {
 		return nil, err
 	}
 	if me, err := user.Current(); err == nil {
-		home = cmp.Or(me.HomeDir, home) // ssh does not read $HOME
+		home = cmp.Or(me.HomeDir, home) // prefer the home directory from the user database, because OpenSSH ignores $HOME
 	}
 	return newHost(t, c, o.Config, home)
 }

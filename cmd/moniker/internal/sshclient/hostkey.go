@@ -62,9 +62,10 @@ func (k *hostKeyVerifier) verify(h *host, remote netip.Addr, key ssh.PublicKey) 
 	return k.acceptUnknownKey(key, func() error { return k.approveAndRecordKey(h, key) })
 }
 
-// checkOtherHosts returns an error if key is revoked for another command-line host or differs from that host's known
-// key, because all nodes share one key. It only warns if known_hosts lists the key for h itself, or if one host has a
-// different key but the presented key is known for a third host.
+// checkOtherHosts compares the key that h presented with the known keys of the other hosts on the command line,
+// because all nodes share one host key. It returns an error if another host has a different key or has revoked this
+// key. If known_hosts lists the key for h itself, the error becomes a warning. A different key is also just a warning
+// if the presented key is known for a third host, or if both hosts have StrictHostKeyChecking off.
 func (k *hostKeyVerifier) checkOtherHosts(h *host, key ssh.PublicKey, listed, knownForAnyHost bool) error {
 	for _, o := range k.hosts {
 		if o == h {
@@ -85,9 +86,9 @@ func (k *hostKeyVerifier) checkOtherHosts(h *host, key ssh.PublicKey, listed, kn
 	return nil
 }
 
-// findKey looks up key in known_hosts under the host's name. If there is no entry with the host's port, a matching
-// entry without a port is accepted. A different key without a port is not a conflict, because it belongs to another
-// server.
+// findKey looks up key in known_hosts under the host's name and port. If there is no such entry, it falls back to the
+// entry for the name without a port. The fallback entry can confirm the key. A different key in the fallback entry is
+// not a conflict, because that entry describes the server on the default port.
 func (h *host) findKey(key ssh.PublicKey) (found lookupResult, withoutPort bool, err error) {
 	found, err = h.searchKnownHosts(h.knownHostsName(), "HOSTNAME", key)
 	if err == nil && found.status == keyUnknown && h.hostKeyAlias() == "" && h.port != sshPort {

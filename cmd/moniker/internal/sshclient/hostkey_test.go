@@ -38,7 +38,7 @@ func TestHostKeyIsConfirmedOnceAndRecordedUnderOneName(t *testing.T) {
 	}
 }
 
-func TestClusterKeyIsRejectedForHostKnownWithDifferentKey(t *testing.T) {
+func TestClusterHostKeyIsRejectedIfKnownHostsListsAnotherKeyForNode(t *testing.T) {
 	dir, a, b := t.TempDir(), fakeNode{key: "host"}.start(t), fakeNode{key: "host"}.start(t)
 	known := writeFile(t, dir, "known_hosts", b.knownHostsLine("database")+a.knownHostsLine("host"))
 	d := newTestDialer(t, &fakePrompter{}, dir, a.address+","+b.address)
@@ -54,7 +54,7 @@ func TestClusterKeyIsRejectedForHostKnownWithDifferentKey(t *testing.T) {
 
 // The first node is down, so the client reaches chat2. A changed or revoked key for another node on the command line
 // must still be reported.
-func TestChangedOrRevokedKeyOfOtherListedNodeIsReported(t *testing.T) {
+func TestHostKeyConflictIsReportedEvenForNodeThatWasNotReached(t *testing.T) {
 	key, other := " "+formatKey(testPublicKey("host"))+"\n", " "+formatKey(testPublicKey("other"))+"\n"
 	for name, c := range map[string]struct {
 		known, option, says string
@@ -122,7 +122,7 @@ func TestDifferentHostKeyIsRefusedWhenKnownHostsIsDevNull(t *testing.T) {
 }
 
 // This scenario cannot be a case in TestSameOutcomeAsOpenSSH, because ssh skips CheckHostIP for loopback addresses.
-func TestCheckHostIPRefusesAddressWithDifferentKey(t *testing.T) {
+func TestCheckHostIPOptionRefusesAddressWhoseKnownKeyDiffers(t *testing.T) {
 	const check = "CheckHostIP yes"
 	for _, c := range []struct {
 		list, address  string
@@ -146,7 +146,7 @@ func TestCheckHostIPRefusesAddressWithDifferentKey(t *testing.T) {
 	}
 }
 
-func TestWithoutOpenSSHDefaultFilesAreUsed(t *testing.T) {
+func TestWithoutOpenSSHDialerUsesDefaultFiles(t *testing.T) {
 	home, n := filepath.Join(t.TempDir(), "Ann Lee"), fakeNode{key: "host"}.start(t)
 	writeFile(t, home, "id", privateKeyPEM(t, "b", ""))
 	t.Setenv("HOME", home)
@@ -168,7 +168,7 @@ func TestWithoutOpenSSHDefaultFilesAreUsed(t *testing.T) {
 	}
 }
 
-func TestWithoutOpenSSHKnownHosts2IsReadAndIgnoredConfigIsReported(t *testing.T) {
+func TestWithoutOpenSSHDialerReadsKnownHosts2FileAndReportsIgnoredConfig(t *testing.T) {
 	home, u := t.TempDir(), &fakePrompter{}
 	writeFile(t, home, ".ssh/known_hosts2", "chat "+formatKey(testPublicKey("other")))
 	writeFile(t, home, ".ssh/config", "User bob")

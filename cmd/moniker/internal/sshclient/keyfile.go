@@ -25,7 +25,7 @@ var errPassphrase error = lang.New("wrong passphrase")
 type keyFile struct {
 	path           string
 	public         ssh.PublicKey // nil if the public key is unknown
-	unusableErr    error         // why the file cannot be used for signing, if OpenSSH could not use it either
+	unusableErr    error         // why the file cannot be used for signing; set only for problems that would also stop OpenSSH
 	unsupportedErr error         // why this package cannot sign with the file although OpenSSH can
 	prompter       *prompter
 

@@ -134,15 +134,16 @@ func (k *keyring) filterUsable(h *host, candidates []identity) []identity {
 		case inFile && cannotAsk && file.needsPassphrase():
 			k.prompter.warn("%s is not used, because it has a passphrase and ssh_config says BatchMode yes.", file.path)
 		case h.config.allows("pubkeyacceptedalgorithms", signatureAlgorithms(id.public)...) &&
-			h.config.allows("pubkeyacceptedkeytypes", signatureAlgorithms(id.public)...): // the option's name before OpenSSH 8.5
+			h.config.allows("pubkeyacceptedkeytypes", signatureAlgorithms(id.public)...): // OpenSSH before 8.5 uses this name for the PubkeyAcceptedAlgorithms option
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// warnSkippedKey warns that a key file cannot be used. If OpenSSH could not use the file either, it warns only if the
-// key would have been offered first and is not a missing default file.
+// warnSkippedKey warns that a key file cannot be used. It always warns about a file that OpenSSH could have used. For
+// any other file, it warns only if the key would have been offered first. It does not warn about a default key file
+// that does not exist.
 func (k *keyring) warnSkippedKey(f *keyFile, isFirst bool) {
 	isDefaultPath := filepath.Base(filepath.Dir(f.path)) == ".ssh" && strings.HasPrefix(filepath.Base(f.path), "id_")
 	switch {
@@ -171,8 +172,9 @@ func (k *keyring) checkExplicitKey(h *host) error {
 	}
 }
 
-// newKeyOffer returns the keys to offer to h. The caller must call done after the handshake, even on error. After the
-// first login, the offer always has that login's user name and key, regardless of the configuration of h.
+// newKeyOffer returns the keys to offer when logging in to h. The caller must call done after the handshake, even on
+// error. Once the first login has succeeded, every later offer reuses the user name and key of that login, regardless
+// of how h is configured.
 func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 	k.mu.Lock()
 	last := k.lastLogin
@@ -194,7 +196,7 @@ func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 		k.prompter.warn("the key of PKCS11Provider can only be used through an SSH agent (ssh-add -s). %s", skippedKeyWarning)
 	}
 	o.keys = k.filterUsable(h, ids)
-	if reuseLogin && len(o.keys) == 0 { // not a RefusedError, because the key may be added to the agent again
+	if reuseLogin && len(o.keys) == 0 { // return a retryable error and not a RefusedError, because the user may add the key to the agent again
 		err = lang.New("%s: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(underlyingKey(last.key)))
 	}
 	return o, done, err
@@ -210,8 +212,8 @@ func (k *keyring) recordLogin(o *keyOffer) {
 	}
 }
 
-// keyOffer tracks the keys offered during one handshake. A node may ask for another key if the requested nickname
-// belongs to a different key, so each round offers the unused keys first.
+// keyOffer tracks the keys offered during one SSH handshake. If the requested nickname belongs to a different key,
+// the node may ask the client to authenticate again. Each new attempt therefore offers the untried keys first.
 type keyOffer struct {
 	host       *host // supplies the user name and configuration
 	keys       []identity

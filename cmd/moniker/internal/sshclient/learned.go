@@ -18,8 +18,8 @@ import (
 // nodeRefreshInterval is how often the node list is fetched, because cluster membership can change during a session.
 const nodeRefreshInterval = time.Minute
 
-// referrer describes the verified node from which other nodes were learned. Trust in the learned nodes derives from
-// it.
+// referrer describes a verified node that has told the client the addresses of other nodes. The client trusts those
+// other nodes if they present the referrer's host key.
 type referrer struct {
 	host  *host         // the command-line host whose configuration applies
 	key   ssh.PublicKey // the accepted host key of the referring node
@@ -105,8 +105,9 @@ func (r *referrer) newLearnedHost(address string) *host {
 	return &h
 }
 
-// isAllowedIP reports whether a learned node may be dialed at ip. A loopback address from a remote node is rejected,
-// because it would point to the user's own machine.
+// isAllowedIP reports whether the client may dial ip, an address that the referring node reported for another node.
+// If the referring node is remote, a loopback address is rejected, because that address would lead to the user's own
+// machine.
 func (r *referrer) isAllowedIP(ip netip.Addr) bool {
 	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
 }
@@ -120,9 +121,9 @@ func (r *referrer) checkDialAddress(_, address string, _ syscall.RawConn) error 
 	return nil
 }
 
-// verifyLearnedHostKey accepts a learned node's host key only if it is the referring node's verified key, or a
-// rotated key that has since been added to known_hosts. It never prompts or writes to known_hosts, and no option
-// relaxes the check.
+// verifyLearnedHostKey checks the host key of a node whose address was reported by another node. The key must be the
+// reporting node's verified key, or a rotated key that has since been added to known_hosts. The function never
+// prompts or writes to known_hosts, and no option relaxes the check.
 func (h *host) verifyLearnedHostKey(key ssh.PublicKey) error {
 	found, _, err := h.findKey(key)
 	if err == nil {

@@ -18,12 +18,13 @@ const (
 	maxQueuedRequests = 32 // max requests queued while an announcement is processed
 )
 
-// handleGlobalRequests rejects a node's global requests until the connection closes, and learns new host keys from
-// its announcements. v holds the node's accepted host key. Requests that follow an announcement are answered only
-// after the keys are recorded, because the node relies on that order to decide whether to notify the user.
+// handleGlobalRequests serves a node's SSH global requests until the connection closes. It learns new host keys from
+// key announcements, and replies to every request with a failure. v holds the node's accepted host key. Requests that
+// follow an announcement are answered only after the announced keys are recorded. The node waits for such a reply
+// before it decides whether to notify the user of the key rotation.
 func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referrer, reqs <-chan *ssh.Request) {
 	waiting := make(chan *ssh.Request, maxQueuedRequests)
-	var answering sync.WaitGroup // a separate goroutine replies, because unread requests would block the key proof
+	var answering sync.WaitGroup // handle requests in a separate goroutine, because unread requests would stall the connection while the client waits for the node to prove its keys
 	defer answering.Wait()
 	defer close(waiting)
 	answering.Go(func() {
@@ -45,9 +46,9 @@ func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referr
 	}
 }
 
-// learnAnnouncedKeys adds the announced keys to known_hosts if the node proves that it holds all of them. It requests
-// the proof only if the keys will be in known_hosts afterwards, because the node treats that request as confirmation
-// that the user has them.
+// learnAnnouncedKeys adds the host keys that a node announced to known_hosts, if the node proves that it holds all of
+// their private keys. The node takes the request for that proof to mean that the client has stored the keys. The
+// proof is therefore requested only if the keys will be in known_hosts afterwards.
 func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *referrer, announced []byte) {
 	var next []ssh.PublicKey
 	for _, data := range parseSSHStrings(announced) {
@@ -77,16 +78,16 @@ func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *re
 	for _, h := range hosts {
 		for _, key := range next {
 			if shouldRecord(h, key) {
-				_ = h.addToKnownHosts(key) // the next login tries again
+				_ = h.addToKnownHosts(key) // the error is ignored, because the next login tries again to record the key
 			}
 		}
 	}
 }
 
-// shouldRecordNextKey reports whether the next host key should be added to known_hosts for h. One of the user's own
-// files must already list the current key for h, so that a node can neither set another server's key nor add a name.
-// A line with several names counts only if h is known to be a node, because release 0.2.0 writes such lines with
-// hosts that it never contacted.
+// shouldRecordNextKey reports whether the host key announced for a rotation should be added to known_hosts for h. One
+// of the user's own known_hosts files must already list the current key for h. This rule stops a node from setting
+// another server's key or adding a host name. If the existing line has several host names, h must also be known to be
+// a cluster node, because release 0.2.0 wrote such lines with hosts that it never contacted.
 func (h *host) shouldRecordNextKey(current, next ssh.PublicKey, isNode bool) bool {
 	old, _ := h.searchKnownHosts(h.knownHostsName(), "", current)
 	now, _ := h.searchKnownHosts(h.knownHostsName(), "", next)

@@ -36,9 +36,9 @@ func TestNextHostKeyIsNotRecordedForHostsOutsideCluster(t *testing.T) {
 	}
 }
 
-// A node treats a proof request as confirmation that the client has the next host key, and then does not notify the
-// user of the rotation.
-func TestProofIsRequestedOnlyIfKeyWillBeInKnownHosts(t *testing.T) {
+// The client must ask the node to prove its next host key only if the key will be in known_hosts. The node takes the
+// request to mean that the client has stored the key, and then does not notify the user of the rotation.
+func TestClientRequestsHostKeyProofOnlyIfKeyWillBeInKnownHosts(t *testing.T) {
 	for name, c := range map[string]struct {
 		own, global []string // the node's keys in the user's and the global known_hosts file
 		proofs      int

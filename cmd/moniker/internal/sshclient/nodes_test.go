@@ -53,7 +53,7 @@ func TestSplitPathsHandlesRelativePathsAndSpaces(t *testing.T) {
 }
 
 // The printed configuration must name the user's files, because ssh -F reads no other configuration.
-func TestPrintedConfigPreservesNodesKnownHostsAndKeys(t *testing.T) {
+func TestGeneratedSSHConfigListsNodesAndPreservesFileOptions(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "a key/100%", "")
 	config := writeConfig(t, dir, "IdentitiesOnly yes", `IdentityFile "`+dir+`/a key/100%%"`, "StrictHostKeyChecking yes", "UpdateHostKeys yes",
@@ -80,7 +80,7 @@ func TestPrintedConfigPreservesNodesKnownHostsAndKeys(t *testing.T) {
 	}
 }
 
-func TestPrintedConfigPreservesLoginOptions(t *testing.T) {
+func TestGeneratedSSHConfigPreservesLoginOptions(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "known_hosts", "chat2 "+formatKey(testPublicKey("host")))
 	config := writeConfig(t, dir, "Host gate", "Port 2200", "Host chat1", "ProxyJump gate", "PubkeyAuthentication no")

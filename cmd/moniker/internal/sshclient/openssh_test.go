@@ -246,7 +246,7 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	agent, _ := startAgent(t, "a", "b", "c")
 	usual, _ := startAgent(t, "c")
 	t.Setenv("SSH_AUTH_SOCK", usual)
-	t.Setenv("HOME", t.TempDir()) // ssh ignores $HOME when it expands ~
+	t.Setenv("HOME", t.TempDir()) // point $HOME elsewhere, to check that this package, like ssh, ignores it when expanding ~
 	t.Setenv("MONIKER_TEST_WORD", "word")
 	me, err := user.Current()
 	must(t, err)

@@ -56,7 +56,7 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	if err != nil {
 		return nil, lang.New("%s: %s", o.name, err)
 	}
-	conn := notifyingConn{t, func() { restore() }} // check the terminal mode before the proxy exits, because the proxy may reset the mode itself
+	conn := notifyingConn{t, func() { restore() }} // detect a changed terminal mode before stopping the proxy, because the proxy may undo the change when it exits
 	client, err := d.logIn(ctx, h, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
 		t.reachedNode.Store(true)
 		stderr.mute()
@@ -70,8 +70,8 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	t.wait()
 	atPassword := restore()
 	if atPassword && !t.reachedNode.Load() && errors.Is(err, errNoResponse) {
-		// The user may still be typing a password. Consume the rest of it, so that it reaches neither the chat nor
-		// the shell.
+		// The user may still be typing a password for the proxy that timed out. Read and discard the remaining
+		// keystrokes, so that they reach neither the chat nor the shell.
 		_, _ = d.prompter.AskSecret(d.prompter.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.label))
 	}
 	lines := stderr.lastLines(maxStderrLines)
@@ -94,7 +94,7 @@ func (d *Dialer) denialError(o proxyOption, line string, canPrompt bool) error {
 		err = lang.New("%s. It cannot ask you here. Use an agent or ControlPersist for the bastion", err)
 	}
 	if d.prompter.firstLoginDone.Load() {
-		return err // not a RefusedError, because the user may unlock the agent or log in to the bastion again
+		return err // return a retryable error and not a RefusedError, because the user may unlock the agent or log in to the bastion again
 	}
 	return &resume.RefusedError{Err: err}
 }

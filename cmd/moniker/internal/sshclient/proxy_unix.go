@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// hostVariable is the environment variable that passes a learned node's name to the shell, so that the shell does not
-// parse the name.
+// hostVariable is the environment variable through which a ProxyCommand receives a host name that another node
+// reported. Passing the untrusted name in a variable keeps the shell from interpreting it.
 const hostVariable = "SSH_PROXY_HOST"
 
 // shellPart matches a single-quoted, double-quoted or unquoted segment of a shell command.
@@ -35,7 +35,8 @@ func (h *host) buildProxyCommand(text string) (*exec.Cmd, error) {
 
 func detachedProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// terminate sends SIGTERM to a process, which lets ssh discard a partly typed password at a prompt.
+// terminate sends SIGTERM to a process. Unlike SIGKILL, SIGTERM gives ssh the chance to discard a password that the
+// user has partly typed.
 func terminate(p *os.Process) { _ = p.Signal(syscall.SIGTERM) }
 
 // terminateTree sends SIGTERM to a process and its descendants. A process that shares the terminal has no process

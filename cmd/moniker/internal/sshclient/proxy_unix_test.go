@@ -63,7 +63,7 @@ func TestProxyJumpIsConvertedToSSHArguments(t *testing.T) {
 	}
 }
 
-func TestLearnedNameInProxyCommandIsNotParsedByShell(t *testing.T) {
+func TestProxyCommandShellDoesNotInterpretHostNameReportedByNode(t *testing.T) {
 	t.Setenv("WORD", "word")
 	const odd = `a'"; echo $WORD *`
 	named := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).hostByName("chat")
@@ -119,7 +119,7 @@ func TestProxyErrorIncludesStderrOrExitStatus(t *testing.T) {
 	}
 }
 
-func TestProxyIsNotRestartedForNextNodeAfterDeniedLogin(t *testing.T) {
+func TestDeniedBastionLoginIsNotRetriedForNextNode(t *testing.T) {
 	for _, firstLoginDone := range []bool{false, true} {
 		dir, u := t.TempDir(), &fakeTerminal{}
 		d := newTestDialer(t, u, dir, "one,two", `ProxyCommand sh -c 'echo %h >>`+dir+`/starts; printf "\033[2JPermission denied (password)." >&2'`)
@@ -159,7 +159,7 @@ func TestHungProxyIsTerminatedWithItsChildren(t *testing.T) {
 	}
 }
 
-func TestPrintedConfigAllowsTimeForProxyPrompts(t *testing.T) {
+func TestGeneratedSSHConfigAllowsTimeForProxyPrompts(t *testing.T) {
 	dir := t.TempDir()
 	nodes, err := Resolve("chat", Options{Config: writeConfig(t, dir, "ProxyCommand false", "ProxyUseFdpass yes")})
 	must(t, err)

@@ -26,7 +26,8 @@ func (h *host) proxy() (_ proxyOption, ok bool) {
 }
 
 // command returns the proxy command whose standard input and output connect to h. Unless canPrompt is set, the
-// command has no terminal and opens no askpass dialog, because either would capture keystrokes intended for the chat.
+// command can use neither the terminal nor an askpass dialog, because a prompt would capture keystrokes intended for
+// the chat.
 func (o proxyOption) command(h *host, canPrompt bool) (cmd *exec.Cmd, err error) {
 	for _, found := range proxyToken.FindAllString(o.value, -1) {
 		if _, ok := h.proxyTokens("")[found]; !ok {
@@ -59,7 +60,7 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 	if !canPrompt {
 		args = append(args, "-o", "BatchMode=yes") // ssh would otherwise try empty passwords
 	}
-	last := h.configuredHost().expandProxyTokens(hops, "") // never expand a learned name here, because ssh passes the hops to a shell
+	last := h.configuredHost().expandProxyTokens(hops, "") // substitute only the host from the command line; a name reported by a node is untrusted, and ssh passes the hops to a shell
 	if i := strings.LastIndexByte(last, ','); i >= 0 {
 		args = append(args, "-J", last[:i])
 		last = last[i+1:]
@@ -78,8 +79,8 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 // proxyToken matches the % tokens in a proxy option. It does not match ${NAME}, which the shell expands.
 var proxyToken = regexp.MustCompile(`%.?`)
 
-// proxyTokens returns the values of the % tokens that ssh allows in a proxy option. For a learned host, learnedName
-// replaces the host name.
+// proxyTokens returns the values of the % tokens that ssh allows in a proxy option. If the host's address was
+// reported by another node, the tokens for the host name expand to the learnedName argument.
 func (h *host) proxyTokens(learnedName string) map[string]string {
 	name, typed := h.name, h.target.name
 	if h.referrer != nil {

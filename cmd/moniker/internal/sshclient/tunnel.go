@@ -72,9 +72,9 @@ func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
 	return t, nil
 }
 
-// stop signals the process to exit. If it never reached a node, its descendants are signalled too, because they may
-// be hung or waiting at a prompt. Otherwise the descendants exit when their input closes, unless they hold a
-// ControlPersist connection.
+// stop signals the proxy process to exit. If the proxy never reached a node, stop also signals the proxy's
+// descendants, because they may be hung or waiting at a prompt. Otherwise the descendants are left to exit when their
+// input closes, which preserves any ControlPersist connection.
 func (t *tunnel) stop(p *os.Process, exited <-chan struct{}) {
 	select {
 	case <-exited:

@@ -32,7 +32,8 @@ func (c *ContextReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// CheckedWriter counts the bytes written and records the first error, for callers such as cobra that ignore it.
+// CheckedWriter is a writer that counts the bytes written and records the first write error. It is useful with
+// callers that ignore write errors, such as cobra.
 type CheckedWriter struct {
 	io.Writer
 	Err     error

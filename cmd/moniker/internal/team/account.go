@@ -42,8 +42,8 @@ func findAccounts(s *fsm.State, users []*User) ([]account, error) {
 }
 
 // findAccount returns the account that owns the user's nickname, or else the account that owns one of the user's
-// keys. A new account takes its identity from an operator key if the user has one, because an operator key cannot be
-// assigned to any other account.
+// keys, or else a new account. If one of the user's keys is an operator key, a new account uses that key's identity,
+// because an operator key cannot be assigned to any other account.
 func findAccount(s *fsm.State, user *User) account {
 	var a account
 	var existing, operator id.Identity
@@ -152,8 +152,8 @@ func (a account) confirmations(s *fsm.State) (all []string) {
 	return all
 }
 
-// isNew reports whether the account does not exist yet, or may have been created by a sync that failed before it
-// added the keys to the allowlist.
+// isNew reports whether the account counts as new. An account is new if it does not exist yet, or if it may be left
+// over from a sync that failed before adding its keys to the allowlist.
 func (a account) isNew(s *fsm.State) bool {
 	return !accountExists(s, a.identity) || (a.isInTeam(s) && !isInAnyRoom(s, a.identity))
 }
@@ -176,8 +176,8 @@ func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	return valid && owner == a.identity
 }
 
-// ownsAnyListedKey reports whether any of the account's keys in the file already belongs to the account. Revoked keys
-// count.
+// ownsAnyListedKey reports whether the account already owns any of the keys that the team file lists for it,
+// including keys that were revoked.
 func (a account) ownsAnyListedKey(s *fsm.State) bool {
 	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool {
 		owner, _ := s.Keys().Who(k.Print)
@@ -194,8 +194,8 @@ func releaseNickHint(name string) string {
 	return "To free the name: moniker admin nick release " + name
 }
 
-// accountExists reports whether an identity has an account, which means that it has had a nickname or has several
-// keys.
+// accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or
+// has several keys.
 func accountExists(s *fsm.State, identity id.Identity) bool {
 	_, known := s.People().Get(identity)
 	_, hasKeys := s.Keys().Key(identity.First())

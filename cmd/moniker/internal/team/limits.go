@@ -9,8 +9,8 @@ import (
 	"moniker/fsm/setting"
 )
 
-// bytesPerRow is an upper bound on the bytes that one key, or one nickname with its user record, counts against
-// limit.all.people.bytes.
+// bytesPerRow is an upper bound on the size of one key, or of one nickname and its user record, as charged against
+// the limit.all.people.bytes setting.
 const bytesPerRow = 2500
 
 // checkLimits returns an error if adding the accounts and their keys could exceed a limit. Planned removals are not
@@ -42,7 +42,7 @@ func checkLimits(s *fsm.State, accounts []account) error {
 	return cmp.Or(
 		checkLimit(s, setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries),
 		checkLimit(s, setting.LimitAllNames, "names", currentNames, names),
-		checkLimit(s, setting.LimitPeople, "users", min(currentNames, s.People().Len()), users), // users without a nickname can be evicted
+		checkLimit(s, setting.LimitPeople, "users", min(currentNames, s.People().Len()), users), // existing users without a nickname are not counted, because they can be evicted
 		checkLimit(s, setting.LimitAllKeys, "keys", s.Keys().Len()+s.Keys().Codes(), keyRows),
 		checkLimit(s, setting.LimitPeopleBytes, "bytes about users", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
 	)

@@ -87,8 +87,8 @@ type planner struct {
 }
 
 // keysToAdmit returns the account's keys that belong on the allowlist. It skips revoked keys, unless --yes is set or
-// no key would remain. A skipped key only causes a warning, because a required confirmation would let any user block
-// every sync with /key remove.
+// no key would remain. A skipped key causes a warning and needs no confirmation. Otherwise any user could block every
+// sync by revoking a key with /key remove.
 func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 	var warnings []string
 	for _, k := range a.keys {
@@ -174,7 +174,8 @@ func (p *planner) removeDepartedMembers() {
 	}
 }
 
-// removeNonMembers plans to revoke access for users who are neither in the file nor in the team.
+// removeNonMembers plans to revoke access for users who are not in the team file and are not current team members
+// either.
 func (p *planner) removeNonMembers() {
 	for _, entry := range p.state.ListedKeys() {
 		key := entry.Who.First()
@@ -194,7 +195,8 @@ func (p *planner) removeNonMembers() {
 	}
 }
 
-// lookupNonMember returns the owner of key. The boolean is true if the plan covers neither the key nor its owner yet.
+// lookupNonMember returns the identity that owns the key. The boolean is true if the plan does not yet handle either
+// the key or that identity.
 func (p *planner) lookupNonMember(key id.Fingerprint) (id.Identity, bool) {
 	who, _ := p.state.Keys().Who(key)
 	return who, !p.planned[who] && !p.inFile[key]

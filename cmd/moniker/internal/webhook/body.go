@@ -11,9 +11,9 @@ import (
 
 const (
 	maxBody        = 4 << 20          // max body size, enough for a group of several thousand alerts
-	smallBody      = 64 << 10         // smaller bodies bypass the semaphore, because a connection uses about this much memory anyway
+	smallBody      = 64 << 10         // bodies up to this size are read without a concurrency limit, because each connection uses about this much memory anyway
 	maxLargeBodies = 8                // max number of large bodies in memory at once
-	readTimeout    = 10 * time.Second // time allowed to read a request; restarts when a large body acquires the semaphore
+	readTimeout    = 10 * time.Second // time allowed to read a request; the time restarts after a large body has waited for its turn to be read
 
 	charsetWarning = "\n[Some letters may be wrong. The sender should use UTF-8, or name its charset in Content-Type.]"
 )
@@ -53,8 +53,8 @@ func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel, text
 	return channel, text, err
 }
 
-// readWithNewDeadline resets the read deadline and reads the rest of a body, so that the wait for a slot does not
-// count against the sender.
+// readWithNewDeadline resets the read deadline and reads the rest of a large body. The reset ensures that time spent
+// waiting behind other large bodies does not make the request time out.
 func readWithNewDeadline(w http.ResponseWriter, in io.Reader) ([]byte, error) {
 	conn := http.NewResponseController(w)
 	_ = conn.SetReadDeadline(time.Now().Add(readTimeout))

@@ -55,8 +55,8 @@ func (s echoServer) Close() error {
 
 func (s echoServer) Addr() net.Addr { return &net.TCPAddr{} }
 
-// post sends a request whose body is the given number of spaces and, after a pause, a message with the text "a". It
-// returns the response body.
+// post sends an HTTP request slowly and returns the response body. It first writes the given number of spaces as the
+// start of the body. It then pauses, and finally writes a JSON message with the text "a".
 func (s echoServer) post(spaces int, pause time.Duration) string {
 	const message = `{"text":"a"}`
 	conn, accepted := net.Pipe()
@@ -100,7 +100,7 @@ func TestConcurrentSlowPostsAreAllRead(t *testing.T) {
 	}
 }
 
-func TestStalledSenderReleasesLargeBodySlot(t *testing.T) {
+func TestStalledUploadDoesNotBlockOtherLargePostsForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startEchoServer(t)
 		for range maxLargeBodies + 1 {

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// colourName returns the name of an attachment's colour. A name is readable without colour vision or an emoji font.
-// It returns "" for grey, which senders use for posts without a status, and passes unknown names through.
+// colourName returns the name of a Slack attachment's colour. The colour is shown as a word so that readers need
+// neither colour vision nor an emoji font. The result is "" for grey, which senders use for posts without a status.
+// An unknown colour name is returned unchanged.
 func colourName(colour string) string {
 	colour = strings.ToLower(strings.TrimSpace(colour))
 	switch colour {
@@ -31,7 +32,7 @@ func colourName(colour string) string {
 
 // hueName returns the name of the hue of an RGB colour with components from 0 to 255, or "" for grey.
 func hueName(r, g, b float64) string {
-	const minChroma = 16 // the threshold for grey; pale reds and greens are just above it
+	const minChroma = 16 // colours with less chroma count as grey; the value is low enough that pale red and pale green do not
 	switch degrees := math.Atan2(math.Sqrt(3)*(g-b), 2*r-g-b) * 180 / math.Pi; {
 	case max(r, g, b)-min(r, g, b) < minChroma:
 		return ""

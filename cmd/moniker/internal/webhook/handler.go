@@ -175,13 +175,13 @@ func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, status int, rea
 	writeError(w, status, reason)
 }
 
-// slackUserID matches Slack's IDs for users and direct conversations. It also matches some upper-case words, so
-// callers must check for a digit too.
+// slackUserID matches Slack's IDs for users and direct conversations. The pattern also matches some upper-case words,
+// so callers must additionally check that the text contains a digit.
 var slackUserID = regexp.MustCompile(`^[UWD][A-Z0-9]{8,}$`)
 
-// roomForChannel returns the room for a post's channel field. It reports false if the post is addressed to a user. An
-// unlisted channel maps to the default room, because many senders fill in a default channel that their user never
-// chose.
+// roomForChannel returns the room for a post's "channel" field. It returns false if the field names a user. A channel
+// that is not among the webhook's rooms maps to the default room, because many tools send a built-in channel name
+// that the user never configured.
 func (h *Handler) roomForChannel(channel string) (string, bool) {
 	channel = strings.TrimSpace(channel)
 	room, _ := chat.Room(channel)

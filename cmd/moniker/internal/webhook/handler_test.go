@@ -137,7 +137,7 @@ func (f *fixture) wantSent(want ...string) {
 
 func TestInvalidRequestsAreRefused(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
-		unread := iotest.ErrReader(io.ErrUnexpectedEOF) // the status is 400 if the handler reads this body
+		unread := iotest.ErrReader(io.ErrUnexpectedEOF) // reading this body fails with status 400, so any other status proves that the handler did not read it
 		large := strings.Repeat(" ", maxBody+1)
 		for _, c := range []struct {
 			method, path string
@@ -233,7 +233,7 @@ func TestSplittingTextDoesNotCreateAtHereMention(t *testing.T) {
 	}
 }
 
-func TestTablesAndFallbacksAreShown(t *testing.T) {
+func TestSlackTablesAndFallbackTextsAreRendered(t *testing.T) {
 	_, text, err := renderSlackMessage([]byte(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
 		"attachments":[{"fallback":"c","footer":"d"}]}`))
 	if text != "a | b\nc\nd" {

@@ -114,8 +114,9 @@ func toUTF8(text []byte, charsetName string) (converted []byte, guessed bool) {
 	if named, err := htmlindex.Get(charsetName); err == nil {
 		name, _ := htmlindex.Name(named)
 		_, singleByte := named.(*charmap.Charmap)
-		// UTF-16 was already converted by decodeAndTrim. Valid UTF-8 overrides a single-byte charset, because some
-		// libraries declare their default charset regardless of what they send.
+		// Decide whether to ignore the declared charset. UTF-16 is ignored because decodeAndTrim has already
+		// converted it. A single-byte charset is ignored if the text is valid UTF-8, because some libraries declare
+		// their default charset regardless of what they send.
 		isUTF8 := strings.HasPrefix(name, "utf-") || (singleByte && utf8.Valid(text))
 		if !isUTF8 {
 			converted, err = named.NewDecoder().Bytes(text)

@@ -31,7 +31,7 @@ func TestAllBodyEncodingsYieldSameText(t *testing.T) {
 		{"windows-1251", "\xe4\xe8\xf1\xea", "диск"},
 		{"windows-1251", "диск", "диск"},
 		{"gbk", "caf\xe9\\\"", `café"` + charsetWarning}, // in GBK, the backslash would be part of a two-byte character
-		{"gbk", "\xcf\xb5\xcd\xb3", "系统"},                // also valid UTF-8
+		{"gbk", "\xcf\xb5\xcd\xb3", "系统"},                // these GBK bytes are also valid UTF-8, but the declared charset must win
 		{"gbk", "\xcf\xb5\xcd", "系\ufffd" + charsetWarning},
 		{"gbk", "满", "满"},
 		{"shift_jis", "\x95\x5c", "表"}, // the second byte equals an ASCII backslash

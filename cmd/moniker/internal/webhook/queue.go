@@ -15,7 +15,7 @@ const (
 	maxQueuedBytes = 1 << 20 // max bytes queued per room
 	postOverhead   = 100     // bytes charged per post in addition to its text, so that the number of posts is bounded too
 
-	stallTimeout = 10 * time.Second // how long a sender waits for a stalled queue; Grafana times out after 30 s
+	stallTimeout = 10 * time.Second // an HTTP request fails if the queue makes no progress for this long; the value is below Grafana's 30 s timeout
 )
 
 var (
@@ -81,7 +81,7 @@ func (q *queue) add(text string) (*post, error) {
 	case q.closed:
 		q.unreported++
 		return nil, errStopped
-	case q.bytes >= maxQueuedBytes: // ignore the new text's size, so that small posts cannot starve a large one
+	case q.bytes >= maxQueuedBytes: // the new text's size is not counted, because otherwise a stream of small posts could keep a large post from ever fitting
 		q.unreported++
 		return nil, errFull
 	}
@@ -103,8 +103,8 @@ func (q *queue) insertLocked(at int, text string) *post {
 }
 
 // await waits for the result of p. It returns ctx.Err() if ctx is done first, and a delayedError if the queue makes
-// no progress for stallTimeout. A long queue that is making progress causes no error, because the senders' retries
-// would make it longer.
+// no progress for stallTimeout. As long as the queue makes progress, await keeps waiting. An error would make the
+// HTTP sender retry, which would only lengthen the queue.
 func (q *queue) await(ctx context.Context, p *post) error {
 	for timeout := stallTimeout; ; {
 		select {
@@ -158,8 +158,8 @@ func (q *queue) peekMessage(l limits) (message, bool) {
 	return m, true
 }
 
-// markAccepted removes a message that the cluster has accepted. It also queues any pending notice about refused
-// posts, because the room is evidently writable.
+// markAccepted removes a message that the cluster has accepted from the queue. The acceptance shows that the bot can
+// post to the room, so markAccepted also queues any pending notice about refused posts.
 func (q *queue) markAccepted(m message) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -205,8 +205,8 @@ func (q *queue) unbatch(m message) {
 	}
 }
 
-// markPostponed records a temporary refusal by the cluster. It reports whether this is the first one since the queue
-// last made progress.
+// markPostponed records that the cluster has temporarily refused a message. It reports whether this refusal is the
+// first since the queue last made progress.
 func (q *queue) markPostponed(cause *client.Error) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

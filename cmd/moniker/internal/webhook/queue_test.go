@@ -106,7 +106,7 @@ func TestFullQueueRefusesPostsAndNotifiesRoom(t *testing.T) {
 	})
 }
 
-func TestNoticesCountAllRefusalsWithoutStarvingPosts(t *testing.T) {
+func TestRoomIsNotifiedOfAllRefusalsWhileOtherPostsAreStillSent(t *testing.T) {
 	q, small := newQueue(), limits{minTextLimit, 1}
 	refused, reported, sent := 0, 0, 0
 	for round := 0; ; round++ {
@@ -270,7 +270,7 @@ func TestRefusalNoticeIsSentEvenWithoutNewPosts(t *testing.T) {
 	}
 }
 
-func TestShutdownDuringOutageLogsDroppedPosts(t *testing.T) {
+func TestPostsDroppedByShutdownDuringOutageAreLogged(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		f.startOutage()
 		f.postAndDisconnect("a")

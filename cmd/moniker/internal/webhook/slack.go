@@ -56,7 +56,7 @@ func renderSlackMessage(message []byte) (channel, text string, _ error) {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
 	}
 	channel = scalarText(m["channel"])
-	if list, is := m["channel"].([]any); is { // a list never selects a room, but must still be checked for user names
+	if list, is := m["channel"].([]any); is { // a list of channels selects no room, but is checked so that a post addressed to a user is refused
 		channel = fmt.Sprint(list)
 	}
 	return channel, strings.ReplaceAll(escapeHereMentions(separateMentions(text)), hereMarker, "@here"), nil
@@ -125,7 +125,8 @@ func resolveReference(found string) string {
 }
 
 // emojize replaces emoji codes that form separate words outside code spans. It is stricter than package markup,
-// because alerts often contain addresses and names with colons, and the original text is not stored.
+// because alerts often contain colons in addresses and names. A wrong replacement could not be undone, because only
+// the converted text is stored.
 func emojize(text string) string {
 	if markup.Emojize(text) == text { // fast path that avoids the much slower regexp
 		return text
@@ -214,7 +215,7 @@ func renderBlock(b object, depth int) string {
 	case "link":
 		return formatLink(scalarText(b["text"]), scalarText(b["url"]))
 	case "button":
-		if scalarText(b["url"]) == "" { // a button that calls an app
+		if scalarText(b["url"]) == "" { // a button without a URL triggers a Slack app, so there is no link to show
 			return ""
 		}
 		return formatLink(renderMrkdwn(b["text"]), scalarText(b["url"]))

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	maxMessagesPerPost = 25 // limited because a sender that times out before all messages are sent would retry forever
+	maxMessagesPerPost = 25 // longer posts are truncated, because the HTTP sender could otherwise time out on every attempt and retry forever
 	truncationFormat   = "\n[%d more characters left out]"
 )
 

@@ -14,12 +14,12 @@ import (
 const (
 	minTextLimit = 100 // message length in characters that every cluster accepts
 
-	// Bounds on the delay before a postponed message is retried. The delay is capped because an operator may end a
-	// long slow mode early.
+	// These constants bound the delay before a temporarily refused message is retried. The delay stays short even if
+	// the room's slow mode requires a long wait, because an operator may turn slow mode off at any time.
 	minRetryDelay = time.Second
 	maxRetryDelay = 5 * time.Second
 
-	noticeInterval = 15 * time.Second // how often an idle worker tries to report refused posts to the room, for example during a mute
+	noticeInterval = 15 * time.Second // how often an idle worker retries telling the room about refused posts; attempts fail while, for example, the bot is muted
 )
 
 // roomWorker sends the queued posts for one room to the cluster. It has at most one message in flight, so posts
@@ -70,7 +70,7 @@ func (w *roomWorker) sendMessage(ctx context.Context, m message) {
 	switch code := refusal.Code; {
 	case code == "slow mode", code == "unreachable", code == "session ended":
 		w.backOff(ctx, refusal)
-	case code == "too long" && size > minTextLimit: // an operator has lowered the limit since the hello
+	case code == "too long" && size > minTextLimit: // an operator has lowered the message size limit since the bot logged in
 		w.limits.Store(&limits{text: max(minTextLimit, (size+1)/2), lines: w.limits.Load().lines})
 	case code == "bad request" && m.posts > 1: // retry separately, so that one bad post does not fail the others
 		w.queue.unbatch(m)
@@ -94,9 +94,9 @@ func (w *roomWorker) backOff(ctx context.Context, refusal *client.Error) {
 	}
 }
 
-// await waits for the result of p on behalf of its HTTP request. It continues waiting during slow mode instead of
-// returning an error, because the senders' retries would fill the queue faster than it drains and would never
-// succeed.
+// await blocks an HTTP request until its post p has a result. While the room's slow mode delays the post, await keeps
+// waiting instead of returning an error. An error would make senders retry, and the retries would fill the queue
+// faster than slow mode lets it drain.
 func (w *roomWorker) await(ctx context.Context, p *post) error {
 	for {
 		err := w.queue.await(ctx, p)

@@ -43,7 +43,7 @@ func TestLinksAreRewrittenForPackagedDocs(t *testing.T) {
 	}
 }
 
-func TestMainManualPageHasFirstStepsFilesAndExitStatuses(t *testing.T) {
+func TestMainManPageHasExpectedSections(t *testing.T) {
 	dir := t.TempDir()
 	if err := writeManPages(os.DirFS(repository), dir); err != nil {
 		t.Fatal(err)

@@ -80,7 +80,7 @@ func (c *Client) Run(ctx context.Context) {
 	}
 }
 
-// Do sends a request, and sends it again after each login until it is answered.
+// Do sends a request. Until the request is answered, it is resent after each login.
 func (c *Client) Do(r Request) {
 	out := whole.Request{Do: r.Do, Room: r.Room, To: r.To, ToOwner: r.ToOwner, Text: r.Text, Emote: r.Emote}
 	for _, one := range r.Commands {

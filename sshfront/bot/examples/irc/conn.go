@@ -76,7 +76,7 @@ func (c *ircConn) connect(ctx context.Context) error {
 		case "PING":
 			fmt.Fprintf(conn, "PONG :%s\r\n", args[len(args)-1])
 		case "001": // welcome
-			nick = args[0] // the server may have shortened it
+			nick = args[0] // the server may have shortened the nickname
 			fmt.Fprintf(conn, "JOIN %s\r\n", c.channel)
 		case "433": // nickname in use
 			nick += "_"

@@ -64,7 +64,8 @@ func relayToIRC(ctx context.Context, c *client.Client, room string, remote *ircC
 			c.Send(client.Request{Do: "offer"}, logError)
 		case e.Event == "message" && strings.EqualFold(e.Room, room) && !e.Deleted && e.Owner != own:
 			command := "PRIVMSG"
-			// IRC bots do not reply to a NOTICE, and a second bridge does not relay it back.
+			// Messages from bots and notices are relayed as a NOTICE to prevent loops. IRC bots do not reply to a
+			// NOTICE, and a second bridge does not relay a NOTICE back.
 			if e.Bot || strings.HasSuffix(e.Text, "(notice)") {
 				command = "NOTICE"
 			}
