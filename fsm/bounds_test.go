@@ -96,7 +96,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		for _, p := range tab.parts {
 			maxBytes, known := worst[p.Section]
 			if !known {
-				t.Errorf("section %d is not bounded: see bounds.go", p.Section)
+				t.Errorf("section %d is not bounded: state its maximum size in this test", p.Section)
 			}
 			all += maxBytes
 		}

@@ -53,7 +53,10 @@
 //
 // No code change, not even a bug fix, may alter the answers, events or rows that a stored entry produces. Nodes
 // replay stored entries when they start, and compare a hash of the results with each other. The golden files in
-// testdata pin the current encoding. A change that requires regenerating them breaks existing clusters.
+// testdata pin the current encoding. A change to a line of a frozen level breaks existing clusters. A new command or
+// section adds a line, so update the files after adding one:
+//
+//	go test ./fsm -run BytesAreStable -update
 //
 // To allow changes, the state has a feature level (level.go), which an operator raises when all nodes run a release
 // that supports it. Every change to the effect of an entry must be conditional on State.Level: new commands, fields,
@@ -64,24 +67,35 @@
 // level2_test.go and level3_hash_test.go replay long logs at the frozen levels and compare a hash of the results.
 //
 // To add a command, write its type with the methods Kind, serializeFields and run in the file of its subject. In
-// command.go, append its Kind constant, and add a row with its feature level to commandSpecs. Add a sample to
-// codec_test.go. Tests and fuzzing iterate over both lists. A command that a session issues on its own behalf also
-// has a By method, and its serializeFields calls serializeSessionAndToken first. A new field of an existing command
-// comes last and is encoded with wire.Added or a similar function, so that the encoding of entries without the field
-// does not change.
+// command.go, add its Kind constant before kindEnd, and a row with its feature level to commandSpecs. In
+// codec_test.go, append a sample to sampleCommands, and raise the number of kinds in TestWireEnumValuesAreStable. A
+// command that a session issues on its own behalf also has a By method, and its serializeFields calls
+// serializeSessionAndToken first. A new field of an existing command comes last and is encoded with wire.Added or a
+// similar function, so that the encoding of entries without the field does not change.
 //
 // To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
-// table shows. List the table in the package's Parts under a new table.Section number, which has a feature level. A
-// new package also needs a field in State and a line in State.tables, both in state.go. If users can add rows, the
-// table needs a cost function and must be counted in PeopleBytes (bounds.go).
+// table shows. List the table in the package's Parts under a new section. Code that stores or deletes a row must also
+// write that change to the journal. A new package needs a field in State, its constructor in New and a line in
+// State.tables, all in state.go. If users can add rows, the table needs a cost function and must be counted in
+// PeopleBytes (bounds.go).
 //
 // To add a field to the rows of a table, leave their Code method unchanged, and list a table.ColumnPart in the
 // package's Parts under a new section number. The field must be zero below its feature level. Code that sets the
 // field must also write it to the journal.
 //
-// To add a setting, append its name and its definition, with its feature level, to
-// setting/setting.go. The admin commands, the help and the checks read the definition.
+// Append each new section, with its feature level, to table/journal.go. State its maximum size in
+// TestTablesFitInMemory, or 0 if another limit covers it. Give it a row at the end of newestSampleState.
 //
-// To add an event, append its kind to turn.Kind and emit it where the state changes. A new field of turn.Event must
-// not change the hash of existing events.
+// To add a setting, add its name to setting/setting.go. Insert its definition, with its feature level, into
+// definitions, which is sorted by name. The admin commands, the help and the checks read the definition. Then run:
+//
+//	go test ./cmd/moniker/app -run Reference -update
+//
+// To add an event, add its kind before endOfKinds in turn/turn.go, and emit it where the state changes. A new field
+// of turn.Event must not change the hash of existing events. Route the event in sshfront/internal/host/routes.go.
+// Show it to users (sshfront/internal/texts/events.go), to scripts and bots (sshfront/record/event.go and
+// sshfront/bot/schema.json) and in admin watch (cmd/moniker/admin/event.go), or list it as hidden in their tests.
+// These tests fail until that is done:
+//
+//	go test ./sshfront/... ./cmd/moniker/admin -run EventKind
 package fsm

@@ -231,7 +231,7 @@ func TestInterfaceTableCoversEveryExecCommand(t *testing.T) {
 		help.AssertShown("ssh HOST send")
 		for _, m := range regexp.MustCompile(`ssh HOST (\S+)`).FindAllStringSubmatch(help.Text(), -1) {
 			if !slices.ContainsFunc(fronttest.Interfaces, func(w fronttest.Interface) bool { return w.Connect == nil && strings.Fields(w.First)[0] == m[1] }) {
-				t.Errorf("the command %s has no row in ways", m[1])
+				t.Errorf("the command %s has no row in fronttest.Interfaces", m[1])
 			}
 		}
 	})
@@ -248,7 +248,7 @@ func TestInterfaceTableCoversEveryBotRequest(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		for _, name := range s.OpenJSONClient().Hello.Requests {
 			if !strings.Contains(rows, `"do":"`+name+`"`) {
-				t.Errorf("the request %s has no row in ways or acts", name)
+				t.Errorf("the request %s has no row in fronttest.Interfaces or chatActions", name)
 			}
 		}
 	})

@@ -32,8 +32,8 @@ type Hooks struct {
 	Archive Archive
 }
 
-// Archive holds the hooks that connect the machine to the node's archive. Either all hooks are set or none is. They are called from
-// feature level 3 on.
+// Archive holds the hooks that connect the machine to the node's archive. Either all hooks are set or none is.
+// They are called from feature level 3 on.
 type Archive struct {
 	// Applied and Jumped are called under the machine's lock, so the archive is notified of each change before any
 	// reader of the state can see the change.
