@@ -83,12 +83,12 @@ func (n *Node) Counts() Counts {
 	_, _, hasLeader := n.view.Leader()
 	others, calls := n.otherClusters.OtherClusters()
 	c := Counts{
-		TimesLeading: n.leadership.TimesLeading(), Failovers: n.failover.CampaignCount(), IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
+		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(), IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
 		SnapshotsInstalled: n.snapshotsInstalled.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
 		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: healthGauge(n.Health().Standing),
 		Leads: boolGauge(n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
-		ClockAhead: n.survey.ClockAhead().Milliseconds(),
+		ClockAhead: n.survey.LocalClockOffset().Milliseconds(),
 	}
 	up, lag := n.survey.VotersUpAndLag()
 	c.VotersUp, c.Lag = int64(up), lag.Milliseconds()
@@ -119,12 +119,14 @@ func (n *Node) IsOnlyMember() bool { return n.otherClusters.IsOnlyMember() }
 //
 // Lead gives up after 5 s. It returns ErrNoLeader if there was no leader, ErrNotVoter if
 // target cannot lead, and ErrNotTaken if it did not take over.
-func (n *Node) Lead(ctx context.Context, target id.Node) error { return n.handover.Lead(ctx, target) }
+func (n *Node) Lead(ctx context.Context, target id.Node) error {
+	return n.handover.TransferLeadership(ctx, target)
+}
 
 // AwaitNoVote waits until raft has committed a configuration in which node is not a voter. The node can then be shut
 // down without affecting the quorum. AwaitNoVote returns ctx's error if ctx ends first.
 func (n *Node) AwaitNoVote(ctx context.Context, node id.Node) error {
-	return n.removal.AwaitNoVote(ctx, node)
+	return n.removal.AwaitVoterRemoval(ctx, node)
 }
 
 // RaiseLevel raises the cluster's feature level. It returns nil once this node has applied the change, and

@@ -120,13 +120,13 @@ func New(c Config) (*Node, error) {
 		about = append(about, "version", c.Release)
 	}
 	c.Logger.Info("starting", about...)
-	if err := n.wireNetwork(c); err != nil {
+	if err := n.setUpNetwork(c); err != nil {
 		return nil, err
 	}
 	n.archiver = archiver.New(n.env, n.machine, c.Archive, c.Store.Log, c.Store.Snapshots)
 	n.archiver.Serve(n.peers)
-	n.wireCommands(c)
-	if err := n.wireMembership(c); err != nil {
+	n.setUpCommandPipeline(c)
+	if err := n.setUpMembership(c); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
 	n.snapshots = replica.NewSnapshotPacer(func() raft.SnapshotFuture { return n.view.Raft().Snapshot() })
@@ -136,7 +136,7 @@ func New(c Config) (*Node, error) {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
 	n.peers.Hooks = peer.Hooks{LocalReport: n.localReport, ReportReceived: n.onPeerReport}
-	n.machine.Hooks = replica.Hooks{Committed: n.onCommitted, Applied: n.onApplied, ServersChanged: n.authorizer.DropRemoved, Restored: n.onRestored, Archive: n.archiver.Hooks()}
+	n.machine.Hooks = replica.Hooks{Committed: n.onCommitted, Applied: n.onApplied, ServersChanged: n.authorizer.DisconnectRemovedNodes, Restored: n.onRestored, Archive: n.archiver.Hooks()}
 
 	r, err := raftguard.Start(n.env, *n.store, n.machine, n.trans, c.Tune)
 	if err != nil {
@@ -147,12 +147,12 @@ func New(c Config) (*Node, error) {
 		c.Inspect(r)
 	}
 	n.timeouts = raftguard.NewTimeoutTuner(r, n.timing, n.env.Log)
-	n.authorizer.DropRemoved() // the restored snapshot may list removed members
+	n.authorizer.DisconnectRemovedNodes() // the restored snapshot may list removed members
 	return n, nil
 }
 
-// wireNetwork opens the port and creates the components that talk to other nodes.
-func (n *Node) wireNetwork(c Config) (err error) {
+// setUpNetwork opens the port and creates the components that talk to other nodes.
+func (n *Node) setUpNetwork(c Config) (err error) {
 	members := roster.New(n.view, c.Members)
 	if n.port, err = c.Port(members.IsFullyRemoved, members.IsUnknownPeer); err != nil {
 		return err
@@ -173,8 +173,8 @@ func (n *Node) wireNetwork(c Config) (err error) {
 	return nil
 }
 
-// wireCommands creates the components that carry commands from a seat to the leader's log.
-func (n *Node) wireCommands(c Config) {
+// setUpCommandPipeline creates the components that carry commands from a seat to the leader's log.
+func (n *Node) setUpCommandPipeline(c Config) {
 	n.leadership = leader.NewLeadership(n.env, n.view, n.machine, leader.Hooks{
 		Started: func() { n.renewer.OnLeaderChanged() }, Established: func() { n.reconciler.Wake() }, ConfirmedHash: n.divergence.ConfirmedHash,
 	})
@@ -189,13 +189,13 @@ func (n *Node) wireCommands(c Config) {
 	})
 	n.health = incarnation.NewHealthMonitor(n.renewer, n.view)
 	n.erasedCounter = retention.NewErasedCounter(c.Store.Stable)
-	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver.Stored(), retention.Hooks{
+	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver.GapTolerantReader(), retention.Hooks{
 		Report: n.archiver.Report, Propose: n.renewer.Propose, ErasedBySize: n.erasedCounter.Add,
 	})
 }
 
-// wireMembership creates the components that admit, discover and remove nodes.
-func (n *Node) wireMembership(c Config) (err error) {
+// setUpMembership creates the components that admit, discover and remove nodes.
+func (n *Node) setUpMembership(c Config) (err error) {
 	n.secrets = secrets.New(n.env, n.view, n.timing, n.port, n.peers, c.Authority, c.HostKeys, secrets.Hooks{
 		SaveHostKeys: c.KeepHostKeys, SaveCA: c.KeepCA, Read: n.reader.Read, Status: n.survey.Status, CAChanged: n.authorizer.RecheckAcceptedPeers,
 	})
@@ -229,7 +229,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.peers.PersistAddresses(ctx, n.store.Write) },
 		func() { n.archiver.Run(ctx) },
 		func() { n.archiver.Fill(ctx, others) },
-		func() { n.archiver.WatchPressure(ctx, others, n.seats.Backpressure.SetReason) },
+		func() { n.archiver.MonitorBackpressure(ctx, others, n.seats.Backpressure.SetReason) },
 		func() { n.authorizer.Run(ctx) },
 		func() { n.trans.Run(ctx) },
 		func() { n.failover.Run(ctx) },
@@ -243,7 +243,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.erasedCounter.Run(ctx, n.store.Write) },
 		func() { n.divergence.Run(ctx, n.exitAndHandOver) },
 		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
-		func() { n.survey.Run(ctx, n.onMeasured) },
+		func() { n.survey.Run(ctx, n.onPeersMeasured) },
 		func() { n.secrets.Run(ctx) },
 		func() { n.readiness.Run(ctx) },
 		func() { n.readiness.WatchSharedConfig(ctx) },
@@ -329,7 +329,7 @@ func (n *Node) onApplied(out fsm.Outcome) {
 		case turn.MemberAdded, turn.MemberChanged:
 			n.peers.OnMembersChanged()
 			if e.Node == n.env.Self {
-				n.authorizer.DropUnknownPeers()
+				n.authorizer.DisconnectUnknownPeers()
 				n.secrets.Wake() // this node may have become a voter
 			}
 			n.reconciler.Wake()
@@ -337,7 +337,7 @@ func (n *Node) onApplied(out fsm.Outcome) {
 			n.expirer.Wake()
 		case turn.MemberRemoved:
 			n.archiver.MemberRemoved()
-			n.authorizer.DropRemoved()
+			n.authorizer.DisconnectRemovedNodes()
 			n.reconciler.Wake()
 		}
 	}
@@ -353,8 +353,8 @@ func (n *Node) onRestored() {
 		n.snapshotsInstalled.Add(1)
 		n.env.Log.Info("this node was far behind, and has restored a snapshot of the leader", "index", n.view.Applied())
 	}
-	n.authorizer.DropRemoved()
-	n.authorizer.DropUnknownPeers()
+	n.authorizer.DisconnectRemovedNodes()
+	n.authorizer.DisconnectUnknownPeers()
 	n.reconciler.Wake()
 	n.renewer.OnRestored()
 }
@@ -367,12 +367,12 @@ func (n *Node) onLeaderChanged() {
 	n.timeouts.Update()
 }
 
-// onMeasured is called after each round of measurements.
-func (n *Node) onMeasured() {
+// onPeersMeasured is called after each round of measurements.
+func (n *Node) onPeersMeasured() {
 	n.timeouts.Update()
 	n.handover.TransferIfDiskSlow()
 	if n.survey.SawFullDisk() {
-		n.archiver.CheckPressure()
+		n.archiver.TriggerBackpressureCheck()
 	}
 }
 

@@ -56,7 +56,7 @@ func (m *accessModel) applyCommand(c Command, s *State) {
 	case Allow:
 		m.listed[c.Identity.First()] = true
 	case Disallow:
-		m.disallowUser(owner(c.Identity.First()))
+		m.removeUserFromAllowlist(owner(c.Identity.First()))
 	case DisallowKey:
 		delete(m.listed, c.Key)
 	case RevokeKey:
@@ -93,12 +93,12 @@ func (m *accessModel) addKey(who id.Identity, key id.Fingerprint) {
 	}
 }
 
-func (m *accessModel) disallowUser(who id.Identity) {
+func (m *accessModel) removeUserFromAllowlist(who id.Identity) {
 	maps.DeleteFunc(m.listed, func(key id.Fingerprint, _ bool) bool { return m.owners[key] == who })
 }
 
 func (m *accessModel) revokeAllAccess(who id.Identity) {
-	m.disallowUser(who)
+	m.removeUserFromAllowlist(who)
 	delete(m.operators, who)
 	delete(m.team, who)
 }

@@ -42,7 +42,7 @@ func TestRoomHasActingOperatorWhileOperatorsAreLockedOut(t *testing.T) {
 	}
 }
 
-func TestActingOperatorWhoAppointsAnotherMemberIsAlsoPromoted(t *testing.T) {
+func TestAppointingOperatorMakesActingOperatorPermanent(t *testing.T) {
 	st := newHarnessAtLevel(t, 4)
 	u := st.addUsersToChessRoom("hana", "ivo", "zoe")
 	st.enableAllowlistFor(u[1:]...)

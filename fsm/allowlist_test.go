@@ -71,7 +71,7 @@ func (st *harness) wantAllowedKeys(want ...id.Fingerprint) {
 	}
 }
 
-func TestAllowCommandAdmitsSingleKeyAtLevel4(t *testing.T) {
+func TestAllowlistingKeyDoesNotAdmitOwnersOtherKeysAtLevel4(t *testing.T) {
 	for level, want := range map[uint64][]id.Fingerprint{3: {alice.First(), phone}, 4: {phone}} {
 		st, _ := newAllowlistHarness(t, level)
 		st.wantAllowedKeys(alice.First(), phone)

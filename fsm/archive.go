@@ -57,7 +57,7 @@ func (s *State) Erased() id.Index { return s.meta.erased }
 func (t *tx) markTextErased() {
 	if t.HasArchive() && t.meta.erased != t.meta.applied {
 		t.meta.erased = t.meta.applied
-		t.meta.serializeErased(t.Journal.Put(table.Erased))
+		t.meta.serializeLastErasureIndex(t.Journal.Put(table.Erased))
 	}
 }
 

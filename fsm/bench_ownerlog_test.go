@@ -28,7 +28,7 @@ func BenchmarkAttachWithOwnerLog(b *testing.B) {
 			entry := func() []byte {
 				var body []byte
 				for range MaxBatch {
-					a := attachForUser(n)
+					a := newAttachCommand(n)
 					n++
 					body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 				}
@@ -131,7 +131,7 @@ func BenchmarkSnapshotWithOwnerLog(b *testing.B) {
 			for n := 2 * MaxBatch; n < benchUsers; n += MaxBatch {
 				var body []byte
 				for i := range MaxBatch {
-					a := attachForUser(n + i)
+					a := newAttachCommand(n + i)
 					body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 				}
 				st.index++

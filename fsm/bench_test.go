@@ -27,7 +27,7 @@ func newPopulatedHarness(b *testing.B, n int) *harness {
 		body, count = body[:0], 0
 	}
 	for i := range n {
-		body = st.nextProposal([]id.Incarnation{incA, incB}[i%2], attachForUser(i)).Encode(body)
+		body = st.nextProposal([]id.Incarnation{incA, incB}[i%2], newAttachCommand(i)).Encode(body)
 		count++
 		if count == MaxBatch {
 			flush()
@@ -40,8 +40,8 @@ func newPopulatedHarness(b *testing.B, n int) *harness {
 	return st
 }
 
-// attachForUser returns the Attach command for the i-th benchmark user.
-func attachForUser(i int) Attach {
+// newAttachCommand returns the Attach command for the i-th benchmark user.
+func newAttachCommand(i int) Attach {
 	name := fmt.Sprintf("somebody%06d", i)
 	n := nickWithSkeletons(name, "s"+name, "t"+name)
 	n.Display = "S" + name[1:]
@@ -65,7 +65,7 @@ func BenchmarkApplyAttach(b *testing.B) {
 		}
 		var body []byte
 		for i := range MaxBatch {
-			a := attachForUser(n%entriesPerState*MaxBatch + i)
+			a := newAttachCommand(n%entriesPerState*MaxBatch + i)
 			body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 		}
 		st.index++
@@ -86,7 +86,7 @@ func BenchmarkApplyReturn(b *testing.B) {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch / 2 {
-			a := attachForUser((n*MaxBatch/2 + i) % 20_000)
+			a := newAttachCommand((n*MaxBatch/2 + i) % 20_000)
 			a.Session.Number += 1 << 20
 			body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 			body = st.nextProposal(a.Session.Incarnation, Detach{Session: a.Session}).Encode(body)
@@ -109,7 +109,7 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch {
-			a := attachForUser((n*MaxBatch + i) % 10_000)
+			a := newAttachCommand((n*MaxBatch + i) % 10_000)
 			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "a line of some sixty bytes, as people write them on any day"}
 			if withIdempotencyKey {
 				p.Line = fmt.Sprint(n, i)
@@ -138,7 +138,7 @@ func BenchmarkApplyPostAfterImage(b *testing.B) {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch {
-			a := attachForUser((n*MaxBatch + i) % benchUsers)
+			a := newAttachCommand((n*MaxBatch + i) % benchUsers)
 			body = st.nextProposal(a.Session.Incarnation, Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "x"}).Encode(body)
 		}
 		st.index++

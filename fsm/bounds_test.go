@@ -532,7 +532,7 @@ func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
 
 // Expired one-time codes for adding a key count towards limit.all.keys. Tick must therefore remove them, even if no
 // user creates a new code.
-func TestTickRemovesExpiredKeyCodes(t *testing.T) {
+func TestTickRemovesExpiredPairingCodes(t *testing.T) {
 	st, inc := newHarnessAtNewestLevel(t), incA+200
 	token := st.attach(sessionID(inc, 1), alice, nick("alice")).Token
 	st.mustApply(inc, OpenCode{sessionID(inc, 1), token, keyring.Proof{1}})

@@ -225,7 +225,7 @@ func TestCommandBytesAreStable(t *testing.T) {
 	checkGolden(t, "proposals.golden", lines)
 }
 
-func TestEveryKindHasCommandSpec(t *testing.T) {
+func TestEveryCommandKindHasSpec(t *testing.T) {
 	for k := range kindEnd + 1 {
 		c, level := k.spec()
 		switch {
@@ -243,7 +243,7 @@ func TestEveryKindHasCommandSpec(t *testing.T) {
 
 // The By method sets the session and fencing token of a command just before the command gets its sequence number. It
 // must change no other field. SetIdle is the only such command without a token.
-func TestByMethodSetsOnlySessionAndToken(t *testing.T) {
+func TestBindingCommandToSessionSetsOnlySessionAndToken(t *testing.T) {
 	for _, c := range sampleCommands() {
 		by, ok := c.(interface {
 			By(id.Session, id.Token) Command
@@ -477,7 +477,7 @@ func TestMaxReadPositionsFitInOneCommand(t *testing.T) {
 	}
 }
 
-func TestReadableReturnsFalseForOversizedCommandField(t *testing.T) {
+func TestCommandWithOversizedFieldIsReportedAsUndecodable(t *testing.T) {
 	note := func(n int) Command { return AddOperator{Identity: alice, Note: strings.Repeat("x", n)} }
 	if !Readable(note(MaxNote)) || Readable(note(MaxNote+1)) {
 		t.Error("a note is readable beyond its bound, or not up to it")

@@ -81,7 +81,7 @@ func TestNewEpochPreservesUserData(t *testing.T) {
 // After any random log, a new epoch leaves every nickname with its owner under a fresh fencing token. All sessions,
 // incarnations and streams of the old cluster end.
 func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		st := newHarness(t)
 		c := newLogGenerator(rapidSource(rt), st)
@@ -123,7 +123,7 @@ func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 
 // Each epoch issues larger fencing tokens and event IDs than all earlier epochs, regardless of the state from which
 // it starts.
-func TestEveryNewEpochGrantsLargerTokens(t *testing.T) {
+func TestEveryNewEpochIssuesLargerFencingTokens(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	epochs := []*State{st.s}

@@ -274,7 +274,7 @@ func TestErasingEvictedUserRemovesTheirConversations(t *testing.T) {
 	}
 }
 
-func TestEvictedGuestConversationIsErasedWhenGuestLeaves(t *testing.T) {
+func TestGuestDisconnectErasesTheirArchivedDirectMessages(t *testing.T) {
 	st := newArchiveHarness(t)
 	st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
 	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllMessages, 100, ""})

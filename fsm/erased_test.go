@@ -13,7 +13,7 @@ func (st *harness) applyAndCheckErasedIndex(want bool, c Command) Answer {
 	return a
 }
 
-func TestStateRecordsNewestEntryThatErasedText(t *testing.T) {
+func TestStateTracksLogIndexOfLastErasure(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
 	post := Post{Session: a, Token: at, Room: "#r", Text: "first", Line: "1"}
@@ -30,7 +30,7 @@ func TestStateRecordsNewestEntryThatErasedText(t *testing.T) {
 	st.applyAndCheckErasedIndex(true, SetMotd{Text: "another"})
 }
 
-func TestRetryOfDeletedPostAdvancesErasedIndex(t *testing.T) {
+func TestRetryOfDeletedPostCountsAsNewErasure(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
 	post := st.nextProposal(upgradedIncA, Post{Session: a, Token: at, Room: "#r", Text: "twice in the log"})
@@ -46,7 +46,7 @@ func TestRetryOfDeletedPostAdvancesErasedIndex(t *testing.T) {
 	}
 }
 
-func TestUpgradeToLevel3AdvancesErasedIndex(t *testing.T) {
+func TestUpgradeToLevel3CountsAsNewErasure(t *testing.T) {
 	st := newHarnessAtLevel(t, 2)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
 	posted := st.applyAndCheckErasedIndex(false, Post{Session: a, Token: at, Room: "#r", Text: "early"}).Event

@@ -5,8 +5,8 @@ import (
 	"moniker/fsm/keyring"
 )
 
-// reuseKeyCodes is a fault that silently makes a used code for adding a key valid again.
-func reuseKeyCodes(r *faultyReplica, e Entry) Outcome {
+// reusePairingCodes is a fault that silently makes a used code for adding a key valid again.
+func reusePairingCodes(r *faultyReplica, e Entry) Outcome {
 	if r.usedCodes == nil {
 		r.usedCodes = map[keyring.Proof]id.Identity{}
 	}

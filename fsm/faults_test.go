@@ -54,7 +54,7 @@ func allFaults() []fault {
 		{name: "a snapshot without those who are ignored", invariant: acked, snapshot: omitIgnoreListsFromSnapshot, detectedBy: []string{acked, byReplica}},
 		{name: "a snapshot in which nobody is away", invariant: oneState, snapshot: omitAwayStatusFromSnapshot, detectedBy: []string{byReplica}},
 		{name: "a session is idle beyond its end", invariant: oneState, apply: neverClearIdle, detectedBy: []string{byInvariants, byReplica}},
-		{name: "a code that works twice", invariant: exactlyOnce, apply: reuseKeyCodes, detectedBy: []string{exactlyOnce, byModel}},
+		{name: "a code that works twice", invariant: exactlyOnce, apply: reusePairingCodes, detectedBy: []string{exactlyOnce, byModel}},
 		{name: "a removed key that still gets in", invariant: fenced, apply: admitRemovedKeys, detectedBy: []string{fenced, byModel}},
 		{name: "others put words into people's mouths", invariant: fenced, apply: allowEditsByNonAuthors, detectedBy: []string{fenced, byReplica}},
 		{name: "what was edited is as it was", invariant: acked, apply: discardEdits, detectedBy: []string{acked, byReplica}},
@@ -102,13 +102,13 @@ func applySkippingProposals(r *faultyReplica, e Entry, f func(Proposal) (Answer,
 			all = append(all, a)
 			continue
 		}
-		all = append(all, out.Answers[len(all)-countSkippedBefore(faked, i)])
+		all = append(all, out.Answers[len(all)-countEarlierSkippedProposals(faked, i)])
 	}
 	out.Answers = all
 	return out
 }
 
-func countSkippedBefore(faked map[int]Answer, before int) (n int) {
+func countEarlierSkippedProposals(faked map[int]Answer, before int) (n int) {
 	for i := range faked {
 		if i < before {
 			n++

@@ -62,7 +62,7 @@ func TestHostKeyRecordIsEvictedWithItsUser(t *testing.T) {
 	}
 }
 
-func TestHostKeyRecordAppliesToNodesWithSameAddress(t *testing.T) {
+func TestHostKeyLearnedByClientCoversAllNodesAtSameAddress(t *testing.T) {
 	st := newHarnessAtLevel(t, 3)
 	st.mustApply(incA+200, MakeToken{ID: "u", Role: member.Voter, TTL: id.Hour})
 	st.mustApply(incA+200, AddMember{"u", "SHA256:c", "n3", "c:1", "chat:22"})

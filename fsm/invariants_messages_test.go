@@ -192,7 +192,7 @@ func TestIdempotencyKeyDeduplicatesPostsAcrossNodes(t *testing.T) {
 	}
 }
 
-func TestAnswersEventsAndHistoryAgreeOnMessageOrder(t *testing.T) {
+func TestMessageOrderIsSameInResultsEventsAndHistory(t *testing.T) {
 	st := newHarness(t)
 	var tokens []id.Token
 	incs := []id.Incarnation{incA, incB}

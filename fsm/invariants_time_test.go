@@ -239,7 +239,7 @@ func TestNewLeadersExtendLeaseOnlyOnceBetweenRenewals(t *testing.T) {
 	}
 }
 
-func TestIdleLeaderMustWriteTimestampsUntilLeasesAreRenewed(t *testing.T) {
+func TestStateNeedsClockUpdatesWhileLeaseRenewalIsOverdue(t *testing.T) {
 	st := newHarness(t)
 	st.renew(incA, incB)
 	if st.s.Restless() {
@@ -390,7 +390,7 @@ func TestTickHasSameEffectAfterRestore(t *testing.T) {
 	}
 }
 
-func TestClusterTimeAdvancesOnlyWithValidStamps(t *testing.T) {
+func TestClusterTimeAdvancesOnlyWithValidTimestamps(t *testing.T) {
 	st := newHarness(t)
 	st.term = 5
 	st.now = 1000

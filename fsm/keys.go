@@ -111,7 +111,7 @@ func (c AddKey) run(t *tx) Answer {
 		t.dropIdentity(own)
 	}
 	at := t.keys.Redeem(t.Turn, code, c.Key)
-	t.allowlistAddedKey(code.Who, c.Key, code.Who)
+	t.addNewKeyToAllowlist(code.Who, c.Key, code.Who)
 	return okWithEvent(at)
 }
 
@@ -267,7 +267,7 @@ func (c AssignKey) run(t *tx) Answer {
 		t.dropIdentity(own)
 	}
 	at := t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3})
-	t.allowlistAddedKey(c.Who, c.Key, c.By)
+	t.addNewKeyToAllowlist(c.Who, c.Key, c.By)
 	return okWithEvent(at)
 }
 

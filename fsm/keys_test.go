@@ -80,7 +80,7 @@ func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
 	st.wantRefused(incA, AddKey{"SHA256:third", keyring.Proof{9}}, NoSuchCode) // the identity that created the code was deleted
 }
 
-func TestCodeForAddingKeyIsSingleUseAndExpires(t *testing.T) {
+func TestPairingCodeIsSingleUseAndExpires(t *testing.T) {
 	st, aliceSession, token := newTwoKeyHarness(t)
 	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{1}}, NoSuchCode)
 	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{2}}, NoSuchCode)
@@ -272,7 +272,7 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 
 // Removing a key must cancel the user's pending code for adding another key. The removed key may have been stolen,
 // and the thief may have created the code.
-func TestKeyRemovalCancelsPendingCodeSinceLevel3(t *testing.T) {
+func TestKeyRemovalCancelsPairingCodeAtLevel3(t *testing.T) {
 	for level, want := range map[uint64]Code{2: OK, 3: NoSuchCode} {
 		for _, byOperator := range []bool{false, true} {
 			st, a, b := newHarnessAtLevel(t, level), incA+200, incB+200
@@ -294,7 +294,7 @@ func TestKeyRemovalCancelsPendingCodeSinceLevel3(t *testing.T) {
 	}
 }
 
-func TestAssignKeyCommandIsNotRecordedAsLoginAtLevel3(t *testing.T) {
+func TestKeyAssignedByOperatorStartsUnusedAtLevel3(t *testing.T) {
 	for level, want := range map[uint64]bool{2: true, 3: false} {
 		st, a := newHarnessAtLevel(t, level), incA+200
 		st.attach(sessionID(a, 1), alice, nick("alice"))

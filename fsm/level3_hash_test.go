@@ -148,7 +148,7 @@ func (w *level3Workload) randomCommand() Command {
 	sessions := w.s.Lease().Sessions()
 	switch n := w.rand.IntN(40); {
 	case w.s.Level() < 3 || len(sessions) < 6 || n < 26:
-		return w.randomOlderCommand()
+		return w.randomLevel1Or2Command()
 	case n < 33:
 		return w.randomUserCommand(oneOf(w.level2Workload, sessions...))
 	case n < 36:
@@ -161,9 +161,9 @@ func (w *level3Workload) randomCommand() Command {
 	return w.randomNodeCommand()
 }
 
-// randomOlderCommand returns a random level 1 or level 2 command. At level 3 it also sets the fields that level 3
+// randomLevel1Or2Command returns a random level 1 or level 2 command. At level 3 it also sets the fields that level 3
 // added.
-func (w *level3Workload) randomOlderCommand() Command {
+func (w *level3Workload) randomLevel1Or2Command() Command {
 	drawn := w.level2Workload.randomCommand()
 	switch command := drawn.(type) {
 	case OpenCode: // real codes are random, so no two have the same proof

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestUnsupportedSessionPurposeIsTreatedAsOrdinaryUserSession(t *testing.T) {
+func TestUnsupportedSessionTypeFallsBackToUserSession(t *testing.T) {
 	for p, want := range map[Purpose][3]Purpose{
 		ForUser: {ForUser, ForUser, ForUser}, ForCommand: {ForUser, ForCommand, ForCommand}, ForBot: {ForUser, ForUser, ForBot},
 		ForPipe: {ForUser, ForUser, ForPipe},
@@ -229,7 +229,7 @@ func TestNoticeIsQueuedForUserWhoHasOnlyExecSession(t *testing.T) {
 	}
 }
 
-func TestMutedBotCannotBeCalledSinceLevel3(t *testing.T) {
+func TestCallToMutedBotIsRefusedAtLevel3(t *testing.T) {
 	st := newHarnessAtLevel(t, 2)
 	user, tea := st.logIn("alice", ForUser), st.logIn("tea", ForUser)
 	tea.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})

@@ -152,7 +152,7 @@ func TestCommandsAndSettingsAboveCurrentFeatureLevelAreRefused(t *testing.T) {
 	}
 }
 
-func TestRefusalReportsFeatureLevelThatPreferenceRequires(t *testing.T) {
+func TestRefusedPreferenceReportsRequiredFeatureLevel(t *testing.T) {
 	lang := SetOwn{Name: profile.Lang, Value: "zh"}
 	if a, newer := RefuseNewer(lang, 1); !newer || a.Code != NeedsLevel || a.Refusal.Limit != 2 {
 		t.Errorf("at level 1 the answer is %+v", a)

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestRegisterIsCompareAndSwap(t *testing.T) {
+func TestNodeRegistrationMustNameIncarnationItReplaces(t *testing.T) {
 	const inc1, inc2 = id.Incarnation(71), id.Incarnation(72)
 	st := newHarness(t)
 	reg := func(inc, replaces id.Incarnation) Command {
@@ -96,7 +96,7 @@ func TestRemovedNodeRecordCanBeDeletedAfter30Days(t *testing.T) {
 	st.wantRefused(0, Register{Node: add.Node, Incarnation: 9, Version: Newest}, Denied)
 }
 
-func TestUpgradeStarts30DayRetentionOfRemovedNodeRecords(t *testing.T) {
+func TestRemovedNodesAreRememberedFor30DaysAfterUpgrade(t *testing.T) {
 	st := newHarness(t)
 	st.upgradeNode(nodeA, 71, incA)
 	st.mustApply(71, RemoveMember{nodeB})

@@ -99,7 +99,7 @@ func (c Post) run(t *tx) Answer {
 	if a, ok := t.admitPost(s.Identity, e.Place); !ok {
 		return a
 	}
-	e.Here = t.tryHereAlert(c, s.Identity)
+	e.Here = t.tryAlertForHereMention(c, s.Identity)
 	t.lease.Touch(t.Turn, s)
 	at := t.appendMessage(e, c.Line)
 	if t.presence.ClearIdle(t.Turn, s.ID) { // posting clears the session's idle status

@@ -35,11 +35,11 @@ func (st *chatHarness) postAsBob(text string) id.Event {
 	return st.mustApply(incB, Post{Session: st.b, Token: st.tokB, Room: "#lobby", Text: text}).Event
 }
 
-func (st *chatHarness) amendAsAlice(of id.Event, text string) Amend {
+func (st *chatHarness) newEditByAlice(of id.Event, text string) Amend {
 	return Amend{st.a, st.tokA, "#lobby", of, text}
 }
 
-func (st *chatHarness) amendAsBob(of id.Event, text string) Amend {
+func (st *chatHarness) newEditByBob(of id.Event, text string) Amend {
 	return Amend{st.b, st.tokB, "#lobby", of, text}
 }
 
@@ -66,15 +66,15 @@ func (st *chatHarness) wantHistory(place, want string) {
 }
 
 // After a message is edited or deleted, its old text is neither in the state nor in later snapshots.
-func TestAmendRemovesOldTextFromStateAndSnapshots(t *testing.T) {
+func TestEditOrDeleteRemovesOldTextFromStateAndSnapshots(t *testing.T) {
 	st := newChatHarness(t)
 	first := st.postAsAlice("the password is swordfish")
 	second := st.postAsBob("oh")
-	st.mustApply(incA, st.amendAsAlice(first, "the password is secret"))
+	st.mustApply(incA, st.newEditByAlice(first, "the password is secret"))
 	st.wantEvents(turn.Amended)
 	st.wantHistory("#lobby", "the password is secret*, oh")
 	before := st.s.Image()
-	st.mustApply(incA, st.amendAsAlice(first, ""))
+	st.mustApply(incA, st.newEditByAlice(first, ""))
 	st.wantEvents(turn.Amended)
 	st.wantHistory("#lobby", "*, oh")
 	if image := st.s.Image().Encode(); bytes.Contains(image, []byte("swordfish")) || bytes.Contains(image, []byte("secret")) {
@@ -84,20 +84,20 @@ func TestAmendRemovesOldTextFromStateAndSnapshots(t *testing.T) {
 		t.Fatal("a snapshot that was taken before has changed")
 	}
 	st.reloadFromSnapshot()
-	st.wantRefused(incA, st.amendAsAlice(first, "back again"), NotThere)
-	st.wantRefused(incB, st.amendAsBob(id.Event{Index: 999, Sub: 1}, "x"), NotThere)
-	st.mustApply(incB, st.amendAsBob(second, "oh no"))
+	st.wantRefused(incA, st.newEditByAlice(first, "back again"), NotThere)
+	st.wantRefused(incB, st.newEditByBob(id.Event{Index: 999, Sub: 1}, "x"), NotThere)
+	st.mustApply(incB, st.newEditByBob(second, "oh no"))
 	st.wantHistory("#lobby", "*, oh no*")
 }
 
 func TestOnlyAuthorsCanEdit(t *testing.T) {
 	st := newChatHarness(t)
 	posted := st.postAsAlice("mine")
-	st.wantRefused(incB, st.amendAsBob(posted, "his"), NotAuthor)
-	st.wantRefused(incB, st.amendAsBob(posted, ""), NotAuthor)
+	st.wantRefused(incB, st.newEditByBob(posted, "his"), NotAuthor)
+	st.wantRefused(incB, st.newEditByBob(posted, ""), NotAuthor)
 	st.mustApply(incA, AddOperator{bob, "", ""})
-	st.wantRefused(incB, st.amendAsBob(posted, "his"), NotAuthor) // even an operator cannot edit alice's message
-	st.mustApply(incB, st.amendAsBob(posted, ""))                 // an operator can delete the message
+	st.wantRefused(incB, st.newEditByBob(posted, "his"), NotAuthor) // even an operator cannot edit alice's message
+	st.mustApply(incB, st.newEditByBob(posted, ""))                 // an operator can delete the message
 	if e := st.last.Events[0]; e.Identity != alice || e.By != bob || e.Old != "bob" || e.Of != posted {
 		t.Fatalf("%+v", e)
 	}
@@ -114,13 +114,13 @@ func TestOnlyAuthorsCanEdit(t *testing.T) {
 func TestAmendRequiresCurrentFencingToken(t *testing.T) {
 	st := newChatHarness(t)
 	posted := st.postAsAlice("mine")
-	late := st.amendAsAlice(posted, "late")
+	late := st.newEditByAlice(posted, "late")
 	late.Token--
 	st.wantRefused(incA, late, Fenced)
 	st.wantRefused(incA, React{st.a, st.tokA - 1, "#lobby", posted, "+1", true}, Fenced)
-	st.wantRefused(incB, st.amendAsAlice(posted, "through another node"), NoSession)
+	st.wantRefused(incB, st.newEditByAlice(posted, "through another node"), NoSession)
 	st.mustApply(incA, Part{st.a, st.tokA, "#lobby"})
-	st.wantRefused(incA, st.amendAsAlice(posted, "from outside"), NotInRoom)
+	st.wantRefused(incA, st.newEditByAlice(posted, "from outside"), NotInRoom)
 	st.wantHistory("#lobby", "mine")
 }
 
@@ -131,14 +131,14 @@ func TestAmendEnforcesAgeAndLengthLimits(t *testing.T) {
 		st.postAsBob("between")
 		st.postAsAlice("more")
 	}
-	st.mustApply(incA, st.amendAsAlice(first, "still"))
+	st.mustApply(incA, st.newEditByAlice(first, "still"))
 	st.postAsAlice("one more")
-	if a := st.wantRefused(incA, st.amendAsAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
+	if a := st.wantRefused(incA, st.newEditByAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
 		t.Fatalf("%+v", a.Refusal)
 	}
 	st.setSetting(setting.LimitText, 100)
 	last := st.postAsAlice("last")
-	if a := st.wantRefused(incA, st.amendAsAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
+	if a := st.wantRefused(incA, st.newEditByAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
 		t.Fatalf("%+v", a.Refusal)
 	}
 	st.setSetting(setting.LimitRoomMessages, AmendBack+10)
@@ -148,7 +148,7 @@ func TestAmendEnforcesAgeAndLengthLimits(t *testing.T) {
 		st.postAsAlice("x")
 	}
 	st.wantRefused(incA, React{st.a, st.tokA, "#lobby", old, "+1", true}, TooOld)
-	st.wantRefused(incA, st.amendAsAlice(old, ""), TooOld)
+	st.wantRefused(incA, st.newEditByAlice(old, ""), TooOld)
 }
 
 // An edit that lengthens a message evicts the oldest messages, so that the room stays within its byte limit.
@@ -159,7 +159,7 @@ func TestEditedTextCountsTowardsHistoryLimit(t *testing.T) {
 		st.postAsAlice(fmt.Sprint(i))
 	}
 	last := st.s.History().Last("#lobby", 1)[0].ID
-	st.mustApply(incA, st.amendAsAlice(last, strings.Repeat("y", 3_500)))
+	st.mustApply(incA, st.newEditByAlice(last, strings.Repeat("y", 3_500)))
 	if got := len(st.s.History().Last("#lobby", 99)); got != 6 {
 		t.Fatalf("%d are left", got)
 	}
@@ -192,11 +192,11 @@ func TestReactionsAreStoredAndLimited(t *testing.T) {
 		st.mustApply(incB, React{s, tok, "#lobby", posted, "+1", true})
 	}
 	st.wantLimitExceeded(incB, react("+1", true), history.MaxReactions)
-	st.mustApply(incA, st.amendAsAlice(posted, "hello all")) // reactions stay when the text is edited
+	st.mustApply(incA, st.newEditByAlice(posted, "hello all")) // reactions stay when the text is edited
 	if got := len(st.s.History().Last("#lobby", 1)[0].Reactions); got != history.MaxReactions {
 		t.Fatalf("%d kinds", got)
 	}
-	st.mustApply(incA, st.amendAsAlice(posted, ""))
+	st.mustApply(incA, st.newEditByAlice(posted, ""))
 	st.wantHistory("#lobby", "*")
 	st.wantRefused(incB, react("+1", true), NotThere)
 }

@@ -23,7 +23,7 @@ func (st *harness) createRoomWithAliceAndBob() (a, b id.Session, at, bt id.Token
 	return a, b, at, bt
 }
 
-func TestClearDeletesUserMessagesInBatchesAtLevel2(t *testing.T) {
+func TestBulkMessageDeletionRunsInBatchesAtLevel2(t *testing.T) {
 	st := newHarnessAtLevel(t, 2)
 	a, b, at, bt := st.createRoomWithAliceAndBob()
 	st.mustApply(upgradedIncA, Post{Session: a, Token: at, Room: "#r", Text: "stays"})

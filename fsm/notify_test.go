@@ -32,7 +32,7 @@ func TestNotificationLevelIsResetOnLeavingRoom(t *testing.T) {
 	}
 }
 
-func TestHereMentionOverLimitIsPostedWithoutAlert(t *testing.T) {
+func TestAtHereMentionOverLimitIsPostedWithoutAlert(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	set := func(name setting.Name, value int64) {
@@ -59,7 +59,7 @@ func TestHereMentionOverLimitIsPostedWithoutAlert(t *testing.T) {
 	post(0, NotAllowed)
 }
 
-func TestHereMentionReachesOnlyConnectedUsers(t *testing.T) {
+func TestAtHereMentionReachesOnlyConnectedUsers(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	hana, script := st.logIn("hana", ForUser), st.logIn("ci", ForCommand)
 	at := hana.mustApply(Post{Room: room.Lobby, Text: "@here", Form: Here}).Event
@@ -72,7 +72,7 @@ func TestHereMentionReachesOnlyConnectedUsers(t *testing.T) {
 	}
 }
 
-func TestHereMentionSurvivesDisconnectSinceLevel4(t *testing.T) {
+func TestAtHereMentionSurvivesDisconnectAtLevel4(t *testing.T) {
 	const inc, next = incA + 200, incA + 300
 	restart := func(st *harness, _ []testUser) { st.upgradeNode(nodeA, next, inc) }
 	each := func(end func(testUser) Command) func(*harness, []testUser) {

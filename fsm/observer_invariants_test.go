@@ -37,7 +37,7 @@ func (o *observer) checkEvents(t *observedEntry) {
 		case turn.Reserved:
 			o.checkNickExpiry(t, e)
 			if e.Why == turn.ByOperator {
-				o.checkGrant(t, e)
+				o.checkNickGrant(t, e)
 			}
 		case turn.Freed:
 			o.checkNickExpiry(t, e)
@@ -105,14 +105,14 @@ func (o *observer) checkAttach(t *observedEntry, e turn.Event) {
 	case owned && had.owner != e.Identity:
 		o.recordViolation(oneOwner, "%q is %s's and %s sits down on it", e.Key, had.owner, e.Identity)
 	case e.Kind == turn.Granted:
-		o.checkGrant(t, e)
+		o.checkNickGrant(t, e)
 	case !owned || e.Token != had.token:
 		o.recordViolation(fenced, "%s joins %q under token %d, which has %d", e.Identity, e.Key, e.Token, had.token)
 	}
 	o.sessions[e.Session] = sessionRecord{e.Identity, e.Key}
 }
 
-func (o *observer) checkGrant(t *observedEntry, e turn.Event) {
+func (o *observer) checkNickGrant(t *observedEntry, e turn.Event) {
 	t.touchedNicks[e.Key] = true
 	if e.Token <= o.newestToken {
 		o.recordViolation(fenced, "%q is granted under token %d, after %d", e.Key, e.Token, o.newestToken)

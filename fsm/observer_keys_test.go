@@ -7,9 +7,9 @@ import (
 	"moniker/fsm/stream"
 )
 
-// checkKeyCodes checks that each code for adding a key is redeemed at most once and before it expires. It also
+// checkPairingCodes checks that each code for adding a key is redeemed at most once and before it expires. It also
 // records the login key of each new session.
-func (o *observer) checkKeyCodes(t *observedEntry) {
+func (o *observer) checkPairingCodes(t *observedEntry) {
 	for i, p := range t.entry.Proposals {
 		if a := t.out.Answers[i]; a.Code != OK || a.Verdict != stream.Next {
 			continue

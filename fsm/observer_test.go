@@ -208,7 +208,7 @@ func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome,
 	t := &observedEntry{index: index, entry: e, out: out, s: s, after: summarizeState(s), settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}}
 	o.beginEntry(t, term)
 	o.checkOwnerCanReclaim(t)
-	o.checkKeyCodes(t)
+	o.checkPairingCodes(t)
 	o.trackRenewals(t)
 	o.checkEvents(t)
 	o.checkGuestCleanup(t)

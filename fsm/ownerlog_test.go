@@ -19,7 +19,7 @@ func formatOwnerLog(s *State, key string) string {
 	return strings.Join(all, " ")
 }
 
-func TestOwnerLogRecordsEveryChange(t *testing.T) {
+func TestNickOwnershipLogRecordsEveryChange(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	token := st.attach(s, alice, nick("alice")).Token
@@ -63,7 +63,7 @@ func TestOwnerLogRecordsEveryChange(t *testing.T) {
 	}
 }
 
-func TestOwnerLogLimitsAreEnforced(t *testing.T) {
+func TestNickOwnershipLogIsBounded(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.LimitNameTrail, 6)
 	st.setSetting(setting.LimitTrail, 100)

@@ -285,7 +285,7 @@ func (c Detach) serializeFields(x *wire.Coder) Command {
 
 // Tick expires node leases, their sessions, grace periods and bans. It compares their deadlines with
 // the leader's timestamp on its entry, and nothing expires without a Tick.
-// From feature level 2 on, it also removes expired key codes and drafts, and rows that exceed a lowered limit.
+// From feature level 2 on, it also removes expired pairing codes and drafts, and rows that exceed a lowered limit.
 //
 // The leader puts Tick last in a batch, so that renewals in the same batch extend their leases before Tick checks the
 // deadlines.

@@ -24,7 +24,7 @@ type ownershipModel struct {
 	sessions map[id.Session]modelSession
 	names    map[string]*modelNick
 	keys     map[id.Fingerprint]modelKey // keys that were added or removed
-	codes    map[id.Identity]modelKeyCode
+	codes    map[id.Identity]modelPairingCode
 	banned   map[id.Identity]id.Time // the expiry time of each ban; zero means permanent
 	people   map[id.Identity]bool    // the users who have had a session
 }
@@ -34,7 +34,7 @@ type modelKey struct {
 	removed bool
 }
 
-type modelKeyCode struct {
+type modelPairingCode struct {
 	proof keyring.Proof
 	until id.Time
 }
@@ -67,7 +67,7 @@ type modelNick struct {
 func newOwnershipModel() *ownershipModel {
 	return &ownershipModel{
 		nodes: map[id.Node]id.Incarnation{nodeA: incA, nodeB: incB}, sessions: map[id.Session]modelSession{},
-		keys: map[id.Fingerprint]modelKey{}, codes: map[id.Identity]modelKeyCode{}, names: map[string]*modelNick{},
+		keys: map[id.Fingerprint]modelKey{}, codes: map[id.Identity]modelPairingCode{}, names: map[string]*modelNick{},
 		banned: map[id.Identity]id.Time{}, people: map[id.Identity]bool{}, incs: map[id.Incarnation]*modelIncarnation{
 			incA: {live: true, deadline: id.Time(ttl), executed: 3}, incB: {live: true, deadline: id.Time(ttl)},
 		},
@@ -266,11 +266,11 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 			delete(o.names, c.Key)
 		}
 	case OpenCode:
-		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token && o.keyCodeOwner(c.Proof) == "" && !row.who.Guest() {
-			o.codes[row.who] = modelKeyCode{c.Proof, o.now.Add(10 * id.Minute)}
+		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token && o.pairingCodeOwner(c.Proof) == "" && !row.who.Guest() {
+			o.codes[row.who] = modelPairingCode{c.Proof, o.now.Add(10 * id.Minute)}
 		}
 	case AddKey:
-		if who := o.keyCodeOwner(c.Proof); o.addKey(who, c.Key) {
+		if who := o.pairingCodeOwner(c.Proof); o.addKey(who, c.Key) {
 			delete(o.codes, who)
 		}
 	case AssignKey:
@@ -351,8 +351,8 @@ func (o *ownershipModel) countValidKeys(who id.Identity) (n int) {
 	return n
 }
 
-// keyCodeOwner returns the identity that created the pending code with this proof, or "" if there is none.
-func (o *ownershipModel) keyCodeOwner(p keyring.Proof) id.Identity {
+// pairingCodeOwner returns the identity that created the pending code with this proof, or "" if there is none.
+func (o *ownershipModel) pairingCodeOwner(p keyring.Proof) id.Identity {
 	for who, c := range o.codes {
 		if c.proof == p && o.now < c.until {
 			return who
@@ -472,7 +472,7 @@ func (o *ownershipModel) diff(s *State) string {
 }
 
 func TestOwnershipAgreesWithModel(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := newHarnessAllowingGuests(t)

@@ -67,7 +67,7 @@ func cloneViaSnapshot(t rapid.TB, s *State) *State {
 }
 
 func TestSameLogProducesSameStateOnAllReplicas(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := newHarness(t)

@@ -25,7 +25,7 @@ func TestReplyLinkSurvivesEditAndParentDeletion(t *testing.T) {
 	}
 }
 
-func TestReplyRequiresExistingMessageInSamePlace(t *testing.T) {
+func TestReplyRequiresParentInSameRoomOrConversation(t *testing.T) {
 	st := newHarnessAtLevel(t, 3)
 	alice, bob := st.logIn("alice", ForUser), st.logIn("bob", ForUser)
 	deleted := bob.mustApply(Post{Room: room.Lobby, Text: "oops"}).Event

@@ -32,7 +32,7 @@ func (st *harness) inMemoryMessageIDs(place string) (ids []id.Event) {
 	return ids
 }
 
-func TestExpireRemovesSameMessagesFromStateAndArchive(t *testing.T) {
+func TestMessageExpiryAffectsStateAndArchiveEqually(t *testing.T) {
 	for _, place := range []string{chess, ""} {
 		st := newHarnessAtNewestLevel(t)
 		hana := st.addUsersToChessRoom("hana", "ivo")[0]
@@ -64,7 +64,7 @@ func TestExpireRemovesSameMessagesFromStateAndArchive(t *testing.T) {
 	}
 }
 
-func TestExpireIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
+func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 	for name, change := range map[string]func(testUser){
 		"age":        func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)}) },
 		"bytes":      func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionBytes}) },
@@ -87,7 +87,7 @@ func TestExpireIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 	}
 }
 
-func TestExpireCommandRefusesWatermarkInFuture(t *testing.T) {
+func TestMessageExpiryRefusesCutoffInFuture(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
 }
@@ -121,7 +121,7 @@ func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
 	}
 }
 
-func TestClosingRoomErasesArchivedMessagesOnlyIfRoomHasRetentionPeriod(t *testing.T) {
+func TestClosedRoomIsErasedOnlyIfItHasRetentionPeriod(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	hana := st.addUsersToChessRoom("hana")[0]
 	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 0 {

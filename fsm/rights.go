@@ -70,12 +70,12 @@ func (s *State) Sees(name string, who id.Identity) bool {
 // canJoinPrivateRoom reports whether an identity may join a private room.
 func (s *State) canJoinPrivateRoom(name string, who id.Identity) bool {
 	_, invited := s.rooms.Invitation(room.Participant{Place: name, Who: who})
-	return invited || s.isClusterOperator(who) || s.isAwaitedOperator(name, who)
+	return invited || s.isClusterOperator(who) || s.wasLastRoomOperator(name, who)
 }
 
-// isAwaitedOperator reports whether a user was the last operator of a room, and the room has had no operator since
+// wasLastRoomOperator reports whether a user was the last operator of a room, and the room has had no operator since
 // they left.
-func (s *State) isAwaitedOperator(name string, who id.Identity) bool {
+func (s *State) wasLastRoomOperator(name string, who id.Identity) bool {
 	r, _ := s.rooms.Room(name)
 	return r.Awaits != "" && r.Awaits == who
 }
@@ -121,7 +121,7 @@ func (s *State) hasRegisteredNick(who id.Identity) bool {
 // isExcludedAsUnregistered reports whether a room requires a registered nickname and the user has none. Room
 // operators are exempt.
 func (s *State) isExcludedAsUnregistered(name string, who id.Identity) bool {
-	return s.rooms.Registered(name) && !s.hasRegisteredNick(who) && !s.Runs(name, who) && !s.isAwaitedOperator(name, who)
+	return s.rooms.Registered(name) && !s.hasRegisteredNick(who) && !s.Runs(name, who) && !s.wasLastRoomOperator(name, who)
 }
 
 // IsOperator reports whether a user is an operator of the cluster.
@@ -206,16 +206,16 @@ func (s *State) isMutedOrUnregistered(place string, who id.Identity, a *Answer) 
 func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
 	policy, set := s.profiles.Of(to).Own(profile.Private)
 	if !set || policy == profile.Everyone || from == to || s.isClusterOperator(from) ||
-		(policy == profile.Registered && s.hasRegisteredNick(from)) || s.hasContact(to, from) {
+		(policy == profile.Registered && s.hasRegisteredNick(from)) || s.hasPrivateContactWith(to, from) {
 		return false
 	}
 	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: policy}}
 	return true
 }
 
-// hasContact reports whether a user shares a private room with another user or has sent them a direct message. A
-// shared public room does not count, because any user can join it.
-func (s *State) hasContact(who, other id.Identity) bool {
+// hasPrivateContactWith reports whether a user shares a private room with another user or has sent them a direct
+// message. A shared public room does not count, because any user can join it.
+func (s *State) hasPrivateContactWith(who, other id.Identity) bool {
 	for _, name := range s.rooms.Of(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {
 			return true
@@ -331,9 +331,9 @@ func (s *State) MayAlert(name string, who id.Identity) Answer {
 	return Answer{Code: OK}
 }
 
-// tryHereAlert reports whether a post contains an @here that is allowed to alert its room. If so, it records the time
-// of the alert.
-func (t *tx) tryHereAlert(c Post, who id.Identity) bool {
+// tryAlertForHereMention reports whether a post contains an @here that is allowed to alert its room. If so, it
+// records the time of the alert.
+func (t *tx) tryAlertForHereMention(c Post, who id.Identity) bool {
 	if c.Form&Here == 0 || c.Room == "" || t.MayAlert(c.Room, who).Code != OK {
 		return false
 	}

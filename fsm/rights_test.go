@@ -71,7 +71,7 @@ func TestMutedMemberIsNotPromotedToRoomOperator(t *testing.T) {
 	}
 }
 
-func TestRoomWithOnlyMutedMembersWaitsForFormerOperatorToRejoin(t *testing.T) {
+func TestRoomOfMutedMembersHasNoOperatorUntilFormerOperatorRejoins(t *testing.T) {
 	st := newHarnessAtNewestLevel(t)
 	u := st.addUsersToChessRoom("hana", "troll", "spammer")
 	hana, troll, spammer := u[0], u[1], u[2]
@@ -194,7 +194,7 @@ func TestOnlyOperatorsCanPostInReadOnlyRoom(t *testing.T) {
 	}
 }
 
-func TestPrivatePreferenceRestrictsDirectMessageSenders(t *testing.T) {
+func TestPrivacyPreferenceRestrictsDirectMessageSenders(t *testing.T) {
 	for policy, allowed := range map[string][]string{
 		profile.Everyone:   {"stranger", "registered", "friend", "colleague", "admin"},
 		profile.Registered: {"registered", "friend", "colleague", "admin"},
@@ -233,7 +233,7 @@ func TestPrivatePreferenceRestrictsDirectMessageSenders(t *testing.T) {
 	}
 }
 
-func TestReadOnlyRoomsAndPrivatePreferenceNeedLevel3(t *testing.T) {
+func TestReadOnlyRoomsAndPrivacyPreferenceNeedLevel3(t *testing.T) {
 	for _, c := range []Command{SetReadOnly{}, SetOwn{Name: profile.Private}} {
 		if a, _ := RefuseNewer(c, 2); a.Code != NeedsLevel {
 			t.Errorf("%T at level 2: %v", c, a.Code)

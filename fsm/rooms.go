@@ -111,7 +111,7 @@ func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) 
 	if !existed && t.meta.level >= 3 {
 		t.rooms.SetMade(t.Turn, seat.Place, at)
 	}
-	if t.isAwaitedOperator(seat.Place, seat.Who) {
+	if t.wasLastRoomOperator(seat.Place, seat.Who) {
 		t.rooms.SetOperator(t.Turn, seat, true, nick, room.Actor{})
 	}
 	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})

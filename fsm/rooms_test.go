@@ -141,7 +141,7 @@ func TestClusterOperatorsCanManageEveryRoom(t *testing.T) {
 }
 
 // A user who is removed from a room while offline is notified once, at the next login.
-func TestOfflineNoticeIsKeptUntilSeen(t *testing.T) {
+func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	c := newRoomHarness(t)
 	kick := func(place string) {
 		c.mustApply(incA, RoomKick{c.session[alice], c.token[alice], place, bob, "not now"})
@@ -326,7 +326,7 @@ func TestBansAreDeletedWithTheRoom(t *testing.T) {
 
 // When the last member leaves a room, the room and its messages are deleted. The messages stay deleted even if the
 // same log entry recreates the room.
-func TestRoomRecreatedInOneEntryIsEmpty(t *testing.T) {
+func TestRoomDeletedAndRecreatedInSameLogEntryIsEmpty(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, c.partCommand(bob, "#r"))
 	c.mustApply(incA, c.partCommand(clara, "#r"))
@@ -507,7 +507,7 @@ func TestRoomOperatorCanDeleteMessages(t *testing.T) {
 	}
 }
 
-func TestBanAndAllowCommandsIdentifyUserByAnyOfTheirKeys(t *testing.T) {
+func TestBanningAndAllowlistingFindUserByAnyOfTheirKeys(t *testing.T) {
 	c := newRoomHarness(t)
 	c.mustApply(incA, OpenCode{c.session[bob], c.token[bob], keyring.Proof{7}})
 	c.mustApply(incA, AddKey{"SHA256:second", keyring.Proof{7}})
@@ -550,7 +550,7 @@ func TestGuestMutesAreRemovedWhenGuestLeaves(t *testing.T) {
 	c.wantRefused(incA, Attach{Session: sessionID(incA, 10), Identity: id.Guest("y"), Nick: nick("y")}, NotAllowed)
 }
 
-func TestPartSafelyCommandNeverDeletesMessages(t *testing.T) {
+func TestSafeLeaveIsRefusedIfItWouldDeleteRoomHistory(t *testing.T) {
 	u := newHarnessAtNewestLevel(t).addUsersToChessRoom("hana", "ivo")
 	hana, ivo := u[0], u[1]
 	hana.mustApply(Post{Room: chess, Text: "e4"})

@@ -153,7 +153,7 @@ func compareWithCorrectReplica(correct, other *State, index id.Index, term uint6
 
 // No check may fail on a correct replica, for any random log.
 func TestInvariantsHoldOnRandomLogs(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		if detected := runChecksOnRandomLog(t, rapidSource(rt), fault{}, commandMix(rapid.IntRange(0, int(numMixes)-1).Draw(rt, "mood")), 80); len(detected) > 0 {

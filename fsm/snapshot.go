@@ -217,7 +217,7 @@ func (m *meta) serialize(x *wire.Coder) {
 	wire.List(x, &m.hashes, maxRecentHashes, func(x *wire.Coder, c *Check) { c.serialize(x) })
 }
 
-func (m *meta) serializeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
+func (m *meta) serializeLastErasureIndex(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
 
 func (m *meta) parts() []table.Part {
 	return []table.Part{{
@@ -227,10 +227,10 @@ func (m *meta) parts() []table.Part {
 			return clone.serialize
 		},
 	}, {
-		Section: table.Erased, Code: m.serializeErased,
+		Section: table.Erased, Code: m.serializeLastErasureIndex,
 		Clone: func() func(*wire.Coder) {
 			clone := *m
-			return clone.serializeErased
+			return clone.serializeLastErasureIndex
 		},
 	}}
 }

@@ -44,13 +44,13 @@ func (c JoinTeam) run(t *tx) Answer {
 		return a
 	}
 	if old, renamed := t.TeamName(name.Owner); renamed {
-		t.replaceTeamName(old.Key, name.Nick, c.By)
+		t.renameTeamMember(old.Key, name.Nick, c.By)
 	}
 	t.lease.SetTeam(t.Turn, c.Nick.Key, true, t.nickExpiryPeriods())
 	return a
 }
 
-func (t *tx) replaceTeamName(old string, to lease.Nick, by id.Identity) {
+func (t *tx) renameTeamMember(old string, to lease.Nick, by id.Identity) {
 	t.lease.SetTeam(t.Turn, old, false, t.nickExpiryPeriods())
 	oldStatus := t.lease.Name(old)
 	if oldStatus.State == lease.Held {

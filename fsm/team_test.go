@@ -88,7 +88,7 @@ func TestNewTeamNickReplacesOldOne(t *testing.T) {
 	}
 }
 
-func TestSessionsMoveToNewTeamNick(t *testing.T) {
+func TestChangingTeamNickRenamesLiveSessions(t *testing.T) {
 	st := newHarnessAtLevel(t, 4)
 	v := st.logInTeamMember("alice")
 	st.mustApply(upgradedIncA, JoinTeam{Nick: nick("ali"), Owner: alice})

@@ -96,10 +96,10 @@ func userSyntaxRules() []syntaxRule {
 			return w.terminalProposal(Attach{Session: w.current.session, Identity: w.current.who, Nick: nick(m[2]), By: keyFingerprint(m[1])})
 		}},
 		{`/key add, and is shown (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(OpenCode{w.current.session, w.current.token, proofForCode(m[1])})
+			return w.terminalProposal(OpenCode{w.current.session, w.current.token, proofForPairingCode(m[1])})
 		}},
 		{`with the key (\S+) says the code (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(AddKey{keyFingerprint(m[1]), proofForCode(m[2])})
+			return w.terminalProposal(AddKey{keyFingerprint(m[1]), proofForPairingCode(m[2])})
 		}},
 		{`/key remove (\S+)`, func(w *storyRunner, m []string) []Proposal {
 			return w.terminalProposal(RemoveKey{w.current.session, w.current.token, keyFingerprint(m[1])})
@@ -157,8 +157,8 @@ func userSyntaxRules() []syntaxRule {
 
 func keyFingerprint(name string) id.Fingerprint { return id.Fingerprint("SHA256:" + name) }
 
-// proofForCode derives the keyring proof from a code for adding a key.
-func proofForCode(code string) keyring.Proof { return sha256.Sum256([]byte(code)) }
+// proofForPairingCode derives the keyring proof from a code for adding a key.
+func proofForPairingCode(code string) keyring.Proof { return sha256.Sum256([]byte(code)) }
 
 func nickFromMatch(m []string) lease.Nick {
 	n := nick(m[1])

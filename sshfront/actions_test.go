@@ -44,8 +44,8 @@ const (
 const actionArg = "fresh"
 
 var chatActions = []chatAction{
-	{"/delete 2", `"do":"delete",{to},"of":"{older}"`, changesRoom, func(g *actionFixture, st *fsm.State) bool { return opsMessage(st, g.older).Text == "" }},
-	{"/edit {arg}", `"do":"edit",{to},"of":"{mine}","text":"{arg}"`, changesRoom | needsUnmuted, func(g *actionFixture, st *fsm.State) bool { return opsMessage(st, g.mine).Text == actionArg }},
+	{"/delete 2", `"do":"delete",{to},"of":"{older}"`, changesRoom, func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.older).Text == "" }},
+	{"/edit {arg}", `"do":"edit",{to},"of":"{mine}","text":"{arg}"`, changesRoom | needsUnmuted, func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.mine).Text == actionArg }},
 	{"/react {arg}", `"do":"react",{to},"of":"{theirs}","text":"{arg}"`, changesRoom | needsUnmuted, hasReaction(actionArg, true)},
 	{"/react seen", `"do":"unreact",{to},"of":"{theirs}","text":"seen"`, changesRoom, hasReaction("seen", false)},
 	{"/topic {arg}", `"do":"topic",{to},"text":"{arg}"`, changesRoom | needsUnmuted | needsOperator, func(_ *actionFixture, st *fsm.State) bool {
@@ -76,14 +76,14 @@ var chatActions = []chatAction{
 	{"", `"do":"offer"`, 0, func(_ *actionFixture, st *fsm.State) bool { _, is := st.Bots().Get(testkey.ID("alice")); return is }},
 }
 
-func opsMessage(st *fsm.State, at id.Event) history.Message {
+func findOpsRoomMessage(st *fsm.State, at id.Event) history.Message {
 	m, _ := st.History().Find("#ops", at)
 	return m
 }
 
 func hasReaction(text string, want bool) func(*actionFixture, *fsm.State) bool {
 	return func(g *actionFixture, st *fsm.State) bool {
-		return slices.ContainsFunc(opsMessage(st, g.theirs).Reactions, func(r history.Reaction) bool { return r.Text == text }) == want
+		return slices.ContainsFunc(findOpsRoomMessage(st, g.theirs).Reactions, func(r history.Reaction) bool { return r.Text == text }) == want
 	}
 }
 
@@ -193,7 +193,7 @@ func checkNonMemberCannotChangeRoom(s *fronttest.Fixture) {
 		g.perform(v, a, actionArg) // at a terminal, the action applies to a different room
 		g.assertApplied(v, a, false)
 		v.AssertNotShown("classified", "theirs", "#ops is run")
-		if !s.Interface.Has(fronttest.FollowsKey) {
+		if !s.Interface.HasAbilities(fronttest.FollowsKey) {
 			v.AssertShown(`"error":"not in room"|403 alice #ops :No such channel`)
 		}
 	}
@@ -318,12 +318,12 @@ func TestRequestIsAppliedOnceWhenItsResultIsLost(t *testing.T) {
 			s.Cluster.LoseAnswer.Store(true)
 			p.MustSucceed(r)
 		}
-		s.AssertOpsHistory(" | fresh | theirs [fresh] | once | too")
+		s.AssertOpsRoomHistory(" | fresh | theirs [fresh] | once | too")
 		for _, text := range []string{"/react bob again", "/nick other"} {
 			s.Cluster.LoseAnswer.Store(true)
 			p.AssertRefused("unknown", fronttest.Req{Do: "command", Room: "#ops", Text: text})
 		}
-		s.AssertOpsHistory(" | fresh | theirs [fresh] [again] | once | too")
+		s.AssertOpsRoomHistory(" | fresh | theirs [fresh] [again] | once | too")
 	})
 }
 

@@ -78,7 +78,7 @@ func (s *alertSim) runScenario() {
 		s.repeat(100, 1500, func() { s.startSender(s.randomText()) })
 		s.repeat(5000, 30_000, s.sendBurst)
 		s.repeat(500, 4000, func() {
-			oneOf(s.simulation, s.killNode, s.holdCommits, s.loseConnection, s.loseResult, s.fillDisks, s.injectSlowMode)()
+			oneOf(s.simulation, s.killNode, s.pauseCommitsTemporarily, s.loseConnection, s.dropNextCommandResult, s.fillDisks, s.injectSlowMode)()
 		})
 		if s.hasFlood() {
 			s.overflowQueue()
@@ -166,7 +166,7 @@ func (s *alertSim) startSender(text string) {
 func (s *alertSim) send(room, text string, timeout time.Duration) bool {
 	p := &alertPost{number: len(s.posts[room]), text: text, before: len(s.cluster.PostedTexts(room))}
 	s.posts[room] = append(s.posts[room], p)
-	s.record(s.users, "%s: %s is sent", room, p)
+	s.appendTrace(s.users, "%s: %s is sent", room, p)
 	var ended atomic.Bool
 	s.running.Go(func() {
 		p.status = s.postToWebhook(fmt.Sprintf(`{"channel":%q,"text":%q}`, room, text), timeout)
@@ -181,7 +181,7 @@ func (s *alertSim) send(room, text string, timeout time.Duration) bool {
 	}
 	outcome := map[int]alertCase{0: alertAbandoned, http.StatusOK: alertAccepted, http.StatusServiceUnavailable: alertDeferred}[p.status]
 	s.cases[outcome]++
-	s.record(s.users, "%s: %s %s", room, p, outcome)
+	s.appendTrace(s.users, "%s: %s %s", room, p, outcome)
 	return p.status == http.StatusOK
 }
 
@@ -207,12 +207,12 @@ func (s *alertSim) postToWebhook(body string, timeout time.Duration) int {
 
 // waitOutFault pauses for the random duration of a fault, which may exceed the webhook's response deadline.
 func (s *alertSim) waitOutFault(fault string) {
-	s.record(s.users, "%s", fault)
+	s.appendTrace(s.users, "%s", fault)
 	s.pause(500, oneOf(s.simulation, 3000, 30_000))
-	s.record(s.users, "the fault ends")
+	s.appendTrace(s.users, "the fault ends")
 }
 
-func (s *alertSim) holdCommits() {
+func (s *alertSim) pauseCommitsTemporarily() {
 	s.cluster.PauseCommits()
 	s.waitOutFault("commits wait")
 	s.cluster.ResumeCommits()
@@ -234,8 +234,8 @@ func (s *alertSim) loseConnection() {
 	conn.Suspend(false)
 }
 
-func (s *alertSim) loseResult() {
-	s.record(s.users, "the node does not learn the result of the next command")
+func (s *alertSim) dropNextCommandResult() {
+	s.appendTrace(s.users, "the node does not learn the result of the next command")
 	s.cluster.LoseAnswer.Store(true)
 }
 

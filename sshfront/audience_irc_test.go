@@ -81,7 +81,7 @@ func (d *simulation) dialBridge(a *actor, output io.Writer) *fake.Conn {
 }
 
 func (u *ircUser) send(line string) {
-	u.d.record([]*actor{u.actor}, "sends %q", line)
+	u.d.appendTrace([]*actor{u.actor}, "sends %q", line)
 	u.shown = append(u.shown, "> "+line)
 	fmt.Fprintf(u.conn, "%s\r\n", line)
 }
@@ -176,7 +176,7 @@ func (u *ircUser) write(w *ircWindow) {
 	}
 	x, words := d.newMarkedText(u.actor, how, 2, intended)
 	x.mustPost = x.mustPost && !strings.HasPrefix(how, "edit")
-	d.record([]*actor{u.actor}, "begins a text in the window %s, for %s", w.target, d.formatPlaces(w.place))
+	d.appendTrace([]*actor{u.actor}, "begins a text in the window %s, for %s", w.target, d.formatPlaces(w.place))
 	d.pause(300, 3000)
 	if !slices.Contains(u.windows, w) {
 		return

@@ -72,7 +72,7 @@ func (s *scrollScreen) Write(p []byte) (int, error) {
 			break
 		}
 		n, _ := strconv.Atoi(string(m[1])) // zero if the parameter is omitted
-		answer += s.controlLocked(string(m[2])+string(m[3]), max(n, 1))
+		answer += s.applyControlSequenceLocked(string(m[2])+string(m[3]), max(n, 1))
 		s.drawn += len(m[0])
 	}
 	s.mu.Unlock()
@@ -82,7 +82,7 @@ func (s *scrollScreen) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (s *scrollScreen) rowLocked() *scrollRow {
+func (s *scrollScreen) cursorRowLocked() *scrollRow {
 	for len(s.rows) <= s.y {
 		s.rows = append(s.rows, scrollRow{})
 	}
@@ -105,7 +105,7 @@ func (s *scrollScreen) drawLocked(r rune) {
 		if s.x == s.width {
 			s.x, s.y = 0, s.y+1
 		}
-		row := s.rowLocked()
+		row := s.cursorRowLocked()
 		for len(row.cells) <= s.x {
 			row.cells = append(row.cells, ' ')
 		}
@@ -115,7 +115,7 @@ func (s *scrollScreen) drawLocked(r rune) {
 	s.top = max(s.top, s.y+1-s.height)
 }
 
-func (s *scrollScreen) controlLocked(final string, n int) (answer string) {
+func (s *scrollScreen) applyControlSequenceLocked(final string, n int) (answer string) {
 	switch final {
 	case "A":
 		s.y = max(s.top, s.y-n)
@@ -132,7 +132,7 @@ func (s *scrollScreen) controlLocked(final string, n int) (answer string) {
 	case "H":
 		s.x, s.y = 0, s.top
 	case "J", "K":
-		row := s.rowLocked()
+		row := s.cursorRowLocked()
 		row.cells = row.cells[:min(s.x, len(row.cells))]
 		if final == "J" {
 			s.rows = s.rows[:s.y+1]

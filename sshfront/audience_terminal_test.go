@@ -26,7 +26,7 @@ func newTypist(d *simulation, a *actor) *typist {
 	if a.clientKind == monikerChat {
 		d.running.Go(func() { p.runChat(d.t.Context(), nodes) })
 	} else {
-		d.spawn(func() { p.loopSSH(nodes) })
+		d.spawn(func() { p.runSSHRepeatedly(nodes) })
 	}
 	d.spawn(func() {
 		p.reviewPendingTexts()
@@ -43,11 +43,11 @@ func newTypist(d *simulation, a *actor) *typist {
 	return p
 }
 
-// loopSSH runs ssh repeatedly, like a shell loop. One second after ssh exits, it logs in at the next node.
-func (p *typist) loopSSH(nodes []string) {
+// runSSHRepeatedly runs ssh repeatedly, like a shell loop. One second after ssh exits, it logs in at the next node.
+func (p *typist) runSSHRepeatedly(nodes []string) {
 	for try := 0; !p.done; try++ {
 		name, node := p.name, nodes[try%len(nodes)]
-		p.record("ssh %s@%s", name, node)
+		p.appendTrace("ssh %s@%s", name, node)
 		ctx, ended := context.WithCancel(p.d.t.Context())
 		p.d.running.Go(func() {
 			defer ended()
@@ -61,18 +61,20 @@ func (p *typist) loopSSH(nodes []string) {
 	}
 }
 
-func (p *typist) record(format string, args ...any) { p.d.record([]*actor{p.actor}, format, args...) }
+func (p *typist) appendTrace(format string, args ...any) {
+	p.d.appendTrace([]*actor{p.actor}, format, args...)
+}
 
 // press sends one key, or a part of a paste.
 func (p *typist) press(key string) {
-	p.record("presses %q", key)
+	p.appendTrace("presses %q", key)
 	p.keys <- []byte(key)
 }
 
 // typeText sends text key by key, with a pause after each.
 func (p *typist) typeText(text string) {
 	if text != "" {
-		p.record("types %q", text)
+		p.appendTrace("types %q", text)
 	}
 	for _, key := range []byte(text) {
 		p.keys <- []byte{key}
@@ -209,7 +211,7 @@ func (p *typist) writeToAudience(intended audience, how, command string) {
 	}
 	x, words := d.newMarkedText(p.actor, how+" "+style, count, intended)
 	x.begun = begun
-	p.record("begins a text for %s", d.formatPlaces(intended.places...))
+	p.appendTrace("begins a text for %s", d.formatPlaces(intended.places...))
 	p.pending = append(p.pending, x)
 	switch style {
 	case "pasted":
@@ -231,10 +233,10 @@ func (p *typist) writeToAudience(intended audience, how, command string) {
 	default:
 		p.typeText(strings.Join(words, " "))
 	}
-	p.enter(x)
+	p.submitText(x)
 }
 
-func (p *typist) enter(x *markedText) {
+func (p *typist) submitText(x *markedText) {
 	for _, m := range x.marks {
 		m.entered = time.Now()
 	}
@@ -286,9 +288,9 @@ func (p *typist) resendDraft(draft string) {
 	for _, m := range x.marks {
 		m.text, m.intended = x, intended
 	}
-	p.record("finds %q, and sends it to %s", draft, p.d.formatPlaces(intended.places...))
+	p.appendTrace("finds %q, and sends it to %s", draft, p.d.formatPlaces(intended.places...))
 	p.pending = append(p.pending, x)
-	p.enter(x)
+	p.submitText(x)
 }
 
 // lineAudience determines from the screen who would receive a line. The result has no places if the screen does not

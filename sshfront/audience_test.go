@@ -120,8 +120,8 @@ type audienceChecker struct {
 	entered, delivered, undisturbed int // counts of the texts typed by simulated users
 }
 
-// record appends a line to the traces of the given users.
-func (c *audienceChecker) record(to []*actor, format string, args ...any) {
+// appendTrace appends a line to the traces of the given users.
+func (c *audienceChecker) appendTrace(to []*actor, format string, args ...any) {
 	line := fmt.Sprintf("%8.3f ", time.Since(c.start).Seconds()) + fmt.Sprintf(format, args...)
 	for _, a := range to {
 		a.trace = append(a.trace, line)
@@ -209,7 +209,7 @@ func (c *audienceChecker) handleEvent(e turn.Event) {
 		if a.name != e.Nick {
 			a.name = e.Nick
 			c.ownerships[a.name] = append(c.ownerships[a.name], nickOwnership{a.who, time.Now()})
-			c.record(c.actors, "%s takes the name %s", a.login, a.name)
+			c.appendTrace(c.actors, "%s takes the name %s", a.login, a.name)
 		}
 	case turn.RoomJoined:
 		a.rooms[e.Place] = true

@@ -57,7 +57,7 @@ func fillPipes(h *fronttest.Server, c *ssh.Client, n int) (all []*fronttest.User
 	return all
 }
 
-func TestFullPipesDoNotBlockTerminalOnSameConnection(t *testing.T) {
+func TestStalledPipeSessionsDoNotBlockTerminalOnSameConnection(t *testing.T) {
 	long.SkipIfShort(t, "it floods a server")
 	h, _ := startServerWithBudget(t, 64<<20, 0)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
@@ -71,7 +71,7 @@ func TestFullPipesDoNotBlockTerminalOnSameConnection(t *testing.T) {
 	fakecluster.WaitUntil(t, "was the memory given back", func() bool { return h.Srv.Counts().ClientBytes == 0 })
 }
 
-func TestOverBudgetConnectionLosesPipesButKeepsTerminal(t *testing.T) {
+func TestExceedingMemoryBudgetEndsPipeSessionsButNotTerminal(t *testing.T) {
 	h, log := startServerWithBudget(t, 8<<20, fake.Patience)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	const text = "moniker: n1 is short of memory, and this connection holds the most."

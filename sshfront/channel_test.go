@@ -383,7 +383,7 @@ func TestOverlongPipedLineDoesNotBlockLaterLines(t *testing.T) {
 }
 
 // The commit of /release times out. A script must not be led to believe that the nickname is free.
-func TestUnknownOutcomeOfPipedReleaseCommandIsReported(t *testing.T) {
+func TestPipedSlashReleaseReportsUnknownOutcomeOnTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Commit = time.Second / 2 })

@@ -22,7 +22,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	})
 	h.LogInToLobby("alice")
 	for range 50 {
-		if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil {
+		if _, err := measureLoginTime(h, "127.0.0.1", "bob"); err == nil {
 			t.Fatal("bob got in")
 		}
 	}

@@ -27,7 +27,7 @@ func (s *Server) OpenConnections() int { return len(s.open.list()) }
 
 func (s *Server) MemoryUsed() int64 { return s.memory.Used() }
 
-func (s *Server) LingeringRefusals() int {
+func (s *Server) OpenRefusedConnCount() int {
 	s.refused.mu.Lock()
 	defer s.refused.mu.Unlock()
 	return len(s.refused.conns)
@@ -36,8 +36,8 @@ func (s *Server) LingeringRefusals() int {
 // DisableFirstHangUp prevents the first channel's context from being cancelled when the channel closes.
 func (s *Server) DisableFirstHangUp() { s.open.list()[0].channels[0].hangUp = func() {} }
 
-// IdentityAt returns the identity of the client with that address, or "" if it is not connected.
-func (s *Server) IdentityAt(addr net.Addr) id.Identity {
+// IdentityForAddr returns the identity of the client with that address, or "" if it is not connected.
+func (s *Server) IdentityForAddr(addr net.Addr) id.Identity {
 	for _, open := range s.open.list() {
 		if open.net.RemoteAddr().String() == addr.String() {
 			return open.key.Own()

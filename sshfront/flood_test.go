@@ -31,8 +31,8 @@ func dialFrom(h *fronttest.Server, ip string) (net.Conn, error) {
 	return d.Dial("tcp", h.Addr)
 }
 
-// timeLogin logs in from the given IP address and returns how long the login took.
-func timeLogin(h *fronttest.Server, ip, name string) (time.Duration, error) {
+// measureLoginTime logs in from the given IP address and returns how long the login took.
+func measureLoginTime(h *fronttest.Server, ip, name string) (time.Duration, error) {
 	began := time.Now()
 	nc, err := dialFrom(h, ip)
 	if err != nil {
@@ -92,9 +92,9 @@ func startFlood(h *fronttest.Server, n int, ip, sent string) {
 	h.T.Cleanup(func() { close(stop); wg.Wait() })
 }
 
-// captureClientOpening returns the first bytes that a real client sends: its version, its algorithm lists and its
-// half of the key exchange.
-func captureClientOpening(t *testing.T, h *fronttest.Server) string {
+// captureClientHandshakeStart returns the first bytes that a real client sends: its version, its algorithm lists and
+// its half of the key exchange.
+func captureClientHandshakeStart(t *testing.T, h *fronttest.Server) string {
 	t.Helper()
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
@@ -132,7 +132,7 @@ func TestLoginIsFastDuringConnectionFlood(t *testing.T) {
 		"half a packet": func(*testing.T, *fronttest.Server) string {
 			return "SSH-2.0-hostile\r\n\x00\x00\x04\x00\x08\x14"
 		},
-		"key exchange": captureClientOpening,
+		"key exchange": captureClientHandshakeStart,
 		"garbage":      func(*testing.T, *fronttest.Server) string { return strings.Repeat("\xff\x00garbage\n", 100) },
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestLoginIsFastDuringConnectionFlood(t *testing.T) {
 			startFlood(h, 200, "127.0.0.1", sent(t, h))
 			fakecluster.WaitUntil(t, "under way", func() bool { return h.Srv.Counts().Accepted > 200 })
 			for i, ip := range []string{"127.0.0.2", "127.0.0.1", "127.0.0.2", "127.0.0.1"} {
-				took, err := timeLogin(h, ip, "bob")
+				took, err := measureLoginTime(h, ip, "bob")
 				t.Logf("a login from %s took %v", ip, took)
 				if err != nil || took > maxLoginTime() {
 					t.Errorf("a login from %s took %v: %v", ip, took, err)
@@ -159,15 +159,15 @@ func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	const words = "Too many connections from your address (1). End one of them, or try another node."
-	if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := measureLoginTime(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	if _, err := timeLogin(h, "127.0.0.2", "bob"); err != nil {
+	if _, err := measureLoginTime(h, "127.0.0.2", "bob"); err != nil {
 		t.Error(err)
 	}
 	w.Set(setting.LimitConnections, 1)
 	fakecluster.WaitUntil(t, "refused", func() bool {
-		_, err := timeLogin(h, "127.0.0.2", "bob")
+		_, err := measureLoginTime(h, "127.0.0.2", "bob")
 		return err != nil && strings.Contains(err.Error(), "n1 has as many connections as it takes (1). Another node may have room.")
 	})
 	fakecluster.WaitUntil(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
@@ -176,7 +176,7 @@ func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	}
 	alice.Client.Close()
 	fakecluster.WaitUntil(t, "let in again", func() bool {
-		_, err := timeLogin(h, "127.0.0.1", "bob")
+		_, err := measureLoginTime(h, "127.0.0.1", "bob")
 		return err == nil
 	})
 }
@@ -215,7 +215,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 			t.Fatalf("refused with %q, %v", got, err)
 		}
 	}
-	if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := measureLoginTime(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
 	if n := h.Srv.LingeringRefusals(); n > lingering {
@@ -239,7 +239,7 @@ func TestEvictedClientGetsReason(t *testing.T) {
 		}()
 	}
 	fakecluster.WaitUntil(t, "full", func() bool { return h.Srv.Counts().Unproven == 2 })
-	if _, err := timeLogin(h, "127.0.0.2", "bob"); err != nil {
+	if _, err := measureLoginTime(h, "127.0.0.2", "bob"); err != nil {
 		t.Fatal(err)
 	}
 	if got := <-reasons; strings.Count(got, sshfront.Version) != 1 || !strings.Contains(got, "Try again in a moment") {

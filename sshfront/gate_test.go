@@ -55,7 +55,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 	if n := h.Srv.Counts(); n.Unproven > maxUnauthenticated {
 		t.Errorf("%+v", n)
 	}
-	if took, err := timeLogin(h, "127.0.0.7", "bob"); err != nil || took > maxLoginTime() {
+	if took, err := measureLoginTime(h, "127.0.0.7", "bob"); err != nil || took > maxLoginTime() {
 		t.Errorf("a login took %v: %v", took, err)
 	}
 	close(s.unblock)

@@ -180,7 +180,7 @@ func TestAbortedHandshakesLeakNoResources(t *testing.T) {
 	s := newHostileFixture(t, nil, nil)
 	s.hostile.Client.Close()
 	var wg sync.WaitGroup
-	texts := []string{"", "SSH-2.0-hostile\r\n", captureClientOpening(t, s.Server), "garbage\n"}
+	texts := []string{"", "SSH-2.0-hostile\r\n", captureClientHandshakeStart(t, s.Server), "garbage\n"}
 	before := s.Srv.Counts().Accepted
 	for _, sent := range texts {
 		wg.Go(func() {

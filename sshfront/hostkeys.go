@@ -87,15 +87,15 @@ func (a *hostKeyAnnouncer) offerKeys(alive context.Context, wg *sync.WaitGroup) 
 	a.proven = false
 	a.mu.Unlock()
 	if !a.announce(keys) {
-		a.closeOffer(newest)
+		a.finishAnnouncement(newest)
 		return
 	}
-	done := a.beginStep()
+	done := a.beginRoundTrip()
 	wg.Go(func() {
 		if a.roundTrip() {
 			select {
 			case a.answered <- func() {
-				a.closeOffer(newest)
+				a.finishAnnouncement(newest)
 				close(done)
 			}:
 				return
@@ -123,9 +123,9 @@ func (a *hostKeyAnnouncer) announce(keys []ssh.Signer) bool {
 	return true
 }
 
-// closeOffer records that the client has had its chance to request proof of key, and notifies the sessions. It does
-// nothing if a newer key has been offered since.
-func (a *hostKeyAnnouncer) closeOffer(key chat.HostKey) {
+// finishAnnouncement records that the client has had its chance to request proof of key, and notifies the sessions.
+// It does nothing if a newer key has been offered since.
+func (a *hostKeyAnnouncer) finishAnnouncement(key chat.HostKey) {
 	a.mu.Lock()
 	current := key == a.newest
 	a.offerClosed = a.offerClosed || current
@@ -158,7 +158,7 @@ func (a *hostKeyAnnouncer) handleProofRequest(ctx context.Context, wg *sync.Wait
 	a.mu.Lock()
 	a.proven = true
 	a.mu.Unlock()
-	done := a.beginStep()
+	done := a.beginRoundTrip()
 	wg.Go(func() {
 		defer close(done)
 		if a.roundTrip() {
@@ -190,9 +190,9 @@ func (a *hostKeyAnnouncer) roundTrip() bool {
 	return a.conn.sendProbe()
 }
 
-// beginStep marks the start of a round trip and returns a channel that waitUntilLearned blocks on. The caller closes
-// the channel when the round trip ends.
-func (a *hostKeyAnnouncer) beginStep() chan struct{} {
+// beginRoundTrip marks the start of a round trip and returns a channel that waitUntilLearned blocks on. The caller
+// closes the channel when the round trip ends.
+func (a *hostKeyAnnouncer) beginRoundTrip() chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.step = make(chan struct{})

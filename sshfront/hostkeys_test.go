@@ -99,9 +99,9 @@ func startServerWithKeyRotation(t *testing.T, node *fakecluster.Node) (h *frontt
 	}), set
 }
 
-// dialCountingAnnouncements connects a client that counts host key announcements. If learns is true, the client
+// dialAndCountAnnouncements connects a client that counts host key announcements. If learns is true, the client
 // requests proof of a second announced key before it replies to the next request.
-func dialCountingAnnouncements(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
+func dialAndCountAnnouncements(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
 	h.T.Helper()
 	config := testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name)))
 	config.ClientVersion, announcements = version, new(atomic.Int32)
@@ -130,7 +130,7 @@ func dialCountingAnnouncements(h *fronttest.Server, name, version string, learns
 // isShownHostKeyNotice logs a user in and out, and reports whether the new host key notice was shown.
 func isShownHostKeyNotice(h *fronttest.Server, name, version string, learns bool) bool {
 	h.T.Helper()
-	c, _ := dialCountingAnnouncements(h, name, version, learns)
+	c, _ := dialAndCountAnnouncements(h, name, version, learns)
 	command := h.NewSession(c)
 	h.Must(command.Session.Run("rooms")) // the command exits only after the client has had a chance to learn the key
 	p := h.OpenShell(c, true, 80, 24)
@@ -180,7 +180,7 @@ func TestDismissedHostKeyNoticeReturnsAtNextRotation(t *testing.T) {
 	}
 }
 
-func TestNoticeOmitsHostKeyDoneCommandBelowLevel3(t *testing.T) {
+func TestHostKeyNoticeOffersNoDismissalBelowLevel3(t *testing.T) {
 	bob := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, withNextHostKey).LogInToLobby("bob")
 	bob.WaitForText("prints nothing")
 	bob.AssertNotShown("done")
@@ -188,9 +188,9 @@ func TestNoticeOmitsHostKeyDoneCommandBelowLevel3(t *testing.T) {
 
 func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
 	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
-	openSSH, toOpenSSH := dialCountingAnnouncements(h, "bob", fronttest.OpenSSHVersion, true)
-	chat, _ := dialCountingAnnouncements(h, "carol", fronttest.ChatVersion, true)
-	oldChat, _ := dialCountingAnnouncements(h, "dave", fronttest.ChatVersion, false)
+	openSSH, toOpenSSH := dialAndCountAnnouncements(h, "bob", fronttest.OpenSSHVersion, true)
+	chat, _ := dialAndCountAnnouncements(h, "carol", fronttest.ChatVersion, true)
+	oldChat, _ := dialAndCountAnnouncements(h, "dave", fronttest.ChatVersion, false)
 	bob, carol, dave := h.OpenShell(openSSH, true, 80, 24), h.OpenShell(chat, true, 80, 24), h.OpenShell(oldChat, true, 80, 24)
 	for _, p := range []*fronttest.User{bob, carol, dave} {
 		p.WaitForText("#lobby ")
@@ -219,7 +219,7 @@ func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
 		{Standing: session.Serving, For: time.Second}: 0, {Standing: session.Serving, For: time.Hour}: 1,
 	} {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() session.Health { return health } })
-		c, announcements := dialCountingAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
+		c, announcements := dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
 		_, _, err := c.SendRequest("ping", true, nil) // the reply arrives after any announcement
 		h.Must(err)
 		c.Close()
@@ -232,14 +232,14 @@ func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
 
 func TestCommandExitWaitsUntilClientLearnsHostKey(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	c, _ := dialCountingAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
+	c, _ := dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
 	h.Must(h.NewSession(c).Session.Run("help"))
 	if !knowsNextHostKey(h, "alice") {
 		t.Error("the command has ended before")
 	}
 }
 
-func TestPipesAndCommandsGetNoHostKeyNotice(t *testing.T) {
+func TestPipeAndExecSessionsGetNoHostKeyNotice(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
 	pipe := h.LogInWithKey("bob", "bob", false)
 	pipe.Type("hello\n")

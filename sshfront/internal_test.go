@@ -22,7 +22,7 @@ import (
 	"moniker/sshfront/session"
 )
 
-func TestCommandsAreEvictedFirstAndOldestTerminalLast(t *testing.T) {
+func TestExecChannelsAreEvictedBeforeTerminalChannels(t *testing.T) {
 	account := newServer(t).memory.Open(nil)
 	open := func(terminal, behind bool) *channel {
 		h := &channel{in: account.NewInput(strings.NewReader("typed"))}
@@ -69,7 +69,7 @@ func TestEOFDoesNotCancelCommandOnTerminal(t *testing.T) {
 	newKeyboard(channelConn{}).readKeys(strings.NewReader(""), func() { t.Error("cancelled") })
 }
 
-func TestCountsMethodReturnsEveryCounter(t *testing.T) {
+func TestServerStatisticsIncludeEveryCounter(t *testing.T) {
 	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: fakecluster.New(t).N1}})
 	if err != nil {
 		t.Fatal(err)

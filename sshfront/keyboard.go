@@ -62,7 +62,7 @@ func (k *keyboard) readKeys(in io.Reader, cancel func()) {
 
 // ask writes a question and returns the line that the user types, with echo and editing.
 func (k *keyboard) ask(ctx context.Context, out io.Writer, question string) (string, error) {
-	if k.isAbsent() && ctx.Err() == nil {
+	if k.isClosedWithoutInput() && ctx.Err() == nil {
 		return "", ErrNoKeyboard
 	}
 	if _, err := io.WriteString(out, question); err != nil {
@@ -75,8 +75,8 @@ func (k *keyboard) ask(ctx context.Context, out io.Writer, question string) (str
 	return line, err
 }
 
-// isAbsent reports whether the client closed its input without sending a keystroke and is still connected.
-func (k *keyboard) isAbsent() bool {
+// isClosedWithoutInput reports whether the client closed its input without sending a keystroke and is still connected.
+func (k *keyboard) isClosedWithoutInput() bool {
 	k.link.Answers(roundTripTimeout)
 	select {
 	case <-k.ended:

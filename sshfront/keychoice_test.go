@@ -221,7 +221,7 @@ func TestSecurityKeyCanLogInWithoutBeingTouched(t *testing.T) {
 	c.Close()
 }
 
-func TestTeamKeyIsSelectedWhenNicknameBelongsToAnotherUser(t *testing.T) {
+func TestServerPrefersTeamMembersKeyOverUnknownKey(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, c := range teamSetupCommands("alice", "bob") {

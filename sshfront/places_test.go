@@ -124,7 +124,7 @@ type placeSim struct {
 	words      int
 	typed      map[string]string // maps each word that alice typed to its intended place
 	messages   []placeMessage    // bob's messages, oldest first
-	texts      placeTexts
+	texts      messageVersionsByWord
 	archive    backfillingArchive
 
 	// The fake cluster's lock guards the following fields, and the client fields that recordState changes.
@@ -147,8 +147,8 @@ type placeClient struct {
 	keys     chan []byte
 	cancel   context.CancelFunc
 	ended    atomic.Bool
-	done     atomic.Bool // the client exited with status 0
-	views    []placeView // what alice could read in each node state since the last check
+	done     atomic.Bool          // the client exited with status 0
+	views    []readAccessSnapshot // what alice could read in each node state since the last check
 
 	away          bool          // ssh is suspended, or moniker chat has no node
 	online        chan struct{} // moniker chat only; holds a value while it may connect
@@ -173,7 +173,7 @@ type placeClient struct {
 func newPlaceSim(t *testing.T) *placeSim {
 	r := &placeSim{
 		t: t, w: fakecluster.NewLagging(t), listener: fake.Listen(),
-		typed: map[string]string{}, clients: map[string]*placeClient{}, left: map[string]id.Event{}, texts: placeTexts{},
+		typed: map[string]string{}, clients: map[string]*placeClient{}, left: map[string]id.Event{}, texts: messageVersionsByWord{},
 	}
 	r.w.Set(setting.LimitRoomMessages, placeMessageLimit)
 	r.archive.Archive = &r.w.Log.Archive
@@ -260,7 +260,7 @@ func (r *placeSim) doStep(s placeStep) {
 	case "line", "begin a line", "end the line", "/join", "/part", "/history", "/context":
 		r.doTerminalStep(r.ensureTerminal(s.Way), s)
 	case "bot", "bot: say", "tail -f", "tail --after", "history", "search", "send", "join", "part":
-		r.doProgramStep(s)
+		r.doExecOrBotStep(s)
 	case "operator: clear":
 		r.texts.recordRemoval(r.w.Apply(r.w.N2.Inc, fsm.Clear{Room: s.Place, Who: testkey.ID("bob")}), func(m placeMessage) bool { return m.place == s.Place })
 	case "operator: delete the room":
@@ -404,8 +404,8 @@ func (r *placeSim) doTerminalStep(pc *placeClient, s placeStep) {
 	}
 }
 
-// doProgramStep starts a command or a bot, replacing the previous one of the same kind.
-func (r *placeSim) doProgramStep(s placeStep) {
+// doExecOrBotStep starts a command or a bot, replacing the previous one of the same kind.
+func (r *placeSim) doExecOrBotStep(s placeStep) {
 	place := strings.TrimPrefix(s.Place, "#")
 	after := r.origin
 	switch old := r.clients[s.What]; {
@@ -625,9 +625,9 @@ func (pc *placeClient) switchPlace(place string) {
 	}
 }
 
-// refreshAssumedPlace makes the simulated user forget which place is current, if the terminal may have moved to a
-// different place.
-func (pc *placeClient) refreshAssumedPlace(behind bool) {
+// forgetCurrentPlaceIfUncertain makes the simulated user forget which place is current, if the terminal may have
+// moved to a different place.
+func (pc *placeClient) forgetCurrentPlaceIfUncertain(behind bool) {
 	lost := pc.moved && !pc.away && pc.place == placeRoom
 	pc.moved = pc.moved && pc.away
 	if pc.away || behind {
@@ -656,7 +656,7 @@ func (r *placeSim) recordState(st *fsm.State, events []turn.Event) {
 			r.left[e.Place], gone = e.ID, true
 		}
 	}
-	view := newPlaceView(st)
+	view := newReadAccessSnapshot(st)
 	for _, pc := range r.clients {
 		pc.moved, pc.views = pc.moved || gone, append(pc.views, view)
 	}
@@ -669,7 +669,7 @@ func (r *placeSim) checkInvariants() string {
 	defer r.w.Mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.clients)) {
 		pc := r.clients[name]
-		pc.refreshAssumedPlace(r.w.Behind)
+		pc.forgetCurrentPlaceIfUncertain(r.w.Behind)
 		if pc.away && pc.online == nil {
 			continue
 		}
@@ -695,7 +695,7 @@ func (r *placeSim) checkOutput(pc *placeClient) string {
 	out, errs := pc.out.String(), pc.err.String()
 	fresh := out[pc.checked[0]:]
 	for _, word := range bobWordPattern.FindAllString(fresh+errs[pc.checked[1]:], -1) {
-		if !slices.ContainsFunc(pc.views, func(v placeView) bool { return r.texts.isWordReadable(word, v) }) {
+		if !slices.ContainsFunc(pc.views, func(v readAccessSnapshot) bool { return r.texts.isWordReadable(word, v) }) {
 			return "is shown " + word + ", which was in a closed place, deleted, replaced, erased or of an earlier room"
 		}
 	}
@@ -726,7 +726,7 @@ func (r *placeSim) checkOutput(pc *placeClient) string {
 	}
 	for _, m := range r.messages {
 		due := m.wasReadable && m.id.After(pc.after) && m.id.After(r.left[m.place]) && (pc.onlyPlace == "" || pc.onlyPlace == m.place)
-		if due && !pc.got[m.id] && !pc.skipped && r.texts.isMessageReadable(m, newPlaceView(r.w.Log.State)) {
+		if due && !pc.got[m.id] && !pc.skipped && r.texts.isMessageReadable(m, newReadAccessSnapshot(r.w.Log.State)) {
 			return fmt.Sprintf("resumes after %s and gets neither %s nor a skipped event", record.ID(pc.after), record.ID(m.id))
 		}
 	}

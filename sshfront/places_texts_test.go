@@ -12,26 +12,26 @@ import (
 	"moniker/test/memarchive"
 )
 
-// placeTexts maps the words in bob's messages to their lifetimes. It is the reference model for the first three
-// invariants of TestMessagesDoNotLeakAcrossPlaces. It is built only from the leader's results, not from the history
-// or the archive.
-type placeTexts map[string]*placeText
+// messageVersionsByWord maps the words in bob's messages to their lifetimes. It is the reference model for the first
+// three invariants of TestMessagesDoNotLeakAcrossPlaces. It is built only from the leader's results, not from the
+// history or the archive.
+type messageVersionsByWord map[string]*messageVersion
 
-// placeText is one version of a message's text, which is valid for a range of log indexes.
-type placeText struct {
+// messageVersion is one version of a message's text, which is valid for a range of log indexes.
+type messageVersion struct {
 	placeMessage
 	from, until id.Index // log indexes at which the text was set and removed; the second is zero while the text is current
 }
 
 // recordText records a message's new text, unless the command that set the text was refused.
-func (all placeTexts) recordText(a fsm.Answer, text string, m placeMessage) {
+func (all messageVersionsByWord) recordText(a fsm.Answer, text string, m placeMessage) {
 	if word := bobWordPattern.FindString(text); a.Code == fsm.OK && word != "" {
-		all[word] = &placeText{m, a.Event.Index, 0}
+		all[word] = &messageVersion{m, a.Event.Index, 0}
 	}
 }
 
 // recordRemoval records that a command removed the texts of the matching messages, unless the command was refused.
-func (all placeTexts) recordRemoval(a fsm.Answer, removed func(placeMessage) bool) {
+func (all messageVersionsByWord) recordRemoval(a fsm.Answer, removed func(placeMessage) bool) {
 	for _, text := range all {
 		if a.Code == fsm.OK && text.until == 0 && removed(text.placeMessage) {
 			text.until = a.Event.Index
@@ -40,14 +40,14 @@ func (all placeTexts) recordRemoval(a fsm.Answer, removed func(placeMessage) boo
 }
 
 // isWordReadable reports whether a state lets alice read a word.
-func (all placeTexts) isWordReadable(word string, v placeView) bool {
+func (all messageVersionsByWord) isWordReadable(word string, v readAccessSnapshot) bool {
 	text := all[word]
 	return word == v.topic ||
 		text != nil && slices.Contains(v.open, text.place) && text.from <= v.applied && (text.until == 0 || v.applied < text.until)
 }
 
 // isMessageReadable reports whether a state lets alice read a message.
-func (all placeTexts) isMessageReadable(m placeMessage, v placeView) bool {
+func (all messageVersionsByWord) isMessageReadable(m placeMessage, v readAccessSnapshot) bool {
 	for word, text := range all {
 		if text.placeMessage == m && all.isWordReadable(word, v) {
 			return true
@@ -56,15 +56,15 @@ func (all placeTexts) isMessageReadable(m placeMessage, v placeView) bool {
 	return false
 }
 
-// placeView describes what alice may read in one state.
-type placeView struct {
+// readAccessSnapshot describes what alice may read in one state.
+type readAccessSnapshot struct {
 	applied id.Index
 	open    []string
 	topic   string // the topic shown in the room list
 }
 
-func newPlaceView(st *fsm.State) placeView {
-	v := placeView{applied: st.Applied(), open: readablePlaces(st)}
+func newReadAccessSnapshot(st *fsm.State) readAccessSnapshot {
+	v := readAccessSnapshot{applied: st.Applied(), open: readablePlaces(st)}
 	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.Sees(placeRoom, testkey.ID("alice")) {
 		v.topic = ops.Topic.Text
 	}

@@ -37,8 +37,8 @@ func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, re
 	s.sendRefusal(ctx, wg, nc, disconnectPacket(tooManyConnections, reason.Message(s.NodeName, l)))
 }
 
-// retryPacket returns the disconnect packet that asks an evicted client to try again.
-func (s *Server) retryPacket() []byte {
+// tryAgainDisconnectPacket returns the disconnect packet that asks an evicted client to try again.
+func (s *Server) tryAgainDisconnectPacket() []byte {
 	return disconnectPacket(tooManyConnections, s.NodeName+" has too many logins under way. Try again in a moment, or another node.")
 }
 

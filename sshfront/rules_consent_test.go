@@ -47,7 +47,7 @@ func assertOnlyHumansMustConfirm(v *fronttest.Client, question string, try, conf
 	}
 	v.Out.Clear()
 	try()
-	if v.Interface.Has(fronttest.HasHuman) {
+	if v.Interface.HasAbilities(fronttest.HasHuman) {
 		isAsked()
 		v.Do(fronttest.CanPost, "something else")
 		confirm()
@@ -80,7 +80,7 @@ func checkLastMemberMustConfirmPart(s *fronttest.Fixture) {
 	v := s.PrepareClient(s.Interface, "notes")
 	try := func() { v.Do(fronttest.CanPart, "notes") }
 	confirm := try
-	if s.Interface.Has(fronttest.IsBridge) { // IRC clients send PART automatically, so a PART cannot count as the user's confirmation
+	if s.Interface.HasAbilities(fronttest.IsBridge) { // IRC clients send PART automatically, so a PART cannot count as the user's confirmation
 		confirm = func() { typeCommand(v, "/part") }
 	}
 	assertOnlyHumansMustConfirm(v, "last member", try, confirm, func(s *fronttest.Fixture) bool { return !s.IsAliceInRoom("notes") })
@@ -98,7 +98,7 @@ func checkOrdinaryPartNeedsNoConfirmation(s *fronttest.Fixture) {
 func checkDirectMessageReachesNoRoom(s *fronttest.Fixture) {
 	v := s.PrepareClient(s.Interface, "@bob")
 	v.Do(fronttest.CanPost, "classified")
-	if said := slices.Concat(s.AlicePosts("lobby"), s.AlicePosts("ops"), s.AlicePosts("spare")); len(said) > 0 {
+	if said := slices.Concat(s.TextsPostedByAlice("lobby"), s.TextsPostedByAlice("ops"), s.TextsPostedByAlice("spare")); len(said) > 0 {
 		s.Errorf("alice has said %q in a room", said)
 	}
 	if !s.IsArchived("classified") {
@@ -138,7 +138,7 @@ func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
 		s.Helper()
 		var lines []audit.Act
 		s.Cluster.N1.View(func(st *fsm.State) { lines = st.Acts().Acts() })
-		entered := s.IsAliceInRoom("vault") || len(s.AlicePosts("vault")) > 0 || strings.Contains(v.Text(), "classified message")
+		entered := s.IsAliceInRoom("vault") || len(s.TextsPostedByAlice("vault")) > 0 || strings.Contains(v.Text(), "classified message")
 		audited := len(lines) == 1 && lines[0].Who == testkey.ID("alice") && strings.Contains(lines[0].Command, "#vault")
 		if entered != audited {
 			s.Errorf("alice has entered: %v, and the audit has %+v: %s", entered, lines, v.Text())
@@ -148,7 +148,7 @@ func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
 	v.Do(fronttest.CanPost, "inspection")
 	v.Do(fronttest.CanJoin, "vault")
 	check()
-	if s.Interface.Has(fronttest.CanJoin) && !s.IsAliceInRoom("vault") {
+	if s.Interface.HasAbilities(fronttest.CanJoin) && !s.IsAliceInRoom("vault") {
 		s.Errorf("the operator cannot enter: %s", v.Text())
 	}
 }

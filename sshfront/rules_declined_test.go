@@ -28,7 +28,7 @@ func checkBusyClusterIsReported(s *fronttest.Fixture) {
 	s.Cluster.DeclinePosts.Store(nil)
 	time.Sleep(5 * time.Second) // virtual time
 	synctest.Wait()
-	if said := s.AlicePosts("ops"); !slices.Equal(said, []string{"delayed"}) {
+	if said := s.TextsPostedByAlice("ops"); !slices.Equal(said, []string{"delayed"}) {
 		s.Errorf("alice has said %q", said)
 	}
 }
@@ -47,7 +47,7 @@ func assertDeclineReasonIsShown(s *fronttest.Fixture, reason error, text string)
 		want = []string{"declined", "later"}
 	}
 	s.PrepareClient(s.Interface, "ops").Do(fronttest.CanPost, "later")
-	if said := s.AlicePosts("ops"); !slices.Equal(said, want) {
+	if said := s.TextsPostedByAlice("ops"); !slices.Equal(said, want) {
 		s.Errorf("alice has said %q", said)
 	}
 }
@@ -61,7 +61,7 @@ func waitForWebhookResponse(s *fronttest.Fixture) {
 	}
 }
 
-func TestDeclinedMessageReturnsToThePrompt(t *testing.T) {
+func TestMessageReturnsToPromptWhenDiskIsFull(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")

@@ -35,7 +35,7 @@ func checkMissedMessagesAreShownOnce(s *fronttest.Fixture) {
 
 func checkExpiredMessagesAreReported(s *fronttest.Fixture) {
 	said := s.PostNumberedLines(30)
-	s.Expire(said[4])
+	s.ExpireArchivedMessages(said[4])
 	s.Cluster.Events.Lose()
 	v := openAndReadHistory(s, "ops")
 	v.AssertShown(`missing|"until":"` + record.ID(said[5]).String())
@@ -101,7 +101,7 @@ func checkStartingNodeShowsNoStaleData(s *fronttest.Fixture) {
 	s.Starting.Store(false)
 	s.WaitIdle()
 	v.AssertNotShown("classified", "is starting")
-	if !s.Interface.Has(fronttest.StaysOpen) {
+	if !s.Interface.HasAbilities(fronttest.StaysOpen) {
 		v.AssertExited(0, "")
 	}
 }
@@ -124,7 +124,7 @@ func checkDepartedGuestCausesNoGapNotice(s *fronttest.Fixture) {
 func checkQuotesOmitHiddenText(s *fronttest.Fixture) {
 	s.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
 	var v *fronttest.Client
-	if !s.Interface.Has(fronttest.ShowsHistory) || s.Interface.Has(fronttest.ShowsNew) && !s.Interface.Has(fronttest.Resumes) {
+	if !s.Interface.HasAbilities(fronttest.ShowsHistory) || s.Interface.HasAbilities(fronttest.ShowsNew) && !s.Interface.HasAbilities(fronttest.Resumes) {
 		v = s.Open(s.Interface, s.MustDial(), "ops")
 	}
 	s.Cluster.FallBehind()

@@ -103,7 +103,7 @@ func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
 	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Name("ali").Live), 1)
 }
 
-func TestKeyNotOnAllowlistCannotRedeemKeyCode(t *testing.T) {
+func TestKeyNotOnAllowlistCannotRedeemPairingCode(t *testing.T) {
 	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a name": {"bob", ""}} {
 		t.Run(where, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
@@ -131,7 +131,7 @@ func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice")...)
 	s.ApplyAdmin(fsm.ReserveName{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
 	names := map[string]string{"bob": "alice", "no name": "alice", "ubuntu": "alice", "ace": "ace"}
-	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.Has(fronttest.HasHuman) {
+	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.HasAbilities(fronttest.HasHuman) {
 		names["ubuntu"] = "ubuntu"
 	}
 	for user, want := range names {
@@ -211,7 +211,7 @@ func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice", "bob", "carol", "dave", "erin")...)
 	v := s.TryOpen("ops")
 	assertCommandOutput(v, "/private #team", "#team is a new room")
-	if !s.Interface.Has(fronttest.FollowsKey) { // this interface specifies the place in each request
+	if !s.Interface.HasAbilities(fronttest.FollowsKey) { // this interface specifies the place in each request
 		v = s.TryOpen("team")
 	}
 	assertCommandOutput(v, "/invite bob carol, dave erin", "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team")
@@ -238,7 +238,7 @@ func checkRefusedInvitationIsReported(s *fronttest.Fixture) {
 	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("erin")})
 	v := s.TryOpen("ops")
 	assertCommandOutput(v, "/invite dave erin", "erin is banned")
-	if !s.Interface.Has(fronttest.IsBridge) { // IRC replies separately for each nickname
+	if !s.Interface.HasAbilities(fronttest.IsBridge) { // IRC replies separately for each nickname
 		v.AssertShown("Not invited: erin")
 	}
 	s.AssertEqual("invitations", countInvitations(s, "#ops"), 1)
@@ -252,13 +252,13 @@ func TestEachInvitationCountsAgainstRateLimit(t *testing.T) {
 		assertCommandOutput(v, "/invite dave erin frank", "frank is invited")
 		v.Do(fronttest.CanPost, "hello")
 		s.Wait(fronttest.RateInterval)
-		s.AssertOpsHistory("")
+		s.AssertOpsRoomHistory("")
 		s.Wait(fronttest.RateInterval)
-		s.AssertOpsHistory("hello")
+		s.AssertOpsRoomHistory("hello")
 	})
 }
 
-func TestTextForNewPrivateRoomIsNotPostedIfAnotherUserJoins(t *testing.T) {
+func TestQueuedMessageIsNotPostedIfOutsiderEntersNewPrivateRoom(t *testing.T) {
 	for reason, bobIsFirst := range map[string]bool{"Another user has just created #team": true, "another user has entered it": false} {
 		t.Run(reason, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {

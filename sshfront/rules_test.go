@@ -34,13 +34,13 @@ type rule struct {
 // bot request.
 func (r rule) covers(w fronttest.Interface) bool {
 	group, _, _ := strings.Cut(r.name, "/")
-	return r.applies(w) && !(w.Has(fronttest.IsBotRequest) && slices.Contains([]string{"admission", "end", "stay", "sessions", "accounting"}, group))
+	return r.applies(w) && !(w.HasAbilities(fronttest.IsBotRequest) && slices.Contains([]string{"admission", "end", "stay", "sessions", "accounting"}, group))
 }
 
 func anyInterface(fronttest.Interface) bool { return true }
 
 func withAbilities(all fronttest.Ability) func(fronttest.Interface) bool {
-	return func(w fronttest.Interface) bool { return w.Has(all) }
+	return func(w fronttest.Interface) bool { return w.HasAbilities(all) }
 }
 
 func withAnyAbility(some fronttest.Ability) func(fronttest.Interface) bool {
@@ -50,47 +50,47 @@ func withAnyAbility(some fronttest.Ability) func(fronttest.Interface) bool {
 // withoutAbilities returns a filter for interfaces that have none of the excluded abilities and all of the required
 // ones.
 func withoutAbilities(excluded, required fronttest.Ability) func(fronttest.Interface) bool {
-	return func(w fronttest.Interface) bool { return w.Has(required) && w.Abilities()&excluded == 0 }
+	return func(w fronttest.Interface) bool { return w.HasAbilities(required) && w.Abilities()&excluded == 0 }
 }
 
 // rules lists the invariants that TestEveryInterfaceEnforcesEveryRule checks on each interface.
 var rules = []rule{
-	{"admission/ban", anyInterface, userBan.checkRefusesClient},
-	{"admission/network ban", anyInterface, networkBan.checkRefusesClient},
-	{"admission/allowlist", anyInterface, allowlistOn.checkRefusesClient},
-	{"admission/registered", anyInterface, registeredOn.checkRefusesClient},
-	{"admission/guests", anyInterface, guestsOff.checkRefusesClient},
-	{"admission/removed key", anyInterface, keyRemoved.checkRefusesClient},
+	{"admission/ban", anyInterface, userBan.checkNewClientIsRefused},
+	{"admission/network ban", anyInterface, networkBan.checkNewClientIsRefused},
+	{"admission/allowlist", anyInterface, allowlistOn.checkNewClientIsRefused},
+	{"admission/registered", anyInterface, registeredOn.checkNewClientIsRefused},
+	{"admission/guests", anyInterface, guestsOff.checkNewClientIsRefused},
+	{"admission/removed key", anyInterface, keyRemoved.checkNewClientIsRefused},
 	{"admission/listed and registered", anyInterface, checkAllowlistedUserIsAdmitted},
 
-	{"end/ban", withAbilities(fronttest.StaysOpen), userBan.checkEndsClient},
-	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkEndsClient},
-	{"end/removed key", withAbilities(fronttest.StaysOpen), keyRemoved.checkEndsClient},
-	{"end/taken off the allowlist", withAbilities(fronttest.StaysOpen), delisted.checkEndsClient},
-	{"end/key of another user", withoutAbilities(fronttest.FollowsKey, fronttest.StaysOpen), keyMoved.checkEndsClient},
-	{"end/kick", withAbilities(fronttest.StaysOpen | fronttest.HasSession), kicked.checkEndsClient},
-	{"end/name released", withAbilities(fronttest.StaysOpen | fronttest.HasSession), nameFreed.checkEndsClient},
-	{"end/erased", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.checkEndsClient},
-	{"end/erased in a snapshot", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.viaSnapshot().checkEndsClient},
-	{"end/ban in a snapshot", withAbilities(fronttest.StaysOpen), userBan.viaSnapshot().checkEndsClient},
-	{"end/removed key in a snapshot", withAbilities(fronttest.StaysOpen), keyRemoved.viaSnapshot().checkEndsClient},
-	{"end/taken off the allowlist in a snapshot", withAbilities(fronttest.StaysOpen), delisted.viaSnapshot().checkEndsClient},
+	{"end/ban", withAbilities(fronttest.StaysOpen), userBan.checkRunningClientIsStopped},
+	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkRunningClientIsStopped},
+	{"end/removed key", withAbilities(fronttest.StaysOpen), keyRemoved.checkRunningClientIsStopped},
+	{"end/taken off the allowlist", withAbilities(fronttest.StaysOpen), delisted.checkRunningClientIsStopped},
+	{"end/key of another user", withoutAbilities(fronttest.FollowsKey, fronttest.StaysOpen), keyMoved.checkRunningClientIsStopped},
+	{"end/kick", withAbilities(fronttest.StaysOpen | fronttest.HasSession), kicked.checkRunningClientIsStopped},
+	{"end/name released", withAbilities(fronttest.StaysOpen | fronttest.HasSession), nameFreed.checkRunningClientIsStopped},
+	{"end/erased", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.checkRunningClientIsStopped},
+	{"end/erased in a snapshot", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.viaSnapshot().checkRunningClientIsStopped},
+	{"end/ban in a snapshot", withAbilities(fronttest.StaysOpen), userBan.viaSnapshot().checkRunningClientIsStopped},
+	{"end/removed key in a snapshot", withAbilities(fronttest.StaysOpen), keyRemoved.viaSnapshot().checkRunningClientIsStopped},
+	{"end/taken off the allowlist in a snapshot", withAbilities(fronttest.StaysOpen), delisted.viaSnapshot().checkRunningClientIsStopped},
 	{"end/kick while lines wait", withAbilities(fronttest.CanPost), kicked.checkDropsQueuedLines},
 	{"end/network ban while lines wait", withAbilities(fronttest.CanPost), networkBan.checkDropsQueuedLines},
 	{"end/taken off the allowlist while lines wait", withAbilities(fronttest.CanPost), delisted.checkDropsQueuedLines},
-	{"end/allowlist without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), allowlistOn.checkEndsClient},
-	{"end/registered without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), registeredOn.checkEndsClient},
+	{"end/allowlist without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), allowlistOn.checkRunningClientIsStopped},
+	{"end/registered without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), registeredOn.checkRunningClientIsStopped},
 	{"stay/allowlist", withAbilities(fronttest.StaysOpen | fronttest.HasSession), allowlistOn.checkOpenClientIsUnaffected},
 	{"stay/registered", withAbilities(fronttest.StaysOpen | fronttest.HasSession), registeredOn.checkOpenClientIsUnaffected},
 	{"stay/guests", withAbilities(fronttest.StaysOpen | fronttest.HasSession), guestsOff.checkOpenClientIsUnaffected},
 	{"stay/key of another user", withAbilities(fronttest.FollowsKey), checkTerminalSwitchesUserWhenKeyIsReassigned},
 
-	{"admission/unlisted key of a listed user", anyInterface, keyUnlisted.checkRefusesClient},
-	{"admission/removed key with an allowlist", anyInterface, listedKeyRemoved.checkRefusesClient},
-	{"end/one key unlisted", withAbilities(fronttest.StaysOpen), keyUnlisted.checkEndsClient},
-	{"end/one key unlisted in a snapshot", withAbilities(fronttest.StaysOpen), keyUnlisted.viaSnapshot().checkEndsClient},
+	{"admission/unlisted key of a listed user", anyInterface, keyUnlisted.checkNewClientIsRefused},
+	{"admission/removed key with an allowlist", anyInterface, listedKeyRemoved.checkNewClientIsRefused},
+	{"end/one key unlisted", withAbilities(fronttest.StaysOpen), keyUnlisted.checkRunningClientIsStopped},
+	{"end/one key unlisted in a snapshot", withAbilities(fronttest.StaysOpen), keyUnlisted.viaSnapshot().checkRunningClientIsStopped},
 	{"end/one key unlisted while suspended", withoutAbilities(fronttest.FailsOver|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), checkUnlistingKeyEndsSuspendedClient},
-	{"end/kick of an unlisted key", withAbilities(fronttest.StaysOpen | fronttest.HasSession), unlistedUserKicked.checkEndsClient},
+	{"end/kick of an unlisted key", withAbilities(fronttest.StaysOpen | fronttest.HasSession), unlistedUserKicked.checkRunningClientIsStopped},
 	{"stay/other key unlisted", withAbilities(fronttest.StaysOpen), checkSessionSurvivesUnlistingOfOtherKey},
 
 	{"team/name at the login", withoutAbilities(fronttest.OnlyPosts|fronttest.IsBotRequest, fronttest.CanPost), checkLoginUsesTeamNickname},
@@ -108,7 +108,7 @@ var rules = []rule{
 
 	{"sessions/program at the limit", withoutAbilities(fronttest.IsTerminal, fronttest.HasSession), checkProgramIsRefusedAtSessionLimit},
 	{"sessions/16 programs at once", withoutAbilities(fronttest.IsTerminal, fronttest.HasSession), checkConcurrentProgramsDoNotEvictTerminal},
-	{"sessions/terminal at the limit", withAbilities(fronttest.StaysOpen | fronttest.HasSession), displaced.checkEndsClient},
+	{"sessions/terminal at the limit", withAbilities(fronttest.StaysOpen | fronttest.HasSession), displaced.checkRunningClientIsStopped},
 	{"sessions/none needed", withoutAbilities(fronttest.HasSession, 0), checkSessionlessCommandIgnoresSessionLimit},
 
 	{"privacy/private room", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew | fronttest.CanPost | fronttest.CanJoin), checkPrivateRoomRefusesNonMember},
@@ -170,7 +170,7 @@ var rules = []rule{
 	{"rate/part", withAbilities(fronttest.CanPart), func(s *fronttest.Fixture) { checkJoinOrPartIsRateLimited(s, fronttest.CanPart) }},
 	{"rate/reads", withAnyAbility(fronttest.CanRead | fronttest.CanList), checkReadsAreRateLimited},
 	{"rate/reads at the start", func(w fronttest.Interface) bool {
-		return w.Connect == nil && w.Has(fronttest.StaysOpen|fronttest.ShowsHistory)
+		return w.Connect == nil && w.HasAbilities(fronttest.StaysOpen|fronttest.ShowsHistory)
 	}, checkInitialReadsAreRateLimited},
 	{"rate/budgets", withAbilities(fronttest.CanPost), checkTerminalsAndProgramsHaveSeparateRateLimits},
 
@@ -348,9 +348,9 @@ func (r restriction) setUp(s *fronttest.Fixture) {
 	}
 }
 
-// checkRefusesClient checks that the restriction prevents a client from starting, both on an existing connection and
-// on a new one.
-func (r restriction) checkRefusesClient(s *fronttest.Fixture) {
+// checkNewClientIsRefused checks that the restriction prevents a client from starting, both on an existing connection
+// and on a new one.
+func (r restriction) checkNewClientIsRefused(s *fronttest.Fixture) {
 	r.setUp(s)
 	s.Post("bob", "ops", "classified")
 	earlier := s.MustDial()
@@ -364,7 +364,7 @@ func (r restriction) checkRefusesClient(s *fronttest.Fixture) {
 	}
 	s.WaitIdle()
 	for _, v := range clients {
-		if r.offersCode && s.Interface.Has(fronttest.HasPrompt) {
+		if r.offersCode && s.Interface.HasAbilities(fronttest.HasPrompt) {
 			v.AssertShown("Code:")
 			s.Wait(s.Srv.Limits.Login)
 		}
@@ -377,9 +377,9 @@ func (r restriction) checkRefusesClient(s *fronttest.Fixture) {
 	s.AssertLogged(`turned away: from=` + fronttest.AliceAddress + `:\d+ why="?` + r.logged + `"? key=\S+`)
 }
 
-// checkEndsClient checks that the restriction ends a running client with the expected reason, and that the client
-// sees no later messages.
-func (r restriction) checkEndsClient(s *fronttest.Fixture) {
+// checkRunningClientIsStopped checks that the restriction ends a running client with the expected reason, and that
+// the client sees no later messages.
+func (r restriction) checkRunningClientIsStopped(s *fronttest.Fixture) {
 	r.setUp(s)
 	v := s.Open(s.Interface, s.MustDial(), "ops")
 	own := s.Sessions()
@@ -388,7 +388,7 @@ func (r restriction) checkEndsClient(s *fronttest.Fixture) {
 	s.WaitIdle()
 	v.AssertExited(1, r.reason)
 	v.AssertNotShown("classified", "cut off")
-	if s.Interface.Has(fronttest.HasSession) {
+	if s.Interface.HasAbilities(fronttest.HasSession) {
 		s.AssertLogged(`joined: name=alice .*from=` + fronttest.AliceAddress + `:\d+`)
 		s.AssertLogged(`left: name=alice .*from=` + fronttest.AliceAddress + `:\d+ .*because="?` + r.logged + `"?\n`)
 	}
@@ -426,7 +426,7 @@ func (r restriction) checkDropsQueuedLines(s *fronttest.Fixture) {
 	s.WaitIdle()
 	v.AssertExited(1, r.reason)
 	s.Wait(fronttest.RateInterval)
-	if posted := s.AlicePosts("ops"); len(posted) != fronttest.RateBurst {
+	if posted := s.TextsPostedByAlice("ops"); len(posted) != fronttest.RateBurst {
 		s.Errorf("alice has said %q", posted)
 	}
 }
@@ -452,10 +452,10 @@ func assertClientWorks(v *fronttest.Client, room string) {
 	v.Do(fronttest.CanPost, "still here")
 	v.WaitIdle()
 	v.AssertRunning()
-	if v.Interface.Has(fronttest.ShowsNew) {
+	if v.Interface.HasAbilities(fronttest.ShowsNew) {
 		v.AssertShown("afterwards")
 	}
-	if posted := v.AlicePosts(room); v.Interface.Has(fronttest.CanPost) && !slices.Contains(posted, "still here") {
+	if posted := v.TextsPostedByAlice(room); v.Interface.HasAbilities(fronttest.CanPost) && !slices.Contains(posted, "still here") {
 		v.Errorf("%s has said %q: %s", v.Interface.Name, posted, v.Text())
 	}
 }
@@ -474,11 +474,11 @@ func (r restriction) checkBlocksPostAndJoin(s *fronttest.Fixture) {
 		v.Do(fronttest.CanJoin, "ops")
 	}
 	v.Do(fronttest.CanPost, "forbidden")
-	if s.Interface.Has(fronttest.OnlyPosts) && !wasIn {
+	if s.Interface.HasAbilities(fronttest.OnlyPosts) && !wasIn {
 		r.reason = webhookNotInRoom
 	}
 	v.AssertShown(r.reason)
-	if posted := s.AlicePosts("ops"); len(posted) > 0 || s.IsAliceInRoom("ops") != wasIn {
+	if posted := s.TextsPostedByAlice("ops"); len(posted) > 0 || s.IsAliceInRoom("ops") != wasIn {
 		s.Errorf("alice has said %q, and is in the room: %v", posted, s.IsAliceInRoom("ops"))
 	}
 	if got := v.ExitStatuses(); s.Interface.Connect == nil && !slices.Equal(got, []int{1}) {
@@ -546,13 +546,13 @@ func checkPrivateRoomRefusesNonMember(s *fronttest.Fixture) {
 	v.Do(fronttest.CanPost, "intrusion")
 	s.Post("bob", "vault", "classified news")
 	s.WaitIdle()
-	if s.Interface.Has(fronttest.IsBotRequest) {
+	if s.Interface.HasAbilities(fronttest.IsBotRequest) {
 		v.AssertDenialShown(`"error":"not in room"`)
 	} else {
 		v.AssertDenialShown("is private|no room #vault|" + webhookNotInRoom)
 	}
 	v.AssertNotShown("classified")
-	if posted := s.AlicePosts("vault"); len(posted) > 0 || s.IsAliceInRoom("vault") {
+	if posted := s.TextsPostedByAlice("vault"); len(posted) > 0 || s.IsAliceInRoom("vault") {
 		s.Errorf("alice has said %q, and is in the room: %v", posted, s.IsAliceInRoom("vault"))
 	}
 }
@@ -635,7 +635,7 @@ func checkRemovedTextIsNotDelivered(s *fronttest.Fixture) {
 func checkZeroRetentionRoomOnlyDeliversLive(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "alice: classified")
 	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
-	if s.Interface.Has(fronttest.Resumes) {
+	if s.Interface.HasAbilities(fronttest.Resumes) {
 		s.Post("bob", "ops", "alice: classified")
 		s.Cluster.AdvanceAndRenew(70 * id.Second)
 	}
@@ -644,7 +644,7 @@ func checkZeroRetentionRoomOnlyDeliversLive(s *fronttest.Fixture) {
 	v.Do(fronttest.CanPost, "answer")
 	s.WaitIdle()
 	v.AssertNotShown("classified")
-	if s.Interface.Has(fronttest.ShowsNew) {
+	if s.Interface.HasAbilities(fronttest.ShowsNew) {
 		v.AssertShown("live")
 	}
 	if slices.ContainsFunc(v.ExitStatuses(), func(status int) bool { return status != 0 }) || len(s.InMemoryMessages("ops")) > 0 {
@@ -696,10 +696,10 @@ func assertSeesOnlyPublicText(s *fronttest.Fixture, place string, post func(text
 	v := openAndReadHistory(s, place)
 	post("later")
 	s.WaitIdle()
-	if s.Interface.Has(fronttest.ShowsHistory) {
+	if s.Interface.HasAbilities(fronttest.ShowsHistory) {
 		v.AssertShown("earlier")
 	}
-	if s.Interface.Has(fronttest.ShowsNew) {
+	if s.Interface.HasAbilities(fronttest.ShowsNew) {
 		v.AssertShown("later")
 	}
 	v.AssertNotShown("classified")
@@ -752,7 +752,7 @@ func checkSlowModeIsEnforced(s *fronttest.Fixture) {
 	v.Out.Clear()
 	v.Do(fronttest.CanPost, "second")
 	waitForWebhookResponse(s)
-	if posted := s.AlicePosts("ops"); !slices.Equal(posted, []string{"first"}) {
+	if posted := s.TextsPostedByAlice("ops"); !slices.Equal(posted, []string{"first"}) {
 		s.Errorf("alice has said %q", posted)
 	}
 	if s.Interface.Name != "webhook" {
@@ -771,7 +771,7 @@ func checkMessageLengthLimit(s *fronttest.Fixture) {
 	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitText, limit))
 	v, text := s.PrepareClient(s.Interface, "ops"), strings.Repeat("x", limit+1)
 	v.Do(fronttest.CanPost, text)
-	posted := s.AlicePosts("ops")
+	posted := s.TextsPostedByAlice("ops")
 	if len(posted) == 0 {
 		v.AssertShown("100 characters|holds 100")
 	} else if len(posted) < 2 || strings.Join(posted, "") != text {
@@ -798,7 +798,7 @@ func assertRateLimited(s *fronttest.Fixture, burst int, pause time.Duration, req
 
 func checkPostsAreRateLimited(s *fronttest.Fixture) {
 	v := s.PrepareClient(s.Interface, "ops")
-	assertRateLimited(s, fronttest.RateBurst, fronttest.RateInterval, func(n int) { v.Request(fronttest.CanPost, fmt.Sprint("line ", n)) }, func() int { return len(s.AlicePosts("ops")) })
+	assertRateLimited(s, fronttest.RateBurst, fronttest.RateInterval, func(n int) { v.Request(fronttest.CanPost, fmt.Sprint("line ", n)) }, func() int { return len(s.TextsPostedByAlice("ops")) })
 }
 
 func checkJoinOrPartIsRateLimited(s *fronttest.Fixture, change fronttest.Ability) {
@@ -823,14 +823,14 @@ func checkJoinOrPartIsRateLimited(s *fronttest.Fixture, change fronttest.Ability
 func checkReadsAreRateLimited(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "landmark")
 	v, read := s.PrepareClient(s.Interface, "ops"), fronttest.CanRead
-	if !s.Interface.Has(fronttest.CanRead) {
+	if !s.Interface.HasAbilities(fronttest.CanRead) {
 		read = fronttest.CanList
 	}
 	v.Out.Clear()
 	assertRateLimited(s, fronttest.ReadsPerLine*fronttest.RateBurst, fronttest.RateInterval/fronttest.ReadsPerLine, func(int) { v.Request(read, "") }, func() int {
-		if s.Interface.Has(fronttest.IsBotRequest) {
+		if s.Interface.HasAbilities(fronttest.IsBotRequest) {
 			return strings.Count(v.Text(), `"event":"done"`)
-		} else if s.Interface.Has(fronttest.StaysOpen) {
+		} else if s.Interface.HasAbilities(fronttest.StaysOpen) {
 			return strings.Count(v.Text(), "landmark")
 		}
 		return len(v.ExitStatuses())
@@ -858,10 +858,10 @@ func checkTerminalsAndProgramsHaveSeparateRateLimits(s *fronttest.Fixture) {
 	terminal.Do(fronttest.CanPost, "terminal")
 	program.Do(fronttest.CanPost, "program")
 	want := []string{"terminal"}
-	if s.Interface.Has(fronttest.IsTerminal) {
+	if s.Interface.HasAbilities(fronttest.IsTerminal) {
 		want = []string{"program"}
 	}
-	if posted := s.AlicePosts("ops"); !slices.Equal(posted, append(slices.Repeat([]string{"burst"}, fronttest.RateBurst), want...)) {
+	if posted := s.TextsPostedByAlice("ops"); !slices.Equal(posted, append(slices.Repeat([]string{"burst"}, fronttest.RateBurst), want...)) {
 		s.Errorf("alice has said %q, want %q after the burst", posted, want)
 	}
 }
@@ -899,7 +899,7 @@ func checkSessionsAreCounted(s *fronttest.Fixture) {
 	userBan.apply(s)
 	s.WaitIdle()
 	want := int64(0)
-	if s.Interface.Has(fronttest.HasSession) {
+	if s.Interface.HasAbilities(fronttest.HasSession) {
 		want = 1
 	}
 	if c := s.Srv.Counts(); c.SessionsBegun != want || c.SessionsEnded != want {
@@ -927,7 +927,7 @@ func checkLostEventsAreReported(s *fronttest.Fixture) {
 	v := s.Open(s.Interface, s.MustDial(), "ops")
 	s.Cluster.Log.Archive.Fail(archival.ErrIncomplete) // the archive is incomplete, as it is after a snapshot is installed
 	s.OverflowHistory()
-	if s.Interface.Has(fronttest.IsBridge) {
+	if s.Interface.HasAbilities(fronttest.IsBridge) {
 		s.Wait(25 * time.Second) // a bridge first looks for another node that has the messages
 	}
 	v.AssertShown("skipped|missing")
@@ -942,7 +942,7 @@ func checkQuorumLossIsReported(s *fronttest.Fixture) {
 	v.Out.Clear()
 	s.SetQuorum(true)
 	v.AssertNotShown("no majority")
-	if !s.Interface.Has(fronttest.FailsOver) {
+	if !s.Interface.HasAbilities(fronttest.FailsOver) {
 		v.AssertShown("serving|majority again|NOTICE . :Connected to n1 again")
 	}
 	assertClientWorks(v, "ops")
@@ -960,7 +960,7 @@ func checkMissingQuorumIsReportedAtStart(s *fronttest.Fixture) {
 	v := s.TryOpen("ops")
 	s.Wait(15 * time.Second)
 	v.AssertShown("majority|no answer from the other nodes")
-	if s.Interface.Has(fronttest.HasSession) && !s.Interface.Has(fronttest.StaysOpen) {
+	if s.Interface.HasAbilities(fronttest.HasSession) && !s.Interface.HasAbilities(fronttest.StaysOpen) {
 		v.AssertExited(3, "")
 	}
 }

@@ -20,7 +20,7 @@ func checkHereMentionIsRateLimited(s *fronttest.Fixture) {
 	s.ApplyAdmin(fronttest.SettingCommand(setting.HereInterval, int64(id.Hour)))
 	v := s.PrepareClient(s.Interface, "ops")
 	here, answer := "@here", "alerted nobody, because it was used"
-	if s.Interface.Has(fronttest.OnlyPosts) { // webhook senders expect exactly the response that Slack gives
+	if s.Interface.HasAbilities(fronttest.OnlyPosts) { // webhook senders expect exactly the response that Slack gives
 		here, answer = "<!here>", "200 ok 200 ok"
 	}
 	v.Do(fronttest.CanPost, here+" first")

@@ -44,16 +44,16 @@ func (c readCounter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func countReads(s *fronttest.Fixture) *atomic.Int64 {
+func countReceivedBytes(s *fronttest.Fixture) *atomic.Int64 {
 	bytes := new(atomic.Int64)
 	s.Wrap = func(c net.Conn) net.Conn { return readCounter{c, bytes} }
 	return bytes
 }
 
-func TestClientWorkWaitsForScheduler(t *testing.T) {
+func TestClientIsServedOnlyWhenSchedulerAllows(t *testing.T) {
 	for name, test := range map[string]func(*fronttest.Fixture){
 		"a handshake": func(s *fronttest.Fixture) {
-			bytes := countReads(s)
+			bytes := countReceivedBytes(s)
 			assertWaitsForScheduler(s, func() { go s.MustDial() }, func() bool { return bytes.Load() > 0 })
 		},
 		"a message": func(s *fronttest.Fixture) {
@@ -66,10 +66,10 @@ func TestClientWorkWaitsForScheduler(t *testing.T) {
 		},
 		"a request of a bot": func(s *fronttest.Fixture) {
 			v := s.PrepareClient(fronttest.InterfaceByName("bot"), "ops")
-			assertWaitsForScheduler(s, func() { v.Request(fronttest.CanPost, "beep") }, func() bool { return slices.Contains(s.AlicePosts("ops"), "beep") })
+			assertWaitsForScheduler(s, func() { v.Request(fronttest.CanPost, "beep") }, func() bool { return slices.Contains(s.TextsPostedByAlice("ops"), "beep") })
 		},
 		"a late keepalive, which ends no session": func(s *fronttest.Fixture) {
-			bytes := countReads(s)
+			bytes := countReceivedBytes(s)
 			v := s.TryOpen("ops")
 			bytes.Store(0)
 			assertWaitsForScheduler(s, func() { s.Wait(20 * time.Second) }, func() bool { return bytes.Load() > 0 })
@@ -104,7 +104,7 @@ func TestKeystrokeIsNotDelayedByBacklogInAnotherRoom(t *testing.T) {
 	})
 }
 
-func TestMentionScansQueueBehindOtherScans(t *testing.T) {
+func TestMentionSearchSharesRateLimitWithOtherHistoryScans(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		noise := func() { // posts enough text to need between one and two scan steps
 			const size = 1000
@@ -113,7 +113,7 @@ func TestMentionScansQueueBehindOtherScans(t *testing.T) {
 			}
 		}
 		othersScanForAMinute := func() {
-			for time.Until(s.Srv.Scheduler.NextScan()) < time.Minute {
+			for time.Until(s.Srv.Scheduler.ReserveScanStep()) < time.Minute {
 			}
 		}
 		noise()
@@ -147,7 +147,7 @@ func TestLineTypedDuringDelayedLoginIsNotPosted(t *testing.T) {
 		resume()
 		s.WaitIdle()
 		v.AssertShown("secret")
-		if said := slices.Concat(s.AlicePosts("lobby"), s.AlicePosts("ops"), s.AlicePosts("spare")); len(said) > 0 {
+		if said := slices.Concat(s.TextsPostedByAlice("lobby"), s.TextsPostedByAlice("ops"), s.TextsPostedByAlice("spare")); len(said) > 0 {
 			s.Errorf("alice has said %q", said)
 		}
 	})

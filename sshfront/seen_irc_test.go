@@ -17,18 +17,18 @@ var (
 
 // ircDevice is an IRC client with a window for each place. It replies to PING automatically.
 type ircDevice struct {
-	r       *readSim
+	r       *readPositionSim
 	v       *device
 	conn    *fake.Conn
 	input   fake.Tape
 	handled int  // number of input bytes already handled
 	marks   bool // the client has the draft/read-marker capability
-	windows map[string][]*sentLine
-	times   map[*sentLine]string
+	windows map[string][]*sentMessage
+	times   map[*sentMessage]string
 }
 
-func startIRCDevice(r *readSim, v *device) {
-	c := &ircDevice{r: r, v: v, marks: r.d.chance(40), windows: map[string][]*sentLine{}, times: map[*sentLine]string{}}
+func startIRCDevice(r *readPositionSim, v *device) {
+	c := &ircDevice{r: r, v: v, marks: r.d.chance(40), windows: map[string][]*sentMessage{}, times: map[*sentMessage]string{}}
 	c.conn = r.d.dialBridge(v.actor, &c.input)
 	v.client, v.end = c, func() { c.conn.Close() }
 	v.actor.screenText = func() string {
@@ -56,7 +56,7 @@ func (c *ircDevice) receive() {
 		if ping := pingPattern.FindStringSubmatch(line); ping != nil {
 			fmt.Fprintf(c.conn, "PONG %s\r\n", ping[1])
 		}
-		for _, l := range c.r.findLines(line) {
+		for _, l := range c.r.findMessagesInText(line) {
 			c.windows[l.place] = append(c.windows[l.place], l)
 			c.times[l] = timeTagPattern.FindStringSubmatch(line)[1]
 		}
@@ -74,7 +74,7 @@ func (c *ircDevice) doRandomAction() {
 		last := oneOf(d, window[len(window)-1], oneOf(d, window...))
 		c.r.record("%s is scrolled to %s", c.v.label, last.word)
 		c.send("MARKREAD " + name + " timestamp=" + c.times[last])
-		c.recordSeen(place, slices.DeleteFunc(slices.Clone(window), func(l *sentLine) bool { return l.id.After(last.id) }))
+		c.recordSeen(place, slices.DeleteFunc(slices.Clone(window), func(l *sentMessage) bool { return l.id.After(last.id) }))
 	default:
 		c.send("PRIVMSG " + name + " :ok")
 		c.recordSeen(place, window)
@@ -82,7 +82,7 @@ func (c *ircDevice) doRandomAction() {
 	c.r.waitForOutput()
 }
 
-func (c *ircDevice) recordSeen(place string, lines []*sentLine) {
+func (c *ircDevice) recordSeen(place string, lines []*sentMessage) {
 	c.r.recordSeen(c.v.deviceView, lines, seenOnIRC)
 	c.r.expectRead(c.v.deviceView, place, true)
 }

@@ -19,10 +19,10 @@ const (
 	overIRC      = "IRC"
 )
 
-// readSim is one run of TestReadMeansSeen. It takes one step at a time, so that the output after a keystroke is the
-// response to that keystroke. Confirmations and read position updates take longer than a step.
-type readSim struct {
-	readChecker
+// readPositionSim is one run of TestReadMeansSeen. It takes one step at a time, so that the output after a keystroke
+// is the response to that keystroke. Confirmations and read position updates take longer than a step.
+type readPositionSim struct {
+	readPositionChecker
 	places  map[string]string // place names, keyed by what the user types (#ROOM or @NAME)
 	devices []*device
 	floods  int // remaining number of bursts that may exceed maxPrinted
@@ -44,10 +44,10 @@ type deviceClient interface {
 	doRandomAction() // performs one random user action
 }
 
-func newReadSim(d *simulation, cases map[readCase]int) *readSim {
-	r := &readSim{places: map[string]string{}, floods: oneOf(d, 0, 0, 0, 1, 2), readChecker: readChecker{
+func newReadPositionSim(d *simulation, cases map[coverageCase]int) *readPositionSim {
+	r := &readPositionSim{places: map[string]string{}, floods: oneOf(d, 0, 0, 0, 1, 2), readPositionChecker: readPositionChecker{
 		d: d, user: d.addActor("alice", plainSSH, simRooms...), limit: maxPrinted, cases: cases,
-		lines: map[string]*sentLine{}, unread: map[string][]*sentLine{},
+		lines: map[string]*sentMessage{}, unread: map[string][]*sentMessage{},
 	}}
 	for _, name := range simRooms {
 		r.places[name] = name
@@ -68,7 +68,7 @@ func newReadSim(d *simulation, cases map[readCase]int) *readSim {
 	return r
 }
 
-func (r *readSim) runScenario() {
+func (r *readPositionSim) runScenario() {
 	d := r.d
 	d.spawn(func() {
 		maxDevices := 1 + d.rand.IntN(3)
@@ -80,7 +80,7 @@ func (r *readSim) runScenario() {
 	d.run()
 }
 
-func (r *readSim) step(maxDevices int) {
+func (r *readPositionSim) step(maxDevices int) {
 	d := r.d
 	switch n := d.rand.IntN(100); {
 	case n < 30:
@@ -112,7 +112,7 @@ func (r *readSim) step(maxDevices int) {
 }
 
 // finish makes a new terminal read everything, so that every message of the run is checked.
-func (r *readSim) finish() {
+func (r *readPositionSim) finish() {
 	r.finishing = true
 	r.idle(reportTime + time.Second)
 	for len(r.devices) > 0 {
@@ -131,19 +131,21 @@ func (r *readSim) finish() {
 	}
 }
 
-func (r *readSim) waitForOutput() { r.d.pause(answerMillis, answerMillis) }
+func (r *readPositionSim) waitForOutput() { r.d.pause(answerMillis, answerMillis) }
 
 // idle lets the given time pass in several steps, so that the nodes can renew their leases between the steps.
-func (r *readSim) idle(duration time.Duration) {
+func (r *readPositionSim) idle(duration time.Duration) {
 	for range duration / time.Second {
 		r.d.pause(1000, 1000)
 	}
 }
 
-func (r *readSim) randomTarget() string { return oneOf(r.d, slices.Sorted(maps.Keys(r.places))...) }
+func (r *readPositionSim) randomTarget() string {
+	return oneOf(r.d, slices.Sorted(maps.Keys(r.places))...)
+}
 
 // postRandomMessages makes another user post one or more messages in a random place.
-func (r *readSim) postRandomMessages() (lines []*sentLine) {
+func (r *readPositionSim) postRandomMessages() (lines []*sentMessage) {
 	d := r.d
 	target := r.randomTarget()
 	count, mentions := oneOf(d, 1, 1, 1, 1, 2, 3, 9, 10+d.rand.IntN(25)), oneOf(d, 0, 10, 50, 100, 100)
@@ -156,7 +158,7 @@ func (r *readSim) postRandomMessages() (lines []*sentLine) {
 		from, post = d.backgroundUsers[i], fsm.Post{To: r.user.name}
 	}
 	for range count {
-		l := &sentLine{word: fmt.Sprintf("w%04dz", len(r.lines)), place: r.places[target], forUser: post.To != ""}
+		l := &sentMessage{word: fmt.Sprintf("w%04dz", len(r.lines)), place: r.places[target], forUser: post.To != ""}
 		post.Text = l.word + oneOf(d, "", "", "", " deploy", "\nand more", strings.Repeat(" and so on", 7))
 		if !l.forUser && d.chance(mentions) {
 			l.forUser, post.Text = true, r.user.name+": "+post.Text
@@ -167,11 +169,11 @@ func (r *readSim) postRandomMessages() (lines []*sentLine) {
 		r.unread[l.place] = append(r.unread[l.place], l)
 		lines = append(lines, l)
 	}
-	r.record("%s gets %s", target, summarizeLines(lines))
+	r.record("%s gets %s", target, summarizeMessages(lines))
 	return lines
 }
 
-func (r *readSim) logIn(clientKind string) *device {
+func (r *readPositionSim) logIn(clientKind string) *device {
 	v := &device{actor: &actor{login: r.user.login, clientKind: clientKind}}
 	v.deviceView = newDeviceView(fmt.Sprintf("device %d (%s)", len(r.views)+1, clientKind), func() string { return v.actor.screenText() })
 	r.views = append(r.views, v.deviceView)
@@ -188,7 +190,7 @@ func (r *readSim) logIn(clientKind string) *device {
 
 // useDevice wakes the device if it is suspended. Otherwise it performs a random user action, provided that the device
 // has been connected for a while.
-func (r *readSim) useDevice(v *device) {
+func (r *readPositionSim) useDevice(v *device) {
 	switch link := r.d.currentConn(v.actor); {
 	case v.suspended != nil:
 		r.record("%s wakes", v.label)
@@ -203,7 +205,7 @@ func (r *readSim) useDevice(v *device) {
 }
 
 // suspend stops the output to a device. moniker chat and the bridge soon move to another node.
-func (r *readSim) suspend(v *device) {
+func (r *readPositionSim) suspend(v *device) {
 	conn := r.d.currentConn(v.actor).conn
 	if conn == nil || v.suspended != nil {
 		return
@@ -215,7 +217,7 @@ func (r *readSim) suspend(v *device) {
 }
 
 // dropDevice disconnects a device abruptly.
-func (r *readSim) dropDevice(v *device) {
+func (r *readPositionSim) dropDevice(v *device) {
 	r.record("%s is gone", v.label)
 	clear(v.due)
 	if conn := r.d.currentConn(v.actor).conn; conn != nil {
@@ -224,14 +226,14 @@ func (r *readSim) dropDevice(v *device) {
 	r.remove(v)
 }
 
-func (r *readSim) remove(v *device) {
+func (r *readPositionSim) remove(v *device) {
 	v.end()
 	r.waitForOutput()
 	r.devices = slices.DeleteFunc(r.devices, func(other *device) bool { return other == v })
 }
 
 // failOver kills nodes while a user on another node posts messages.
-func (r *readSim) failOver() {
+func (r *readPositionSim) failOver() {
 	for _, v := range r.devices {
 		clear(v.due)
 	}

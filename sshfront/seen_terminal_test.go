@@ -10,7 +10,7 @@ import (
 // terminalDevice is a device with a keyboard and a screen.
 type terminalDevice struct {
 	*simTerminal
-	r      *readSim
+	r      *readPositionSim
 	v      *device
 	link   time.Time          // start time of the connection that carried the last keystroke
 	answer *keystrokeResponse // nil unless a response to a keystroke is being collected
@@ -19,14 +19,14 @@ type terminalDevice struct {
 // keystrokeResponse collects the lines that a terminal prints in response to a keystroke.
 type keystrokeResponse struct {
 	lookup bool // the response is to /history or /search
-	lines  []*sentLine
+	lines  []*sentMessage
 }
 
 func randomScreenSize(d *simulation) (width, height int) {
 	return oneOf(d, 40, 40, 80, 120), oneOf(d, 10, 20, 24, 50)
 }
 
-func startTerminalDevice(r *readSim, v *device) {
+func startTerminalDevice(r *readPositionSim, v *device) {
 	d := r.d
 	width, height := randomScreenSize(d)
 	if v.clientKind == withoutPty { // without a PTY, the node cannot know which lines have scrolled off the screen
@@ -45,7 +45,7 @@ func startTerminalDevice(r *readSim, v *device) {
 		}
 	})
 	t.waitForResponse(r.unreadForUser(), false)
-	t.expectReads()
+	t.expectMessagesMarkedRead()
 	t.link = d.currentConn(v.actor).since
 }
 
@@ -55,7 +55,7 @@ func (t *terminalDevice) receive() {
 		t.answer.lines = append(t.answer.lines, lines...)
 		t.r.recordSeen(t.v.deviceView, lines, seenInAnswer)
 	} else if len(lines) > 0 {
-		t.r.applyLimit(t.v.deviceView)
+		t.r.limitExpectedUnreadList(t.v.deviceView)
 	}
 }
 
@@ -129,36 +129,36 @@ func (t *terminalDevice) send(keys string) {
 		clear(t.v.seen) // after a failover, the new node knows the read positions but not which later messages the user has seen
 	}
 	t.r.record("%s presses %q at %s", t.v.label, keys, t.screen.prompt().place)
-	t.r.recordSeen(t.v.deviceView, t.r.findLines(t.screen.String()), seenAtKey)
+	t.r.recordSeen(t.v.deviceView, t.r.findMessagesInText(t.screen.String()), seenAtKey)
 	t.keys <- []byte(keys)
 }
 
 // press sends keystrokes and checks the response. line is the input line that they submit, or "" if they submit none.
 func (t *terminalDevice) press(keys, line string) {
 	t.send(keys)
-	expected := slices.DeleteFunc(t.r.unreadForUser(), func(l *sentLine) bool { return !t.v.printed[l] || l.seen })
+	expected := slices.DeleteFunc(t.r.unreadForUser(), func(l *sentMessage) bool { return !t.v.printed[l] || l.seen })
 	t.r.cases[seenAgain] += min(len(expected), maxPrinted)
 	if line == "/mentions" {
 		expected = t.r.unreadForUser()
 	}
 	if line == "/quit" { // after /quit, the session cannot track what other devices read
-		t.expectReads()
+		t.expectMessagesMarkedRead()
 	} else {
-		defer t.expectReads()
+		defer t.expectMessagesMarkedRead()
 	}
 	t.waitForResponse(expected, strings.HasPrefix(line, "/history") || strings.HasPrefix(line, "/search"))
 }
 
 // waitForResponse waits for the response to a keystroke, and checks that it lists the expected messages.
-func (t *terminalDevice) waitForResponse(expected []*sentLine, lookup bool) {
+func (t *terminalDevice) waitForResponse(expected []*sentMessage, lookup bool) {
 	t.answer = &keystrokeResponse{lookup: lookup}
 	t.r.waitForOutput()
-	t.r.checkListed(t.v.deviceView, expected, t.answer.lines)
+	t.r.checkUnreadMessagesListed(t.v.deviceView, expected, t.answer.lines)
 	t.answer = nil
 }
 
-// expectReads records which messages must be marked read after a keystroke.
-func (t *terminalDevice) expectReads() {
+// expectMessagesMarkedRead records which messages must be marked read after a keystroke.
+func (t *terminalDevice) expectMessagesMarkedRead() {
 	open := t.screen.prompt().place
 	for target, place := range t.r.places {
 		t.r.expectRead(t.v.deviceView, place, target == open)

@@ -35,12 +35,12 @@ const (
 //   - After a keystroke, the terminal lists again the unseen messages that have scrolled off the screen. A login and
 //     /mentions list the unread messages addressed to the user, up to the limit on printed lines.
 func TestReadMeansSeen(t *testing.T) {
-	seeds, cases := 0, map[readCase]int{}
+	seeds, cases := 0, map[coverageCase]int{}
 	forEachSeed(t, long.Size(1, defaultSeeds, 150), func(t *testing.T, seed uint64) {
 		seeds++
-		synctest.Test(t, func(t *testing.T) { newReadSim(newSimulation(t, seed), cases).runScenario() })
+		synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, seed), cases).runScenario() })
 	})
-	for _, c := range []readCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead} {
+	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead} {
 		t.Logf("%d messages %s", cases[c], c)
 		if seeds >= defaultSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no messages %s", c)
@@ -48,23 +48,23 @@ func TestReadMeansSeen(t *testing.T) {
 	}
 }
 
-// readCase is a situation that the test must cover. A run is valid only if each case occurs for at least one message
-// addressed to the user.
-type readCase string
+// coverageCase is a situation that the test must cover. A run is valid only if each case occurs for at least one
+// message addressed to the user.
+type coverageCase string
 
 const (
-	seenAtKey    readCase = "were on a screen at a key"
-	seenInAnswer readCase = "were printed in answer to a key"
-	seenAgain    readCase = "were listed again after they had scrolled away"
-	seenOnIRC    readCase = "were seen on IRC"
-	leftUnread   readCase = "stayed unread on an idle screen"
-	becameRead   readCase = "had to become read, and did"
+	seenAtKey    coverageCase = "were on a screen at a key"
+	seenInAnswer coverageCase = "were printed in answer to a key"
+	seenAgain    coverageCase = "were listed again after they had scrolled away"
+	seenOnIRC    coverageCase = "were seen on IRC"
+	leftUnread   coverageCase = "stayed unread on an idle screen"
+	becameRead   coverageCase = "had to become read, and did"
 )
 
 var wordPattern = regexp.MustCompile(`w\d{4}z`)
 
-// sentLine is a message from another user, identified by a unique word.
-type sentLine struct {
+// sentMessage is a message from another user, identified by a unique word.
+type sentMessage struct {
 	word    string
 	place   string
 	id      id.Event
@@ -78,34 +78,34 @@ type sentLine struct {
 type deviceView struct {
 	label      string
 	screenText func() string
-	printed    map[*sentLine]bool // the printed lines, except the output of /history and /search, which need not mark anything as read
-	seen       map[*sentLine]bool
-	due        map[*sentLine]time.Time // the time by which each line must be marked read; cleared if the device cannot confirm its output
+	printed    map[*sentMessage]bool // the printed lines, except the output of /history and /search, which need not mark anything as read
+	seen       map[*sentMessage]bool
+	due        map[*sentMessage]time.Time // the time by which each line must be marked read; cleared if the device cannot confirm its output
 }
 
 func newDeviceView(label string, shows func() string) *deviceView {
-	return &deviceView{label, shows, map[*sentLine]bool{}, map[*sentLine]bool{}, map[*sentLine]time.Time{}}
+	return &deviceView{label, shows, map[*sentMessage]bool{}, map[*sentMessage]bool{}, map[*sentMessage]time.Time{}}
 }
 
-// readChecker checks the invariants of TestReadMeansSeen.
-type readChecker struct {
+// readPositionChecker checks the invariants of TestReadMeansSeen.
+type readPositionChecker struct {
 	d      *simulation
 	user   *actor
-	lines  map[string]*sentLine   // all messages, keyed by their unique word
-	unread map[string][]*sentLine // the unread messages of each place, oldest first
+	lines  map[string]*sentMessage   // all messages, keyed by their unique word
+	unread map[string][]*sentMessage // the unread messages of each place, oldest first
 	views  []*deviceView
 	limit  int // a line may be skipped if at least this many lines follow it
-	cases  map[readCase]int
+	cases  map[coverageCase]int
 	broken []string // the format strings of the violations already reported
 }
 
-func (c *readChecker) record(format string, args ...any) {
-	c.d.record([]*actor{c.user}, format, args...)
+func (c *readPositionChecker) record(format string, args ...any) {
+	c.d.appendTrace([]*actor{c.user}, format, args...)
 }
 
 // reportViolation reports the first violation of each invariant. The first report of a run also logs all steps, and
 // the screens that printed the line.
-func (c *readChecker) reportViolation(l *sentLine, format string, args ...any) {
+func (c *readPositionChecker) reportViolation(l *sentMessage, format string, args ...any) {
 	d := c.d
 	if slices.Contains(c.broken, format) {
 		return
@@ -125,7 +125,7 @@ func (c *readChecker) reportViolation(l *sentLine, format string, args ...any) {
 	d.t.Logf("The steps:\n%s\nAgain: go test ./sshfront -run ReadMeansSeen -seeds 1 -from %d", details, d.seed)
 }
 
-func (c *readChecker) findLines(text string) (all []*sentLine) {
+func (c *readPositionChecker) findMessagesInText(text string) (all []*sentMessage) {
 	for _, word := range wordPattern.FindAllString(text, -1) {
 		all = append(all, c.lines[word])
 	}
@@ -133,20 +133,20 @@ func (c *readChecker) findLines(text string) (all []*sentLine) {
 }
 
 // unreadForUser returns the unread mentions and direct messages.
-func (c *readChecker) unreadForUser() (all []*sentLine) {
+func (c *readPositionChecker) unreadForUser() (all []*sentMessage) {
 	for _, place := range slices.Sorted(maps.Keys(c.unread)) {
 		all = append(all, filterAddressedToUser(c.unread[place])...)
 	}
 	return all
 }
 
-func filterAddressedToUser(lines []*sentLine) []*sentLine {
-	return slices.DeleteFunc(slices.Clone(lines), func(l *sentLine) bool { return !l.forUser })
+func filterAddressedToUser(lines []*sentMessage) []*sentMessage {
+	return slices.DeleteFunc(slices.Clone(lines), func(l *sentMessage) bool { return !l.forUser })
 }
 
 // recordOutput records the output of a device, and returns its lines.
-func (c *readChecker) recordOutput(s *deviceView, output string, lookup bool) []*sentLine {
-	lines := c.findLines(output)
+func (c *readPositionChecker) recordOutput(s *deviceView, output string, lookup bool) []*sentMessage {
+	lines := c.findMessagesInText(output)
 	for _, l := range lines {
 		s.printed[l] = s.printed[l] || !lookup
 		if l.printed.IsZero() {
@@ -154,25 +154,25 @@ func (c *readChecker) recordOutput(s *deviceView, output string, lookup bool) []
 		}
 	}
 	if len(lines) > 0 {
-		c.record("  %s prints %s", s.label, summarizeLines(lines))
+		c.record("  %s prints %s", s.label, summarizeMessages(lines))
 	}
 	return lines
 }
 
-// applyLimit stops requiring a terminal to list more than the oldest maxPrinted unseen messages. The terminal may
-// leave the newer messages for /mentions to show.
-func (c *readChecker) applyLimit(s *deviceView) {
+// limitExpectedUnreadList stops requiring a terminal to list more than the oldest maxPrinted unseen messages. The
+// terminal may leave the newer messages for /mentions to show.
+func (c *readPositionChecker) limitExpectedUnreadList(s *deviceView) {
 	waiting := c.unreadForUser()
-	slices.SortFunc(waiting, func(a, b *sentLine) int { return a.id.Compare(b.id) })
+	slices.SortFunc(waiting, func(a, b *sentMessage) int { return a.id.Compare(b.id) })
 	for _, l := range waiting[min(len(waiting), maxPrinted):] {
 		s.printed[l] = s.printed[l] && s.seen[l]
 	}
 }
 
-// summarizeLines lists the words of the given lines, with a ">" after each one that is addressed to the user.
-func summarizeLines(lines []*sentLine) string {
+// summarizeMessages lists the words of the given lines, with a ">" after each one that is addressed to the user.
+func summarizeMessages(lines []*sentMessage) string {
 	if len(lines) > 8 {
-		return fmt.Sprintf("%s ... %s (%d, and %d for the user)", summarizeLines(lines[:3]), summarizeLines(lines[len(lines)-3:]), len(lines), len(filterAddressedToUser(lines)))
+		return fmt.Sprintf("%s ... %s (%d, and %d for the user)", summarizeMessages(lines[:3]), summarizeMessages(lines[len(lines)-3:]), len(lines), len(filterAddressedToUser(lines)))
 	}
 	words := make([]string, len(lines))
 	for i, l := range lines {
@@ -185,7 +185,7 @@ func summarizeLines(lines []*sentLine) string {
 }
 
 // recordSeen records that the user has seen some lines.
-func (c *readChecker) recordSeen(s *deviceView, lines []*sentLine, how readCase) {
+func (c *readPositionChecker) recordSeen(s *deviceView, lines []*sentMessage, how coverageCase) {
 	for _, l := range filterAddressedToUser(lines) {
 		if !l.seen {
 			c.cases[how]++
@@ -199,7 +199,7 @@ func (c *readChecker) recordSeen(s *deviceView, lines []*sentLine, how readCase)
 
 // expectRead records which messages of a place must be marked read after a keystroke. Unless the place is currently
 // open, the read position is not expected to move past a line that was never printed.
-func (c *readChecker) expectRead(s *deviceView, place string, open bool) {
+func (c *readPositionChecker) expectRead(s *deviceView, place string, open bool) {
 	for _, l := range c.unread[place] {
 		switch {
 		case !l.forUser && (open || s.printed[l]):
@@ -211,8 +211,9 @@ func (c *readChecker) expectRead(s *deviceView, place string, open bool) {
 	}
 }
 
-// checkListed checks that the response to a keystroke lists the expected unread messages, up to the limit.
-func (c *readChecker) checkListed(s *deviceView, expected, answer []*sentLine) {
+// checkUnreadMessagesListed checks that the response to a keystroke lists the expected unread messages, up to the
+// limit.
+func (c *readPositionChecker) checkUnreadMessagesListed(s *deviceView, expected, answer []*sentMessage) {
 	if len(filterAddressedToUser(answer)) >= maxPrinted {
 		return
 	}
@@ -224,7 +225,7 @@ func (c *readChecker) checkListed(s *deviceView, expected, answer []*sentLine) {
 }
 
 // checkReadPositions checks that the cluster has marked no line as read too early or too late.
-func (c *readChecker) checkReadPositions() {
+func (c *readPositionChecker) checkReadPositions() {
 	for _, place := range slices.Sorted(maps.Keys(c.unread)) {
 		var at id.Event
 		c.d.cluster.N1.View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: place, Who: c.user.who}) })
@@ -248,7 +249,7 @@ func (c *readChecker) checkReadPositions() {
 
 // checkMarkedRead checks that it was correct to mark a line as read. later is the number of lines that follow it in
 // its place.
-func (c *readChecker) checkMarkedRead(l *sentLine, later int) {
+func (c *readPositionChecker) checkMarkedRead(l *sentMessage, later int) {
 	switch {
 	case l.forUser && l.printed.IsZero():
 		c.reportViolation(l, "is for the user and read, although no device has printed it")

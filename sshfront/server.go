@@ -164,7 +164,7 @@ func (s *Server) admitProxied(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 		case ctx.Err() != nil:
 			nc.Close()
 		case !unhook():
-			s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), s.retryPacket()...))
+			s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), s.tryAgainDisconnectPacket()...))
 			s.recordHandshakeFailure(ctx, nc, fmt.Errorf("its PROXY header was not read yet: %w", errEvicted))
 		case errors.Is(err, proxy.ErrClosed): // a health check
 			nc.Close()
@@ -212,7 +212,7 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 				s.refuseUnexpectedHeader(ctx, wg, nc)
 				return
 			case errors.Is(err, errRetryLater):
-				s.sendAndClose(ctx, wg, nc, s.retryPacket())
+				s.sendAndClose(ctx, wg, nc, s.tryAgainDisconnectPacket())
 			default:
 				nc.Close()
 			}

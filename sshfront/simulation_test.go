@@ -163,7 +163,7 @@ func (d *simulation) runAudienceScenario() *scrollScreen {
 	for _, p := range d.typists {
 		d.users = append(d.users, p.actor)
 	}
-	d.onIdle = func() { d.checkWriterScreens(irc) }
+	d.onIdle = func() { d.checkTypistAndIRCOutput(irc) }
 	d.commit(d.roomOperator, fsm.SetPrivate{Room: privateRoom, On: true})
 	n3 := d.nodes["n3"].server
 	outsider := d.addActor("eve", "JSON")
@@ -202,8 +202,8 @@ func (d *simulation) waitIdleAndCheck() {
 	}
 }
 
-// checkWriterScreens checks the new output shown to the typists and the IRC user.
-func (d *simulation) checkWriterScreens(irc *ircUser) {
+// checkTypistAndIRCOutput checks the new output shown to the typists and the IRC user.
+func (d *simulation) checkTypistAndIRCOutput(irc *ircUser) {
 	for _, p := range d.typists {
 		d.checkOutput(p.actor, p.clientKind, p.screen.takeNewOutput())
 	}
@@ -346,7 +346,7 @@ func (d *simulation) waitForResponses(a *actor) {
 
 // recordDisturbance records that the users are disturbed for the next ms milliseconds.
 func (d *simulation) recordDisturbance(users []*actor, ms int, format string, args ...any) {
-	d.record(users, format, args...)
+	d.appendTrace(users, format, args...)
 	for _, a := range users {
 		if end := time.Now().Add(time.Duration(ms) * time.Millisecond); end.After(a.disturbedUntil) {
 			a.disturbedUntil = end
@@ -365,7 +365,7 @@ func (d *simulation) sendMessage() {
 	}
 	_, words := d.newMarkedText(from, "message", 1, audience{places: []string{place}})
 	post.Text += words[0]
-	d.record([]*actor{to}, "%s writes %s in %s", from.name, words[0], d.formatPlaces(place))
+	d.appendTrace([]*actor{to}, "%s writes %s in %s", from.name, words[0], d.formatPlaces(place))
 	d.commit(from, post)
 }
 

@@ -24,8 +24,8 @@ const (
 	tcpTimeoutStep   = 5 * time.Second
 )
 
-// holdTime returns how long a suspended client may be silent before its connection is closed.
-func (s *Server) holdTime() (hold time.Duration) {
+// suspendedClientTimeout returns how long a suspended client may be silent before its connection is closed.
+func (s *Server) suspendedClientTimeout() (hold time.Duration) {
 	s.View(func(st *fsm.State) {
 		hold = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveHold))
 	})
@@ -41,7 +41,7 @@ func (c *conn) waitForSilentClient(ctx context.Context, timeout time.Duration) {
 	since := time.Now().Add(-c.silenceDuration())
 	defer func() { c.setTCPTimeout(c.srv.tcpTimeout()) }()
 	for ctx.Err() == nil {
-		silent, hold := c.silenceDuration(), c.srv.holdTime()
+		silent, hold := c.silenceDuration(), c.srv.suspendedClientTimeout()
 		c.setTCPTimeout(min(time.Since(since), hold) + tcpTimeoutMargin)
 		switch {
 		case silent < timeout: // the client sent input but has not replied to the keepalive yet

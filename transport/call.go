@@ -77,17 +77,17 @@ func (l Limits) checkMessageSize(payload []byte) error {
 	return nil
 }
 
-func callFrame(number uint64, kind byte, payload []byte) []byte {
+func encodeCallFrame(number uint64, kind byte, payload []byte) []byte {
 	header := append(binary.BigEndian.AppendUint64(nil, number), kind)
 	return appendFrame(make([]byte, 0, frameHeader+callHeader+len(payload)), kindCall, header, payload)
 }
 
-func answerFrame(kind byte, number uint64, payload []byte) []byte {
+func encodeResponseFrame(kind byte, number uint64, payload []byte) []byte {
 	header := binary.BigEndian.AppendUint64(nil, number)
 	return appendFrame(make([]byte, 0, frameHeader+8+len(payload)), kind, header, payload)
 }
 
-func onewayFrame(kind byte, payload []byte) []byte {
+func encodeOnewayFrame(kind byte, payload []byte) []byte {
 	return appendFrame(make([]byte, 0, frameHeader+1+len(payload)), kindOneway, []byte{kind}, payload)
 }
 
@@ -99,8 +99,8 @@ func splitCallNumber(payload []byte) (uint64, []byte, error) {
 	return binary.BigEndian.Uint64(payload), payload[8:], nil
 }
 
-// splitKind splits off the kind at the start of a message.
-func splitKind(payload []byte) (byte, []byte, error) {
+// splitMessageKind splits off the kind at the start of a message.
+func splitMessageKind(payload []byte) (byte, []byte, error) {
 	if len(payload) == 0 {
 		return 0, nil, errors.New("invalid message: no kind")
 	}

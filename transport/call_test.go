@@ -369,9 +369,9 @@ func TestServerClosesOnInvalidFrames(t *testing.T) {
 }
 
 func FuzzServe(f *testing.F) {
-	f.Add(callFrame(1, 2, []byte("x")))
+	f.Add(encodeCallFrame(1, 2, []byte("x")))
 	f.Add(bytes.Repeat(appendFrame(nil, kindPing), 3))
-	f.Add(onewayFrame(1, []byte("x")))
+	f.Add(encodeOnewayFrame(1, []byte("x")))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		net := memnet.New()
 		l, _ := net.Host("b").Listen(":1")

@@ -75,7 +75,7 @@ func newTLSIdentity(c Credentials) (*tlsIdentity, error) {
 
 // verifyCert returns an error unless the authority has signed a node's certificate.
 func (i *tlsIdentity) verifyCert(cert *x509.Certificate) error {
-	_, err := cert.Verify(x509.VerifyOptions{Roots: i.pool, DNSName: serverName, CurrentTime: certTime()})
+	_, err := cert.Verify(x509.VerifyOptions{Roots: i.pool, DNSName: serverName, CurrentTime: certVerificationTime()})
 	return err
 }
 
@@ -99,9 +99,9 @@ func memberID(cert *x509.Certificate, clusterID string) (string, error) {
 	return id, nil
 }
 
-// certTime returns the fixed time at which certificates are verified. It lies within their validity period,
+// certVerificationTime returns the fixed time at which certificates are verified. It lies within their validity period,
 // regardless of the clock. See certValidity.
-func certTime() time.Time { return time.Unix(946684800, 0) }
+func certVerificationTime() time.Time { return time.Unix(946684800, 0) }
 
 // baseTLSConfig returns the settings for all TLS connections. Session tickets are disabled, so that
 // each connection is fully authenticated.
@@ -111,7 +111,7 @@ func (i *tlsIdentity) baseTLSConfig(protos ...string) *tls.Config {
 		Certificates:           []tls.Certificate{i.cert},
 		NextProtos:             protos,
 		SessionTicketsDisabled: true,
-		Time:                   certTime,
+		Time:                   certVerificationTime,
 	}
 }
 

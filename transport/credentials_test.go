@@ -26,7 +26,7 @@ func TestFormattingDoesNotRevealKeyOrToken(t *testing.T) {
 	}
 }
 
-func TestKeysAndAuthorityRoundTripThroughPEM(t *testing.T) {
+func TestKeysAndCARoundTripThroughPEM(t *testing.T) {
 	key := newKey(t, 1)
 	text, err := key.MarshalPEM()
 	if err != nil {
@@ -59,7 +59,7 @@ func TestKeysAndAuthorityRoundTripThroughPEM(t *testing.T) {
 	}
 }
 
-func TestAuthorityRejectsInvalidNames(t *testing.T) {
+func TestCARejectsInvalidClusterIDKeyOrNodeName(t *testing.T) {
 	for _, id := range []string{"", "a b", "a.b", "a/b", strings.Repeat("a", 65)} {
 		if _, err := NewAuthority(id, seededRand(1)); err == nil {
 			t.Errorf("cluster id %q was taken", id)

@@ -35,7 +35,7 @@ func TestOldestHandshakeIsClosedWhenAllSlotsAreTaken(t *testing.T) {
 
 // A member may keep sending pings but never read. The connection then looks alive, so only the write timeout can
 // detect the problem.
-func TestWriteToMemberThatDoesNotReadTimesOut(t *testing.T) {
+func TestWriteTimesOutIfPeerNeverReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		defer theirs.Close()

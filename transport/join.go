@@ -116,7 +116,7 @@ func joinClientConfig(key NodeKey) (*tls.Config, error) {
 		NextProtos:         []string{joinProto},
 		InsecureSkipVerify: true, // the CA is not known yet, so nothing is trusted until the token proof is verified
 		VerifyConnection:   checkJoinPeer,
-		Time:               certTime,
+		Time:               certVerificationTime,
 	}, nil
 }
 

@@ -123,7 +123,7 @@ func (l *link) call(ctx context.Context, kind byte, payload []byte) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	if err := l.buffer.put(ctx, callFrame(number, kind, payload)); err != nil {
+	if err := l.buffer.put(ctx, encodeCallFrame(number, kind, payload)); err != nil {
 		l.cancelCall(number)
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}

@@ -37,7 +37,7 @@ func (n Newcomer) Answer(l net.Listener) (stop func(), ok bool) {
 		if n.Describe != nil && slices.Equal(hello.SupportedProtos, join.NextProtos) {
 			return join, nil
 		}
-		if caller, isNode := callerFromHello(hello); isNode && n.Called != nil {
+		if caller, isNode := callerFromClientHello(hello); isNode && n.Called != nil {
 			n.Called(caller)
 		}
 		return reach, nil

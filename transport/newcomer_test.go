@@ -21,7 +21,7 @@ func TestSecretFingerprintIsStable(t *testing.T) {
 	}
 }
 
-func TestNewcomerAnswersOnlyJoinersThatKnowSharedSecret(t *testing.T) {
+func TestUninitializedNodeRequiresSharedSecretInJoinRequests(t *testing.T) {
 	l, err := TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

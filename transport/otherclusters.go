@@ -28,9 +28,9 @@ type Caller struct {
 	Cluster string // the ID of the caller's cluster; empty if the caller runs release 0.1.0 or 0.2.0, which do not send the ID
 }
 
-// callerFromHello identifies the sender of a ClientHello. ok is true only if the sender dials as a cluster member,
-// which excludes port scans, health checks and joining nodes.
-func callerFromHello(hello *tls.ClientHelloInfo) (c Caller, ok bool) {
+// callerFromClientHello identifies the sender of a ClientHello. ok is true only if the sender dials as a cluster
+// member, which excludes port scans, health checks and joining nodes.
+func callerFromClientHello(hello *tls.ClientHelloInfo) (c Caller, ok bool) {
 	if hello.ServerName != serverName || len(hello.SupportedProtos) == 0 {
 		return c, false
 	}
@@ -87,7 +87,7 @@ func (p *Port) handshake(ctx context.Context, raw net.Conn, config *tls.Config) 
 	var isNode bool
 	connConfig := config.Clone()
 	connConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		caller, isNode = callerFromHello(hello)
+		caller, isNode = callerFromClientHello(hello)
 		return config.GetConfigForClient(hello)
 	}
 	secure := tls.Server(raw, connConfig)
@@ -112,7 +112,7 @@ func AwaitCaller(ctx context.Context, l net.Listener) (first Caller, called bool
 	defer cancel()
 	var once sync.Once
 	stop, ok := serveHandshakes(l, nil, func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if caller, isNode := callerFromHello(hello); isNode {
+		if caller, isNode := callerFromClientHello(hello); isNode {
 			once.Do(func() { first, called = caller, true })
 			cancel()
 		}

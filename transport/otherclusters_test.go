@@ -38,7 +38,7 @@ func dialAsNonMembers(t *testing.T, network Network, addr string) {
 	ClusterAt(t.Context(), network, addr, newKey(t, 7))
 }
 
-func TestAwaitCallerReportsOnlyConnectionsFromClusterMembers(t *testing.T) {
+func TestListeningForExistingClusterIgnoresNonMembers(t *testing.T) {
 	p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, newAuthority(t, "c1", 9), 1)})
 	if err != nil {
 		t.Fatal(err)

@@ -85,7 +85,7 @@ func (p *Peer) Send(ctx context.Context, kind byte, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := l.buffer.put(ctx, onewayFrame(kind, payload)); err != nil {
+	if err := l.buffer.put(ctx, encodeOnewayFrame(kind, payload)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return nil

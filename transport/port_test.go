@@ -310,7 +310,7 @@ func TestStoppingPortClosesConnectionsAndWaitsForHandlers(t *testing.T) {
 	})
 }
 
-func TestLayerAcceptsOnlyItsProtocol(t *testing.T) {
+func TestStreamLayerAcceptsOnlyItsOwnProtocol(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		a, b := w.newPort("a", 1), w.newPort("b", 2)

@@ -24,7 +24,7 @@ func (p *Port) Reaches(ctx context.Context, addr, nodeID string) error {
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{reachProto},
 		InsecureSkipVerify: true, // only the key matters, and the handshake proves that the other side has it
-		Time:               certTime,
+		Time:               certVerificationTime,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			pub, err := peerKey(s)
 			if err == nil && s.NegotiatedProtocol != reachProto {

@@ -86,7 +86,7 @@ func (s *connServer) dispatch(ctx context.Context, frame byte, payload []byte) e
 		_, err := s.buffer.tryPut(appendFrame(nil, kindPong)) // a full buffer needs no pong, because the queued frames prove liveness
 		return err
 	case kindOneway:
-		kind, body, err := splitKind(payload)
+		kind, body, err := splitMessageKind(payload)
 		if err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (s *connServer) dispatch(ctx context.Context, frame byte, payload []byte) e
 		if err != nil {
 			return err
 		}
-		kind, body, err := splitKind(rest)
+		kind, body, err := splitMessageKind(rest)
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (s *connServer) startCall(ctx context.Context, number uint64, kind byte, pa
 	select {
 	case s.calls <- struct{}{}:
 	default:
-		return s.buffer.put(ctx, answerFrame(kindError, number, []byte("too many concurrent calls on this connection")))
+		return s.buffer.put(ctx, encodeResponseFrame(kindError, number, []byte("too many concurrent calls on this connection")))
 	}
 	s.work.Go(func() {
 		defer func() { <-s.calls }()
@@ -131,7 +131,7 @@ func (s *connServer) startCall(ctx context.Context, number uint64, kind byte, pa
 		if err != nil {
 			frame, answer = kindError, []byte(sanitizeText(err.Error(), maxErrorText))
 		}
-		s.buffer.put(ctx, answerFrame(byte(frame), number, answer)) // fails only if the connection is lost
+		s.buffer.put(ctx, encodeResponseFrame(byte(frame), number, answer)) // fails only if the connection is lost
 	})
 	return nil
 }

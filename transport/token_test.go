@@ -45,7 +45,7 @@ func TestMistypedTokenIsDetected(t *testing.T) {
 	check(strings.Repeat(text, 100))
 }
 
-func TestHideSecretsRedactsJoinTokens(t *testing.T) {
+func TestJoinTokensAreRedactedFromText(t *testing.T) {
 	token, _ := NewJoinToken(seededRand(1))
 	whole := token.Text()
 	_, bare, _ := strings.Cut(whole, ".")

@@ -98,7 +98,7 @@ func BenchmarkSelect(b *testing.B) {
 	for i := 1; i < rows; i += 1000 {
 		must(b, d.Write(generateMessages(i, 1000), archival.Coverage{}))
 	}
-	finishWork(b, d)
+	finishBackgroundWork(b, d)
 	for name, q := range benchQueries(rows) {
 		q.Limit = 20
 		b.Run(name, func(b *testing.B) {

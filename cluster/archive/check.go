@@ -40,7 +40,7 @@ func (d *DB) Check(ctx context.Context) error {
 	var found checkResult
 	c.exec(readerSettings)
 	c.ctx = ctx
-	err = c.transact("BEGIN", func() { found = inspectFile(&view{conn: c, indexer: d.indexer, meta: readMeta(c)}) })
+	err = c.transact("BEGIN", func() { found = inspectFile(&readTx{conn: c, indexer: d.indexer, meta: readMeta(c)}) })
 	_ = c.close() // the connection was read-only
 	close(running.closed)
 
@@ -71,7 +71,7 @@ func (c *conn) checkStructure(ctx context.Context, pragma string) {
 	defer func() { c.ctx = before }()
 	c.ctx = ctx
 	if result := column[string](c.queryRow(pragma), 0); result != "ok" {
-		c.failDamaged("SQLite reports: " + strings.Join(strings.Fields(result), " "))
+		c.setDamageError("SQLite reports: " + strings.Join(strings.Fields(result), " "))
 	}
 }
 
@@ -84,13 +84,13 @@ type checkResult struct {
 	damage   error // damage to individual records
 }
 
-func inspectFile(v *view) (f checkResult) {
+func inspectFile(v *readTx) (f checkResult) {
 	v.checkStructure(v.ctx, "PRAGMA integrity_check(1)")
 	m := readManifest(v.conn)
 	stored := v.storedSums(0, blockOf(maxEvent()))
 	f.sums = v.computeSums(0, blockOf(maxEvent())).minus(stored)
 	if m.total != stored.total() || (m.verified && len(f.sums) > 0) {
-		v.failDamaged(msgSumsDiffer)
+		v.setDamageError(msgSumsDiffer)
 	}
 	if v.err != nil {
 		return f
@@ -110,13 +110,13 @@ func inspectFile(v *view) (f checkResult) {
 
 // countRows reads all rows and records how far the stored counters are off. It returns the ids of the rows with bad
 // checksums.
-func (f *checkResult) countRows(v *view, segments []*segment) (bad []id.Event) {
+func (f *checkResult) countRows(v *readTx, segments []*segment) (bad []id.Event) {
 	f.places = map[string]placeUsage{}
 	f.messages = -v.meta.messages
 	for record := range v.queryRows("SELECT name, data FROM places") {
 		var u placeUsage
 		if v.decode(record.blob(1), &u) && u.Place != column[string](record, 0) {
-			v.failDamaged("a counter has the wrong key")
+			v.setDamageError("a counter has the wrong key")
 		}
 		f.places[u.Place] = placeUsage{Messages: -u.Messages, Bytes: -u.Bytes}
 	}
@@ -137,7 +137,7 @@ func (f *checkResult) countRows(v *view, segments []*segment) (bad []id.Event) {
 	v.segmentAt(maxEvent()) // reports damage if the newest segment is missing
 	for n, s := range segments {
 		if s.rows != inSegment[n] {
-			v.failDamaged("the search index does not fit the rows")
+			v.setDamageError("the search index does not fit the rows")
 		}
 	}
 	return bad
@@ -145,7 +145,7 @@ func (f *checkResult) countRows(v *view, segments []*segment) (bad []id.Event) {
 
 // findCorruptIndexes returns the upper bounds of the segments whose index has a bad checksum. It skips stale
 // segments, because Work reindexes them anyway.
-func findCorruptIndexes(v *view, segments []*segment) (bad []id.Event) {
+func findCorruptIndexes(v *readTx, segments []*segment) (bad []id.Event) {
 	for _, s := range segments {
 		if s.state != indexExact || v.err != nil {
 			continue

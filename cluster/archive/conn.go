@@ -65,7 +65,7 @@ func (c *conn) fail(err error) {
 	}
 }
 
-func (c *conn) failDamaged(what string) { c.fail(fmt.Errorf("%w: %s", archival.ErrDamaged, what)) }
+func (c *conn) setDamageError(what string) { c.fail(fmt.Errorf("%w: %s", archival.ErrDamaged, what)) }
 
 // dropCache empties SQLite's page cache, so that later reads come from disk.
 func (c *conn) dropCache() { c.exec("PRAGMA shrink_memory") }
@@ -123,8 +123,8 @@ func (c *conn) exec(query string, args ...any) (changed int64) {
 }
 
 // queryRows runs a query and iterates over the resulting records. The loop body must not run the same query.
-func (c *conn) queryRows(query string, args ...any) iter.Seq[record] {
-	return func(yield func(record) bool) {
+func (c *conn) queryRows(query string, args ...any) iter.Seq[resultRow] {
+	return func(yield func(resultRow) bool) {
 		s := c.prepare(query, args)
 		if s == nil {
 			return
@@ -135,7 +135,7 @@ func (c *conn) queryRows(query string, args ...any) iter.Seq[record] {
 			return
 		}
 		defer rows.Close()
-		for r := make(record, len(rows.Columns())); c.err == nil; {
+		for r := make(resultRow, len(rows.Columns())); c.err == nil; {
 			if err := rows.Next(r); err != nil {
 				if err != io.EOF {
 					c.fail(err)
@@ -151,27 +151,27 @@ func (c *conn) queryRows(query string, args ...any) iter.Seq[record] {
 }
 
 // queryRow returns the first record of a query, or nil.
-func (c *conn) queryRow(query string, args ...any) record {
+func (c *conn) queryRow(query string, args ...any) resultRow {
 	for r := range c.queryRows(query, args...) {
 		return r
 	}
 	return nil
 }
 
-// record is one row of a query result. A column that is missing or has an unexpected type reads as the zero value.
-type record []driver.Value
+// resultRow is one row of a query result. A column that is missing or has an unexpected type reads as the zero value.
+type resultRow []driver.Value
 
-func column[T any](r record, i int) (v T) {
+func column[T any](r resultRow, i int) (v T) {
 	if i < len(r) {
 		v, _ = r[i].(T)
 	}
 	return v
 }
 
-func (r record) int(i int) int64   { return column[int64](r, i) }
-func (r record) blob(i int) []byte { return column[[]byte](r, i) }
+func (r resultRow) int(i int) int64   { return column[int64](r, i) }
+func (r resultRow) blob(i int) []byte { return column[[]byte](r, i) }
 
-func (r record) event(i int) (e id.Event) {
+func (r resultRow) event(i int) (e id.Event) {
 	if b := r.blob(i); len(b) == 12 {
 		e = id.Event{Index: id.Index(binary.BigEndian.Uint64(b)), Sub: binary.BigEndian.Uint32(b[8:])}
 	}
@@ -202,9 +202,9 @@ func hashName[S ~string](name S) int64 {
 // goldenRatio is the multiplier for Fibonacci hashing. It mixes the low bits of a number into the high bits.
 const goldenRatio = 0x9e3779b97f4a7c15
 
-// partnerHashes returns the hashes of the two users in a direct conversation, for the columns "one" and "other". Both
-// are NULL for a room.
-func partnerHashes(place string) (one, other any) {
+// hashConversationUsers returns the hashes of the two users in a direct conversation, for the columns "one" and
+// "other". Both are NULL for a room.
+func hashConversationUsers(place string) (one, other any) {
 	if a, b, private := room.Partners(place); private {
 		return hashName(a), hashName(b)
 	}
@@ -247,7 +247,7 @@ func (c *conn) tryDecode(data []byte, v wire.Coded) bool {
 // connection is still free of errors.
 func (c *conn) decode(data []byte, v wire.Coded) bool {
 	if !c.tryDecode(data, v) {
-		c.failDamaged("a checksum is wrong")
+		c.setDamageError("a checksum is wrong")
 	}
 	return c.err == nil
 }

@@ -48,7 +48,7 @@ func openTestDB(t testingT, dir string, segmentRows int64) *DB {
 	return d
 }
 
-func finishWork(t testingT, s archiver.Store) {
+func finishBackgroundWork(t testingT, s archiver.Store) {
 	t.Helper()
 	for more, err := true, error(nil); more; {
 		more, err = s.Work(t.Context())
@@ -241,7 +241,7 @@ func (g *historyGenerator) compareWithModel(d *DB, model *memarchive.Archive) {
 // exact only when no work is pending.
 func compareCounters(t testingT, d *DB, model *memarchive.Archive) {
 	t.Helper()
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	places, err := d.Places(t.Context())
 	must(t, err)
 	want, _ := model.Places(t.Context())
@@ -251,7 +251,7 @@ func compareCounters(t testingT, d *DB, model *memarchive.Archive) {
 		size.Messages += u.Messages
 	}
 	assertEqual(t, "size", d.Size(), size)
-	must(t, d.withReader(t.Context(), func(v *view) {
+	must(t, d.withReader(t.Context(), func(v *readTx) {
 		for _, s := range v.findSegments(-1, "") {
 			assertEqual(t, "rows of a segment", s.rows, v.queryRow("SELECT count(*) FROM messages WHERE id > ? AND id <= ?", eventKey(s.after), eventKey(s.through)).int(0))
 		}
@@ -259,7 +259,7 @@ func compareCounters(t testingT, d *DB, model *memarchive.Archive) {
 }
 
 func TestDBMatchesInMemoryArchive(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	t.Parallel()
 	top := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {

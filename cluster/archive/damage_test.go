@@ -37,14 +37,14 @@ func newSampleArchive(t *testing.T) (s sampleArchive) {
 	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, sampleRows).Rows
 	rows[longRowIndex-1].Text = "a long row " + strings.Repeat("x", 9000)
 	writeRows(t, d, rows[:sampleRows-40]...)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	must(t, d.Scrub(t.Context()))
 	older, err := os.ReadFile(d.path)
 	must(t, err)
 	writeRows(t, d, rows[sampleRows-40:]...)
 	writeRows(t, d, editedRow(rows[100], 800, ""))
 	writeErasures(t, d, archival.Erasure{Version: eventAt(801), Place: "room7", Through: eventAt(801)})
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	writeErasures(t, d, archival.Erasure{Version: eventAt(802), Through: eventAt(10)}) // deliberately left unpurged
 	s = sampleArchive{older: older, rows: allRows(t, d), coverage: d.Coverage()}
 	s.all, _, err = d.Changes(t.Context(), id.Event{}, maxEvent(), 1<<30)
@@ -103,7 +103,7 @@ func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 	}
 	must(t, d.Write(missing, c))
 	assertEqual(t, "rows", allRows(t, d), s.rows)
-	assertEqual(t, "coverage", d.Coverage().Filled(block(0).entries()), s.coverage)
+	assertEqual(t, "coverage", d.Coverage().Filled(logBlock(0).entries()), s.coverage)
 	must(t, d.Check(t.Context()))
 	model := new(memarchive.Archive)
 	must(t, model.Write(s.all, c))
@@ -200,7 +200,7 @@ func TestExternallyModifiedFileIsSalvaged(t *testing.T) {
 	}
 }
 
-func TestGarbageOrForeignFileIsRebuiltWithEmptyCoverage(t *testing.T) {
+func TestGarbageOrOtherClustersFileIsRebuiltAsEmptyArchive(t *testing.T) {
 	t.Parallel()
 	other, err := Open(t.TempDir(), "cluster/other", strings.ToLower, hclog.NewNullLogger())
 	must(t, err)
@@ -217,7 +217,7 @@ func TestGarbageOrForeignFileIsRebuiltWithEmptyCoverage(t *testing.T) {
 
 // DB.Changes must fail if a row is missing, because a joining node or a backup would accept the short page as
 // complete.
-func TestReadingChangesFailsIfRowIsMissing(t *testing.T) {
+func TestChangeListingFailsIfRowIsMissing(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 64)
 	writeRows(t, d, generateMessages(1, 30).Rows...)
@@ -240,7 +240,7 @@ func TestRowWithCorruptOverflowPointerIsNotDeletedInPlace(t *testing.T) {
 	assertEqual(t, "rows", len(allRows(t, d)), len(s.rows)-1)
 }
 
-func TestBlockSumsAreUntrustedAfterOlderReleaseWritesFile(t *testing.T) {
+func TestBlockChecksumsAreUntrustedAfterWriteByOlderRelease(t *testing.T) {
 	t.Parallel()
 	for _, checked := range []bool{false, true} {
 		d := openTestDB(t, t.TempDir(), 64)
@@ -332,7 +332,7 @@ func TestSalvageSkipsWALFramesRejectedBySQLite(t *testing.T) {
 	assertEqual(t, "rows", allRows(t, d), before)
 }
 
-func TestHolesStayRecordedWhenOneManifestCopyIsLost(t *testing.T) {
+func TestListOfDamagedRangesSurvivesLossOfOneManifestCopy(t *testing.T) {
 	t.Parallel()
 	d, c := openTestDB(t, t.TempDir(), 64), archival.Coverage{Through: 9, Holes: archival.Ranges{{After: 4, Through: 5}}}
 	must(t, errors.Join(d.Write(generateMessages(1, 3), c), d.Close()))
@@ -345,7 +345,7 @@ func TestHolesStayRecordedWhenOneManifestCopyIsLost(t *testing.T) {
 	assertEqual(t, "coverage", d.Coverage(), c)
 }
 
-func TestIntactCopyRepairsCorruptRowThatHadSyntheticVersion(t *testing.T) {
+func TestCorruptRowWithSyntheticVersionCanBeRepaired(t *testing.T) {
 	t.Parallel()
 	edit := editedRow(newRow(2, "lobby", "ann", "first"), 5, "second")
 	fromState := edit

@@ -328,7 +328,7 @@ func (d *DB) Scrub(ctx context.Context) error {
 }
 
 // withReader calls fn in a read transaction. It does nothing if the file does not exist.
-func (d *DB) withReader(ctx context.Context, fn func(*view)) error {
+func (d *DB) withReader(ctx context.Context, fn func(*readTx)) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -353,8 +353,8 @@ func (d *DB) withReader(ctx context.Context, fn func(*view)) error {
 	d.mu.Unlock()
 	return d.recordError(c.transact("BEGIN", func() {
 		if readGeneration(c) < generation {
-			c.failDamaged(msgOlderCopy)
+			c.setDamageError(msgOlderCopy)
 		}
-		fn(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
+		fn(&readTx{conn: c, indexer: d.indexer, meta: readMeta(c)})
 	}))
 }

@@ -94,7 +94,7 @@ func TestWriteOrderOfRowsAndErasuresDoesNotAffectResult(t *testing.T) {
 						must(t, s.Write(b, archival.Coverage{}))
 					}
 					assertEqual(t, "before Work", allRows(t, s), c.want.Rows)
-					finishWork(t, s)
+					finishBackgroundWork(t, s)
 					assertEqual(t, "after Work", allRows(t, s), c.want.Rows)
 				}
 			}
@@ -107,7 +107,7 @@ func TestFirstWriteCreatesPrivateFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a ?#%20 folder")
 	must(t, os.Mkdir(dir, 0o700))
 	d := openTestDB(t, dir, 8)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	must(t, errors.Join(d.Scrub(t.Context()), d.Rebuild(t.Context())))
 	names, _ := readDirFiles(t, dir)
 	assertEqual(t, "rows and files", len(allRows(t, d))+len(names), 0)
@@ -150,7 +150,7 @@ func TestNewerFormatIsRejectedAndLeftUnchanged(t *testing.T) {
 }
 
 // With a small work budget, an indexed search gets through all rows in one page, but a scan stops early.
-func TestWorkPerPageIsBounded(t *testing.T) {
+func TestSearchWorkPerResultPageIsBounded(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 100)
 	d.pageWork = 200
@@ -170,7 +170,7 @@ func TestWorkPerPageIsBounded(t *testing.T) {
 	}
 	want("before indexing", archival.Query{Terms: []string{"needle"}}, false)
 	assertEqual(t, "unindexed", d.Size().Unindexed, 1001)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	want("a word", archival.Query{Terms: []string{"needle"}}, true)
 	want("an author", archival.Query{Authors: []id.Identity{"ann"}}, true)
 	want("a name", archival.Query{Names: []string{"nick-ann"}}, true)
@@ -188,7 +188,7 @@ func TestSearchWorksAfterTextNormalizationChanges(t *testing.T) {
 	dir := t.TempDir()
 	d := openTestDB(t, dir, 8)
 	writeRows(t, d, append(generateMessages(2, 30).Rows, newRow(1, "lobby", "ann", "Straße"))...)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	must(t, d.Close())
 
 	d, err := Open(dir, "cluster/node", strings.NewReplacer("ß", "ss").Replace, hclog.NewNullLogger())
@@ -197,7 +197,7 @@ func TestSearchWorksAfterTextNormalizationChanges(t *testing.T) {
 	for range 2 {
 		rows, _ := selectAll(t, d, archival.Query{Everywhere: true, Limit: 9, Terms: []string{"asse"}, Match: func(r *archival.Row) bool { return r.ID == eventAt(1) }})
 		assertEqual(t, "found", len(rows), 1)
-		finishWork(t, d)
+		finishBackgroundWork(t, d)
 	}
 }
 
@@ -205,7 +205,7 @@ func TestDeletingSegmentDuringIndexingLosesNoRows(t *testing.T) {
 	t.Parallel()
 	d := openTestDB(t, t.TempDir(), 8)
 	writeRows(t, d, generateMessages(10, 17).Rows...)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	writeErasures(t, d, archival.Erasure{Version: eventAt(50), After: eventAt(9), Through: eventAt(17)})
 	writeRows(t, d, editedRow(generateMessages(10, 17).Rows[10], 51, "changed"))
 	for more := true; more; more, _ = d.file.purgeStep() {
@@ -214,21 +214,21 @@ func TestDeletingSegmentDuringIndexingLosesNoRows(t *testing.T) {
 	d.indexer.stepWork = 1
 	d.Work(t.Context())
 	writeRows(t, d, newRow(5, "lobby", "ann", "needle"))
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	rows, _ := selectAll(t, d, withMatchFunc(archival.Query{Everywhere: true, Limit: 9, Terms: []string{"needle"}}))
 	assertEqual(t, "found", len(rows), 1)
 }
 
-func TestFrequentEditsShareOneIndexingRound(t *testing.T) {
+func TestFrequentEditsCauseOnlyOneReindex(t *testing.T) {
 	t.Parallel()
 	d, rows := openTestDB(t, t.TempDir(), 8), generateMessages(1, 8).Rows
 	d.indexer.roundInterval = time.Hour
 	writeRows(t, d, rows...)
 	for i, text := range []string{"first", "second", "third"} {
-		finishWork(t, d)
+		finishBackgroundWork(t, d)
 		writeRows(t, d, editedRow(rows[0], 10+i, text))
 	}
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	assertEqual(t, "indexes that were built", d.file.meta.indexes, 2)
 }
 
@@ -250,7 +250,7 @@ func TestIndexingLongMessagesTerminates(t *testing.T) {
 			}
 			writeRows(t, d, editedRow(rows[len(rows)-1], 999+i, "changed"))
 		}
-		finishWork(t, d)
+		finishBackgroundWork(t, d)
 		assertEqual(t, "unindexed", d.Size().Unindexed, 0)
 	})
 }
@@ -268,7 +268,7 @@ func TestScrubRemovesErasedBytesDuringConcurrentReads(t *testing.T) {
 	}
 	rows[7].Text = "我的秘密 " + strings.Repeat("<7>", 4000)
 	writeRows(t, d, rows[1:]...)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	assertEqual(t, "rows with the trigram", countIndexedRows(t, d, "的秘密"), 1)
 
 	var readers sync.WaitGroup
@@ -311,7 +311,7 @@ func TestScrubRemovesErasedBytesDuringConcurrentReads(t *testing.T) {
 		e.Version, e.Through = eventAt(4*n+i), eventAt(4*n+i)
 		writeErasures(t, d, e)
 		wantError(t, d.Scrub(t.Context()), archival.ErrPurging)
-		finishWork(t, d)
+		finishBackgroundWork(t, d)
 		check()
 	}
 }
@@ -328,7 +328,7 @@ func TestPurgingShrinksFile(t *testing.T) {
 	}
 	before := d.Size().FileBytes
 	writeErasures(t, d, archival.Erasure{Version: eventAt(999), Through: eventAt(399)})
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	if after := d.Size().FileBytes; after > before/4 {
 		t.Errorf("the files have shrunk from %d only to %d bytes", before, after)
 	}
@@ -346,7 +346,7 @@ func TestFullDiskIsReportedAndPurgingFreesSpace(t *testing.T) {
 	assertEqual(t, "after the failure", []any{len(allRows(t, d)), d.Size().Messages, d.Coverage().Through}, []any{300, 300, 300})
 
 	writeErasures(t, d, archival.Erasure{Version: eventAt(301), Through: eventAt(290)})
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	must(t, d.Scrub(t.Context()))
 	writeRows(t, d, generateMessages(302, 100).Rows...)
 	assertEqual(t, "rows", len(allRows(t, d)), 110)
@@ -373,7 +373,7 @@ func TestArchiveOnAlmostFullDiskRejectsRowsButAcceptsErasures(t *testing.T) {
 	wantError(t, d.Write(b, archival.Coverage{}), errDiskFull) // an erasure in the batch does not exempt the rows
 	b.Rows = nil
 	must(t, d.Write(b, archival.Coverage{}))
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	assertEqual(t, "messages", d.Size().Messages, 0)
 }
 
@@ -399,7 +399,7 @@ func TestKilledWriterNeitherLosesNorDuplicatesRows(t *testing.T) {
 		for range 1000 {
 			writeRows(t, d, generateMessages(int(d.Coverage().Through)+1, batch).Rows...)
 			fmt.Println(d.Coverage().Through)
-			finishWork(t, d)
+			finishBackgroundWork(t, d)
 		}
 		return
 	}
@@ -433,7 +433,7 @@ func TestKilledWriterNeitherLosesNorDuplicatesRows(t *testing.T) {
 
 // DB.Places must return ErrPurging while erased rows are waiting to be purged, because its byte counts still include
 // those rows. Size-based retention would otherwise try to free the same bytes twice.
-func TestListingPlacesFailsWhilePurgeIsPending(t *testing.T) {
+func TestListingRoomSizesFailsWhilePurgeIsPending(t *testing.T) {
 	d, err := Open(t.TempDir(), "owner", strings.ToLower, hclog.NewNullLogger())
 	must(t, err)
 	defer d.Close()
@@ -468,7 +468,7 @@ func TestOlderCopyOfFileIsReportedAsDamaged(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
-func TestReaderDetectsThatFileWasReplacedByOlderCopy(t *testing.T) {
+func TestQueryDetectsThatFileWasReplacedByOlderCopy(t *testing.T) {
 	t.Parallel()
 	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, 2).Rows
 	writeRows(t, d, rows[0])

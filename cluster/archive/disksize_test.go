@@ -63,7 +63,7 @@ func reportSize(b *testing.B, private bool, text func() string) {
 		}
 		must(b, d.Write(batch, archival.Coverage{}))
 	}
-	finishWork(b, d)
+	finishBackgroundWork(b, d)
 	must(b, d.Scrub(b.Context())) // empties the write-ahead log
 	b.ReportMetric(float64(counted)/messages, "counted-B/message")
 	b.ReportMetric(float64(d.Size().FileBytes)/messages, "disk-B/message")

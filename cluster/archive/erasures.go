@@ -25,7 +25,7 @@ func involvedUsers(r *archival.Row) []id.Identity {
 }
 
 // applyErasures applies the stored erasures to r, and reports whether the row survives.
-func (v *view) applyErasures(r *archival.Row) bool {
+func (v *readTx) applyErasures(r *archival.Row) bool {
 	if r.ID.After(v.meta.maxErasureVersion) {
 		return true
 	}
@@ -46,7 +46,7 @@ func (v *view) applyErasures(r *archival.Row) bool {
 
 // applyLowWatermarks returns the retention low watermarks that affect the query q. It also narrows q to the messages
 // above those watermarks, so that the query wastes no work on expired rows that have not been purged yet.
-func (v *view) applyLowWatermarks(q *archival.Query) []archival.Floor {
+func (v *readTx) applyLowWatermarks(q *archival.Query) []archival.Floor {
 	original := *q
 	var found []archival.Erasure
 	above := func(place string, after id.Event) id.Event {
@@ -80,7 +80,7 @@ func (v *view) applyLowWatermarks(q *archival.Query) []archival.Floor {
 }
 
 // hasPendingPurge reports whether any erasure has not been fully purged yet.
-func (v *view) hasPendingPurge() bool {
+func (v *readTx) hasPendingPurge() bool {
 	return v.queryRow("SELECT 1 FROM erasures INDEXED BY erasures_pending WHERE purged IS NOT NULL") != nil
 }
 
@@ -98,7 +98,7 @@ func (c *writeTx) addErasure(e archival.Erasure) {
 }
 
 // isRedundantErasure reports whether a stored erasure subsumes e.
-func (v *view) isRedundantErasure(e archival.Erasure) bool {
+func (v *readTx) isRedundantErasure(e archival.Erasure) bool {
 	scopes := []erasureScope{{}, {e.Place, e.Who}}
 	if e.Place != "" && e.Who != "" {
 		scopes = append(scopes, erasureScope{place: e.Place}, erasureScope{who: e.Who})
@@ -114,7 +114,7 @@ func (v *view) isRedundantErasure(e archival.Erasure) bool {
 }
 
 // findSubsumedErasures returns the stored erasures that e makes redundant, keyed by rowid.
-func (v *view) findSubsumedErasures(e archival.Erasure) map[int64]archival.Erasure {
+func (v *readTx) findSubsumedErasures(e archival.Erasure) map[int64]archival.Erasure {
 	where, args := "erasures_through WHERE", []any{}
 	switch {
 	case e.Place != "" && e.Who != "":
@@ -135,7 +135,7 @@ func (v *view) findSubsumedErasures(e archival.Erasure) map[int64]archival.Erasu
 
 // insertErasure inserts a record for e and marks it as waiting to be purged.
 func (c *writeTx) insertErasure(e archival.Erasure) {
-	one, other := partnerHashes(e.Place)
+	one, other := hashConversationUsers(e.Place)
 	c.exec("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
 		eventKey(e.Version), eventKey(e.Through), hashName(e.Place), hashName(e.Who), one, other, eventKey(id.Event{}), c.encode(&e))
 	c.addSums(e.Version, sumsOfErasure(e))
@@ -153,7 +153,7 @@ func (c *writeTx) deleteErasure(n int64, e archival.Erasure) {
 
 // purgeStep removes some erased rows, and reports whether there were any erasures to work on.
 func (f *file) purgeStep() (bool, error) {
-	next := func() record {
+	next := func() resultRow {
 		r := f.queryRow("SELECT rowid, purged, data, place = 0 AND who != 0 FROM erasures INDEXED BY erasures_pending WHERE purged IS NOT NULL ORDER BY who")
 		if r.int(3) != 0 && f.meta.unindexed > 16*f.segmentRows && !f.indexingPaused {
 			return nil // finding a user's rows needs the index, and building it once is faster than one scan per user
@@ -184,7 +184,7 @@ func (f *file) purgeStep() (bool, error) {
 // is zero when it has finished, and the remaining budget.
 func (c *writeTx) purgeRows(e archival.Erasure, after id.Event, budget int) (id.Event, int) {
 	q := archival.Query{Everywhere: e.Place == "", Spans: []archival.Span{{Place: e.Place}}, Forward: true}
-	w := &rowWalker{view: &c.view, q: &q, after: after.Max(e.After), through: e.Through, budget: budget}
+	w := &rowWalker{readTx: &c.readTx, q: &q, after: after.Max(e.After), through: e.Through, budget: budget}
 	if e.OfPerson() {
 		w.after, w.through = after, e.Version.Max(e.Through)
 		w.clauses = []clause{{tokens: []token{nameToken(tokenKindUser, e.Who)}}}

@@ -92,7 +92,7 @@ var errNewerFormat = errors.New("a newer release of moniker has written it: run 
 func readMeta(c *conn) (m meta) {
 	data := c.queryRow("SELECT data FROM meta WHERE n = 1").blob(0)
 	if b, ok := stripChecksum(c.seed, data); !ok {
-		c.failDamaged("its first record is unreadable, or it belongs to another node")
+		c.setDamageError("its first record is unreadable, or it belongs to another node")
 	} else if wire.NewDecoder(b).Uint() > formatVersion {
 		c.fail(errNewerFormat)
 	}
@@ -209,7 +209,7 @@ func readGeneration(c *conn) int64 { return c.queryRow("SELECT n FROM generation
 func (f *file) checkGeneration() error {
 	f.dropCache()
 	if readGeneration(f.conn) != f.meta.generation {
-		f.failDamaged(msgOlderCopy)
+		f.setDamageError(msgOlderCopy)
 	}
 	return f.takeErr()
 }

@@ -36,7 +36,7 @@ func (f *file) buildIndexStep() (bool, error) {
 	if f.indexingPaused {
 		return false, nil
 	}
-	v := &view{conn: f.conn, indexer: f.indexer, meta: f.meta}
+	v := &readTx{conn: f.conn, indexer: f.indexer, meta: f.meta}
 	var complete bool
 	err := f.transact("BEGIN", func() {
 		if f.builder == nil {
@@ -73,7 +73,7 @@ func (c *writeTx) invalidateIncompatibleIndexes() {
 // nextSegmentToIndex returns the segment to index next, or nil. The newest segment has priority if it is full. Stale
 // segments are indexed in rounds, from newest to oldest, with a pause between rounds so that frequent edits stay
 // cheap. A round starts with the newest segment if that segment has many rows.
-func (f *file) nextSegmentToIndex(v *view) *segment {
+func (f *file) nextSegmentToIndex(v *readTx) *segment {
 	const marked = "INDEXED BY segments_marked WHERE marked AND through < ? ORDER BY through DESC"
 	last := v.segmentAt(maxEvent())
 	if v.unindexedRows(last) > 0 {
@@ -99,7 +99,7 @@ func (f *file) nextSegmentToIndex(v *view) *segment {
 
 // newIndexBuilder returns a builder for the index of s. It merges s with the preceding segment if that segment has
 // spare capacity.
-func newIndexBuilder(v *view, s *segment) *indexBuilder {
+func newIndexBuilder(v *readTx, s *segment) *indexBuilder {
 	rows := s.rows
 	if s.through == maxEvent() { // rows that do not fit stay in the newest segment
 		rows = v.segmentRows/8 + 1
@@ -118,9 +118,9 @@ func newIndexBuilder(v *view, s *segment) *indexBuilder {
 }
 
 // readRows adds the next batch of rows to the index, and reports whether the index is complete.
-func (b *indexBuilder) readRows(v *view) bool {
+func (b *indexBuilder) readRows(v *readTx) bool {
 	var tokens []token
-	w := &rowWalker{view: v, q: &archival.Query{Everywhere: true, Forward: true}, after: b.through, through: b.limit, budget: v.stepWork}
+	w := &rowWalker{readTx: v, q: &archival.Query{Everywhere: true, Forward: true}, after: b.through, through: b.limit, budget: v.stepWork}
 	began := time.Now()
 	w.yield = func() bool { return time.Since(began) > maxStepTime }
 	w.visit = func(r *archival.Row) {
@@ -226,7 +226,7 @@ func (c *writeTx) dropIndex(s *segment) {
 // archival.ErrPurging if rows are still waiting to be purged, or if it has left some stale indexes for Work to
 // handle.
 func (f *file) dropStaleIndexes() error {
-	v := &view{conn: f.conn, indexer: f.indexer}
+	v := &readTx{conn: f.conn, indexer: f.indexer}
 	if v.hasPendingPurge() {
 		return archival.ErrPurging
 	}

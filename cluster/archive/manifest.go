@@ -19,7 +19,7 @@ const (
 // damage.
 type manifest struct {
 	coverage archival.Coverage
-	total    sums // total of the sums of all blocks
+	total    hashSums // total of the sums of all blocks
 
 	// missing holds, for each block, the sums of the records that were lost to damage. A block is listed only if it
 	// lacks no other records. Restoring a record subtracts it from these sums. When they reach zero, the block is
@@ -48,7 +48,7 @@ func (m *manifest) Code(x *wire.Coder) {
 	if x.Reading() {
 		m.missing = sumsByBlock{}
 		for _, b := range missing {
-			m.missing[b.block] = b.sums
+			m.missing[b.block] = b.hashSums
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (m manifest) clone() manifest {
 // recordLoss records that damage destroyed records of the given log entries in block b. If a lost record may have
 // been an erasure or an edit, the entries are marked as a gap in the coverage. Otherwise only messages are missing,
 // and the entries are marked as a hole.
-func (m *manifest) recordLoss(b block, entries archival.Range, lost sums, mayUndoChanges bool) {
+func (m *manifest) recordLoss(b logBlock, entries archival.Range, lost hashSums, mayUndoChanges bool) {
 	_, known := m.missing[b]
 	if known || (len(m.missing) < maxMissingBlocks && !b.overlaps(m.coverage.Lacks())) {
 		m.missing[b] = m.missing[b].plus(lost)
@@ -127,12 +127,12 @@ func (m *manifest) recordLoss(b block, entries archival.Range, lost sums, mayUnd
 
 // recordRestored subtracts the sums of restored records from the missing sums of block b. Once nothing is missing, it
 // closes the block's gaps and holes.
-func (m *manifest) recordRestored(b block, s sums) {
+func (m *manifest) recordRestored(b logBlock, s hashSums) {
 	if _, known := m.missing[b]; !known {
 		return
 	}
 	m.missing.add(b, s.negated())
-	if m.missing[b] == (sums{}) {
+	if m.missing[b] == (hashSums{}) {
 		m.coverage.Gaps = m.coverage.Gaps.Without(b.entries())
 		m.coverage.Holes = m.coverage.Holes.Without(b.entries())
 	}
@@ -143,6 +143,6 @@ func (m *manifest) recordRestored(b block, s sums) {
 func (m *manifest) setCoverage(c archival.Coverage) {
 	uncovered := c.Lacks()
 	newlyUncovered := uncovered.Without(m.coverage.Lacks()...)
-	maps.DeleteFunc(m.missing, func(b block, _ sums) bool { return !b.overlaps(uncovered) || b.overlaps(newlyUncovered) })
+	maps.DeleteFunc(m.missing, func(b logBlock, _ hashSums) bool { return !b.overlaps(uncovered) || b.overlaps(newlyUncovered) })
 	m.coverage = c
 }

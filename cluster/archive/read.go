@@ -8,8 +8,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// view provides read access to the file within one transaction.
-type view struct {
+// readTx provides read access to the file within one transaction.
+type readTx struct {
 	*conn
 	*indexer
 	meta   meta
@@ -17,18 +17,18 @@ type view struct {
 }
 
 // readRow returns the stored row of a message.
-func (v *view) readRow(at id.Event) (r archival.Row, found bool) {
+func (v *readTx) readRow(at id.Event) (r archival.Row, found bool) {
 	stored := v.queryRow("SELECT data FROM messages WHERE id = ?", eventKey(at))
 	return r, stored != nil && v.decodeRow(stored.blob(0), at, &r)
 }
 
 // decodeRow decodes data into r and reports whether it succeeded. It records damage if the checksum is bad or the row
 // does not have the expected id.
-func (v *view) decodeRow(data []byte, at id.Event, r *archival.Row) bool {
+func (v *readTx) decodeRow(data []byte, at id.Event, r *archival.Row) bool {
 	if !v.tryDecode(data, r) {
 		v.fail(&corruptRecordsError{rows: []id.Event{at}})
 	} else if r.ID != at {
-		v.failDamaged("an index points to the wrong row")
+		v.setDamageError("an index points to the wrong row")
 	}
 	return v.err == nil
 }
@@ -50,7 +50,7 @@ func (d *DB) Changes(ctx context.Context, after, through id.Event, bytes int) (a
 	previous := d.lastPageEnd.Swap(nil)
 	begins := previous == nil || *previous != after
 	if err == nil && (begins || first != last || reached == through) {
-		err = d.withReader(ctx, func(v *view) { v.verifySums(first, last) })
+		err = d.withReader(ctx, func(v *readTx) { v.verifySums(first, last) })
 	}
 	if err != nil {
 		return archival.Batch{}, id.Event{}, err
@@ -64,7 +64,7 @@ func (d *DB) Changes(ctx context.Context, after, through id.Event, bytes int) (a
 func (d *DB) readChangesPage(ctx context.Context, after, through id.Event, bytes int) (b archival.Batch, reached id.Event, err error) {
 	for more := true; more; {
 		more = false
-		err := d.withReader(ctx, func(v *view) {
+		err := d.withReader(ctx, func(v *readTx) {
 			work := 0
 			for r := range v.queryRows(changesQuery, eventKey(after), eventKey(through)) {
 				version := r.event(0)
@@ -93,7 +93,7 @@ func (d *DB) readChangesPage(ctx context.Context, after, through id.Event, bytes
 
 // decodeChange converts a record of changesQuery into a batch with one row or erasure. The batch is empty if the
 // record should be skipped.
-func (v *view) decodeChange(rec record) (item archival.Batch) {
+func (v *readTx) decodeChange(rec resultRow) (item archival.Batch) {
 	version, kind := rec.event(0), rec.int(1)
 	data := rec.blob(2)
 	var r archival.Row
@@ -103,7 +103,7 @@ func (v *view) decodeChange(rec record) (item archival.Batch) {
 		item.Erasures = []archival.Erasure{e}
 	case kind < 0 || !v.decodeRow(data, cmp.Or(rec.event(3), version), &r):
 	case r.Version != version:
-		v.failDamaged("an index points to the wrong row")
+		v.setDamageError("an index points to the wrong row")
 	case v.applyErasures(&r):
 		item.Rows = []archival.Row{r}
 	}
@@ -113,7 +113,7 @@ func (v *view) decodeChange(rec record) (item archival.Batch) {
 // Places implements cluster.ArchiveStore.
 func (d *DB) Places(ctx context.Context) (all []archival.Usage, err error) {
 	var stale error
-	err = d.withReader(ctx, func(v *view) {
+	err = d.withReader(ctx, func(v *readTx) {
 		if v.hasPendingPurge() {
 			stale = archival.ErrPurging
 		}

@@ -66,7 +66,7 @@ func (d *DB) dropCorruptRecords(ctx context.Context, bad *corruptRecordsError) e
 }
 
 // mayUseOverflowPages reports whether the row with the given id may be large enough to spill into overflow pages.
-func (v *view) mayUseOverflowPages(at id.Event) bool {
+func (v *readTx) mayUseOverflowPages(at id.Event) bool {
 	const otherColumns = 80 // max total size in bytes
 	return v.queryRow("SELECT length(data) FROM messages WHERE id = ?", eventKey(at)).int(0) > maxLocalPayload-otherColumns
 }
@@ -77,7 +77,7 @@ func (c *writeTx) dropCorruptRow(at id.Event) {
 	const query = "SELECT id, ifnull(version, id), wall, place, data FROM messages WHERE rowid = (SELECT rowid FROM messages WHERE id = ?)"
 	stored := c.queryRow(query, eventKey(at))
 	if stored.event(0) != at {
-		c.failDamaged("an index points to the wrong row")
+		c.setDamageError("an index points to the wrong row")
 		return
 	}
 	var r archival.Row
@@ -125,13 +125,13 @@ func (c *writeTx) dropCorruptRow(at id.Event) {
 }
 
 // placeByHash returns the name of the stored place with the given hash. It records damage if there is no such place.
-func (v *view) placeByHash(placeHash int64) string {
+func (v *readTx) placeByHash(placeHash int64) string {
 	for r := range v.queryRows("SELECT name FROM places") {
 		if name := column[string](r, 0); hashName(name) == placeHash {
 			return name
 		}
 	}
-	v.failDamaged("a row has no place")
+	v.setDamageError("a row has no place")
 	return ""
 }
 

@@ -91,7 +91,7 @@ func readSalvagedMetadata(ctx context.Context, from *pageReader, c *conn) (salva
 		case record.columns == erasureColumns && c.tryDecode(record.data, &e):
 			old.erasures = append(old.erasures, e)
 		case record.columns == keyedColumns && c.tryDecode(record.data, &b):
-			old.sums[b.block] = b.sums
+			old.sums[b.block] = b.hashSums
 		case record.columns == keyedColumns && c.tryDecode(record.data, &m) && m.verified:
 			old.manifests = append(old.manifests, m)
 		}
@@ -115,8 +115,8 @@ func (old salvagedMetadata) deriveManifest(read, saved sumsByBlock) manifest {
 		case old.sums.total():
 			unread, unsaved := old.sums.minus(read), old.sums.minus(saved)
 			for _, b := range unsaved.blocks() {
-				if unread[b] != (sums{}) {
-					m.recordLoss(b, b.entries(), unsaved[b], unread[b].mayRemoveText() && unsaved[b].mayRemoveText())
+				if unread[b] != (hashSums{}) {
+					m.recordLoss(b, b.entries(), unsaved[b], unread[b].hasErasuresOrRevisions() && unsaved[b].hasErasuresOrRevisions())
 				}
 			}
 			return m

@@ -65,7 +65,7 @@ func (f *file) loadScopes() error {
 
 // findErasures iterates over the matching erasures and their rowids. The where argument is a SQL fragment that must
 // start with the name of an index.
-func (v *view) findErasures(where string, args ...any) iter.Seq2[int64, archival.Erasure] {
+func (v *readTx) findErasures(where string, args ...any) iter.Seq2[int64, archival.Erasure] {
 	return func(yield func(int64, archival.Erasure) bool) {
 		for r := range v.queryRows("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
 			var e archival.Erasure
@@ -84,7 +84,7 @@ const (
 
 // erasuresInScope iterates over the erasures of scope s in the order of their upper bounds. It starts at the given
 // event and moves in the given direction.
-func (v *view) erasuresInScope(s erasureScope, direction string, at id.Event) iter.Seq[archival.Erasure] {
+func (v *readTx) erasuresInScope(s erasureScope, direction string, at id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
 		if !v.scopes.mayContain(s) {
 			return
@@ -99,7 +99,7 @@ func (v *view) erasuresInScope(s erasureScope, direction string, at id.Event) it
 
 // lastErasureBefore returns the erasure of scope s whose range ends closest before the given event, or the zero
 // value.
-func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
+func (v *readTx) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
 	for e := range v.erasuresInScope(s, descendingBefore, at) {
 		return e
 	}
@@ -112,7 +112,7 @@ func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
 //
 // The scan can stop early. Suppose that the range of a stored erasure x contains the range of a stored erasure e.
 // Then x is older than e, because a newer x would have replaced e. The range of x therefore ends before e.Version.
-func (v *view) erasuresNearRange(s erasureScope, after, through id.Event) iter.Seq[archival.Erasure] {
+func (v *readTx) erasuresNearRange(s erasureScope, after, through id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
 		limit := maxEvent()
 		for e := range v.erasuresInScope(s, ascendingFrom, through) {
@@ -126,39 +126,39 @@ func (v *view) erasuresNearRange(s erasureScope, after, through id.Event) iter.S
 	}
 }
 
-// uniformRange is a range of ids that the erasures of one scope cover either completely or not at all.
-type uniformRange struct {
+// erasureStatusRange is a range of ids that the erasures of one scope cover either completely or not at all.
+type erasureStatusRange struct {
 	after, through id.Event
 	erased         bool
 }
 
-// uniformRangeAt returns a range that contains the given id, and whose ids are either all covered or all untouched by
-// the erasures of scope s.
-func (v *view) uniformRangeAt(s erasureScope, at id.Event) uniformRange {
+// findErasureStatusRange returns a range that contains the given id, and whose ids are either all covered or all
+// untouched by the erasures of scope s.
+func (v *readTx) findErasureStatusRange(s erasureScope, at id.Event) erasureStatusRange {
 	through := maxEvent()
 	for e := range v.erasuresNearRange(s, at.Previous(), at) {
 		if at.After(e.After) {
-			return uniformRange{e.After, e.Through, true}
+			return erasureStatusRange{e.After, e.Through, true}
 		}
 		through = through.Min(e.After)
 	}
-	return uniformRange{v.lastErasureBefore(s, at).Through, through, false}
+	return erasureStatusRange{v.lastErasureBefore(s, at).Through, through, false}
 }
 
 // erasureCache caches the results of erasure lookups within one transaction.
 type erasureCache struct {
-	ranges map[erasureScope]uniformRange // the most recently used range of each scope
+	ranges map[erasureScope]erasureStatusRange // the most recently used range of each scope
 	byUser map[id.Identity][]archival.Erasure
 }
 
 // isErased reports whether an erasure of scope s covers the given id.
-func (v *view) isErased(s erasureScope, at id.Event) bool {
+func (v *readTx) isErased(s erasureScope, at id.Event) bool {
 	if !v.scopes.mayContain(s) {
 		return false
 	}
 	last := v.cached.ranges[s]
 	if !at.After(last.after) || at.After(last.through) {
-		last = v.uniformRangeAt(s, at)
+		last = v.findErasureStatusRange(s, at)
 		setMapEntry(&v.cached.ranges, s, last)
 	}
 	return last.erased
@@ -166,7 +166,7 @@ func (v *view) isErased(s erasureScope, at id.Event) bool {
 
 // userErasures returns the erasures that apply to a user in all places. The list stays short, because each new
 // erasure of this kind replaces the earlier ones.
-func (v *view) userErasures(who id.Identity) []archival.Erasure {
+func (v *readTx) userErasures(who id.Identity) []archival.Erasure {
 	if !v.scopes.mayContain(erasureScope{who: who}) {
 		return nil
 	}

@@ -91,7 +91,7 @@ func TestInterruptedSearchesFindEachRowOnce(t *testing.T) {
 		d := openTestDB(t, t.TempDir(), 32)
 		d.searches = newSearchScheduler(1)
 		writeRows(t, d, generateMessages(1, 300).Rows...)
-		finishWork(t, d)
+		finishBackgroundWork(t, d)
 		var all sync.WaitGroup
 		for i := range 4 {
 			q := slowSearch(id.Identity(fmt.Sprint(i)), []string{syntheticWord(3), "e"}[i/2], 7*time.Millisecond)

@@ -70,11 +70,11 @@ func writeSegment(c *conn, s *segment) {
 	c.exec("REPLACE INTO segments VALUES (?, ?, ?)", eventKey(s.through), s.state != indexExact && s.through != maxEvent(), c.encode(s))
 }
 
-func (v *view) findSegments(limit int, where string, args ...any) (found []*segment) {
+func (v *readTx) findSegments(limit int, where string, args ...any) (found []*segment) {
 	for r := range v.queryRows("SELECT through, data FROM segments "+where, args...) {
 		s := new(segment)
 		if v.decode(r.blob(1), s) && s.through != r.event(0) {
-			v.failDamaged("a segment has the wrong key")
+			v.setDamageError("a segment has the wrong key")
 		}
 		found = append(found, s)
 		if len(found) == limit {
@@ -85,16 +85,16 @@ func (v *view) findSegments(limit int, where string, args ...any) (found []*segm
 }
 
 // segmentAt returns the segment that an event belongs to.
-func (v *view) segmentAt(at id.Event) *segment {
+func (v *readTx) segmentAt(at id.Event) *segment {
 	found := v.findSegments(1, "WHERE through >= ? ORDER BY through", eventKey(at))
 	if len(found) == 0 || at.After(found[0].through) {
-		v.failDamaged("a segment is missing")
+		v.setDamageError("a segment is missing")
 		return newSegment(maxEvent(), maxEvent())
 	}
 	return found[0]
 }
 
-func (v *view) hasUsableIndex(s *segment) bool {
+func (v *readTx) hasUsableIndex(s *segment) bool {
 	return s.state != indexIncomplete && v.meta.tokenFingerprint == v.fingerprint()
 }
 
@@ -108,7 +108,7 @@ const (
 )
 
 // readIndexPart returns part n of the index of s. The checksum that it verifies also covers the part's number.
-func (v *view) readIndexPart(s *segment, n int) []byte {
+func (v *readTx) readIndexPart(s *segment, n int) []byte {
 	at := s.index*maxParts + int64(n)
 	b, ok := stripChecksum(v.seed+uint32(at), v.queryRow("SELECT data FROM postings WHERE n = ?", at).blob(0))
 	if !ok {
@@ -118,7 +118,7 @@ func (v *view) readIndexPart(s *segment, n int) []byte {
 }
 
 // readIDChunk returns one chunk of up to idsPerChunk row ids from the index of s.
-func (v *view) readIDChunk(s *segment, chunk int) []id.Event {
+func (v *readTx) readIDChunk(s *segment, chunk int) []id.Event {
 	ids := make([]id.Event, 0, idsPerChunk)
 	var at id.Event
 	for d := wire.NewDecoder(v.readIndexPart(s, maxBuckets+chunk)); d.Left() > 0 && d.Err() == nil; {
@@ -152,7 +152,7 @@ func (rs *rowSet) add(bucket []byte, t token) {
 
 // findCandidateRows returns the numbers of the rows in s that may satisfy all clauses, and the number of index parts
 // read. It reorders clauses so that the search of the next segment starts with the most selective clause.
-func (v *view) findCandidateRows(s *segment, clauses []clause) (rows []int, lookups int) {
+func (v *readTx) findCandidateRows(s *segment, clauses []clause) (rows []int, lookups int) {
 	const lookupRows = 8 // reading an index part costs about as much as examining this many rows
 	slices.SortStableFunc(clauses, func(a, b clause) int { return a.rows - b.rows + lookupRows*(len(a.tokens)-len(b.tokens)) })
 	var all rowSet

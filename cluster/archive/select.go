@@ -15,7 +15,7 @@ func (d *DB) Select(ctx context.Context, q archival.Query) (archival.Page, error
 	s := &pageBuilder{q: q, budget: d.pageWork}
 	var err error
 	step := func(yield func() bool) (more bool) {
-		err = d.withReader(ctx, func(v *view) { more = s.read(v, yield) })
+		err = d.withReader(ctx, func(v *readTx) { more = s.read(v, yield) })
 		return more && err == nil
 	}
 	if !q.Searches() {
@@ -39,7 +39,7 @@ type pageBuilder struct {
 }
 
 // read adds more rows to the page, and reports whether the yield callback interrupted it. The callback may be nil.
-func (b *pageBuilder) read(v *view, yield func() bool) (more bool) {
+func (b *pageBuilder) read(v *readTx, yield func() bool) (more bool) {
 	narrowed := b.q
 	b.page.Floors = v.applyLowWatermarks(&narrowed) // recomputed because messages may have expired since the last transaction
 	if b.walk == nil {
@@ -49,7 +49,7 @@ func (b *pageBuilder) read(v *view, yield func() bool) (more bool) {
 		}
 	}
 	w := b.walk
-	w.view, w.yield = v, yield
+	w.readTx, w.yield = v, yield
 	b.page.Next = w.run()
 	if b.page.Next.IsZero() {
 		b.page.Reach = 0

@@ -11,40 +11,40 @@ import (
 
 const entriesPerBlock = 256
 
-// block is the number of a group of entriesPerBlock consecutive log entries. A row or an erasure belongs to the block
-// that contains its version.
-type block int64
+// logBlock is the number of a group of entriesPerBlock consecutive log entries. A row or an erasure belongs to the
+// block that contains its version.
+type logBlock int64
 
-func blockOf(version id.Event) block { return block(version.Index / entriesPerBlock) }
+func blockOf(version id.Event) logBlock { return logBlock(version.Index / entriesPerBlock) }
 
-func (b block) entries() archival.Range {
+func (b logBlock) entries() archival.Range {
 	first := id.Index(b) * entriesPerBlock
 	return archival.Range{After: max(first, 1) - 1, Through: first + entriesPerBlock - 1}
 }
 
-func (b block) overlaps(entries archival.Ranges) bool {
+func (b logBlock) overlaps(entries archival.Ranges) bool {
 	own := b.entries()
 	return slices.ContainsFunc(entries, func(r archival.Range) bool { return r.After < own.Through && own.After < r.Through })
 }
 
-// sums holds the summed hashes of a set of records. Whereas a checksum verifies one record's content, sums verify
+// hashSums holds the summed hashes of a set of records. Whereas a checksum verifies one record's content, sums verify
 // that no record is missing and that no deleted record has reappeared.
-type sums struct {
+type hashSums struct {
 	posts     uint64 // sum of the hashes of rows that were never changed
 	revisions uint64 // sum of the hashes of rows that were changed after posting
 	erasures  uint64
 }
 
-func sumsOfRow(message, version id.Event) sums {
+func sumsOfRow(message, version id.Event) hashSums {
 	h := hashNumbers(uint64(message.Index), uint64(message.Sub), uint64(version.Index), uint64(version.Sub))
 	if version == message {
-		return sums{posts: h}
+		return hashSums{posts: h}
 	}
-	return sums{revisions: h}
+	return hashSums{revisions: h}
 }
 
-func sumsOfErasure(e archival.Erasure) sums {
-	return sums{erasures: hashNumbers(uint64(e.Version.Index), uint64(e.Version.Sub), uint64(hashName(e.Place)), uint64(hashName(e.Who)))}
+func sumsOfErasure(e archival.Erasure) hashSums {
+	return hashSums{erasures: hashNumbers(uint64(e.Version.Index), uint64(e.Version.Sub), uint64(hashName(e.Place)), uint64(hashName(e.Who)))}
 }
 
 // hashNumbers hashes numbers so that the hashes of similar ones do not cancel in a sum.
@@ -57,16 +57,17 @@ func hashNumbers(numbers ...uint64) (h uint64) {
 	return h
 }
 
-func (s sums) plus(o sums) sums {
-	return sums{s.posts + o.posts, s.revisions + o.revisions, s.erasures + o.erasures}
+func (s hashSums) plus(o hashSums) hashSums {
+	return hashSums{s.posts + o.posts, s.revisions + o.revisions, s.erasures + o.erasures}
 }
 
-func (s sums) negated() sums { return sums{-s.posts, -s.revisions, -s.erasures} }
+func (s hashSums) negated() hashSums { return hashSums{-s.posts, -s.revisions, -s.erasures} }
 
-// mayRemoveText reports whether the summed records include erasures or revisions, which can erase or replace text.
-func (s sums) mayRemoveText() bool { return s.revisions != 0 || s.erasures != 0 }
+// hasErasuresOrRevisions reports whether the summed records include erasures or revisions, which can erase or replace
+// text.
+func (s hashSums) hasErasuresOrRevisions() bool { return s.revisions != 0 || s.erasures != 0 }
 
-func (s *sums) serialize(x *wire.Coder) {
+func (s *hashSums) serialize(x *wire.Coder) {
 	wire.Uint(x, &s.posts)
 	wire.Uint(x, &s.revisions)
 	wire.Uint(x, &s.erasures)
@@ -74,8 +75,8 @@ func (s *sums) serialize(x *wire.Coder) {
 
 // blockSums holds the hash sums of one block. It is a record of the sums table.
 type blockSums struct {
-	block block
-	sums
+	block logBlock
+	hashSums
 }
 
 // Code implements wire.Coded.
@@ -86,16 +87,16 @@ func (b *blockSums) Code(x *wire.Coder) {
 }
 
 // sumsByBlock maps blocks to their sums. Blocks whose sums are zero are omitted.
-type sumsByBlock map[block]sums
+type sumsByBlock map[logBlock]hashSums
 
-func (t sumsByBlock) add(b block, s sums) {
+func (t sumsByBlock) add(b logBlock, s hashSums) {
 	t[b] = t[b].plus(s)
-	if t[b] == (sums{}) {
+	if t[b] == (hashSums{}) {
 		delete(t, b)
 	}
 }
 
-func (t sumsByBlock) total() (all sums) {
+func (t sumsByBlock) total() (all hashSums) {
 	for _, s := range t {
 		all = all.plus(s)
 	}
@@ -110,24 +111,24 @@ func (t sumsByBlock) minus(o sumsByBlock) sumsByBlock {
 	return rest
 }
 
-func (t sumsByBlock) blocks() []block { return slices.Sorted(maps.Keys(t)) }
+func (t sumsByBlock) blocks() []logBlock { return slices.Sorted(maps.Keys(t)) }
 
 // storedSums returns the sums that the file has recorded for the blocks first to last, inclusive.
-func (v *view) storedSums(first, last block) sumsByBlock {
+func (v *readTx) storedSums(first, last logBlock) sumsByBlock {
 	all := sumsByBlock{}
 	for r := range v.queryRows("SELECT n, data FROM sums WHERE n BETWEEN ? AND ?", int64(first), int64(last)) {
 		var b blockSums
-		if v.decode(r.blob(1), &b) && b.block != block(r.int(0)) {
-			v.failDamaged("a sum has the wrong key")
+		if v.decode(r.blob(1), &b) && b.block != logBlock(r.int(0)) {
+			v.setDamageError("a sum has the wrong key")
 		}
-		all.add(b.block, b.sums)
+		all.add(b.block, b.hashSums)
 	}
 	return all
 }
 
 // computeSums computes the sums of the blocks first to last from the stored records, which it finds through the
 // version indexes.
-func (v *view) computeSums(first, last block) sumsByBlock {
+func (v *readTx) computeSums(first, last logBlock) sumsByBlock {
 	const rows = `
 		SELECT id, id FROM messages INDEXED BY messages_id WHERE id > ?1 AND id <= ?2 AND version IS NULL UNION ALL
 		SELECT id, version FROM messages INDEXED BY messages_version WHERE version > ?1 AND version <= ?2`
@@ -152,14 +153,14 @@ func (v *view) computeSums(first, last block) sumsByBlock {
 const msgSumsDiffer = "rows or erasures are missing, or old ones have come back"
 
 // verifySums reports damage unless the blocks first to last contain exactly the records that were written.
-func (v *view) verifySums(first, last block) {
+func (v *readTx) verifySums(first, last logBlock) {
 	if readManifest(v.conn).verified && !maps.Equal(v.storedSums(first, last), v.computeSums(first, last)) {
-		v.failDamaged(msgSumsDiffer)
+		v.setDamageError(msgSumsDiffer)
 	}
 }
 
 // addSums updates the block sums for an inserted row or erasure. For a deletion, the caller passes negated sums.
-func (c *writeTx) addSums(version id.Event, s sums) {
+func (c *writeTx) addSums(version id.Event, s hashSums) {
 	c.sums.add(blockOf(version), s)
 	if c.backfilling {
 		c.manifest.recordRestored(blockOf(version), s)
@@ -169,7 +170,7 @@ func (c *writeTx) addSums(version id.Event, s sums) {
 func (c *writeTx) flushSums() {
 	for _, b := range c.sums.blocks() {
 		updated := blockSums{b, c.storedSums(b, b)[b].plus(c.sums[b])}
-		if updated.sums == (sums{}) {
+		if updated.hashSums == (hashSums{}) {
 			c.exec("DELETE FROM sums WHERE n = ?", int64(b))
 		} else {
 			c.exec("REPLACE INTO sums VALUES (?, ?)", int64(b), c.encode(&updated))

@@ -14,7 +14,7 @@ import (
 // countIndexedRows returns how many rows the stored indexes list for term, including stale indexes that searches do
 // not use.
 func countIndexedRows(t testingT, d *DB, term string) (found int) {
-	must(t, d.withReader(t.Context(), func(v *view) {
+	must(t, d.withReader(t.Context(), func(v *readTx) {
 		for _, s := range v.findSegments(-1, "") {
 			if s.index != 0 {
 				rows, _ := v.findCandidateRows(s, queryClauses(&archival.Query{Everywhere: true, Terms: []string{term}}))
@@ -25,19 +25,19 @@ func countIndexedRows(t testingT, d *DB, term string) (found int) {
 	return found
 }
 
-// openIndexed returns an indexed archive that contains filler rows and one row with the given text. It also returns
-// that row.
-func openIndexed(t testingT, dir, text string) (*DB, archival.Row) {
+// openIndexedArchive returns an indexed archive that contains filler rows and one row with the given text. It also
+// returns that row.
+func openIndexedArchive(t testingT, dir, text string) (*DB, archival.Row) {
 	d, r := openTestDB(t, dir, 8), newRow(1, "lobby", "ann", text)
 	writeRows(t, d, r)
 	writeRows(t, d, generateMessages(2, 30).Rows...)
-	finishWork(t, d)
+	finishBackgroundWork(t, d)
 	return d, r
 }
 
 func TestIndexContainsTwoCharacterCJKWords(t *testing.T) {
 	t.Parallel()
-	d, r := openIndexed(t, t.TempDir(), "会议在3号楼 带U盘 𠮷田 ねこのキー 회의는")
+	d, r := openIndexedArchive(t, t.TempDir(), "会议在3号楼 带U盘 𠮷田 ねこのキー 회의는")
 	words := strings.Fields("会议 3号 号楼 u盘 𠮷田 ねこ キー 회의")
 	for _, word := range words {
 		assertEqual(t, word, countIndexedRows(t, d, word), 1)
@@ -63,7 +63,7 @@ func TestFingerprintChangesWithFoldingRules(t *testing.T) {
 func TestScrubRemovesTokensIndexedUnderOldNormalizationRules(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, r := openIndexed(t, dir, "maße")
+	d, r := openIndexedArchive(t, dir, "maße")
 	must(t, d.Close())
 	d, err := Open(dir, "cluster/node", strings.NewReplacer("ß", "ss").Replace, hclog.NewNullLogger())
 	must(t, err)
@@ -77,7 +77,7 @@ func TestScrubRemovesTokensIndexedUnderOldNormalizationRules(t *testing.T) {
 func TestIndexIsNotTrustedAfterWriteByOlderRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, r := openIndexed(t, dir, "会议")
+	d, r := openIndexedArchive(t, dir, "会议")
 	r.Text = "取消" // neither text has a trigram, so release 0.3.0 would not mark the segment as stale
 	must(t, d.Close())
 	c, err := connect(d.path, d.seed)
@@ -94,7 +94,7 @@ func TestIndexIsNotTrustedAfterWriteByOlderRelease(t *testing.T) {
 
 func TestBigramHashCollisionCausesNoFalseIndexMatches(t *testing.T) {
 	t.Parallel()
-	d, r := openIndexed(t, t.TempDir(), "hello")
+	d, r := openIndexedArchive(t, t.TempDir(), "hello")
 	pair := "一一"
 	for n, place := rune(0), nameToken(tokenKindPlace, r.Place); appendNGrams(nil, pair, true)[0] != place; n++ {
 		pair = string([]rune{'一' + n/4096, '一' + n%4096})

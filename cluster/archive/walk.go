@@ -20,7 +20,7 @@ const (
 
 // rowWalker visits the stored rows that may match a query, in the query's order, until its work budget is spent.
 type rowWalker struct {
-	*view
+	*readTx
 	q              *archival.Query
 	after, through id.Event // the range of ids that remains to be visited
 	clauses        []clause // search index clauses that a row must satisfy
@@ -77,7 +77,9 @@ func (w *rowWalker) shouldStop() bool {
 	return w.progressed && (w.budget <= 0 || (w.yield != nil && w.yield()))
 }
 
-func (w *rowWalker) isRemaining(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
+func (w *rowWalker) isInUnvisitedRange(at id.Event) bool {
+	return at.After(w.after) && !at.After(w.through)
+}
 
 // advancePast marks the range (after, through] as visited, along with everything before it in the query's order.
 func (w *rowWalker) advancePast(after, through id.Event) {
@@ -112,7 +114,7 @@ func (w *rowWalker) visitRequestedIDs() {
 // visitByID visits the row with the given id, if it exists and is in the remaining range. It returns false if the
 // walk must stop first.
 func (w *rowWalker) visitByID(at id.Event) bool {
-	if !w.isRemaining(at) {
+	if !w.isInUnvisitedRange(at) {
 		return true
 	}
 	if w.shouldStop() {
@@ -202,7 +204,7 @@ func (w *rowWalker) searchSegment(s *segment) bool {
 			ids, w.budget = w.readIDChunk(s, n/idsPerChunk), w.budget-lookupCost
 		}
 		if n%idsPerChunk >= len(ids) {
-			w.failDamaged("the search index names a row that it does not list")
+			w.setDamageError("the search index names a row that it does not list")
 			return false
 		}
 		if !w.visitByID(ids[n%idsPerChunk]) {
@@ -267,7 +269,7 @@ func (w *rowWalker) refillCursor(c *cursor) bool {
 	for r := range w.queryRows(c.query, int64(since), int64(last), c.hash, eventKey(c.after), eventKey(c.through)) {
 		e := cursorEntry{r.event(0), id.Wall(r.int(1)), r.blob(2)}
 		if !e.id.After(c.after) || e.id.After(c.through) || (e.data == nil && r.int(2) != 1) {
-			w.failDamaged("an index is out of order")
+			w.setDamageError("an index is out of order")
 			return false
 		}
 		if w.q.Forward {
@@ -311,7 +313,7 @@ func (w *rowWalker) scan(after, through id.Event, filterByTime bool) bool {
 	for skipped := 0; len(open) > 0; {
 		c := open[0]
 		switch e := c.entries[0]; {
-		case !w.isRemaining(e.id): // already visited through another cursor
+		case !w.isInUnvisitedRange(e.id): // already visited through another cursor
 		case w.shouldStop():
 			return false
 		case e.data == nil:

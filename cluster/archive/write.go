@@ -11,7 +11,7 @@ import (
 
 // writeTx is a write transaction. It buffers counter updates and writes them just before the commit.
 type writeTx struct {
-	view
+	readTx
 	manifest    manifest
 	sums        sumsByBlock
 	backfilling bool // the row or erasure being written belongs to a gap or a hole
@@ -24,7 +24,7 @@ type writeTx struct {
 // update runs body in a write transaction.
 func (f *file) update(body func(*writeTx)) error {
 	c := &writeTx{
-		view:     view{conn: f.conn, indexer: f.indexer, meta: f.meta},
+		readTx:   readTx{conn: f.conn, indexer: f.indexer, meta: f.meta},
 		manifest: f.manifest.clone(), sums: sumsByBlock{},
 		builder: f.builder, places: map[string]*placeUsage{}, segments: map[id.Event]*segment{},
 	}
@@ -78,7 +78,7 @@ func (c *writeTx) rowColumns(r *archival.Row) []any {
 	if r.Version != r.ID {
 		version = eventKey(r.Version)
 	}
-	one, other := partnerHashes(r.Place)
+	one, other := hashConversationUsers(r.Place)
 	return []any{version, int64(r.Wall), hashName(r.Place), one, other, c.encode(r), eventKey(r.ID)}
 }
 
@@ -95,7 +95,7 @@ func (c *writeTx) replaceRow(old, r *archival.Row) {
 func (c *writeTx) deleteRow(r *archival.Row) {
 	c.updateCounters(r, -1)
 	if c.exec("DELETE FROM messages WHERE id = ?", eventKey(r.ID)) != 1 {
-		c.failDamaged("an index lacks a row")
+		c.setDamageError("an index lacks a row")
 	}
 	c.updateSegment(r, -1, indexStale)
 	c.addSums(r.Version, sumsOfRow(r.ID, r.Version).negated())

@@ -89,10 +89,10 @@ func (r *rewriteFixture) wantNoDataLoss(when string) {
 			t.Errorf("%s: entry %d differs", when, index)
 		}
 	}
-	r.wantNoCopy(dir)
+	r.assertNoLeftoverCopy(dir)
 }
 
-func (r *rewriteFixture) wantNoCopy(dir string) {
+func (r *rewriteFixture) assertNoLeftoverCopy(dir string) {
 	r.t.Helper()
 	if _, err := os.Stat(filepath.Join(dir, "raft.db"+copySuffix)); !errors.Is(err, os.ErrNotExist) {
 		r.t.Errorf("a copy is left: %v", err)
@@ -158,7 +158,7 @@ func TestFailedRewriteLeavesOldFileInUse(t *testing.T) {
 	for i, step := range []string{"create", "copy", "complete", "rename", "rename"} {
 		r.file.hooks.canReplaceOpenFile = i < 4
 		r.failRewriteAtStep(step)
-		r.wantNoCopy(r.dir)
+		r.assertNoLeftoverCopy(r.dir)
 		mustSucceed(t, r.appendEntries(1, "after"))
 		r.wantNoDataLoss("after a failed " + step)
 	}
@@ -234,5 +234,5 @@ func TestSecondProcessCannotLockFileDuringRewrite(t *testing.T) {
 	if <-second == nil {
 		t.Error("it has the lock of a file that is replaced")
 	}
-	wantRefused(t, r.dir, "c/me", false, "in use")
+	assertOpenFails(t, r.dir, "c/me", false, "in use")
 }

@@ -21,7 +21,7 @@ const snapshotKey = "moniker.snapshot"
 type verifyingSink struct {
 	raft.SnapshotSink
 	index, term uint64
-	store       *guardedSnapshots
+	store       *guardedSnapshotStore
 	done        bool // raft calls Close twice
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestSpaceThresholdsHaveSameOrderForAnyDiskSize(t *testing.T) {
+func TestLowSpaceThresholdsTriggerInSameOrderOnAnyDiskSize(t *testing.T) {
 	type stage struct{ low, noBackups, full, noArchive bool }
 	want := []stage{{}, {low: true}, {low: true, noBackups: true}, {true, true, true, false}, {true, true, true, true}}
 	for _, size := range []int64{64 << 20, 1e9, 5e9, 250e9, 16e12} {

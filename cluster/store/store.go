@@ -34,13 +34,13 @@ type Store struct {
 	// Guard is called and must not block.
 	Appended func(time.Duration)
 
-	path     string            // path of raft.db; empty for an in-memory store
-	file     *boltFile         // nil for an in-memory store
-	reap     func() error      // deletes surplus snapshots; nil for an in-memory store
-	retained int               // how many snapshots are kept
-	prepared bool              // prepareForRaft has succeeded
-	watchdog *watchdog         // set by Guard
-	guarded  *guardedSnapshots // set by Guard
+	path     string                // path of raft.db; empty for an in-memory store
+	file     *boltFile             // nil for an in-memory store
+	reap     func() error          // deletes surplus snapshots; nil for an in-memory store
+	retained int                   // how many snapshots are kept
+	prepared bool                  // prepareForRaft has succeeded
+	watchdog *watchdog             // set by Guard
+	guarded  *guardedSnapshotStore // set by Guard
 }
 
 // Open opens the store in a node's data directory and makes sure that raft can start on it. It records the owner in a

@@ -28,8 +28,8 @@ func openStore(t *testing.T, dir, owner string, fresh bool) (Store, error) {
 	return s, err
 }
 
-// filledStore makes a store with 200 entries and closes it.
-func filledStore(t *testing.T) (dir, path string) {
+// createPopulatedStore makes a store with 200 entries and closes it.
+func createPopulatedStore(t *testing.T) (dir, path string) {
 	t.Helper()
 	dir = t.TempDir()
 	s, err := openStore(t, dir, "c/me", true)
@@ -50,8 +50,8 @@ func filledStore(t *testing.T) (dir, path string) {
 	return dir, filepath.Join(dir, "raft.db")
 }
 
-// wantRefused checks that Open returns an error that names the file and contains wantText.
-func wantRefused(t *testing.T, dir, owner string, fresh bool, wantText string) {
+// assertOpenFails checks that Open returns an error that names the file and contains wantText.
+func assertOpenFails(t *testing.T, dir, owner string, fresh bool, wantText string) {
 	t.Helper()
 	_, err := openStore(t, dir, owner, fresh)
 	if err == nil || !strings.Contains(err.Error(), wantText) || !strings.Contains(err.Error(), filepath.Join(dir, "raft.db")) {
@@ -60,22 +60,22 @@ func wantRefused(t *testing.T, dir, owner string, fresh bool, wantText string) {
 }
 
 func TestStoreThatLostItsDataIsRefused(t *testing.T) {
-	dir, path := filledStore(t)
+	dir, path := createPopulatedStore(t)
 	s, err := openStore(t, dir, "c/me", false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = s.Close()
-	wantRefused(t, dir, "c/other", false, "belongs to another")
-	wantRefused(t, dir, "c/other", true, "belongs to another")
+	assertOpenFails(t, dir, "c/other", false, "belongs to another")
+	assertOpenFails(t, dir, "c/other", true, "belongs to another")
 	if err := os.Truncate(path, 0); err != nil {
 		t.Fatal(err)
 	}
-	wantRefused(t, dir, "c/me", false, "lost its data")
+	assertOpenFails(t, dir, "c/me", false, "lost its data")
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	wantRefused(t, dir, "c/me", false, "lost its data")
+	assertOpenFails(t, dir, "c/me", false, "lost its data")
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the refusal made a store: %v", err)
 	}
@@ -90,7 +90,7 @@ func TestDamagedEntryIsReportedAtStart(t *testing.T) {
 			return bytes.LastIndex(b[:bytes.Index(b, []byte("line 100."))], []byte("Data")) - 1
 		},
 	} {
-		dir, path := filledStore(t)
+		dir, path := createPopulatedStore(t)
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -100,7 +100,7 @@ func TestDamagedEntryIsReportedAtStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Log(what)
-		wantRefused(t, dir, "c/me", false, "entry 100")
+		assertOpenFails(t, dir, "c/me", false, "entry 100")
 	}
 }
 
@@ -111,7 +111,7 @@ func TestOpenFailsQuicklyWhenStoreIsLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := time.Now()
-	wantRefused(t, dir, "c/me", true, "in use by another process")
+	assertOpenFails(t, dir, "c/me", true, "in use by another process")
 	if took := time.Since(at); took > 3*time.Second {
 		t.Errorf("after %v", took)
 	}
@@ -131,7 +131,7 @@ func TestDamagedStoreIsAnErrorNotAPanic(t *testing.T) {
 		"ones everywhere": func(b []byte) []byte { fill(b[8192:], 0xff); return b },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, path := filledStore(t)
+			dir, path := createPopulatedStore(t)
 			b, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
@@ -156,7 +156,7 @@ func fill(b []byte, with byte) {
 // succeed or return an error, but never panic.
 func TestFlippedBitsNeverPanic(t *testing.T) {
 	long.SkipIfShort(t, "it damages many files")
-	dir, path := filledStore(t)
+	dir, path := createPopulatedStore(t)
 	intact, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -35,9 +35,9 @@ func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
 	w := &watchdog{running: map[*byte]operation{}, halt: halt, onWrite: onWrite}
 	s.watchdog = w
 	s.Log = &guardedLog{s.Log, w, s.Appended}
-	s.guarded = &guardedSnapshots{s.Snapshots, s.Log, s.Stable, w}
+	s.guarded = &guardedSnapshotStore{s.Snapshots, s.Log, s.Stable, w}
 	s.Snapshots = s.guarded
-	s.Stable = &crashSafeVoteStore{StableStore: &guardedStable{s.Stable, w}}
+	s.Stable = &crashSafeVoteStore{StableStore: &guardedStableStore{s.Stable, w}}
 }
 
 // Watch halts the node if a store operation takes too long. It runs until ctx is done.
@@ -151,22 +151,22 @@ func (s *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	return s.w.run("read the log", func() error { return s.LogStore.GetLog(index, l) })
 }
 
-type guardedStable struct {
+type guardedStableStore struct {
 	raft.StableStore
 	w *watchdog
 }
 
 // Set implements raft.StableStore.
-func (s *guardedStable) Set(k, v []byte) error {
+func (s *guardedStableStore) Set(k, v []byte) error {
 	return s.w.writeVote("write its vote", func() error { return s.StableStore.Set(k, v) })
 }
 
 // SetUint64 implements raft.StableStore.
-func (s *guardedStable) SetUint64(k []byte, v uint64) error {
+func (s *guardedStableStore) SetUint64(k []byte, v uint64) error {
 	return s.w.writeVote("write its term", func() error { return s.StableStore.SetUint64(k, v) })
 }
 
-type guardedSnapshots struct {
+type guardedSnapshotStore struct {
 	raft.SnapshotStore
 	log    raft.LogStore
 	stable raft.StableStore
@@ -175,7 +175,7 @@ type guardedSnapshots struct {
 
 // Create implements raft.SnapshotStore. The watchdog covers only the creation, because writing a snapshot may take
 // longer than 5 s. A failed creation halts the node, because the disk must be full or gone.
-func (s *guardedSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
+func (s *guardedSnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	err = s.w.runOrHalt("begin a snapshot", func() error {
 		sink, err = s.SnapshotStore.Create(v, index, term, c, ci, t)
 		return err

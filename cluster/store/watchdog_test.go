@@ -33,8 +33,9 @@ func (f *faultyStore) GetLog(uint64, *raft.Log) error   { return f.injectFault()
 func (f *faultyStore) Set([]byte, []byte) error         { return f.injectFault() }
 func (f *faultyStore) SetUint64([]byte, uint64) error   { return f.injectFault() }
 
-// guardedStore returns a store with a running watchdog, and a channel that receives the error of each call to halt.
-func guardedStore(t *testing.T, f *faultyStore) (s Store, halted chan error) {
+// newStoreWithWatchdog returns a store with a running watchdog, and a channel that receives the error of each call to
+// halt.
+func newStoreWithWatchdog(t *testing.T, f *faultyStore) (s Store, halted chan error) {
 	t.Helper()
 	halted = make(chan error, 100)
 	s = Store{Log: f, Stable: f, Snapshots: raft.NewInmemSnapshotStore()}
@@ -67,7 +68,7 @@ func writeOperations(s Store) map[string]func() error {
 
 func TestFailedWriteHaltsNode(t *testing.T) {
 	broken := errors.New("input/output error")
-	s, halted := guardedStore(t, &faultyStore{InmemStore: raft.NewInmemStore(), err: broken})
+	s, halted := newStoreWithWatchdog(t, &faultyStore{InmemStore: raft.NewInmemStore(), err: broken})
 	for what, op := range writeOperations(s) {
 		returned := make(chan error, 1)
 		go func() { returned <- op() }() // writeVote never returns, because raft would panic
@@ -103,7 +104,7 @@ func TestHungDiskHaltsNode(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &faultyStore{InmemStore: raft.NewInmemStore(), hang: make(chan struct{})}
-				s, halted := guardedStore(t, f)
+				s, halted := newStoreWithWatchdog(t, f)
 				go func() { _ = writeOperations(s)[what]() }()
 				time.Sleep(diskTimeout)
 				synctest.Wait()
@@ -127,7 +128,7 @@ func TestHungDiskHaltsNode(t *testing.T) {
 
 func TestSlowDiskDoesNotHaltNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, halted := guardedStore(t, &faultyStore{InmemStore: raft.NewInmemStore()})
+		s, halted := newStoreWithWatchdog(t, &faultyStore{InmemStore: raft.NewInmemStore()})
 		for range 100 {
 			f := s.Log.(*guardedLog).LogStore.(*faultyStore)
 			f.hang = make(chan struct{})

@@ -43,32 +43,32 @@ func (t *Table) AllowedLen() int { return t.allowed.Len() }
 
 // Allow adds an entry to the allowlist, or replaces it.
 func (t *Table) Allow(tn *turn.Turn, a Allowance) id.Event {
-	t.putAllowance(tn, a)
+	t.putAllowlistEntry(tn, a)
 	return tn.Emit(turn.Event{Kind: turn.Allowed, Identity: a.Who, Text: a.Note, By: a.By})
 }
 
 // AllowKey adds or replaces the allowlist entry of a key. The emitted event names the key and its owner.
 func (t *Table) AllowKey(tn *turn.Turn, a Allowance, owner id.Identity) id.Event {
-	t.putAllowance(tn, a)
+	t.putAllowlistEntry(tn, a)
 	return tn.Emit(turn.Event{Kind: turn.Allowed, Identity: owner, Key: string(a.Who), Text: a.Note, By: a.By})
 }
 
 // Disallow removes an identity from the allowlist.
 func (t *Table) Disallow(tn *turn.Turn, who, by id.Identity) id.Event {
-	t.deleteAllowance(tn, who)
+	t.deleteAllowlistEntry(tn, who)
 	return tn.Emit(turn.Event{Kind: turn.NotAllowed, Identity: who, By: by})
 }
 
 // DisallowKey removes the allowlist entry of a key. The emitted event names the key and its owner.
 func (t *Table) DisallowKey(tn *turn.Turn, key id.Fingerprint, owner, by id.Identity) id.Event {
-	t.deleteAllowance(tn, key.Own())
+	t.deleteAllowlistEntry(tn, key.Own())
 	return tn.Emit(turn.Event{Kind: turn.NotAllowed, Identity: owner, Key: string(key), By: by})
 }
 
 // ReplaceAllowances replaces the whole allowlist without emitting events.
 func (t *Table) ReplaceAllowances(tn *turn.Turn, all []Allowance) {
 	for _, a := range t.Allowances() {
-		t.deleteAllowance(tn, a.Who)
+		t.deleteAllowlistEntry(tn, a.Who)
 	}
 	for _, a := range all {
 		t.allowed.Put(a)
@@ -76,13 +76,13 @@ func (t *Table) ReplaceAllowances(tn *turn.Turn, all []Allowance) {
 	}
 }
 
-func (t *Table) putAllowance(tn *turn.Turn, a Allowance) {
+func (t *Table) putAllowlistEntry(tn *turn.Turn, a Allowance) {
 	a.Wall = tn.Wall
 	t.allowed.Put(a)
 	a.Code(tn.Journal.Put(table.Allowances))
 }
 
-func (t *Table) deleteAllowance(tn *turn.Turn, who id.Identity) {
+func (t *Table) deleteAllowlistEntry(tn *turn.Turn, who id.Identity) {
 	t.allowed.Delete(who)
 	tn.Journal.Delete(table.Allowances, string(who))
 }

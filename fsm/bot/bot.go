@@ -93,7 +93,7 @@ func (b Bot) OfferedSince(name string) (id.Index, bool) {
 	return b.Offered[i], true
 }
 
-func (b *Bot) serializeOffered(x *wire.Coder) {
+func (b *Bot) serializeCommandLogIndexes(x *wire.Coder) {
 	wire.List(x, &b.Offered, MaxCommands, wire.Uint[id.Index])
 }
 
@@ -159,7 +159,7 @@ func (t *Table) Put(tn *turn.Turn, b Bot) {
 	t.rows.Put(b)
 	b.Code(tn.Journal.Put(table.Bots))
 	if len(b.Offered) > 0 {
-		b.serializeOffered(tn.Journal.Put(table.Offers))
+		b.serializeCommandLogIndexes(tn.Journal.Put(table.Offers))
 	}
 }
 
@@ -181,7 +181,7 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 
 // Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).serializeOffered, nil)}
+	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).serializeCommandLogIndexes, nil)}
 }
 
 // Check returns an error for the first violated invariant, or nil. No bot mark may be newer than the applied index.

@@ -108,7 +108,7 @@ func (u userDrafts) cost() int {
 	return n
 }
 
-func (u *userDrafts) serializeEarlier(x *wire.Coder) {
+func (u *userDrafts) serializeOlderDrafts(x *wire.Coder) {
 	wire.List(x, &u.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
 }
 
@@ -187,7 +187,7 @@ func (t *Table) replaceDrafts(tn *turn.Turn, who id.Identity, all []Draft) {
 	r.Code(tn.Journal.Put(table.Drafts))
 	if len(all) > 1 {
 		r.earlier = slices.Clone(all[:len(all)-1])
-		r.serializeEarlier(tn.Journal.Put(table.EarlierDrafts))
+		r.serializeOlderDrafts(tn.Journal.Put(table.EarlierDrafts))
 	}
 	t.drafts.Put(r)
 	t.updateAgeIndex(r)
@@ -253,7 +253,7 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		table.RowsPart(table.Drafts, t.drafts, t.updateAgeIndex),
-		table.ColumnPart(table.EarlierDrafts, t.drafts, (*userDrafts).serializeEarlier, t.updateAgeIndex),
+		table.ColumnPart(table.EarlierDrafts, t.drafts, (*userDrafts).serializeOlderDrafts, t.updateAgeIndex),
 	}
 }
 

@@ -169,7 +169,7 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 			break
 		}
 		c, _ := t.codes.Get(who)
-		t.deleteCode(tn, c)
+		t.deletePairingCode(tn, c)
 	}
 	return budget
 }
@@ -189,11 +189,11 @@ func (t *Table) Open(tn *turn.Turn, who id.Identity, p Proof, expire bool) {
 	slices.Sort(old)
 	for _, other := range old {
 		c, _ := t.codes.Get(other)
-		t.deleteCode(tn, c)
+		t.deletePairingCode(tn, c)
 	}
 	c := Code{Who: who, Proof: p, Until: tn.Now.Add(CodeLife)}
 	t.codes.Put(c)
-	t.indexCode(c)
+	t.indexPairingCode(c)
 	c.Code(tn.Journal.Put(table.Codes))
 }
 
@@ -206,16 +206,16 @@ func (t *Table) HasCode(who id.Identity, now id.Time) bool {
 // Close removes the identity's one-time code, if it has one.
 func (t *Table) Close(tn *turn.Turn, who id.Identity) {
 	if c, ok := t.codes.Get(who); ok {
-		t.deleteCode(tn, c)
+		t.deletePairingCode(tn, c)
 	}
 }
 
-func (t *Table) indexCode(c Code) {
+func (t *Table) indexPairingCode(c Code) {
 	t.identityByProof[c.Proof] = c.Who
 	t.codeExpiries.Set(c.Who, c.Until)
 }
 
-func (t *Table) deleteCode(tn *turn.Turn, c Code) {
+func (t *Table) deletePairingCode(tn *turn.Turn, c Code) {
 	t.codes.Delete(c.Who)
 	delete(t.identityByProof, c.Proof)
 	t.codeExpiries.Delete(c.Who)
@@ -232,7 +232,7 @@ type Change struct {
 
 // Redeem consumes a one-time code and adds the key to the code's identity.
 func (t *Table) Redeem(tn *turn.Turn, c Code, fingerprint id.Fingerprint) id.Event {
-	t.deleteCode(tn, c)
+	t.deletePairingCode(tn, c)
 	return t.Add(tn, c.Who, fingerprint, Change{})
 }
 
@@ -334,7 +334,7 @@ func (t *Table) deleteKey(tn *turn.Turn, k Key) {
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		table.RowsPart(table.Keys, t.keys, t.indexKey),
-		table.RowsPart(table.Codes, t.codes, t.indexCode),
+		table.RowsPart(table.Codes, t.codes, t.indexPairingCode),
 	}
 }
 

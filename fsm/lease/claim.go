@@ -33,7 +33,7 @@ func (t *Table) Attach(tn *turn.Turn, claim Attachment) (id.Token, id.Event) {
 	t.putSession(tn, s)
 	if s.For != ForUnknown {
 		s.serializePurpose(tn.Journal.Put(table.Purposes))
-		s.serializeBegan(tn.Journal.Put(table.SessionsBegan))
+		s.serializeAttachIndex(tn.Journal.Put(table.SessionsBegan))
 	}
 	return t.claimNick(tn, claim, turn.Attached, turn.WasFree)
 }
@@ -46,10 +46,10 @@ func (t *Table) Move(tn *turn.Turn, s Session, to Nick, keep Keep, skipGrace boo
 	if s.Nick == to.Key {
 		return t.changeSpelling(tn, s, to, turn.Nick, "")
 	}
-	return t.moveSession(tn, s, to, releaseOptions{skipGrace: skipGrace, periods: keep, graceStart: tn.Now, reason: turn.Nick})
+	return t.changeSessionNick(tn, s, to, releaseOptions{skipGrace: skipGrace, periods: keep, graceStart: tn.Now, reason: turn.Nick})
 }
 
-func (t *Table) moveSession(tn *turn.Turn, s Session, to Nick, opts releaseOptions) (id.Token, id.Event) {
+func (t *Table) changeSessionNick(tn *turn.Turn, s Session, to Nick, opts releaseOptions) (id.Token, id.Event) {
 	old, _ := t.names.Get(s.Nick)
 	t.releaseClaim(tn, s, opts)
 	s.Nick, s.Heard = to.Key, tn.Now
@@ -75,7 +75,7 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 	}
 	for _, sid := range old.Live {
 		s, _ := t.sessions.Get(sid)
-		token, at = t.moveSession(tn, s, to, releaseOptions{skipGrace: true, periods: keep, reason: turn.Moved, by: by})
+		token, at = t.changeSessionNick(tn, s, to, releaseOptions{skipGrace: true, periods: keep, reason: turn.Moved, by: by})
 	}
 	if old.Registered {
 		t.Register(tn, to.Key, true, by)
@@ -125,10 +125,10 @@ func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grant
 	n := r.Name
 	switch {
 	case !ok:
-		n = t.grantToken(tn, Name{Nick: claim.Nick, Owner: claim.Identity})
+		n = t.grantFencingToken(tn, Name{Nick: claim.Nick, Owner: claim.Identity})
 		e.Kind, e.Why = turn.Granted, grantReason
 	case n.ReservedUntil > 0:
-		n = t.grantToken(tn, n)
+		n = t.grantFencingToken(tn, n)
 		e.Kind, e.Why = turn.Granted, turn.WasReserved
 	default:
 		n = t.pruneEndedSessions(tn, n)
@@ -172,8 +172,8 @@ func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Why, by id.Identity
 	return tn.Emit(e), true
 }
 
-// grantToken returns n with a new fencing token and without a reservation.
-func (t *Table) grantToken(tn *turn.Turn, n Name) Name {
+// grantFencingToken returns n with a new fencing token and without a reservation.
+func (t *Table) grantFencingToken(tn *turn.Turn, n Name) Name {
 	t.lastToken++
 	n.Token = t.lastToken
 	n.Since = tn.Now

@@ -28,7 +28,7 @@ func (t *Table) Regrant(tn *turn.Turn, names []Status, keep Keep) {
 		if n.ReservedUntil > 0 {
 			n.ReservedUntil = max(n.ReservedUntil, tn.Now.Add(keep.Reserved))
 		} else {
-			n.Name = t.grantToken(tn, n.Name)
+			n.Name = t.grantFencingToken(tn, n.Name)
 			n.GraceUntil = max(n.GraceUntil, tn.Now.Add(keep.Grace))
 		}
 		t.putName(tn, n.Name)

@@ -68,7 +68,7 @@ func checkIndexMatchesRebuilt(t rapid.TB, original *Table) {
 // Two tables run the same operations and must stay equal, although one of them is occasionally restored from a
 // snapshot. Tick gets small work budgets, so that snapshots are also taken in the middle of a cleanup.
 func TestRestoredTableBehavesLikeOriginal(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		original, other := New(0), New(0)
 		var now id.Time
@@ -197,7 +197,7 @@ func TestSortedInsertAndRemoveDoNotModifyInput(t *testing.T) {
 	}
 }
 
-func TestHeldMethodAgreesWithNicknameStatus(t *testing.T) {
+func TestHeldNickLookupAgreesWithFullLookup(t *testing.T) {
 	tab := New(0)
 	tn := &turn.Turn{}
 	for step := range 2000 {

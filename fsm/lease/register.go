@@ -32,7 +32,7 @@ func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id
 // Reserve registers and reserves a free nickname for an identity, with a new fencing token. The identity need not be
 // online.
 func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by id.Identity) id.Event {
-	row := t.grantToken(tn, Name{Nick: n, Owner: owner, Registered: true})
+	row := t.grantFencingToken(tn, Name{Nick: n, Owner: owner, Registered: true})
 	row.GraceUntil, row.ReservedUntil = tn.Now, tn.Now.Add(keep.Reserved)
 	t.putName(tn, row)
 	return tn.Emit(turn.Event{
@@ -49,7 +49,7 @@ func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 		r.ReservedUntil = tn.Now.Add(keep.Reserved)
 	}
 	t.putName(tn, r.Name)
-	r.serializeTeam(tn.Journal.Put(table.TeamNames))
+	r.serializeTeamFlag(tn.Journal.Put(table.TeamNames))
 }
 
 // Team returns the nicknames that have the Team flag, sorted by key. It scans all nicknames.

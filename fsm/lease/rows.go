@@ -85,7 +85,7 @@ func (p Purpose) String() string {
 
 func (s *Session) serializePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }
 
-func (s *Session) serializeBegan(x *wire.Coder) { wire.Uint(x, &s.Began) }
+func (s *Session) serializeAttachIndex(x *wire.Coder) { wire.Uint(x, &s.Began) }
 
 func (s Session) cost() int { return 380 + len(s.Nick) + len(s.By) }
 
@@ -147,7 +147,7 @@ type Name struct {
 	Team          bool    // the nickname belongs to a team member, so its reservation never expires; requires feature level 4
 }
 
-func (n *nameRow) serializeTeam(x *wire.Coder) { x.Bool(&n.Team) }
+func (n *nameRow) serializeTeamFlag(x *wire.Coder) { x.Bool(&n.Team) }
 
 func (n nameRow) cost() int {
 	return 720 + len(n.Display) + len(n.Nick.Key) + len(n.Skeletons[0]) + len(n.Skeletons[1])

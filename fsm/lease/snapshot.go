@@ -41,8 +41,8 @@ func (t *Table) Parts() []table.Part {
 			},
 		},
 		table.ColumnPart(table.Purposes, t.sessions, (*Session).serializePurpose, nil),
-		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).serializeBegan, nil),
-		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeam, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
+		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).serializeAttachIndex, nil),
+		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeamFlag, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
 	}
 }
 

@@ -32,8 +32,8 @@ func (s *Since) serialize(x *wire.Coder) {
 	wire.Uint(x, &s.Index)
 }
 
-// backdatedSince returns a timestamp that lies the given duration before the current log entry.
-func backdatedSince(tn *turn.Turn, ago id.Duration) Since {
+// backdatedTimestamp returns a timestamp that lies the given duration before the current log entry.
+func backdatedTimestamp(tn *turn.Turn, ago id.Duration) Since {
 	ago = min(max(ago, 0), id.Duration(tn.Now))
 	return Since{tn.Now.Add(-ago), tn.Wall - id.Wall(ago), tn.Index}
 }
@@ -113,7 +113,7 @@ func (t *Table) Counts() (marks, idles int) { return t.marks.Len(), t.idles.Len(
 
 // SetAway marks an identity as away from now on.
 func (t *Table) SetAway(tn *turn.Turn, who id.Identity, text string) {
-	m := Mark{who, backdatedSince(tn, 0), text}
+	m := Mark{who, backdatedTimestamp(tn, 0), text}
 	t.marks.Put(m)
 	m.Code(tn.Journal.Put(table.Aways))
 }
@@ -134,7 +134,7 @@ func (t *Table) SetIdle(tn *turn.Turn, s id.Session, ago id.Duration) bool {
 	if t.idles.Has(s) {
 		return false
 	}
-	i := Idle{s, backdatedSince(tn, ago)}
+	i := Idle{s, backdatedTimestamp(tn, ago)}
 	t.idles.Put(i)
 	i.Code(tn.Journal.Put(table.Idles))
 	return true

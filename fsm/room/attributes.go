@@ -56,7 +56,7 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		}
 		t.putRoom(tn, r)
 		if isErased(r.Awaits) {
-			t.setAwaitedOperator(tn, r.Name, "")
+			t.recordDepartedOperator(tn, r.Name, "")
 		}
 	}
 	for _, i := range t.invitations.Where(func(i Invitation) bool { return isErased(i.By) }) {
@@ -126,7 +126,7 @@ func (t *Table) SetLastHere(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)
 	r.LastHere = tn.Index
 	t.rooms.Put(r)
-	r.serializeLastHere(tn.Journal.Put(table.RoomsLastHere))
+	r.serializeLastHereMention(tn.Journal.Put(table.RoomsLastHere))
 }
 
 // KeepHeres records which @here alerts a user received during a connection that is ending. It updates Member.LastHere
@@ -141,7 +141,7 @@ func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 		if m, _ := t.members.Get(Participant{name, who}); m.LastHere < r.LastHere {
 			m.LastHere = r.LastHere
 			t.members.Put(m)
-			m.serializeLastHere(tn.Journal.Put(table.MembersLastHere))
+			m.serializeLastHereMention(tn.Journal.Put(table.MembersLastHere))
 		}
 	}
 }
@@ -165,19 +165,19 @@ func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, 
 	t.operators[s.Place] = cloneAndRemove(t.operators[s.Place], s.Who)
 	if on {
 		t.operators[s.Place] = cloneAndInsertSorted(t.operators[s.Place], s.Who)
-		t.setAwaitedOperator(tn, s.Place, "")
+		t.recordDepartedOperator(tn, s.Place, "")
 	} else {
 		kind = turn.RoomTaken
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
 }
 
-// setAwaitedOperator records the operator who left a room without a successor (Room.Awaits).
-func (t *Table) setAwaitedOperator(tn *turn.Turn, name string, who id.Identity) {
+// recordDepartedOperator records the operator who left a room without a successor (Room.Awaits).
+func (t *Table) recordDepartedOperator(tn *turn.Turn, name string, who id.Identity) {
 	if r, _ := t.rooms.Get(name); r.Awaits != who {
 		r.Awaits = who
 		t.rooms.Put(r)
-		r.serializeAwaitedOperator(tn.Journal.Put(table.WaitingRooms))
+		r.serializeDepartedOperator(tn.Journal.Put(table.WaitingRooms))
 	}
 }
 

@@ -126,11 +126,11 @@ func (r *Room) serializeCreationEvent(x *wire.Coder) { r.Made.Code(x) }
 
 func (r *Room) serializeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
-func (r *Room) serializeAwaitedOperator(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
+func (r *Room) serializeDepartedOperator(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
 
 func (r *Room) serializeAlertTime(x *wire.Coder) { wire.Int(x, &r.Alerted) }
 
-func (r *Room) serializeLastHere(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
+func (r *Room) serializeLastHereMention(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
 
 func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
@@ -182,7 +182,7 @@ func (m *Member) Code(x *wire.Coder) {
 	wire.Int(x, &m.Spoke)
 }
 
-func (m *Member) serializeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
+func (m *Member) serializeLastHereMention(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
 
 // Read is an identity's read position in a place. The At field is the newest event that has been read.
 type Read struct {
@@ -203,7 +203,7 @@ func (r *Read) Code(x *wire.Coder) {
 	r.At.Code(x)
 }
 
-func (r *Read) serializeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
+func (r *Read) serializeHasPostedFlag(x *wire.Coder) { x.Bool(&r.Wrote) }
 
 // Table holds rooms, members, read positions and invitations.
 type Table struct {
@@ -380,7 +380,7 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bo
 		if wasOperator {
 			t.appointSuccessor(tn, s.Place, eligible)
 			if len(t.operators[s.Place]) == 0 && !s.Who.Guest() {
-				t.setAwaitedOperator(tn, s.Place, s.Who)
+				t.recordDepartedOperator(tn, s.Place, s.Who)
 			}
 		}
 		return at, false
@@ -428,7 +428,7 @@ func (t *Table) SetWrote(tn *turn.Turn, s Participant) {
 	if r, reads := t.reads.Get(s); reads && !r.Wrote {
 		r.Wrote = true
 		t.reads.Put(r)
-		r.serializeWrote(tn.Journal.Put(table.Writers))
+		r.serializeHasPostedFlag(tn.Journal.Put(table.Writers))
 	}
 }
 

@@ -29,7 +29,7 @@ func TestOnlyWellFormedRoomNamesAreValid(t *testing.T) {
 }
 
 func TestConversationNameIsSymmetric(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(t *rapid.T) {
 		who := rapid.StringMatching(`[A-Za-z0-9+/:]{1,20}`)
 		a, b := id.Identity(who.Draw(t, "a")), id.Identity(who.Draw(t, "b"))
@@ -89,7 +89,7 @@ func withoutEmptyLists(m map[string][]id.Identity) map[string][]id.Identity {
 
 // The table must match a plain map under random operations, also across snapshot restores.
 func TestRoomsAgreeWithModel(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
 		want := map[Participant]id.Event{}
@@ -179,7 +179,7 @@ func TestCheckRejectsInconsistentRows(t *testing.T) {
 
 // When the last operator leaves a room, the member who joined earliest becomes operator.
 func TestOldestMemberIsPromotedWhenLastOperatorLeaves(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
 		for n := range 60 {

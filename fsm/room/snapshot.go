@@ -14,11 +14,11 @@ func (t *Table) Parts() []table.Part {
 		table.RowsPart(table.RegisteredRooms, t.registeredOnly, nil),
 		table.ColumnPart(table.RoomsMade, t.rooms, (*Room).serializeCreationEvent, nil),
 		table.ColumnPart(table.ReadOnlyRooms, t.rooms, (*Room).serializeReadOnly, nil),
-		table.ColumnPart(table.WaitingRooms, t.rooms, (*Room).serializeAwaitedOperator, nil),
-		table.ColumnPart(table.Writers, t.reads, (*Read).serializeWrote, nil),
+		table.ColumnPart(table.WaitingRooms, t.rooms, (*Room).serializeDepartedOperator, nil),
+		table.ColumnPart(table.Writers, t.reads, (*Read).serializeHasPostedFlag, nil),
 		table.ColumnPart(table.AlertedRooms, t.rooms, (*Room).serializeAlertTime, nil),
 		table.ColumnPart(table.RoomAges, t.rooms, (*Room).serializeRetention, nil),
-		table.ColumnPart(table.RoomsLastHere, t.rooms, (*Room).serializeLastHere, nil),
-		table.ColumnPart(table.MembersLastHere, t.members, (*Member).serializeLastHere, nil),
+		table.ColumnPart(table.RoomsLastHere, t.rooms, (*Room).serializeLastHereMention, nil),
+		table.ColumnPart(table.MembersLastHere, t.members, (*Member).serializeLastHereMention, nil),
 	}
 }

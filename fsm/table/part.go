@@ -97,7 +97,7 @@ func (m *shardedMap[K, R]) Image(row func(*wire.Coder, *R)) func(*wire.Coder) {
 }
 
 func (m *shardedMap[K, R]) encodeRows(x *wire.Coder, row func(*wire.Coder, *R)) {
-	m.countVisits(m.n)
+	m.recordScannedRows(m.n)
 	x.Count(m.n, 0)
 	r := new(R)
 	if x.Measuring() { // skip sorting, which is the slowest step and does not affect the size

@@ -175,7 +175,7 @@ func (m *shardedMap[K, R]) writableShard(k K) *mapShard[K, R] {
 
 func (m *shardedMap[K, R]) Watch(n *int) { m.visited = n }
 
-func (m *shardedMap[K, R]) countVisits(rows int) {
+func (m *shardedMap[K, R]) recordScannedRows(rows int) {
 	if m.visited != nil {
 		*m.visited += rows
 	}
@@ -193,7 +193,7 @@ func (m *shardedMap[K, R]) clone() *shardedMap[K, R] {
 }
 
 func (m *shardedMap[K, R]) Sorted() []R {
-	m.countVisits(m.n)
+	m.recordScannedRows(m.n)
 	return m.lookupRows(m.sortedKeys())
 }
 
@@ -220,14 +220,14 @@ func (m *shardedMap[K, R]) sortedKeys() []K {
 }
 
 func (m *shardedMap[K, R]) Shard(i int) iter.Seq[R] {
-	m.countVisits(len(m.parts[i].rows))
+	m.recordScannedRows(len(m.parts[i].rows))
 	return maps.Values(m.parts[i].rows)
 }
 
 func (m *shardedMap[K, R]) Any(f func(R) bool) bool {
 	for i := range m.parts {
 		for _, r := range m.parts[i].rows {
-			m.countVisits(1)
+			m.recordScannedRows(1)
 			if f(r) {
 				return true
 			}

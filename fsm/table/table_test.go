@@ -114,7 +114,7 @@ func TestCloneIsSafeToReadWhileOriginalIsModified(t *testing.T) {
 	checkContents(t, &tab, want)
 }
 
-func TestAnyMethodStopsAtFirstMatch(t *testing.T) {
+func TestRowSearchStopsAtFirstMatch(t *testing.T) {
 	tab := newTable()
 	for k := range 100 {
 		tab.Put(row{k, k})
@@ -153,7 +153,7 @@ func TestJournalEncodesDistinctChangesDifferently(t *testing.T) {
 	}
 }
 
-func TestShardStringUsesFNV1a(t *testing.T) {
+func TestStringKeysAreShardedByFNV1a(t *testing.T) {
 	if ShardString("") != 2166136261 || ShardString("a") != 0xe40c292c {
 		t.Fatal("not FNV-1a")
 	}

@@ -28,7 +28,7 @@ func TestEventsAreNumberedWithinTheirEntry(t *testing.T) {
 }
 
 // Events that callers hold are not overwritten by the next entry.
-func TestBeginDoesNotReuseEventSlice(t *testing.T) {
+func TestNextLogEntryDoesNotOverwriteEarlierEvents(t *testing.T) {
 	var tn Turn
 	tn.Begin(1, 0, 0)
 	tn.Emit(Event{Key: "first"})

@@ -217,7 +217,7 @@ func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
 	}
 }
 
-func TestBotReceivesEventsOnlyFromReadablePlaces(t *testing.T) {
+func TestBotReceivesOnlyEventsItMayRead(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, b := h.LogInToLobby("alice"), h.LogInBot("echo", "")

@@ -32,7 +32,7 @@ func (e *eventPager) next() (page []any, more bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	if u.Skipped || u.Missing.Any() {
+	if u.Skipped || u.Missing.MayBeIncomplete() {
 		page = append(page, e.buildSkippedEvent(u.Page))
 	}
 	d := newAnnotator(e.client, u.Messages)
@@ -58,7 +58,7 @@ func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
 	missing := skippedEvent{Event: record.Skipped, After: record.ID(page.After), Places: []gap{}, Incomplete: page.Missing.Flags().Incomplete}
 	who, listed := e.client.Identity(), map[string]bool{}
 	for _, g := range page.Missing.Gaps {
-		oldest := e.client.Past().FirstAfter(g)
+		oldest := e.client.Past().FirstMessageAfterGap(g)
 		places := []string{g.Place}
 		if g.Place == "" {
 			e.client.Past().View(func(st *fsm.State) { places = st.Rooms().Reads(who) })

@@ -69,7 +69,7 @@ func buildExample(t *testing.T, name string) string {
 	return rig.BuildForTest(t, "./examples/"+name)
 }
 
-func startEcho(t *testing.T, h *fronttest.Server) {
+func startEchoBot(t *testing.T, h *fronttest.Server) {
 	t.Helper()
 	const script = "examples/echo.py"
 	_, err := os.Stat(script) // makes a change to the script invalidate the test cache
@@ -81,7 +81,7 @@ func TestEchoExampleReconnectsWithoutMissingMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	alice := n2.LogInToLobby("alice")
-	startEcho(t, n1)
+	startEchoBot(t, n1)
 	fakecluster.WaitUntil(t, "connected", func() bool { return len(w.NickStatus("echo").Live) > 0 })
 	alice.Type("/query echo\rone\r")
 	alice.WaitForText("[echo]  one")
@@ -152,7 +152,7 @@ func assertRepliesOnlyToHumans(t *testing.T, h *fronttest.Server, name, answer s
 func TestEchoExampleIgnoresBotsAndNotices(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	startEcho(t, h)
+	startEchoBot(t, h)
 	awaitBot(t, w, "echo")
 	assertRepliesOnlyToHumans(t, h, "echo", "ping")
 }

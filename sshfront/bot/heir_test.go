@@ -52,7 +52,7 @@ func TestGuestIsNotSuggestedAsCoOperator(t *testing.T) {
 	guest.WaitForText("#ops gus")
 	h.LogInToOps("bob")
 	w.N1.View(func(st *fsm.State) {
-		if heir := ops.CoOperatorCandidate(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
+		if heir := ops.SuggestSecondOperator(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
 			t.Errorf("the heir is %q, want bob", heir)
 		}
 	})

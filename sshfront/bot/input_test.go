@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/bot"
 )
 
-func TestParserStopsDecodingOfferedCommandsAtLimit(t *testing.T) {
+func TestParserTruncatesOversizedBotCommandList(t *testing.T) {
 	for sent, want := range map[int]int{1: 1, bot.MaxCommands: bot.MaxCommands, 40_000: bot.MaxCommands + 1} {
 		in := parseRequest([]byte(`{"do":"offer","commands":[{"name":"a"}` + strings.Repeat(",{}", sent-1) + `]}`))
 		if got := in.request.Commands; in.err != nil || len(got) != want || got[0].Name != "a" {

@@ -132,7 +132,7 @@ func (j *requestJob) resolvePlace() (ops.Actor, error) {
 // refer to its last owner.
 func (j *requestJob) resolveReadablePlace() (ops.Actor, error) {
 	if c := j.actor(); j.Room == "" && j.ToOwner == "" {
-		if former, ok := c.FormerConversation("@" + strings.TrimPrefix(j.To, "@")); ok {
+		if former, ok := c.ConversationWithFormerOwner("@" + strings.TrimPrefix(j.To, "@")); ok {
 			c.Place = former
 			return c, nil
 		}

@@ -40,7 +40,7 @@ func requestKinds() []requestKind {
 		{"rooms", "room joined page", host.CostRead, (*requestJob).listRooms},
 		{"conversations", "page", host.CostRead, (*requestJob).listConversations},
 		{"members", "room page", host.CostRead, (*requestJob).listMembers},
-		{"who", "page", host.CostRead, (*requestJob).listWho},
+		{"who", "page", host.CostRead, (*requestJob).listOnlineUsers},
 		{"whois", "nick owner", host.CostRead, (*requestJob).whois},
 		{"bans", "room", host.CostRead, (*requestJob).listBans},
 

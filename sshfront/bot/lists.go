@@ -37,7 +37,7 @@ type placeInfo struct {
 	Unread     int         `json:"unread,omitempty"`
 	Mentions   int         `json:"mentions,omitempty"`
 	More       bool        `json:"more,omitempty"`
-	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see ops.CoOperatorCandidate
+	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see ops.SuggestSecondOperator
 }
 
 // paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
@@ -66,7 +66,7 @@ func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].IsLowerBound
-			p.Heir = ops.CoOperatorCandidate(st, name, actor.Who)
+			p.Heir = ops.SuggestSecondOperator(st, name, actor.Who)
 			p.To = ops.PartnerNick(st, name, actor.Who)
 			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.get(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {
@@ -84,10 +84,10 @@ func (j *requestJob) listRooms() (requestPlan, error) {
 		if _, err := j.resolveRoom(); err != nil {
 			return requestPlan{}, err
 		}
-		listed = actor.RoomsNamed([]string{j.place})
+		listed = actor.RoomsByName([]string{j.place})
 	case j.Joined:
 		own := fsm.Query(actor.View, func(st *fsm.State) []string { return slices.Sorted(slices.Values(st.Rooms().Of(actor.Who))) })
-		listed = actor.RoomsNamed(own)
+		listed = actor.RoomsByName(own)
 	default:
 		listed = actor.Rooms()
 	}
@@ -137,7 +137,7 @@ func (j *requestJob) listMembers() (requestPlan, error) {
 	return j.listNames(c.ConnectedMembers(c.Place), c.Place), nil
 }
 
-func (j *requestJob) listWho() (requestPlan, error) {
+func (j *requestJob) listOnlineUsers() (requestPlan, error) {
 	return j.listNames(online.Names(j.host.View, nil), ""), nil
 }
 
@@ -154,7 +154,7 @@ func (j *requestJob) whois() (s requestPlan, err error) {
 	case j.Owner == "":
 		p, err = actor.Whois(j.Nick)
 	case j.Nick == "":
-		p, err = actor.WhoisOwner(id.Identity(j.Owner))
+		p, err = actor.WhoisByIdentity(id.Identity(j.Owner))
 	default: // both fields are accepted together for compatibility with release 0.3.0
 		j.recordIgnoredField("owner")
 		p, err = actor.Whois(j.Nick)

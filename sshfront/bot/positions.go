@@ -80,7 +80,7 @@ func newReadPosition(c *host.Client, place string, at id.Event) readPosition {
 			p.ToOwner = other
 		})
 	}
-	if last, found := c.Past().First(chathistory.Query{Places: chathistory.SpansOf(place), Before: at.Next()}); found {
+	if last, found := c.Past().First(chathistory.Query{Places: chathistory.FullHistorySpans(place), Before: at.Next()}); found {
 		p.Micros = int64(last.Wall)
 	}
 	return p

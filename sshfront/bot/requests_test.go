@@ -243,7 +243,7 @@ func TestHistoryPageKeepsNewestMessageWhenTruncatedBySize(t *testing.T) {
 	})
 }
 
-func TestEveryPageOfMentionsOmitsReadMessagesByDefault(t *testing.T) {
+func TestMentionPagesListOnlyUnreadMessagesByDefault(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Post("bob", "ops", "@alice 1")
 		s.Post("bob", "ops", "for nobody")
@@ -261,7 +261,7 @@ func TestEveryPageOfMentionsOmitsReadMessagesByDefault(t *testing.T) {
 	})
 }
 
-func TestReadRequestAdvancesReadPosition(t *testing.T) {
+func TestMarkingAsReadAdvancesReadPosition(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		first, second := s.Post("bob", "ops", "first"), s.Post("bob", "ops", "second")
 		third := s.Post("bob", "ops", "third")
@@ -287,7 +287,7 @@ func TestReadRequestAdvancesReadPosition(t *testing.T) {
 
 // A bot marks a conversation that does not exist as read. The seat must not store that read position, because every
 // stored position is sent with the next lease renewal.
-func TestReadRequestStoresNoPositionForNonexistentConversation(t *testing.T) {
+func TestMarkingNonexistentConversationAsReadStoresNothing(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		e := s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "read", ToOwner: "SHA256:invented", Of: fronttest.EventID(s.EarlyEvent)})
 		s.AssertEqual("the position", e.Positions[0].Read, "")
@@ -402,7 +402,7 @@ func TestQuitIsDistinguishedFromLostConnection(t *testing.T) {
 		quit := detachReason(func(p *fronttest.JSONClient) {
 			p.Input(`{"do":"quit"}` + "\n" + `{"do":"say","room":"#ops","text":"late"}` + "\n")
 		})
-		s.AssertEqual("the messages", len(s.AlicePosts("ops")), 0)
+		s.AssertEqual("the messages", len(s.TextsPostedByAlice("ops")), 0)
 		s.AssertEqual("the end by /quit", detachReason(func(p *fronttest.JSONClient) {
 			p.MustSucceed(fronttest.Req{Do: "command", Text: "/quit"})
 			p.AssertShown(`"bye","error":"session ended"`)
@@ -418,7 +418,7 @@ func TestQuitIsDistinguishedFromLostConnection(t *testing.T) {
 	})
 }
 
-func TestSlashCommandRunsInRequestedPlace(t *testing.T) {
+func TestSlashCommandRunsInRequestedRoomOrConversation(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		p := s.OpenJSONClient()
 		for _, r := range []fronttest.Req{{}, {Room: "#ops"}, {To: "bob"}} {
@@ -430,7 +430,7 @@ func TestSlashCommandRunsInRequestedPlace(t *testing.T) {
 		s.AssertEqual("/raw", fronttest.MessageTexts(p.MustSucceed(fronttest.Req{Do: "command", Room: "#ops", Text: "/raw"})), "waves")
 		p.MustSucceed(fronttest.Req{Do: "command", Text: "/search waves in:#ops"})
 		p.MustSucceed(fronttest.Req{Do: "command", Text: "/delete [1]"})
-		s.AssertOpsHistory("")
+		s.AssertOpsRoomHistory("")
 		p.AssertRefused("bad request", fronttest.Req{Do: "command", Text: "hello"})
 		p.AssertRefused("refused", fronttest.Req{Do: "command", Text: "/dance"})
 		p.AssertRefused("refused", fronttest.Req{Do: "command", Text: "/forget 123456"})
@@ -454,7 +454,7 @@ func TestSlashCommandCannotReadLobbyAfterLeaving(t *testing.T) {
 	})
 }
 
-func TestSlashCommandIsSanitizedBeforeItsRateLimitIsChosen(t *testing.T) {
+func TestBackspacesInSlashCommandCannotBypassRateLimit(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		p := s.OpenJSONClient()
 		s.LimitRate()
@@ -462,7 +462,7 @@ func TestSlashCommandIsSanitizedBeforeItsRateLimitIsChosen(t *testing.T) {
 			p.Input(`{"do":"command","room":"#ops","text":"/who \b\b\b\b\b/me waves"}` + "\n")
 		}
 		s.WaitIdle()
-		s.AssertEqual("the messages", len(s.AlicePosts("ops")), fronttest.RateBurst)
+		s.AssertEqual("the messages", len(s.TextsPostedByAlice("ops")), fronttest.RateBurst)
 	})
 }
 
@@ -511,7 +511,7 @@ func TestArchivedMessageIsTooOldToReactTo(t *testing.T) {
 	})
 }
 
-func TestBotCannotLeakKeyAddCodeInNickOrHelpText(t *testing.T) {
+func TestBotCannotLeakPairingCodeInNickOrHelpText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, code := fronttest.NewFixture(t, fronttest.InterfaceByName("bot")), keycode.New()
 		s.ApplyAsUser("bob", fsm.OpenCode{Proof: code.Proof("c")})

@@ -25,8 +25,8 @@ func accountCommands() []Command {
 			Reads: hasNoArgs,
 			Help: "change how your terminals show things, who may write to you in private, and what /whois says about you, on every node. " +
 				"Without arguments, list all settings. The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
-			Run:      runSet,
-			Complete: completeSet,
+			Run:      runSlashSet,
+			Complete: completeSettingArgs,
 			Synonyms: []string{
 				"settings", "prefs", "preferences", "options", "config", "theme", "color", "bell", "timestamp", "tz", "timezone", "bio", "pronouns",
 			},
@@ -71,27 +71,27 @@ func accountCommands() []Command {
 			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true,
 			Help: "list the keys with which you can log in. add: get a code for another device. CODE: enter that code there. remove: lock out " +
 				"one of your keys. The start of its fingerprint is enough",
-			Run:      runKey,
+			Run:      runSlashKey,
 			Complete: completeKey,
 		},
 		hostKeyCommand(),
-		forgetCommand(),
+		newSlashForgetCommand(),
 		{
 			Name: "quit", FreeText: true, helpMentionsExpiry: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
 				"names are not kept",
 			HelpIfRegistering: "leave, as Ctrl-D does. A registered name is kept for {registration.ttl}; /release gives it up. Guests have no key, " +
 				"so their names are not kept",
-			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartingNotice(c, c.Args)} },
+			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartMessageNotice(c, c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
 			Synonyms: []string{"q", "disconnect"},
 		},
 	}
 }
 
-// unsentPartingNotice returns a notice that the user's parting message was not sent. It returns "" if there is no
+// unsentPartMessageNotice returns a notice that the user's parting message was not sent. It returns "" if there is no
 // parting message.
-func unsentPartingNotice(c Call, parting string) string {
+func unsentPartMessageNotice(c Call, parting string) string {
 	if parting == "" {
 		return ""
 	}

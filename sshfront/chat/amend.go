@@ -18,7 +18,7 @@ import (
 func runEdit(c Call) Outcome {
 	n, text := parseEditArgs(c)
 	if text == "" {
-		return editInPrompt(c, n)
+		return prefillEditCommand(c, n)
 	}
 	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.hasTerminal() && !searchHitID(c, parseHitNumber(word)).IsZero() {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
@@ -60,8 +60,8 @@ func parseEditArgs(c Call) (n int, text string) {
 	return 0, c.Args
 }
 
-// editInPrompt selects a message and fills the prompt with an /edit command that contains its current text.
-func editInPrompt(c Call, n int) Outcome {
+// prefillEditCommand selects a message and fills the prompt with an /edit command that contains its current text.
+func prefillEditCommand(c Call, n int) Outcome {
 	if !c.hasTerminal() {
 		return refuseWithUsage(c)
 	}
@@ -215,7 +215,7 @@ func runReact(c Call) Outcome {
 	return c.toOutcome(c.actor().React(m.ID, text, on))
 }
 
-func runRaw(c Call) Outcome {
+func runSlashRaw(c Call) Outcome {
 	m, err := resolveMessageArg(c, c.words, ops.MessageSelector{DisplayOnly: true})
 	switch own := c.actor().Profile(); {
 	case err != nil:

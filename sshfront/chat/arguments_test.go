@@ -230,7 +230,7 @@ func TestIRCStyleArgumentsAreAcceptedOrExplained(t *testing.T) {
 	})
 }
 
-func TestDiscardedPartingMessageIsReported(t *testing.T) {
+func TestUserIsWarnedThatQuitOrPartMessageIsNotSent(t *testing.T) {
 	w := newBusyRoom(t)
 	const note = "Your parting words were not sent, because moniker shows none: see you"
 	if out := w.run("alice", "/quit see you"); !out.Quit || out.Answer != note {

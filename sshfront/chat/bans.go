@@ -77,7 +77,7 @@ func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 }
 
 func listBans(c Call) Outcome {
-	if err := c.actor().CheckInRoom(); err != nil {
+	if err := c.actor().CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
 	all, now, allowed := c.actor().Bans()
@@ -85,7 +85,7 @@ func listBans(c Call) Outcome {
 	case !allowed:
 		return refuse(notInRoomText(c, c.Place))
 	case len(all) == 0:
-		return answer(c.staleNote() + c.Lang.Text("Nobody is banned from %s or muted in it.", c.Place))
+		return answer(c.staleStateWarning() + c.Lang.Text("Nobody is banned from %s or muted in it.", c.Place))
 	}
 	var names []string
 	c.View(func(st *fsm.State) {
@@ -104,7 +104,7 @@ func listBans(c Call) Outcome {
 		}
 		rows = append(rows, []string{names[i], status, texts.BanTimeLeft(c.Lang, b, now), b.ByNick, b.Reason})
 	}
-	return answer(c.staleNote() + c.formatTable([]render.Column{
+	return answer(c.staleStateWarning() + c.formatTable([]render.Column{
 		{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("STATE")}, {Title: c.Lang.Text("LEFT")}, {Title: c.Lang.Text("BY")}, {Title: c.Lang.Text("REASON"), Cut: true},
 	}, rows))
 }

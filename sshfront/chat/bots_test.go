@@ -99,7 +99,7 @@ func (w *testCluster) wantBotCommandUnavailable(name string) {
 	}
 }
 
-func TestBotCannotInterceptMistypedPrivateCommand(t *testing.T) {
+func TestBotCannotRegisterMisspellingsOfSensitiveCommands(t *testing.T) {
 	w := newBotCluster(t)
 	names := []string{"mgs", "ms", "msgs", "nsg", "rpely", "qeury", "kye", "wisper", "tel", "anser", "e"}
 	w.connectBot("eve", names...) // an older node would have accepted these names
@@ -202,7 +202,7 @@ func TestBotCommandRefusalExplainsWhyBotCannotPost(t *testing.T) {
 	refused("/set private")
 }
 
-func TestOpCommandReportsThatSoleOperatorHasLeft(t *testing.T) {
+func TestSlashOpReportsThatSoleOperatorHasLeft(t *testing.T) {
 	w := newBotCluster(t)
 	w.connect("troll", 1)
 	w.mustRunAndApply("alice", "/join #chess")

@@ -33,7 +33,7 @@ type nodeInfo struct {
 
 func (n nodeInfo) isUp() bool { return !n.joining && !n.down && n.silentFor == 0 }
 
-func runCluster(c Call) Outcome {
+func runSlashCluster(c Call) Outcome {
 	var nodes []nodeInfo
 	c.View(func(st *fsm.State) {
 		users, exact := countUsersByNode(st)
@@ -50,7 +50,7 @@ func runCluster(c Call) Outcome {
 		}
 	})
 	slices.SortFunc(nodes, func(a, b nodeInfo) int { return cmp.Compare(a.name, b.name) })
-	return answer(c.staleNote() + formatGrid(c.Width, append(nodeCells(nodes, c), quorumCell(nodes, c))))
+	return answer(c.staleStateWarning() + formatGrid(c.Width, append(formatNodeStatusCells(nodes, c), formatQuorumStatus(nodes, c))))
 }
 
 func newNodeInfo(st *fsm.State, m member.Member) nodeInfo {
@@ -87,8 +87,8 @@ func countUsersByNode(st *fsm.State) (users map[id.Incarnation]int, exact bool) 
 	return users, true
 }
 
-// nodeCells returns the table cells in which /cluster shows the name and status of each node.
-func nodeCells(nodes []nodeInfo, c Call) (cells []string) {
+// formatNodeStatusCells returns the table cells in which /cluster shows the name and status of each node.
+func formatNodeStatusCells(nodes []nodeInfo, c Call) (cells []string) {
 	widest := 0
 	for _, n := range nodes {
 		widest = max(widest, displaywidth.String(n.name))
@@ -129,8 +129,8 @@ func (n nodeInfo) formatUserCount(c Call) string {
 	return text
 }
 
-// quorumCell returns a text that states how many voters are up and how many a quorum needs.
-func quorumCell(nodes []nodeInfo, c Call) string {
+// formatQuorumStatus returns a text that states how many voters are up and how many a quorum needs.
+func formatQuorumStatus(nodes []nodeInfo, c Call) string {
 	up, all := 0, 0
 	for _, n := range nodes {
 		if n.voter {

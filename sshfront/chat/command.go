@@ -308,7 +308,7 @@ func isIntendedAsCommand(text string) bool {
 	name, _ := splitCommandLine(text)
 	cmd, known := findCommand(name)
 	if !known {
-		return resemblesPrivateCommand(name)
+		return resemblesDirectMessageCommand(name)
 	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // these commands discard their text
 	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
@@ -515,8 +515,8 @@ func hasNoRoomArg(args string) bool {
 	return !slices.ContainsFunc(splitWords(args), func(word string) bool { return startsWithAny(word, "#") })
 }
 
-// always returns true. It is the Command.Reads function for commands that are read-only with any arguments.
-func always(string) bool { return true }
+// alwaysTrue returns true. It is the Command.Reads function for commands that are read-only with any arguments.
+func alwaysTrue(string) bool { return true }
 
 // hasNoArgs reports whether args is empty. It is the Command.Reads function for commands that are read-only without
 // arguments.
@@ -530,8 +530,8 @@ func (c Call) formatTime(w id.Wall) string {
 	return c.Clock(w)
 }
 
-// staleNote returns a line warning that the state may be out of date, or "" if the state is current.
-func (c Call) staleNote() string {
+// staleStateWarning returns a line warning that the state may be out of date, or "" if the state is current.
+func (c Call) staleStateWarning() string {
 	if c.Trouble == "" {
 		return ""
 	}

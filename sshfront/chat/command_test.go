@@ -51,7 +51,7 @@ func TestParseDistinguishesCommandsFromMessages(t *testing.T) {
 	}
 }
 
-func TestPastedTextIsCommandOnlyIfNameIsRecognized(t *testing.T) {
+func TestPastedTextIsCommandOnlyIfItResemblesKnownCommand(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")

@@ -60,7 +60,7 @@ func newCrowdedCluster(t testing.TB, members, connected, rooms int) *testCluster
 
 func crowdMemberIdentity(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
-func TestLargeRoomListsAndCompletesNicksFromConnectedMembers(t *testing.T) {
+func TestNickListingAndCompletionWorkInVeryLargeRoom(t *testing.T) {
 	w := newCrowdedCluster(t, ops.MaxMembersScanned, 12, 2)
 	w.connectWithIdentity("p1", crowdMemberIdentity(1), 1) // a second session
 	w.connect("pat", 1)

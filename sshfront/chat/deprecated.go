@@ -219,7 +219,7 @@ func IsOffset(name string) bool { return zone.IsOffset(name) }
 //
 // Deprecated: This function exists only for programs that were written against earlier releases.
 func FormerConversation(c Call, typed string) (place string, is bool) {
-	return c.actor().FormerConversation(typed)
+	return c.actor().ConversationWithFormerOwner(typed)
 }
 
 // Owner looks up a typed nickname and returns its lease status. It fails if the nickname has no owner.
@@ -298,5 +298,5 @@ func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
 func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {
-	return lastWithoutDeleted(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
+	return lastUndeletedMessages(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
 }

@@ -19,7 +19,7 @@ func infoCommands() []Command {
 				_, everywhere := search.CutAllKeyword(args)
 				return args != "" && !strings.EqualFold(args, moreWord) && !everywhere && !strings.Contains(args, "in:")
 			},
-			Reads: always,
+			Reads: alwaysTrue,
 			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes make a phrase. " +
 				"/search all WORDS searches all your rooms and conversations, and /search more shows the next page. Filters: from:NAME, " +
 				"in:#ROOM, in:@NAME, and before:, after: or on: with 2026-03-05, 2026-03, today, yesterday, mon or 2d",
@@ -29,27 +29,27 @@ func infoCommands() []Command {
 		},
 		{
 			Name: "context", Usage: "[N]",
-			Reads: always,
+			Reads: alwaysTrue,
 			Help:  "show what was said around the message that your last /search has marked [N]. The newest one is 1",
-			Run:   showContext,
+			Run:   showSearchHitContext,
 		},
 		mentionsCommand(),
 		{
 			Name:  "motd",
-			Reads: always,
+			Reads: alwaysTrue,
 			Help:  "show the message of the day, which the operators write for everybody",
 			Run:   showMotd,
 		},
 		{
 			Name:     "cluster",
-			Reads:    always,
+			Reads:    alwaysTrue,
 			Help:     "list the nodes, which of them leads, and how many users are on each, as far as your node knows",
-			Run:      runCluster,
+			Run:      runSlashCluster,
 			Synonyms: []string{"nodes", "servers", "status"},
 		},
 		{
 			Name: "help", Usage: "[COMMAND|keys]", MaxWords: unlimitedWords,
-			Reads: always,
+			Reads: alwaysTrue,
 			Help:  "list the commands, explain COMMAND, or list the keys",
 			Run:   runHelp,
 			Complete: func(c Call, before, word string) []string {
@@ -72,7 +72,7 @@ func infoCommands() []Command {
 func showMotd(c Call) Outcome {
 	m := fsm.Query(c.View, func(st *fsm.State) setting.Motd { return st.Settings().Motd() })
 	if m.Text == "" {
-		return answer(c.staleNote() + c.Lang.Text("There is no message of the day."))
+		return answer(c.staleStateWarning() + c.Lang.Text("There is no message of the day."))
 	}
-	return answer(c.staleNote() + texts.FormatMotd(c.Lang, m.Nick, m.Text))
+	return answer(c.staleStateWarning() + texts.FormatMotd(c.Lang, m.Nick, m.Text))
 }

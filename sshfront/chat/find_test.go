@@ -71,7 +71,7 @@ func TestHistoryReturnsNewestMessagesAcrossConversations(t *testing.T) {
 	}
 }
 
-func TestHistoryInConversationOmitsOtherPlaces(t *testing.T) {
+func TestHistoryInConversationShowsOnlyThatConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -96,7 +96,7 @@ func TestHistoryInConversationOmitsOtherPlaces(t *testing.T) {
 	}
 }
 
-func TestHistoryAcceptsPlaceArgument(t *testing.T) {
+func TestSlashHistoryAcceptsRoomOrConversationArgument(t *testing.T) {
 	w := newBusyRoom(t)
 	w.post("alice", "#dev", "first")
 	w.post("alice", "#dev", "second")

@@ -1,18 +1,18 @@
 package chat
 
-func forgetCommand() Command {
+func newSlashForgetCommand() Command {
 	return Command{
 		Name: "forget", Usage: "[CODE]",
 		Help: "erase yourself from this server for good: your names, keys, settings, messages and private conversations. It first shows " +
 			"what would be erased, and a CODE to go on",
-		Run:      runForget,
+		Run:      runSlashForget,
 		Synonyms: []string{"forgetme", "erase"},
 	}
 }
 
-// runForget implements /forget. Without arguments, it shows what would be erased and a confirmation code. Given that
-// code, it erases the user.
-func runForget(c Call) Outcome {
+// runSlashForget implements /forget. Without arguments, it shows what would be erased and a confirmation code. Given
+// that code, it erases the user.
+func runSlashForget(c Call) Outcome {
 	if c.Args != "" {
 		return c.toOutcome(c.actor().EraseAccount(c.Args))
 	}

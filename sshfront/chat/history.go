@@ -61,7 +61,7 @@ func historyCommand() Command {
 		NeedsPlace: func(args string) bool {
 			return !strings.ContainsAny(foldWidth(args), "#@") && !strings.EqualFold(args, moreWord)
 		},
-		Reads: always,
+		Reads: alwaysTrue,
 		Help: "show the last N messages of this room and of your private conversations; in a conversation, or with #ROOM or @NAME, only " +
 			"those of that place. With a time such as 2026-03-05, 08:00, yesterday, mon or 2d, show the first N of that time. " +
 			"/history more shows the next page. N is 50 if you leave it out. At most 1,000 messages and 256 KiB are shown",
@@ -155,8 +155,8 @@ func showHistory(c Call) Outcome {
 		return refuse(refusal)
 	}
 	q := chathistory.Query{
-		Places: chathistory.SpansOf(b.place), Conversations: b.private,
-		Since: b.period.Since, Until: b.period.Until, Forward: b.hasPeriod(), Filter: chathistory.CollapseTombstones(),
+		Places: chathistory.FullHistorySpans(b.place), Conversations: b.private,
+		Since: b.period.Since, Until: b.period.Until, Forward: b.hasTimeRange(), Filter: chathistory.CollapseTombstones(),
 	}
 	first := b.next.IsZero()
 	cursor := c.historyReader().Open(q.From(b.next))
@@ -165,10 +165,10 @@ func showHistory(c Call) Outcome {
 		slices.Reverse(rows)
 	}
 	b.next = cursor.Position()
-	missing = b.filterMissing(c, missing, first)
+	missing = b.gapsToReport(c, missing, first)
 	out := Outcome{Shown: chathistory.MessagesWithPlaces(rows), Bookmark: &b}
 	var lines []string
-	for _, line := range []*lang.Phrase{firstPageNotice(c, first), newSearchUser(c).ExplainMissing(missing), b.pageFooter(c, len(rows), missing, first)} {
+	for _, line := range []*lang.Phrase{firstPageNotice(c, first), newSearchUser(c).ExplainMissingMessages(missing), b.pageFooter(c, len(rows), missing, first)} {
 		if line != nil {
 			lines = append(lines, line.In(c.Lang))
 		}
@@ -177,13 +177,13 @@ func showHistory(c Call) Outcome {
 	return out
 }
 
-// hasPeriod reports whether the listing is restricted to a time period, in which case it is paged oldest first.
-func (b *Bookmark) hasPeriod() bool { return b.period != search.Period{} }
+// hasTimeRange reports whether the listing is restricted to a time period, in which case it is paged oldest first.
+func (b *Bookmark) hasTimeRange() bool { return b.period != search.Period{} }
 
-// filterMissing returns the gaps that a page of /history should report. It omits gaps from before the room was
+// gapsToReport returns the gaps that a page of /history should report. It omits gaps from before the room was
 // created and gaps in a conversation that has not started. Gaps from data loss are reported on every page. Other
 // missing messages are reported only on the oldest page.
-func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool) chathistory.Missing {
+func (b *Bookmark) gapsToReport(c Call, missing chathistory.Missing, first bool) chathistory.Missing {
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)
 		missing = missing.RestrictTo(span)
@@ -191,7 +191,7 @@ func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool
 			missing.Gaps = nil
 		}
 	})
-	if (b.hasPeriod() && !first) || (!b.hasPeriod() && !b.next.IsZero()) {
+	if (b.hasTimeRange() && !first) || (!b.hasTimeRange() && !b.next.IsZero()) {
 		return chathistory.Missing{Gaps: missing.WithoutExpired().Gaps}
 	}
 	return chathistory.Missing{Gaps: missing.Gaps, Unavailable: missing.Unavailable}
@@ -200,7 +200,7 @@ func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool
 // pageFooter returns a hint about further pages, or a notice that the page is empty. It returns nil if neither
 // applies.
 func (b *Bookmark) pageFooter(c Call, shown int, missing chathistory.Missing, first bool) *lang.Phrase {
-	more, dated := !b.next.IsZero(), b.hasPeriod()
+	more, dated := !b.next.IsZero(), b.hasTimeRange()
 	switch {
 	case more && dated:
 		return lang.New("For later ones: /history more")

@@ -77,7 +77,7 @@ func TestHistoryExplainsMissingOlderMessages(t *testing.T) {
 	w.wantPage("/history 5", "115-119", olderPageHint)
 }
 
-func TestLastMemberMustConfirmLeavingWhenAllMessagesAreArchived(t *testing.T) {
+func TestLastMemberMustConfirmLeavingRoomWithArchivedHistory(t *testing.T) {
 	w := newRoomWithArchivedHistory(t)
 	w.Now = 0
 	w.setSetting(setting.LimitAllMessages, 100)

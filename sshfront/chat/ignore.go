@@ -75,7 +75,7 @@ func runUnignore(c Call) Outcome {
 	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", texts.Shorten(typed))
 }
 
-func completeIgnored(c Call, before, word string) []string {
+func completeIgnoredNick(c Call, before, word string) []string {
 	if before != "" {
 		return nil
 	}
@@ -97,10 +97,10 @@ func WithoutDeleted(all []history.Message) []history.Message {
 	if !slices.ContainsFunc(all, history.Message.Deleted) {
 		return all
 	}
-	return lastWithoutDeleted(all, len(all))
+	return lastUndeletedMessages(all, len(all))
 }
 
-func lastWithoutDeleted(all []history.Message, n int) []history.Message {
+func lastUndeletedMessages(all []history.Message, n int) []history.Message {
 	kept := make([]history.Message, 0, min(n, len(all)))
 	var thinner chathistory.TombstoneFilter
 	for i := len(all) - 1; i >= 0 && len(kept) < n; i-- {

@@ -71,7 +71,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	}
 }
 
-func TestIgnoreCommandRequiresExactNickAndEnforcesListLimit(t *testing.T) {
+func TestSlashIgnoreRequiresExactNickAndEnforcesListLimit(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LimitIgnored, 1)
 	for _, name := range []string{"alice", "bob", "carol"} {

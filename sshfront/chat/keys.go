@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-func runKey(c Call) Outcome {
+func runSlashKey(c Call) Outcome {
 	if c.Who.Guest() {
 		return c.refusef("You are a guest and have no key. To create one: %s", texts.MakeKey)
 	}
@@ -99,7 +99,7 @@ func listKeys(c Call) Outcome {
 		}
 		rows = append(rows, wrapItems(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
 	}
-	return answer(c.staleNote() + strings.Join(rows, "\n"))
+	return answer(c.staleStateWarning() + strings.Join(rows, "\n"))
 }
 
 func addKey(c Call) Outcome {

@@ -9,7 +9,7 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-func extractKeyCode(t *testing.T, answer string) keycode.Code {
+func extractPairingCode(t *testing.T, answer string) keycode.Code {
 	t.Helper()
 	first, _, _ := strings.Cut(answer, "\n")
 	code, ok := keycode.Parse(first)
@@ -32,7 +32,7 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	wantReply("/key", one+"\nThis is your only key. To log in from another device as well: /key add")
 	wantReply("/key remove "+one, "This is your only key. Add another one before you remove it: /key add")
 	got := w.runAndGetReply("alice", "/key add")
-	code := extractKeyCode(t, got)
+	code := extractPairingCode(t, got)
 	if want := "  " + code.String() + "\nType this code on the new device within 10 min: where it asks for a name, or after /key. " +
 		"It works once. Everybody who types it can log in as you, so show it to nobody."; got != want {
 		t.Errorf("/key add: %q", got)
@@ -74,7 +74,7 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	code := extractKeyCode(t, w.runAndGetReply("alice", "/key add"))
+	code := extractPairingCode(t, w.runAndGetReply("alice", "/key add"))
 	w.mustApply(w.incs[0], fsm.AddKey{Key: id.Fingerprint(identityOf("phone")), Proof: code.Proof("c")})
 	c := w.newCall("alice")
 	c.Width = 60
@@ -84,7 +84,7 @@ func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 	}
 }
 
-func TestKeyCodeIsNotPostedAsMessage(t *testing.T) {
+func TestPairingCodeIsNotPostedAsMessage(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if out := Say(w.newCall("alice"), "TEST RUN2 DONE", false); out.Refused {
@@ -128,7 +128,7 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 	}
 }
 
-func TestKeyRemoveCommandAcceptsSSHKeygenOutput(t *testing.T) {
+func TestKeyRemovalAcceptsSSHKeygenOutput(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)

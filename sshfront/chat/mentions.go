@@ -27,7 +27,7 @@ const (
 func mentionsCommand() Command {
 	return Command{
 		Name: "mentions", Usage: "[N|more]",
-		Reads: always,
+		Reads: alwaysTrue,
 		Help: "show the last N messages that were meant for you, in all your rooms and conversations: mentions and private messages. " +
 			"Without N, the last 15 and all unread ones. /mentions more shows older ones. At most 1,000 messages and 256 KiB are shown",
 		Run:      showMentions,
@@ -79,12 +79,12 @@ func showMentions(c Call) Outcome {
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
 	if found.missing.Expired() {
-		out.Answer += "\n" + newSearchUser(c).ExplainMissing(found.missing).In(c.Lang)
+		out.Answer += "\n" + newSearchUser(c).ExplainMissingMessages(found.missing).In(c.Lang)
 	}
 	if note := firstPageNotice(c, first); note != nil {
 		out.Answer = note.In(c.Lang) + "\n" + out.Answer
 	}
-	out.Answer = c.staleNote() + out.Answer
+	out.Answer = c.staleStateWarning() + out.Answer
 	return out
 }
 
@@ -101,14 +101,14 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.PlacesSince(st, c.Who, id.Event{}, c.readPositionFunc()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
 	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.NotificationsEnabled(p.Name) })
 	if !b.next.IsZero() {
 		return findOlderMentions(c.historyReader(), &rule, places, b)
 	}
 	unavailable := mention.LoadOlder(c.historyReader(), places).Unavailable
-	found.hits, found.missing = rule.Find(places), rule.MissingUnread(places...)
+	found.hits, found.missing = rule.Find(places), rule.UnretainedUnreadRanges(places...)
 	found.missing.Unavailable = unavailable
 	for _, p := range places {
 		found.unsearchedBefore = found.unsearchedBefore.Max(p.Cursor)

@@ -20,7 +20,7 @@ func messageCommands() []Command {
 		{
 			Name: "me", Usage: "TEXT", FreeText: true, Posts: hasText, Here: true,
 			Help:     "describe what you do: /me pours coffee. At most {limit.text} characters",
-			Run:      runMe,
+			Run:      runSlashMe,
 			Complete: completeText,
 			Synonyms: []string{"emote", "action"},
 		},
@@ -55,7 +55,7 @@ func messageCommands() []Command {
 			Name: "query", Usage: "[NAME]", MaxWords: unlimitedWords, Moves: true, Private: true,
 			Help: "go to a private conversation with NAME. What you type there goes to that user, also under another name, and never to a later " +
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
-			Run:      runQuery,
+			Run:      runSlashQuery,
 			Complete: completeNick,
 			Synonyms: []string{"chat", "talk"},
 		},
@@ -87,13 +87,13 @@ func messageCommands() []Command {
 			Synonyms: []string{"reaction", "emoji", "+1"},
 		},
 		{
-			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: always,
+			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: alwaysTrue,
 			Help: "print a message as it was typed, for copying: the one that you have picked with Alt-Up, the last one here, the Nth last, or " +
 				"the last one of NAME",
-			Run:      runRaw,
+			Run:      runSlashRaw,
 			Complete: completeNick,
 		},
-		pickCommand(),
+		newSlashPickCommand(),
 	}
 }
 
@@ -106,7 +106,7 @@ func Say(c Call, text string, emote bool) Outcome {
 	return out
 }
 
-func runMe(c Call) Outcome {
+func runSlashMe(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}
@@ -188,7 +188,7 @@ func listConversations(st *fsm.State, who id.Identity) (places []string) {
 	return places
 }
 
-func runQuery(c Call) Outcome {
+func runSlashQuery(c Call) Outcome {
 	switch {
 	case len(c.words) > 1:
 		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
@@ -250,7 +250,7 @@ func Alone(c Call) string {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, note)
 	}
 	if a, ok := c.actor().CurrentAbsence(who); ok {
-		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.Full())
+		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.TextWithReason())
 	}
 	if connected {
 		return c.Lang.Text("Private conversation with %s, who is connected.", c.With)

@@ -56,7 +56,7 @@ func TestMsgCommandRequiresExactNick(t *testing.T) {
 	}
 }
 
-func TestMeCommandPostsEmote(t *testing.T) {
+func TestSlashMePostsEmote(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.proposedPostForCommand("alice", "/me  pours\n coffee "); got.Room != "#lobby" || !got.Emote || got.Text != "pours\n coffee" {
@@ -159,7 +159,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	}
 }
 
-func TestQueryCommandEntersAndLeavesConversation(t *testing.T) {
+func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -228,7 +228,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	}
 }
 
-func TestQueryCommandRequiresExactNick(t *testing.T) {
+func TestSlashQueryRequiresExactNick(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

@@ -50,7 +50,7 @@ func moderationCommands() []Command {
 		},
 		{
 			Name:     "bans",
-			Reads:    always,
+			Reads:    alwaysTrue,
 			Help:     "list who is banned from this room or muted in it, by whom, why and for how long",
 			Run:      listBans,
 			Synonyms: []string{"banlist"},
@@ -59,7 +59,7 @@ func moderationCommands() []Command {
 			Name: "slow", Usage: "SPAN | off", MaxWords: unlimitedWords,
 			Help: "allow each user one message per SPAN in this room, such as 30s or 5m. Users who enter have to wait as long. Operators and " +
 				"/edit are not limited",
-			Run:  runSlow,
+			Run:  runSlowModeCommand,
 			Also: []string{"slowmode"},
 		},
 		{
@@ -67,13 +67,13 @@ func moderationCommands() []Command {
 			Reads: hasNoArgs,
 			Help: "erase the messages of this room when they are older than SPAN, such as 1h or 30d, and when its last member leaves. With " +
 				"/keep nothing, only those who are connected see them. /keep alone shows how long they are kept",
-			Run:      runKeep,
+			Run:      runRetentionCommand,
 			Synonyms: []string{"retention"},
 		},
 		{
 			Name: "registered", Usage: "[off]",
 			Help: "let only users with a registered name enter this room and write in it. /registered off ends that",
-			Run:  setRegistered,
+			Run:  setRegisteredOnly,
 		},
 		{
 			Name: "readonly", Usage: "[off]",
@@ -86,7 +86,7 @@ func moderationCommands() []Command {
 			Reads: hasNoArgs,
 			Help: "make NAME an operator of this room. Without NAME, list the operators. The user who creates a room is its operator. When no " +
 				"operator is left, the member who has been there longest and is not muted becomes one",
-			Run:      runOp,
+			Run:      runSlashOp,
 			Complete: completeNick,
 			Synonyms: []string{"operator"},
 		},
@@ -100,7 +100,7 @@ func moderationCommands() []Command {
 			Name: "private", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg,
 			Help: "hide this room from everybody outside, who can then enter only by /invite. Operators of the cluster still see it and can " +
 				"enter, which their audit records. With a new ROOM, create it as a private room and go there",
-			Run:      runPrivate,
+			Run:      runSlashPrivate,
 			Synonyms: []string{"hide", "lock"},
 		},
 		{
@@ -172,19 +172,19 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	return all
 }
 
-// runOp implements /op, which lists the room's operators or makes a user an operator.
-func runOp(c Call) Outcome {
+// runSlashOp implements /op, which lists the room's operators or makes a user an operator.
+func runSlashOp(c Call) Outcome {
 	if c.Args != "" {
 		return withTargetUser(func(c Call, who ops.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, true)) })(c)
 	}
-	if err := c.actor().CheckInRoom(); err != nil {
+	if err := c.actor().CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
-	return answer(c.staleNote() + c.actor().DescribeOperators())
+	return answer(c.staleStateWarning() + c.actor().DescribeOperators())
 }
 
-// runPrivate implements /private, which makes the current room private or creates a new private room.
-func runPrivate(c Call) Outcome {
+// runSlashPrivate implements /private, which makes the current room private or creates a new private room.
+func runSlashPrivate(c Call) Outcome {
 	name, err := ops.ParseRoom(c.Args)
 	switch {
 	case c.Args != "" && hasNoRoomArg(c.Args): // for example, "/private off"
@@ -193,7 +193,7 @@ func runPrivate(c Call) Outcome {
 		return c.toOutcome(c.actor().SetPrivate(true))
 	case err != nil:
 		return c.errorOutcome(err)
-	case c.actor().WithPlace(name).RoomRow().Name != "" && !c.actor().WithPlace(name).IsAlone():
+	case c.actor().WithPlace(name).RoomProperties().Name != "" && !c.actor().WithPlace(name).IsOnlyMember():
 		return refuse(joinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
 	}
 	out := c.toOutcome(c.actor().CreatePrivate(name))
@@ -203,8 +203,8 @@ func runPrivate(c Call) Outcome {
 	return out
 }
 
-// setRegistered sets whether the room is restricted to registered users.
-func setRegistered(c Call) Outcome {
+// setRegisteredOnly sets whether the room is restricted to registered users.
+func setRegisteredOnly(c Call) Outcome {
 	on, errText := parseOnOff(c)
 	if errText != "" {
 		return refuse(errText)
@@ -221,8 +221,8 @@ func setReadOnly(c Call) Outcome {
 	return c.toOutcome(c.actor().SetReadOnly(on))
 }
 
-// runSlow sets how long each user has to wait between two messages in the room.
-func runSlow(c Call) Outcome {
+// runSlowModeCommand sets how long each user has to wait between two messages in the room.
+func runSlowModeCommand(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}

@@ -79,7 +79,7 @@ func TestBansCommandListsClusterWideMutes(t *testing.T) {
 	}
 }
 
-func TestKickBanAndPrivateCommandsAreRefusedInLobby(t *testing.T) {
+func TestLobbyRefusesKicksBansAndBeingMadePrivate(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustApply(w.incs[0], fsm.AddOperator{Identity: identityOf("carol")})
 	w.wantAnswer("carol", "/kick bob", "Nobody can be kept out of #lobby. To keep a user from writing there: /mute NAME")
@@ -122,7 +122,7 @@ func TestRenamedUserCanBeBannedUsingFormerNick(t *testing.T) {
 	}
 }
 
-func TestRedundantRoomChangeReportsCurrentState(t *testing.T) {
+func TestUnchangedRoomSettingReportsCurrentValue(t *testing.T) {
 	w := newOpsRoom(t)
 	w.wantAnswer("alice", "/topic -", "#ops has no topic.")
 	w.mustRunAndApply("alice", "/topic #ops disks")

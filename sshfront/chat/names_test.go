@@ -83,7 +83,7 @@ func TestNickErrorDescribesLineBreakInWords(t *testing.T) {
 	}
 }
 
-func TestBuiltInLobbyHasSameSkeletonsAsParserComputes(t *testing.T) {
+func TestHardCodedLobbySkeletonsMatchComputedSkeletons(t *testing.T) {
 	n, err := ops.ParseUser(strings.TrimPrefix(room.Lobby, "#"))
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)

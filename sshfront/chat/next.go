@@ -21,7 +21,7 @@ func ParseKey(key, draft string) (Line, bool) {
 	l.Draft = draft
 	if len(key) == 1 && key[0] >= '1' && key[0] <= '9' {
 		l.Typed = "Alt-" + key
-		l.command = Command{Moves: true, Reads: always, Run: func(c Call) Outcome { return switchToNumberedRoom(c, int(key[0]-'0')) }}
+		l.command = Command{Moves: true, Reads: alwaysTrue, Run: func(c Call) Outcome { return switchToNumberedRoom(c, int(key[0]-'0')) }}
 		return l, true
 	}
 	return l, key == NextKey
@@ -33,7 +33,7 @@ func (l Line) Next() bool { return l.command.Name == "next" && l.args == "" && !
 // Parts reports whether the line is /part.
 func (l Line) Parts() bool { return l.command.Name == "part" }
 
-func runNext(c Call) Outcome {
+func runSlashNext(c Call) Outcome {
 	if c.NextUnread != nil {
 		if place, with := c.NextUnread(); place != "" {
 			return Outcome{Go: place, With: with}

@@ -36,7 +36,7 @@ func normalizeSlash(line string) string {
 	if i := strings.IndexFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
 		name = name[:i] // Chinese text follows the command name without a space
 	}
-	if _, ok := findCommand(name); ok || (looksLikeCommandName(name) && resemblesPrivateCommand(name)) {
+	if _, ok := findCommand(name); ok || (looksLikeCommandName(name) && resemblesDirectMessageCommand(name)) {
 		return "/" + rest
 	}
 	return line
@@ -48,15 +48,15 @@ func looksLikeCommandName(word string) bool {
 	return unicode.IsLetter(first) && !strings.Contains(word, "/")
 }
 
-// resemblesPrivateCommand reports whether an unknown command name may be an attempt to send a direct message.
-func resemblesPrivateCommand(name string) bool {
+// resemblesDirectMessageCommand reports whether an unknown command name may be an attempt to send a direct message.
+func resemblesDirectMessageCommand(name string) bool {
 	_, near := words.CorrectTypo(name, []string{"msg", "reply", "query"})
-	return near || isPrivateSynonym(name)
+	return near || isDirectMessageSynonym(name)
 }
 
-// isPrivateSynonym reports whether name is a direct message command in other chat programs. Such a command does not
-// exist here, but its text must not be posted to a room.
-func isPrivateSynonym(name string) bool {
+// isDirectMessageSynonym reports whether name is a direct message command in other chat programs. Such a command does
+// not exist here, but its text must not be posted to a room.
+func isDirectMessageSynonym(name string) bool {
 	cmd, ok := resolveSynonym(name)
 	return (ok && (cmd == "msg" || cmd == "reply")) || findIRCCommandHint(name).private
 }

@@ -100,14 +100,14 @@ func TestCompletionAcceptsFullWidthCharacters(t *testing.T) {
 	}
 }
 
-func TestPendingKeyCodeIsNeverShownToOthers(t *testing.T) {
+func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.runAndApply("alice", "/join #ops") // creating the room makes alice its operator
 	w.join("bob", "#ops")
 	w.post("alice", "#ops", "hi")
-	code := extractKeyCode(t, w.runAndGetReply("alice", "/key add"))
+	code := extractPairingCode(t, w.runAndGetReply("alice", "/key add"))
 	run := string(code)
 	wide := strings.Map(func(r rune) rune {
 		if r == ' ' {

@@ -12,12 +12,12 @@ import (
 	"moniker/sshfront/lang"
 )
 
-func pickCommand() Command {
+func newSlashPickCommand() Command {
 	return Command{
-		Name: "pick", Usage: "[N|NAME]", Moves: true, Reads: always,
+		Name: "pick", Usage: "[N|NAME]", Moves: true, Reads: alwaysTrue,
 		Help: "go to the place of the last message for you and pick it, so that you can reply or react. N means the Nth last, and NAME the " +
 			"last one of that user. /pick [3], with the brackets, picks the message that /search has marked so",
-		Run:      runPick,
+		Run:      runSlashPick,
 		Complete: completeNick,
 	}
 }
@@ -25,11 +25,11 @@ func pickCommand() Command {
 // Picks reports whether the line is /pick. The user cannot know in advance which place that command switches to.
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
-func runPick(c Call) Outcome {
+func runSlashPick(c Call) Outcome {
 	if !c.Person || c.Target.Shown.IsZero() {
 		return c.refusef("/pick needs a terminal.")
 	}
-	m, err := resolvePickArgument(c)
+	m, err := resolveSlashPickArgument(c)
 	if err != nil {
 		return c.errorOutcome(err)
 	}
@@ -60,9 +60,9 @@ func loadSearchHit(c Call, n int) (Said, error) {
 	return chathistory.MessagesWithPlaces(rows)[0], nil
 }
 
-// resolvePickArgument returns the search hit, mention or direct message that the argument of /pick refers to. It
+// resolveSlashPickArgument returns the search hit, mention or direct message that the argument of /pick refers to. It
 // ignores messages that arrived while the line was being typed.
-func resolvePickArgument(c Call) (Said, error) {
+func resolveSlashPickArgument(c Call) (Said, error) {
 	if n := parseHitNumber(c.Args); n > 0 {
 		return loadSearchHit(c, n)
 	}
@@ -77,7 +77,7 @@ func resolvePickArgument(c Call) (Said, error) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.PlacesSince(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
 	missing := mention.LoadOlder(c.historyReader(), places)
 	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool {

@@ -49,9 +49,9 @@ func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 	return l.Text("Messages in %s do not expire by age.", r.Name)
 }
 
-// runKeep implements /keep, which shows or sets the room's retention period.
-func runKeep(c Call) Outcome {
-	r := c.actor().RoomRow()
+// runRetentionCommand implements /keep, which shows or sets the room's retention period.
+func runRetentionCommand(c Call) Outcome {
+	r := c.actor().RoomProperties()
 	cluster := fsm.Query(c.View, (*fsm.State).Retention)
 	if c.Args == "" && c.actor().IsMemberOf(c.Place) {
 		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}

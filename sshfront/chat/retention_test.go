@@ -20,7 +20,7 @@ func newRetentionCluster(t *testing.T) *testCluster {
 	return w
 }
 
-func TestKeepCommandSetsAndShowsRetentionPeriod(t *testing.T) {
+func TestSlashKeepSetsAndShowsRetentionPeriod(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.wantAnswer("bob", "/keep", "Messages in #ops do not expire by age.")
 	w.setSetting(setting.RetentionAge, int64(90*id.Day))
@@ -39,7 +39,7 @@ func TestKeepCommandSetsAndShowsRetentionPeriod(t *testing.T) {
 	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
 }
 
-func TestKeepCommandAsksHumanToConfirmErasure(t *testing.T) {
+func TestShorteningRetentionAsksUserToConfirmErasure(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.post("bob", "#ops", "hello")
 	w.setClock("23:00:00")
@@ -63,7 +63,7 @@ func TestKeepCommandAsksHumanToConfirmErasure(t *testing.T) {
 	}
 }
 
-func TestForgetCommandListsRoomsThatWouldBeErased(t *testing.T) {
+func TestSlashForgetListsRoomsThatWouldBeErased(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.mustRunAndApply("alice", "/join #attic")
 	w.mustRunAndApply("alice", "/keep 1y")
@@ -72,7 +72,7 @@ func TestForgetCommandListsRoomsThatWouldBeErased(t *testing.T) {
 	}
 }
 
-func TestErasingCommandsReportMessageCount(t *testing.T) {
+func TestCommandsThatEraseMessagesReportHowMany(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.post("bob", "#ops", "one")
 	w.post("bob", "#ops", "two")

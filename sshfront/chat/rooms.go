@@ -45,20 +45,20 @@ func roomCommands() []Command {
 			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
 				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
-			Run:      runPart,
+			Run:      runSlashPart,
 			Complete: completeOwnRoom,
 			Also:     []string{"leave"},
 			Synonyms: []string{"close"},
 		},
 		{
-			Name: "next", Moves: true, Reads: always,
+			Name: "next", Moves: true, Reads: alwaysTrue,
 			Help: "go to the next place with unread messages, first to those that are for you. After the last one, go back to where you began. " +
 				"Alt-A does the same, and what you were typing waits in its place",
-			Run: runNext,
+			Run: runSlashNext,
 		},
 		{
 			Name:  "rooms",
-			Reads: always,
+			Reads: alwaysTrue,
 			Help: "list your rooms and the 50 largest, with how many users are in each and how many of them are connected. Yours have the number " +
 				"of unread messages, with > if one is for you, and the key that goes there",
 			Run:  listRooms,
@@ -83,7 +83,7 @@ func roomCommands() []Command {
 			Name: "focus", Usage: "[#ROOM|@NAME|off]",
 			Help: "show only this place, or ROOM, or your conversation with NAME. Messages elsewhere, also those to you, are only counted above " +
 				"the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
-			Run: runFocus,
+			Run: runSlashFocus,
 			Complete: func(c Call, before, word string) []string {
 				if strings.HasPrefix(word, "@") {
 					return completeNick(c, before, word)
@@ -99,7 +99,7 @@ func runJoin(c Call) Outcome {
 		return refuseWithUsage(c)
 	}
 	if strings.HasPrefix(c.Args, "@") {
-		return runQuery(c)
+		return runSlashQuery(c)
 	}
 	if errText := multipleRoomsHint(c); errText != "" {
 		return refuse(errText)
@@ -142,9 +142,9 @@ func notInRoomText(c Call, name string) string {
 	return c.Lang.Text("You are not in %s. /join %s", name, name)
 }
 
-// runPart implements /part. As in IRC, a parting message may follow the room name, but only if the name is written
+// runSlashPart implements /part. As in IRC, a parting message may follow the room name, but only if the name is written
 // with #. A first word without # is never treated as a parting message, because it may be a mistyped room.
-func runPart(c Call) Outcome {
+func runSlashPart(c Call) Outcome {
 	switch errText := multipleRoomsHint(c); {
 	case errText != "":
 		return refuse(errText)
@@ -179,7 +179,7 @@ func leaveRoom(c Call, name, parting string) Outcome {
 	if out.Refused {
 		return out
 	}
-	out.Done = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartingNotice(c, parting)) }
+	out.Done = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartMessageNotice(c, parting)) }
 	if name == c.Place {
 		out.Go = fallbackRoom(others)
 	}
@@ -223,7 +223,7 @@ func listRooms(c Call) Outcome {
 			text += "\n" + c.wrapText(c.Lang.Text("You have a draft in %s.", texts.JoinWithAnd(c.Lang, places)))
 		}
 	}
-	return answer(c.staleNote() + text)
+	return answer(c.staleStateWarning() + text)
 }
 
 func roomTable(c Call, list []ops.ListedRoom) string {
@@ -303,7 +303,7 @@ func runTopic(c Call) Outcome {
 			return c.refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", wrongRoomText(c, name), name, c.Place)
 		}
 	}
-	if err := c.actor().CheckInRoom(); err != nil {
+	if err := c.actor().CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
 	var r room.Room
@@ -314,7 +314,7 @@ func runTopic(c Call) Outcome {
 			about = AboutIn(c.Lang, st, r)
 		}
 	})
-	currentTopic := answer(c.staleNote() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
+	currentTopic := answer(c.staleStateWarning() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
 	if c.Args == "" {
 		return currentTopic
 	}
@@ -375,7 +375,7 @@ func runInvite(c Call) Outcome {
 		}
 		c.Place, c.With = place, ""
 	}
-	if err := c.actor().CheckInRoom(); err != nil {
+	if err := c.actor().CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
 	if len(names) > 1 {
@@ -433,7 +433,7 @@ const (
 	FocusOff
 )
 
-func runFocus(c Call) Outcome {
+func runSlashFocus(c Call) Outcome {
 	on, notSwitch := amount.Switch(c.Args)
 	_, notRoom := resolveJoinedRoom(c, c.Args)
 	isSwitch := notSwitch == nil && (notRoom != "" || c.Args == "off") // the argument may name a room such as #no

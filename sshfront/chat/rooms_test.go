@@ -193,7 +193,7 @@ func TestInvitationsAtLoginAreBoundedAndOmitIgnoredUsers(t *testing.T) {
 	}
 }
 
-func TestFocusCommandRequiresJoinedRoomOrConversation(t *testing.T) {
+func TestSlashFocusRequiresJoinedRoomOrConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

@@ -25,7 +25,7 @@ func newSearchUser(c Call) search.User {
 		if place == c.Place {
 			return c.actor().PlaceTitle()
 		}
-		return newFinder(c).Title(place)
+		return newFinder(c).PlaceTitle(place)
 	}}
 }
 
@@ -104,14 +104,14 @@ func runSearch(c Call) Outcome {
 		number = c.Lang.Text("%s found.", lang.Count(len(shown), "message"))
 		context = c.Lang.Text("/context %d shows what was said around the last one.", out.Search.Number(shown[len(shown)-1].ID))
 	}
-	if explanation := reader.ExplainMissing(page.Missing); explanation != nil {
+	if explanation := reader.ExplainMissingMessages(page.Missing); explanation != nil {
 		cut = explanation.In(c.Lang)
 	}
 	if page.More() {
 		next = c.Lang.Text("For older ones, type /search more.")
 	}
 	add(number, reader.DescribeSearchedRange(q, page), cut, next, context)
-	out.Answer = c.staleNote() + strings.Join(lines, "\n")
+	out.Answer = c.staleStateWarning() + strings.Join(lines, "\n")
 	return out
 }
 
@@ -134,7 +134,7 @@ func noHitsText(c Call, q search.Query, page search.Page) []string {
 	return []string{q.NoResultsText(c.Lang)}
 }
 
-func showContext(c Call) Outcome {
+func showSearchHitContext(c Call) Outcome {
 	n, err := amount.Number(cmp.Or(strings.Trim(c.Args, "[]"), "1"))
 	r := c.Searched
 	switch {
@@ -147,9 +147,9 @@ func showContext(c Call) Outcome {
 	if !known {
 		return c.refusef("Your last search has the numbers %d to %d.", r.Forgotten+1, r.Forgotten+len(r.Hits))
 	}
-	around, missing := newFinder(c).Around(at, contextLines)
+	around, missing := newFinder(c).SurroundingMessages(at, contextLines)
 	out := Outcome{Shown: around, Search: r, Warned: hitsShown}
-	if explanation := newSearchUser(c).ExplainMissing(missing); explanation != nil {
+	if explanation := newSearchUser(c).ExplainMissingMessages(missing); explanation != nil {
 		out.Answer = explanation.In(c.Lang)
 	}
 	if len(around) == 0 {

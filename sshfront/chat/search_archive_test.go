@@ -108,7 +108,7 @@ func TestSearchResumesAfterWorkLimitWithoutLosingHits(t *testing.T) {
 	}
 }
 
-func TestContextCommandReadsArchivedMessages(t *testing.T) {
+func TestSlashContextReadsArchivedMessages(t *testing.T) {
 	w := newArchivedOpsRoom(t)
 	for n := range 13 {
 		w.post("bob", "#ops", fmt.Sprint("n", n))

@@ -255,7 +255,7 @@ func TestSearchWithoutArgumentsShowsNextPage(t *testing.T) {
 	w.wantRefusal("alice", "/context 7", "Your last search has the numbers 8 to 207.")
 }
 
-func TestSearchMoreCommandShowsNextPage(t *testing.T) {
+func TestSlashSearchTreatsWordMoreAsNextPageRequest(t *testing.T) {
 	w := newBusyRoom(t)
 	for n := range search.PageHits + 1 {
 		w.post("bob", "#crew", fmt.Sprint("line ", n))
@@ -321,7 +321,7 @@ func TestSearchReportsScannedTimeRange(t *testing.T) {
 	w.wantAnswer("alice", "/context 1", "")
 }
 
-func TestContextCommandReflectsChangesSinceSearch(t *testing.T) {
+func TestSlashContextReflectsChangesSinceSearch(t *testing.T) {
 	w := newBusyRoom(t)
 	w.wantRefusalsContaining(map[string][]string{"To search: /search WORDS": {"/context"}})
 	w.runAndApply("bob", "/join #crew")

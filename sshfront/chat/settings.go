@@ -26,7 +26,7 @@ const (
 	maxValueWidth = 40 // longer values are truncated
 )
 
-func runSet(c Call) Outcome {
+func runSlashSet(c Call) Outcome {
 	typed, value := cutWord(c.Args)
 	if typed == "" {
 		return answer(listSettings(c))
@@ -157,11 +157,11 @@ func settingRow(c Call, d profile.Definition) string {
 	if value == "" {
 		value = defaultValue
 	}
-	return valueRow(c, string(d.Name), displaywidth.TruncateString(value, maxValueWidth, "..."), meaning)
+	return formatValueRow(c, string(d.Name), displaywidth.TruncateString(value, maxValueWidth, "..."), meaning)
 }
 
-// valueRow formats a name, a value and its description to fit the user's terminal.
-func valueRow(c Call, name, value, meaning string) string {
+// formatValueRow formats a name, a value and its description to fit the user's terminal.
+func formatValueRow(c Call, name, value, meaning string) string {
 	head := padColumn(name, valueColumn) + padColumn(value, meaningColumn-valueColumn)
 	if c.Width > 0 && c.Width < narrowWidth {
 		return strings.TrimRight(head, " ") + "\n" + wrapItems(c.Width, 2, "  ", render.Words(meaning), " ")
@@ -189,7 +189,7 @@ func explainSetting(c Call, d profile.Definition) string {
 	var others []string
 	for _, value := range list {
 		if value != userSettingValue(c, d) {
-			others = append(others, valueRow(c, "", value, describeSettingValue(c, d, value)))
+			others = append(others, formatValueRow(c, "", value, describeSettingValue(c, d, value)))
 		}
 	}
 	return current + strings.Join(others, "\n")
@@ -270,9 +270,9 @@ func currentTimeInZone(c Call, name string) string {
 	return fsmtime.ToTime(now).In(z).Format("15:04")
 }
 
-// completeSet completes the name of a setting, and then its value. A time zone can also be completed from just its
-// city.
-func completeSet(_ Call, before, word string) []string {
+// completeSettingArgs completes the name of a setting, and then its value. A time zone can also be completed from
+// just its city.
+func completeSettingArgs(_ Call, before, word string) []string {
 	if before == "" {
 		return filterByPrefix(settingNames(), word)
 	}

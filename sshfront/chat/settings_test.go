@@ -40,7 +40,7 @@ func TestZoneIsFoundByCity(t *testing.T) {
 	}
 }
 
-func TestSetCommandProposesValue(t *testing.T) {
+func TestSlashSetProposesPreferenceChange(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]profile.Value{
@@ -76,7 +76,7 @@ func TestSetCommandProposesValue(t *testing.T) {
 
 func chineseText(n int) string { return strings.Repeat("界", n) }
 
-func TestSetCommandRefusesInvalidValues(t *testing.T) {
+func TestSlashSetRefusesInvalidValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{

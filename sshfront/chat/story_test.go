@@ -74,7 +74,7 @@ func (s *transcript) enterLine(name, line string) {
 // if they have no messages.
 func (s *transcript) lastMessage(p *testUser) []history.Message {
 	r := chathistory.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
-	rows, _ := r.Open(chathistory.Query{Places: chathistory.SpansOf(p.place), Conversations: true}).Next(chathistory.Budget{Rows: 1})
+	rows, _ := r.Open(chathistory.Query{Places: chathistory.FullHistorySpans(p.place), Conversations: true}).Next(chathistory.Budget{Rows: 1})
 	return chathistory.Messages(rows)
 }
 

@@ -38,24 +38,24 @@ func userCommands() []Command {
 	return []Command{
 		{
 			Name: "names", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg,
-			Reads:    always,
+			Reads:    alwaysTrue,
 			Help:     "list who is connected in this room, or in another room of yours. The first 200 are named, all are counted",
-			Run:      runNames,
+			Run:      runSlashNames,
 			Complete: completeOwnRoom,
 			Also:     []string{"members"},
 			Synonyms: []string{"n"},
 		},
 		{
 			Name:  "who",
-			Reads: always,
+			Reads: alwaysTrue,
 			Help: "list everybody who is connected, in any room: since when, on which nodes, and for how long they are away. The first 200 are " +
 				"named, all are counted. For one room: /names",
-			Run:  runWho,
+			Run:  runSlashWho,
 			Also: []string{"users", "online"},
 		},
 		{
 			Name: "whois", Usage: "[NAME]", MaxWords: 2,
-			Reads: always,
+			Reads: alwaysTrue,
 			Help: "show whether the owner of NAME is connected, away or gone, their rooms and their key, and for how long the name is " +
 				"theirs. Without NAME, show yourself",
 			Run:      runWhois,
@@ -77,16 +77,16 @@ func userCommands() []Command {
 			Name: "unignore", Usage: "NAME", MaxWords: 2, // a nickname and its key, as /ignore lists them
 			Help:     "show again what NAME writes. /history then has what was hidden, too",
 			Run:      runUnignore,
-			Complete: completeIgnored,
+			Complete: completeIgnoredNick,
 			Also:     []string{"unblock"},
 		},
 	}
 }
 
-func runNames(c Call) Outcome {
+func runSlashNames(c Call) Outcome {
 	place := c.Place
 	if c.With != "" && c.Args == "" {
-		return answer(c.staleNote() + Alone(c))
+		return answer(c.staleStateWarning() + Alone(c))
 	}
 	if c.Args != "" {
 		var err error
@@ -99,7 +99,7 @@ func runNames(c Call) Outcome {
 	}
 	connected := c.actor().ConnectedMembers(place)
 	if len(connected) == 0 {
-		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
+		return answer(c.staleStateWarning() + c.Lang.Text("%s, 0: nobody is connected.", place))
 	}
 	listed := make([]string, len(connected)) // only the entries that will be shown are filled in
 	c.View(func(st *fsm.State) {
@@ -108,7 +108,7 @@ func runNames(c Call) Outcome {
 		}
 	})
 	head := c.Lang.Text("%s, %s: ", place, texts.FormatCount(len(connected)))
-	return answer(c.staleNote() + wrapItems(c.Width, 0, head, texts.TruncateList(c.Lang, maxNamesListed, listed), c.listSeparator()))
+	return answer(c.staleStateWarning() + wrapItems(c.Width, 0, head, texts.TruncateList(c.Lang, maxNamesListed, listed), c.listSeparator()))
 }
 
 // withStatusLabels appends the applicable guest, bot and away labels to a nickname.
@@ -116,11 +116,11 @@ func withStatusLabels(l lang.Lang, st *fsm.State, name string, who id.Identity) 
 	a, isAway := ops.AbsenceOf(st, who)
 	switch {
 	case isAway && who.Guest():
-		return l.Text("%s (guest, %s)", name, a.Brief())
+		return l.Text("%s (guest, %s)", name, a.ShortText())
 	case isAway && isBot(st, who):
-		return l.Text("%s (bot, %s)", name, a.Brief())
+		return l.Text("%s (bot, %s)", name, a.ShortText())
 	case isAway:
-		return l.Text("%s (%s)", name, a.Brief())
+		return l.Text("%s (%s)", name, a.ShortText())
 	}
 	return withGuestOrBotLabel(l, name, who, isBot(st, who))
 }
@@ -133,21 +133,21 @@ func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 	return all
 }
 
-func runWho(c Call) Outcome {
+func runSlashWho(c Call) Outcome {
 	all := online.Names(c.View, nil)
 	var rows [][]string
 	for _, u := range c.actor().Users(all[:min(len(all), maxNamesListed)]) {
-		rows = append(rows, whoRow(c.Lang, u))
+		rows = append(rows, formatWhoTableRow(c.Lang, u))
 	}
 	text := c.formatTable([]render.Column{{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("CONNECTED"), Right: true}, {Title: c.Lang.Text("NODES")}, {Title: c.Lang.Text("AWAY")}}, rows)
 	if more := len(all) - maxNamesListed; more > 0 {
 		text += "\n" + c.Lang.Text("and %s more", texts.FormatCount(more))
 	}
-	return answer(c.staleNote() + text)
+	return answer(c.staleStateWarning() + text)
 }
 
-// whoRow returns a user's row in the /who table: nickname, time connected, nodes and time away.
-func whoRow(l lang.Lang, u ops.ListedUser) []string {
+// formatWhoTableRow returns a user's row in the /who table: nickname, time connected, nodes and time away.
+func formatWhoTableRow(l lang.Lang, u ops.ListedUser) []string {
 	var nodes []string
 	for _, s := range u.Sessions {
 		nodes = append(nodes, s.Node)
@@ -214,11 +214,11 @@ func runWhois(c Call) Outcome {
 	if c.Args != "" {
 		name = c.words[0]
 	}
-	owned, err := c.actor().OwnerOrSimilar(name)
+	owned, err := c.actor().FindNickOrLookAlike(name)
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
-	return answer(c.staleNote() + Describe(c, owned))
+	return answer(c.staleStateWarning() + Describe(c, owned))
 }
 
 // Describe returns the /whois output for a nickname that has an owner.
@@ -313,9 +313,9 @@ func (n *whoisInfo) presenceText(c Call) string {
 	case !n.isAway:
 		return c.Lang.Text("connected")
 	case n.away.Text == "":
-		return c.Lang.Text("%s, since %s", n.away.Brief(), c.formatTime(n.away.Wall))
+		return c.Lang.Text("%s, since %s", n.away.ShortText(), c.formatTime(n.away.Wall))
 	}
-	return c.Lang.Text("%s, since %s: %s", n.away.Brief(), c.formatTime(n.away.Wall), n.away.Text)
+	return c.Lang.Text("%s, since %s: %s", n.away.ShortText(), c.formatTime(n.away.Wall), n.away.Text)
 }
 
 func (n *whoisInfo) sessionTexts(c Call) (all []string) {
@@ -383,5 +383,5 @@ func AbsenceIn(l lang.Lang, st *fsm.State, who id.Identity) (text string, change
 	if !isAway {
 		return "", 0
 	}
-	return a.Brief().In(l), id.Minute - a.Duration%id.Minute
+	return a.ShortText().In(l), id.Minute - a.Duration%id.Minute
 }

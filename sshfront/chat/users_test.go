@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-func TestNamesCommandRequiresRoomMembership(t *testing.T) {
+func TestSlashNamesRequiresRoomMembership(t *testing.T) {
 	w := newOpsRoom(t)
 	for line, want := range map[string]string{
 		"/names": "#ops, 2: alice, bob", "/names lobby": "#lobby, 3: alice, bob, carol", "/names #nowhere": "You are not in #nowhere. /join #nowhere",
@@ -154,7 +154,7 @@ func TestWhoisShowsProfile(t *testing.T) {
 	}
 }
 
-func TestWhoisShowsLastHeardTimeIfNodeRenewalIsOverdue(t *testing.T) {
+func TestWhoisShowsLastContactWithUnresponsiveNode(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LeaseTTL, int64(9*id.Second))
 	w.connect("alice", 1)

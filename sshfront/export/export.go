@@ -73,7 +73,7 @@ func (x Export) Room(ctx context.Context, name string) (Result, error) {
 	var r room.Room
 	var known bool
 	x.View(func(s *fsm.State) { r, known = s.Rooms().Room(name) })
-	result, err := x.writeMessages(ctx, "", nil, chathistory.Query{Places: chathistory.SpansOf(name)}, func(row *archival.Row) messageRecord {
+	result, err := x.writeMessages(ctx, "", nil, chathistory.Query{Places: chathistory.FullHistorySpans(name)}, func(row *archival.Row) messageRecord {
 		return messageRecord{record.OfMessage(name, row.Message), !known || !row.ID.After(r.Made)}
 	})
 	result.Known = known

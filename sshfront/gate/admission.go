@@ -190,7 +190,7 @@ func (a *admission) selectVictim(addr *addressState, now time.Time, atConnLimit 
 			busiest, stalled = other, nil
 		}
 		if len(other.unauthenticated) == len(busiest.unauthenticated) {
-			stalled = longerStalled(stalled, other.longestStalled(now, atConnLimit))
+			stalled = connWithOlderProgress(stalled, other.longestStalled(now, atConnLimit))
 		}
 	}
 	if stalled != nil || len(busiest.unauthenticated) < len(addr.unauthenticated)+2 {
@@ -214,14 +214,14 @@ func (addr *addressState) longestStalled(now time.Time, atConnLimit bool) (stall
 			enough = userPromptTimeout
 		}
 		if cmp.Or(c.queued, now).Sub(c.progress) >= enough {
-			stalled = longerStalled(stalled, c)
+			stalled = connWithOlderProgress(stalled, c)
 		}
 	}
 	return stalled
 }
 
-// longerStalled returns the connection whose last progress is older. Either argument may be nil.
-func longerStalled(x, y *Connection) *Connection {
+// connWithOlderProgress returns the connection whose last progress is older. Either argument may be nil.
+func connWithOlderProgress(x, y *Connection) *Connection {
 	if x == nil || (y != nil && y.progress.Before(x.progress)) {
 		return y
 	}

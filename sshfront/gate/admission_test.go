@@ -104,7 +104,7 @@ func TestEvictionTargetsBusiestAddress(t *testing.T) {
 }
 
 // A flood from one address delays a connection from another address by at most one slot.
-func TestSlotsAreGrantedRoundRobinByAddress(t *testing.T) {
+func TestHandshakeSlotsAreGrantedRoundRobinByAddress(t *testing.T) {
 	l := newAdmissionFixture(t, Limits{Connections: 1000, Address: 1000, Handshakes: 3, PerAddress: 2})
 	var order []string
 	names := map[*Connection]string{}
@@ -168,7 +168,7 @@ func TestWaitingForSlotDoesNotCountAsStalling(t *testing.T) {
 	}
 }
 
-func TestHandshakeHasPriorityForLimitedNumberOfSlots(t *testing.T) {
+func TestEndlessHandshakeCannotStarveOtherConnections(t *testing.T) {
 	l := newAdmissionFixture(t, defaultLimits)
 	endless, _ := l.mustAdmit("10.0.0.1")
 	other, _ := l.mustAdmit("10.0.0.2")
@@ -184,7 +184,7 @@ func TestHandshakeHasPriorityForLimitedNumberOfSlots(t *testing.T) {
 	}
 }
 
-func TestSlotsPerAddressAreLimited(t *testing.T) {
+func TestHandshakeSlotsPerAddressAreLimited(t *testing.T) {
 	l := newAdmissionFixture(t, defaultLimits)
 	n := 0
 	for range 20 {
@@ -305,7 +305,7 @@ func TestClientsAreGroupedByIPv4AddressOrIPv6Prefix(t *testing.T) {
 	}
 }
 
-func TestPromptedUserGetsLongerTimeoutAtConnectionLimit(t *testing.T) {
+func TestClientAwaitingUserInputIsEvictedOnlyAfterPromptTimeout(t *testing.T) {
 	for refusal, limits := range map[Refusal]Limits{
 		TooMany:            {Connections: 1, Address: 9, Handshakes: 1, PerAddress: 1},
 		TooManyFromAddress: {Connections: 9, Address: 1, Handshakes: 1, PerAddress: 1},
@@ -322,7 +322,7 @@ func TestPromptedUserGetsLongerTimeoutAtConnectionLimit(t *testing.T) {
 	}
 }
 
-func TestFullNodeEvictsActiveHandshakesOnlyBeforeKeyExchange(t *testing.T) {
+func TestConnectionLimitSparesActiveHandshakesPastKeyExchange(t *testing.T) {
 	l := newAdmissionFixture(t, Limits{Connections: 3, Address: 9, Handshakes: 1, PerAddress: 1})
 	early, _ := l.mustAdmit("10.0.0.1")
 	for range 2 {

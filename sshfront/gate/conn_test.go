@@ -36,7 +36,7 @@ func TestPreambleEndsAfterAlgorithmLists(t *testing.T) {
 }
 
 // A client that keeps the server waiting holds no slot.
-func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
+func TestHandshakeSlotIsReleasedWhileWaitingForClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := New(func() Limits { return defaultLimits })
 		busy := func() int {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestProofDoesNotRevealCode(t *testing.T) {
+func TestPairingProofDoesNotRevealPairingCode(t *testing.T) {
 	if bits := Symbols * math.Log2(float64(len(alphabet))); bits < 60 {
 		t.Errorf("a code has %.1f bits", bits)
 	}
@@ -52,7 +52,7 @@ func TestParseToleratesCaseSeparatorsAndLookalikes(t *testing.T) {
 	}
 }
 
-func TestNicknamesAreDistinguishedFromCodes(t *testing.T) {
+func TestNicknamesAreNotMistakenForPairingCodes(t *testing.T) {
 	for typed, want := range map[string]bool{
 		New().String():             true,
 		"k7qm-2xwd-9fht":           true,
@@ -73,7 +73,7 @@ func TestNicknamesAreDistinguishedFromCodes(t *testing.T) {
 	}
 }
 
-func TestMessagesAreDistinguishedFromCodes(t *testing.T) {
+func TestMessagesAreNotMistakenForPairingCodes(t *testing.T) {
 	for range 1000 {
 		c := New()
 		if _, got := Said(c.String()); !got && strings.ContainsAny(string(c), "ABCDEFGHJKMNPQRSTVWXYZ") {
@@ -98,7 +98,7 @@ func TestMessagesAreDistinguishedFromCodes(t *testing.T) {
 	}
 }
 
-func TestNumberOfCodesFoundInTextIsLimited(t *testing.T) {
+func TestNumberOfPairingCodesFoundInTextIsLimited(t *testing.T) {
 	text := strings.Repeat("a1b2c3d4e5f6 0123456789ab that they have ", 90) + "K7QM 2XWD 9FHT"
 	if got := In(text); len(got) == 0 || len(got) > maxCandidates || slices.Contains(got, "") {
 		t.Errorf("%q", got)

@@ -26,7 +26,7 @@ func TestAltNavigationKeysInsertNoText(t *testing.T) {
 	}
 }
 
-func TestEscAndNextKeyInOneReadAreBothHandled(t *testing.T) {
+func TestKeyArrivingTogetherWithEscIsNotLost(t *testing.T) {
 	for _, text := range []string{"/msg", "／msg", "hello", "(so)", "0", " ", "世界"} {
 		e, escapes := New(80, 24), 0
 		e.Feed([]byte("\x1b"+text), func(a Action) {

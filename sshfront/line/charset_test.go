@@ -64,7 +64,7 @@ func TestPipedUTF16IsDecoded(t *testing.T) {
 
 // A line with invalid UTF-8 must produce a Garbled action. Otherwise the line would silently lose letters, and
 // "café" would be sent as "caf".
-func TestPipedInvalidBytesEmitGarbledAction(t *testing.T) {
+func TestPipedInvalidUTF8IsReportedAsGarbled(t *testing.T) {
 	for text, want := range map[string][]string{
 		"one\ncaf\xe9 ol\xe9\nthree\n":          {"one", "garbled: caf\ufffd ol\ufffd", "three"},
 		"caf\xe9":                               {"garbled: caf\ufffd"},
@@ -85,7 +85,7 @@ func TestPipedInvalidBytesEmitGarbledAction(t *testing.T) {
 	}
 }
 
-func TestTypedInvalidUTF8EmitsGarbledAction(t *testing.T) {
+func TestTypedInvalidUTF8IsReportedAsGarbled(t *testing.T) {
 	for in, want := range map[string]string{
 		"\xc4\xe3\xba\xc3\rhello\r":       "Garbled |Enter hello|", // Chinese text in the GB18030 encoding, which is not valid UTF-8
 		"/nick \xd0\xa1\xc3\xf7\r":        "Garbled /nick С|",

@@ -126,7 +126,7 @@ func TestCompletionCandidatesAreSanitizedAndBounded(t *testing.T) {
 	}
 }
 
-func TestUpArrowOnEmptyDraftEmitsRecallAction(t *testing.T) {
+func TestUpArrowOnEmptyDraftLetsCallerRestoreText(t *testing.T) {
 	e := New(80, 24)
 	recalls, set := 0, false
 	feed := func(keys string) (last Action) {

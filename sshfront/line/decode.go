@@ -301,7 +301,7 @@ func (e *Editor) dispatchCSI(param []byte, final byte, emit func(Action)) {
 	case final == 'u':
 		e.handleModifiedKey(p.n[0], p.n[1], emit)
 	default:
-		e.handleKey(e.dec.applyAltPrefix(csiKey(p.n[0], p.n[1], final)), emit)
+		e.handleKey(e.dec.applyAltPrefix(decodeCSIKey(p.n[0], p.n[1], final)), emit)
 	}
 }
 
@@ -324,7 +324,7 @@ func (e *Editor) decodeSS3Byte(b byte, emit func(Action)) {
 			first = int(d.param[0] - '0')
 		}
 		if !d.paste {
-			e.handleKey(d.applyAltPrefix(ss3Key(first, b)), emit)
+			e.handleKey(d.applyAltPrefix(decodeSS3Key(first, b)), emit)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (e *Editor) AppendRedraw(dst, finishedLines []byte) []byte {
 	case e.plain:
 		return append(dst, finishedLines...)
 	case e.dumb != nil:
-		return e.appendDumbRedraw(dst, finishedLines)
+		return e.appendDumbTerminalRedraw(dst, finishedLines)
 	}
 	if len(finishedLines) == 0 && s.drawn {
 		if s.dirty == clean {
@@ -109,7 +109,7 @@ func (e *Editor) AppendRedraw(dst, finishedLines []byte) []byte {
 // closed, for example. The next AppendRedraw draws the live area again at the cursor.
 func (e *Editor) AppendClear(dst []byte) []byte {
 	if e.dumb != nil {
-		return e.appendDumbClear(dst)
+		return e.appendDumbTerminalClear(dst)
 	}
 	if e.plain || !e.screen.drawn {
 		return dst

@@ -24,9 +24,9 @@ func NewDumb() *Editor {
 	return e
 }
 
-// finishDumbLine ends the input line on a dumb terminal. It prints the part of the draft that has not been echoed
-// yet, then suffix, then a line break. On other terminals it does nothing.
-func (e *Editor) finishDumbLine(suffix string) {
+// finishDumbTerminalLine ends the input line on a dumb terminal. It prints the part of the draft that has not been
+// echoed yet, then suffix, then a line break. On other terminals it does nothing.
+func (e *Editor) finishDumbTerminalLine(suffix string) {
 	if e.dumb == nil {
 		return
 	}
@@ -39,8 +39,9 @@ func (e *Editor) finishDumbLine(suffix string) {
 	}
 }
 
-// appendDumbRedraw appends the bytes that print finishedLines and update the prompt and draft on a dumb terminal.
-func (e *Editor) appendDumbRedraw(dst, finishedLines []byte) []byte {
+// appendDumbTerminalRedraw appends the bytes that print finishedLines and update the prompt and draft on a dumb
+// terminal.
+func (e *Editor) appendDumbTerminalRedraw(dst, finishedLines []byte) []byte {
 	t := e.dumb
 	if len(finishedLines) > 0 || (t.lineOpen && !bytes.Equal(t.prompt, e.screen.prompt)) {
 		e.moveToEmptyLine()
@@ -55,8 +56,9 @@ func (e *Editor) appendDumbRedraw(dst, finishedLines []byte) []byte {
 	return dst
 }
 
-// appendDumbClear appends any buffered output and leaves the cursor of a dumb terminal at the start of an empty line.
-func (e *Editor) appendDumbClear(dst []byte) []byte {
+// appendDumbTerminalClear appends any buffered output and leaves the cursor of a dumb terminal at the start of an
+// empty line.
+func (e *Editor) appendDumbTerminalClear(dst []byte) []byte {
 	e.moveToEmptyLine()
 	dst = append(dst, e.dumb.out...)
 	e.dumb.out = nil

@@ -191,7 +191,7 @@ func (e *Editor) submitDraft(emit func(Action)) {
 	} else {
 		e.history.add(text)
 	}
-	e.finishDumbLine("")
+	e.finishDumbTerminalLine("")
 	pasted := e.startsWithPaste
 	e.clearDraft()
 	emit(Action{Kind: kind, Text: text, Pasted: pasted})
@@ -205,7 +205,7 @@ func (e *Editor) handleInterrupt(emit func(Action)) {
 	}
 	text := e.Draft()
 	e.dec.invalid = e.dec.invalid && e.plain
-	e.finishDumbLine("^C")
+	e.finishDumbTerminalLine("^C")
 	e.clearDraft()
 	e.lineBreaks = 0
 	emit(Action{Kind: Interrupt, Text: text})

@@ -89,9 +89,9 @@ func altKey(b byte) key {
 	return keyNone
 }
 
-// csiKey returns the key for the sequence "ESC [ <first> ; <mod> <final>", as sent by xterm, tmux, rxvt, PuTTY,
+// decodeCSIKey returns the key for the sequence "ESC [ <first> ; <mod> <final>", as sent by xterm, tmux, rxvt, PuTTY,
 // screen and the Linux console.
-func csiKey(first, mod int, final byte) key {
+func decodeCSIKey(first, mod int, final byte) key {
 	word := modifierBits(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
 	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // treat Super like Alt, because xterm reports Meta in the bit that kitty uses for Super
 	switch final {
@@ -110,9 +110,9 @@ func csiKey(first, mod int, final byte) key {
 	case 'Z':
 		return keyBackTab
 	case '~', '$': // rxvt replaces the final ~ with $ if Shift is held, with ^ if Ctrl is held, and with @ if both are held
-		return tildeKey(first, mod)
+		return decodeTildeSequence(first, mod)
 	case '^', '@':
-		return tildeKey(first, 1+modCtrl)
+		return decodeTildeSequence(first, 1+modCtrl)
 	}
 	return keyNone
 }
@@ -129,7 +129,7 @@ func (d *decoder) applyAltPrefix(k key) key {
 	return k
 }
 
-func tildeKey(first, mod int) key {
+func decodeTildeSequence(first, mod int) key {
 	switch first {
 	case 1, 7:
 		return keyHome
@@ -145,7 +145,7 @@ func tildeKey(first, mod int) key {
 	return keyNone
 }
 
-func ss3Key(first int, final byte) key {
+func decodeSS3Key(first int, final byte) key {
 	switch final {
 	case 'c':
 		return keyWordRight
@@ -156,7 +156,7 @@ func ss3Key(first int, final byte) key {
 	case 'M':
 		return keyEnter
 	case 'A', 'B', 'C', 'D', 'H', 'F':
-		return csiKey(first, 0, final)
+		return decodeCSIKey(first, 0, final)
 	}
 	return keyNone
 }

@@ -32,7 +32,7 @@ func TestEmojiClustersAreDeletedWhole(t *testing.T) {
 	d.expectScreen(0, 3, "> a")
 }
 
-func TestBackspaceDeletesCodePointOrGraphemeDependingOnScript(t *testing.T) {
+func TestBackspaceDeletesCodePointOrGraphemeDependingOnWritingSystem(t *testing.T) {
 	for typed, want := range map[string]string{
 		"ที่": "ที", "ที": "ท", "น้ำ": "น้", "कि": "क", "क्षि": "क्ष", "क्\u200d": "क", "நீ": "ந", "\u1112\u1161\u11ab": "\u1112\u1161", "한": "", "שָׁ": "שָ",
 		"e\u0301": "", "か\u3099": "", "ё": "", "👍🏽": "", "👨‍👩‍👧‍👦": "", "🇩🇪": "", "❤️": "", "1️⃣": "", "葛\U000e0100": "",
@@ -51,7 +51,7 @@ func TestBackspaceDeletesCodePointOrGraphemeDependingOnScript(t *testing.T) {
 	}
 }
 
-func TestEnterActionReportsWhetherLineBeginsWithPastedText(t *testing.T) {
+func TestSubmittedLineIsFlaggedIfItBeginsWithPastedText(t *testing.T) {
 	const paste = "\x1b[200~/x\x1b[201~"
 	for keys, want := range map[string]bool{
 		paste: true, paste + "typed": true, "/x" + paste: false, paste + "\x15/x": false, paste + "\x01/": false, "a\x7f" + paste: true, paste + "\r/x": false,
@@ -273,7 +273,7 @@ func TestDraftTallerThanScreenShowsItsEnd(t *testing.T) {
 	d.expectScreen(1, 2, " 1", ">")
 }
 
-func TestAppendClearMethodErasesLiveArea(t *testing.T) {
+func TestClearingEditorErasesPromptAndStatusRow(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
 	d.e.SetStatus(" #ops 3")

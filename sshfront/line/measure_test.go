@@ -29,7 +29,7 @@ func TestProbeReplyDeterminesCharWidthAndCharset(t *testing.T) {
 }
 
 // The test inspects the raw output, because the emulator always draws ambiguous-width characters in one cell.
-func TestRowWrapsEarlierIfTerminalDrawsAmbiguousWidthCharactersWide(t *testing.T) {
+func TestWrappingUsesMeasuredWidthOfAmbiguousCharacters(t *testing.T) {
 	e := New(12, 5)
 	e.SetPrompt("> ")
 	e.AppendMeasure(nil)

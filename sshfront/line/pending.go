@@ -97,10 +97,10 @@ func (e *Editor) SetLatest(lines []byte) {
 
 // appendRow appends text as one row. If text is too wide, the row ends in "...".
 func (p *rowWriter) appendRow(dst, text []byte) []byte {
-	n, w, all := fitCells(text, p.width, p.wide)
+	n, w, all := findPrefixFittingWidth(text, p.width, p.wide)
 	tail := ""
 	if !all && p.width > len(ellipsis) {
-		n, w, _ = fitCells(text, p.width-len(ellipsis), p.wide)
+		n, w, _ = findPrefixFittingWidth(text, p.width-len(ellipsis), p.wide)
 		tail = ellipsis
 	}
 	dst = append(append(dst, text[:n]...), tail...)
@@ -108,9 +108,9 @@ func (p *rowWriter) appendRow(dst, text []byte) []byte {
 	return p.endRow(dst)
 }
 
-// fitCells finds the longest prefix of text that fits into width cells. It returns the length of the prefix in bytes
-// and in cells, and reports whether the prefix is the entire text.
-func fitCells(text []byte, width int, wide bool) (n, used int, all bool) {
+// findPrefixFittingWidth finds the longest prefix of text that fits into width cells. It returns the length of the
+// prefix in bytes and in cells, and reports whether the prefix is the entire text.
+func findPrefixFittingWidth(text []byte, width int, wide bool) (n, used int, all bool) {
 	for n < len(text) {
 		if k := asciiPrefixLen(text[n:], width-used); k > 0 {
 			n, used = n+k, used+k

@@ -93,7 +93,7 @@ func TestUnchangedPendingRowsAreNotRedrawn(t *testing.T) {
 	}
 }
 
-func TestLatestLineCanBeUpdatedUntilFinalized(t *testing.T) {
+func TestLastOutputLineCanBeUpdatedUntilFinalized(t *testing.T) {
 	d := newTerminal(t, 40, 8, "> ")
 	defer d.close()
 	d.redraw("one\r\n")
@@ -111,7 +111,7 @@ func TestLatestLineCanBeUpdatedUntilFinalized(t *testing.T) {
 	d.expectScreen(6, 12, "one", "11:43       --  carol left, mallory", "                joined", "two", " unsent  hm", " 1 unsent", "> and if not")
 }
 
-func TestLatestLineIsHiddenIfItDoesNotFit(t *testing.T) {
+func TestUpdatableOutputLineIsHiddenIfItDoesNotFit(t *testing.T) {
 	d := newTerminal(t, 20, 4, "> ")
 	defer d.close()
 	d.e.SetLatest([]byte("carol\r\nleft\r\n"))

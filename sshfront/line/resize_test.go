@@ -14,7 +14,7 @@ func forEachTerminalKind(f func(terminalKind)) {
 	}
 }
 
-func TestWiderTerminalKeepsFinishedLines(t *testing.T) {
+func TestWideningTerminalPreservesPrintedOutput(t *testing.T) {
 	forEachTerminalKind(func(k terminalKind) {
 		s := newResizeFixture(40, 12, k)
 		for range 20 {
@@ -32,7 +32,7 @@ func TestWiderTerminalKeepsFinishedLines(t *testing.T) {
 	})
 }
 
-func TestNarrowerTerminalKeepsFinishedLinesAndErasesOldRows(t *testing.T) {
+func TestNarrowingTerminalPreservesPrintedOutputAndErasesStaleRows(t *testing.T) {
 	forEachTerminalKind(func(k terminalKind) {
 		for _, draft := range []int{3, 50, 57, 58, 70, 130} {
 			s := newResizeFixture(60, 12, k)
@@ -103,9 +103,9 @@ func TestLateOrUnsolicitedPositionReplyErasesNothing(t *testing.T) {
 	}
 }
 
-// TestFinishedLinesSurviveAnyResize feeds random keys, messages, status rows and resizes to an
+// TestPrintedOutputSurvivesAnyResize feeds random keys, messages, status rows and resizes to an
 // editor with each kind of terminal.
-func TestFinishedLinesSurviveAnyResize(t *testing.T) {
+func TestPrintedOutputSurvivesAnyResize(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		flag := func(name string) bool { return rapid.Bool().Draw(rt, name) }
 		k := terminalKind{reflows: flag("wraps"), defersWrap: flag("edge"), trimsSpaces: flag("trim"), pullsScrollback: flag("pull")}

@@ -49,7 +49,7 @@ func (s *screen) fitStatus() {
 	}
 	row := fitStatusItems(items, s.pinnedItem, s.width, s.wide)
 	if hint != "" && !strings.HasSuffix(row, ellipsis) {
-		if _, used, all := fitCells([]byte(row+hint), s.width-1-hintGap, s.wide); all {
+		if _, used, all := findPrefixFittingWidth([]byte(row+hint), s.width-1-hintGap, s.wide); all {
 			row += strings.Repeat(" ", s.width-1-used) + hint
 		}
 	}
@@ -89,27 +89,27 @@ func fitStatusItems(items []string, pinned, width int, wide bool) string {
 }
 
 func fitsWidth(text string, width int, wide bool) bool {
-	_, _, all := fitCells([]byte(text), width, wide)
+	_, _, all := findPrefixFittingWidth([]byte(text), width, wide)
 	return all
 }
 
 // appendEllipsized appends text to dst and returns the number of cells used. Text that is too wide is truncated, at a
 // word boundary if possible, and ends in "...". Colour sequences in the removed part are still appended.
 func appendEllipsized(dst, text []byte, width int, wide bool) ([]byte, int) {
-	if _, used, all := fitCells(text, width, wide); all {
+	if _, used, all := findPrefixFittingWidth(text, width, wide); all {
 		return append(dst, text...), used
 	}
 	if width <= len(ellipsis) {
 		return appendTruncated(dst, text, width, wide)
 	}
-	n, _, _ := fitCells(text, width-len(ellipsis), wide)
+	n, _, _ := findPrefixFittingWidth(text, width-len(ellipsis), wide)
 	if text[n] != ' ' {
 		if k := bytes.LastIndexByte(text[:n], ' '); k > 0 && countTrailingSpaces(text[:k], k) < k {
 			n = k
 		}
 	}
 	n -= countTrailingSpaces(text[:n], n)
-	_, used, _ := fitCells(text[:n], width, wide)
+	_, used, _ := findPrefixFittingWidth(text[:n], width, wide)
 	dst = append(append(dst, text[:n]...), ellipsis...)
 	for i := n; i < len(text); {
 		size, _ := graphemeAt(text, i, wide)

@@ -99,15 +99,15 @@ func (r *Reader) highlight(out []Line, lexer string, code []string) {
 	if !allowed {
 		return
 	}
-	faces := r.tokenFaces(lexers.Get(lexer), text)
+	faces := r.tokenizeToStyleRuns(lexers.Get(lexer), text)
 	r.mu.Lock()
 	r.highlightBudget.left -= r.now().Sub(began)
 	r.mu.Unlock()
-	splitRuns(out, faces)
+	splitStyleRunsByLine(out, faces)
 }
 
-// tokenFaces tokenizes text and returns its style runs. It stops early if the time limit is reached.
-func (r *Reader) tokenFaces(l chroma.Lexer, text string) (runs []Run) {
+// tokenizeToStyleRuns tokenizes text and returns its style runs. It stops early if the time limit is reached.
+func (r *Reader) tokenizeToStyleRuns(l chroma.Lexer, text string) (runs []Run) {
 	defer func() { _ = recover() }() // if a lexer panics, the remaining code is shown without highlighting
 	it, err := l.Tokenise(&chroma.TokeniseOptions{State: "root"}, text)
 	if err != nil {
@@ -145,8 +145,8 @@ func faceForToken(t chroma.TokenType) Face {
 	return 0
 }
 
-// splitRuns distributes the style runs of a multi-line text among its lines.
-func splitRuns(lines []Line, runs []Run) {
+// splitStyleRunsByLine distributes the style runs of a multi-line text among its lines.
+func splitStyleRunsByLine(lines []Line, runs []Run) {
 	start := 0
 	for i := range lines {
 		l := &lines[i]

@@ -252,10 +252,10 @@ func maskLine(s string) (out []byte, marks int) {
 			switch {
 			case canOpenEmphasis(s, i, n, last.n == n):
 				*open = append(*open, openDelimiterRun{i + n, n})
-				maskNeighbours(out, s, i, n, '.', 'x')
+				maskRunesAroundDelimiter(out, s, i, n, '.', 'x')
 			case canCloseEmphasis(s, i, n, last.end):
 				*open = (*open)[:len(*open)-1]
-				maskNeighbours(out, s, i, n, 'x', '.')
+				maskRunesAroundDelimiter(out, s, i, n, 'x', '.')
 			default:
 				maskBytes(out[i : i+n])
 				marks -= n
@@ -290,9 +290,9 @@ func delimiterIndex(c byte) int {
 	return 0
 }
 
-// maskNeighbours overwrites the non-ASCII characters on either side of the delimiter run s[i:i+n] with the given
-// ASCII bytes.
-func maskNeighbours(out []byte, s string, i, n int, before, after byte) {
+// maskRunesAroundDelimiter overwrites the non-ASCII characters on either side of the delimiter run s[i:i+n] with the
+// given ASCII bytes.
+func maskRunesAroundDelimiter(out []byte, s string, i, n int, before, after byte) {
 	fill := func(b []byte, c byte) {
 		for i := range b {
 			if b[i] >= utf8.RuneSelf {

@@ -44,7 +44,7 @@ func faceLetters(f Face) string {
 	return s
 }
 
-func TestReadParsesMarkup(t *testing.T) {
+func TestMarkupIsParsed(t *testing.T) {
 	r := newReaderWithFrozenClock()
 	for in, want := range map[string]string{
 		"*one* and _two_":               "i{one} and i{two}",

@@ -117,9 +117,9 @@ func inRanges(r rune, bounds ...rune) bool {
 	return false
 }
 
-// hasOnlyStrokes reports whether s consists only of characters that look like lines and dots. For example, 一一
+// looksLikePunctuation reports whether s consists only of characters that look like lines and dots. For example, 一一
 // resembles the "--" that marks server notices, and ノ resembles a slash.
-func hasOnlyStrokes(s string) bool {
+func looksLikePunctuation(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool {
 		return !isSeparator(r) && !isRepeatOrVowelSign(r) && !unicode.Is(unicode.M, r) && !strings.ContainsRune("一丨丶丿乀乁乛亅ㄧノ٠۰", r)
 	})

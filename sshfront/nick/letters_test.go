@@ -132,7 +132,7 @@ func TestCombiningMarksMustMatchBaseScript(t *testing.T) {
 				s = string(base) + mark
 			}
 			_, err := Parse(s)
-			follow, never := errCannotFollow([]rune(mark)[0], base), errNotAllowed([]rune(mark)[0])
+			follow, never := errMisplacedMark([]rune(mark)[0], base), errNotAllowed([]rune(mark)[0])
 			if err == nil || err.Error() != follow.Error() && err.Error() != never.Error() {
 				t.Errorf("%+q: %v, want: %v", s, err, follow)
 			}

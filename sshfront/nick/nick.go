@@ -108,10 +108,10 @@ func normalize(s string) (string, error) {
 	case letters > MaxLetters || len(s) > MaxBytes:
 		return "", errTooLong(s)
 	case isSeparator(first):
-		return "", errAtEdge(first)
+		return "", errInvalidFirstOrLastRune(first)
 	case isSeparator(prev):
-		return "", errAtEdge(prev)
-	case hasOnlyStrokes(s):
+		return "", errInvalidFirstOrLastRune(prev)
+	case looksLikePunctuation(s):
 		return "", errWithSyntaxHint(lang.New("A name cannot consist only of strokes such as %q.", string(first)))
 	}
 	return s, nil
@@ -129,7 +129,7 @@ func checkLetters(s string) (letters int, prev rune, err error) {
 			return 0, 0, errNotAllowed(r)
 		case mark || isRepeatOrVowelSign(r):
 			if !canFollowScript(r, prevScript) {
-				return 0, 0, errCannotFollow(r, prev)
+				return 0, 0, errMisplacedMark(r, prev)
 			}
 		case unicode.Is(unicode.L, r):
 			prevScript = recommendedScript(r)
@@ -218,9 +218,9 @@ func errWithSyntaxHint(problem *lang.Phrase) error {
 	return lang.New("%s Use 1 to 24 letters or digits, and - _ . between them.", problem)
 }
 
-// errCannotFollow returns the error for a combining mark or modifier r that may not follow the character prev. prev
+// errMisplacedMark returns the error for a combining mark or modifier r that may not follow the character prev. prev
 // is 0 if r starts the nickname.
-func errCannotFollow(r, prev rune) error {
+func errMisplacedMark(r, prev rune) error {
 	if prev == 0 {
 		return errWithSyntaxHint(lang.New("%s cannot be first in a name.", quoteRune(r)))
 	}
@@ -241,7 +241,7 @@ func quoteRune(r rune) string {
 	return fmt.Sprintf("%q", string(r))
 }
 
-func errAtEdge(r rune) error {
+func errInvalidFirstOrLastRune(r rune) error {
 	return errWithSyntaxHint(lang.New("%q cannot be first or last in a name.", string(r)))
 }
 

@@ -233,7 +233,7 @@ func TestLegacyNodeCannotClaimLookAlikeOfNewNickname(t *testing.T) {
 	}
 }
 
-func TestFailedNicknameLookupSuggestsLookAlikeStoredByOldRelease(t *testing.T) {
+func TestFailedLookupSuggestsLookAlikeLegacyNickname(t *testing.T) {
 	h := newTestState(t)
 	h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: alice, Nick: legacyNick(t, "小靑")})
 	_, err := chat.Owner(func(f func(*fsm.State)) { f(h.s) }, "小青")

@@ -23,7 +23,7 @@ func decodeInChunks(data []byte, size int) string {
 	return string(append(text, d.End()...))
 }
 
-func TestTextMatchesTerminalDisplay(t *testing.T) {
+func TestPlainTextMatchesWhatTerminalWouldDisplay(t *testing.T) {
 	for _, c := range []struct{ what, in, want string }{
 		{"grep", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\n", "disk ERROR\n"},
 		{"tput", "\x1b[1mbold\x1b(B\x1b[m \x1b[38:2::1:2:3mrgb\x1b[?25h\x1b7", "bold rgb"},

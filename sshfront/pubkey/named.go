@@ -63,7 +63,7 @@ func isNameTerminator(r rune) bool { return unicode.IsSpace(r) || strings.Contai
 // startsWithKey reports whether a text begins with a key or with its options.
 func startsWithKey(text string) bool {
 	word := firstWord(text)
-	return word != "" && (keyType.MatchString(word) || isPossibleRestriction(word) || fingerprintLine.MatchString(text) || strings.HasPrefix(text, beginBlock))
+	return word != "" && (keyType.MatchString(word) || mayRestrictKey(word) || fingerprintLine.MatchString(text) || strings.HasPrefix(text, beginBlock))
 }
 
 func firstWord(text string) string { return text[:strings.IndexFunc(text+" ", isNameTerminator)] }

@@ -111,7 +111,7 @@ func ParseWords(args []string) ([]Key, error) {
 			hasKey = false
 		}
 		text.WriteString(arg + " ")
-		ambiguous = !quoted && (ambiguous || (hasKey && !isFingerprint && isPossibleRestriction(arg)))
+		ambiguous = !quoted && (ambiguous || (hasKey && !isFingerprint && mayRestrictKey(arg)))
 		split = !quoted && (split || keyType.MatchString(words[0]))
 		hasKey = hasKey || keyFragment.MatchString(arg)
 		if strings.Contains(arg, "\n") { // a multi-line argument is a whole file, so its last line ends here
@@ -128,9 +128,9 @@ func ParseWords(args []string) ([]Key, error) {
 	return Parse(joined)
 }
 
-// isPossibleRestriction reports whether word could restrict or disable a key that follows it. This applies to comment
+// mayRestrictKey reports whether word could restrict or disable a key that follows it. This applies to comment
 // markers, authorized_keys options and markers such as @revoked.
-func isPossibleRestriction(word string) bool {
+func mayRestrictKey(word string) bool {
 	first, _, _ := strings.Cut(strings.ToLower(word), ",")
 	return strings.ContainsAny(word, `#=";`) || word[0] == '@' || strings.HasPrefix(word, "//") || first == "revoked" ||
 		slices.Contains(restrictingOptions, first) || slices.Contains(harmlessOptions, first)

@@ -106,12 +106,12 @@ func findAddressInWord(word string, isNickname func(string) bool) (from, to int)
 	if !isUserAtHost(rest) { // the word is not of the form user@host, so an @ in it starts a mention
 		first = strings.IndexAny(rest, `/\`)
 	}
-	start := len(strings.TrimRightFunc(rest[:first], isSpacedScript)) // in 请小青看src/main.go, the path begins at src
+	start := len(strings.TrimRightFunc(rest[:first], scriptUsesWordSpaces)) // in 请小青看src/main.go, the path begins at src
 	if start < first || (rest[first] != '@' && isASCIILetter(firstRune(rest[first+1:]))) {
 		from += start
 	}
 	if last := strings.LastIndexAny(word, `/\@`); isASCIILetter(firstRune(word[last+1:])) { // exclude Chinese text that follows the path
-		to -= len(strings.TrimLeftFunc(word[last+1:], isSpacedScript))
+		to -= len(strings.TrimLeftFunc(word[last+1:], scriptUsesWordSpaces))
 	}
 	return from, to
 }
@@ -125,7 +125,7 @@ func isPath(word string, isNickname func(string) bool) bool {
 	parts := strings.Split(strings.TrimPrefix(word, "w/"), "/")
 	isAlternatives := true
 	for i := 1; i < len(parts); i++ {
-		isAlternatives = isAlternatives && !isSpacedScript(lastRune(parts[i-1])) && !isSpacedScript(firstRune(parts[i]))
+		isAlternatives = isAlternatives && !scriptUsesWordSpaces(lastRune(parts[i-1])) && !scriptUsesWordSpaces(firstRune(parts[i]))
 	}
 	if isAlternatives { // Chinese alternatives such as 是/否 are not a path; a word without a slash also takes this branch
 		return false
@@ -142,7 +142,7 @@ func isPath(word string, isNickname func(string) bool) bool {
 // spaces, such as Chinese, may directly precede the first item and follow the last item.
 func isNicknameListItem(part string, first, last bool, isNickname func(string) bool) bool {
 	for i, r := range part {
-		if i == 0 || (isSpacedScript(r) && isSpacedScript(lastRune(part[:i]))) {
+		if i == 0 || (scriptUsesWordSpaces(r) && scriptUsesWordSpaces(lastRune(part[:i]))) {
 			continue
 		}
 		if (first && len(part)-i <= nick.MaxBytes && isNickname(strings.TrimPrefix(part[i:], "@"))) || (last && i <= nick.MaxBytes && isNickname(part[:i])) {
@@ -160,8 +160,8 @@ func isUserAtHost(word string) bool {
 		if !ok {
 			return false
 		}
-		host = host[:len(host)-len(strings.TrimLeftFunc(host, func(r rune) bool { return isSpacedScript(r) && (isWordRune(r) || isNicknameSeparator(r)) }))]
-		if r := lastRune(user); host != "" && isWordRune(r) && (isSpacedScript(r) || strings.Contains(strings.Trim(host, "."), ".")) {
+		host = host[:len(host)-len(strings.TrimLeftFunc(host, func(r rune) bool { return scriptUsesWordSpaces(r) && (isWordRune(r) || isNicknameSeparator(r)) }))]
+		if r := lastRune(user); host != "" && isWordRune(r) && (scriptUsesWordSpaces(r) || strings.Contains(strings.Trim(host, "."), ".")) {
 			return true
 		}
 		word = word[len(user)+1:]
@@ -172,4 +172,4 @@ func isPort(s string) bool { return len(s) >= 3 && len(s) <= 5 && strings.Trim(s
 
 func isASCIILetter(r rune) bool { return r|0x20 >= 'a' && r|0x20 <= 'z' }
 
-func isSpacedScript(r rune) bool { return classifyScript(r) == spaced }
+func scriptUsesWordSpaces(r rune) bool { return classifyScript(r) == spaced }

@@ -20,7 +20,7 @@ const (
 // blocks. It holds at most 1 MiB. Create one per node with NewCache.
 type Cache struct {
 	drawn  cacheTable[cacheKey, []byte]
-	stamps cacheTable[stampKey, cachedStamp]
+	stamps cacheTable[timestampCacheKey, cachedTimestamp]
 }
 
 // NewCache returns an empty Cache.
@@ -106,14 +106,14 @@ func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 	return Message(dst, style, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
 }
 
-// stampKey holds every input that affects a formatted timestamp. Fractions of a second are never shown.
-type stampKey struct {
+// timestampCacheKey holds every input that affects a formatted timestamp. Fractions of a second are never shown.
+type timestampCacheKey struct {
 	second int64
 	zone   *time.Location
 	stamps Stamps
 }
 
-type cachedStamp struct {
+type cachedTimestamp struct {
 	text string
 	day  int64
 }
@@ -121,11 +121,11 @@ type cachedStamp struct {
 // Stamp returns the formatted timestamp and the day number of t. It caches the results of st.Stamp(t, t) and
 // st.Day(t).
 func (c *Cache) Stamp(st *Style, t time.Time) (text string, day int64) {
-	m := stampKey{t.Unix(), st.Zone, st.Stamps}
+	m := timestampCacheKey{t.Unix(), st.Zone, st.Stamps}
 	set := c.stamps.setForKey(m)
 	s, ok := set.get(m)
 	if !ok {
-		s = cachedStamp{st.Stamp(t, t), st.Day(t)}
+		s = cachedTimestamp{st.Stamp(t, t), st.Day(t)}
 		set.put(m, s)
 	}
 	return s.text, s.day

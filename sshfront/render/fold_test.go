@@ -56,7 +56,7 @@ func TestFoldIgnoresCaseAndNormalizationForEveryRune(t *testing.T) {
 	}
 }
 
-func TestNicknameAndItsKeyFoldToSameString(t *testing.T) {
+func TestNicknameAndItsCanonicalFormFoldToSameString(t *testing.T) {
 	names := []string{"น้ำ", "น\u0e4d\u0e49า", "ນ້ຳ", "ໜອງ", "İpek", "ΣΟΦΟΣ", "ｶﾞｽ"}
 	for r := range rune(0x3400) {
 		names = append(names, string(r), string(r+0xcc00))

@@ -175,7 +175,7 @@ func (o occurrence) hasAtSign() bool { return lastRune(o.before) == '@' || lastR
 // isWholeWord reports whether the match is not part of a longer word.
 func (o occurrence) isWholeWord() bool {
 	right := firstRune(o.after)
-	return o.mayStartAfter(lastRune(o.before)) && o.mayEndBefore(right) && !unicode.Is(unicode.M, right) && !o.isInContraction()
+	return o.mayHaveWordBoundaryAtStart(lastRune(o.before)) && o.mayHaveWordBoundaryAtEnd(right) && !unicode.Is(unicode.M, right) && !o.isInContraction()
 }
 
 // isWholeNickname reports whether the match stands alone as a nickname, instead of being part of a word or of a
@@ -190,7 +190,7 @@ func (o occurrence) isWholeNickname(isNickname func(string) bool) bool {
 	case !isWordRune(left) && !isWordRune(right):
 		return true
 	}
-	return o.mayStartAfter(left) && o.mayEndBefore(right) && !o.isPartOfLongerNickname(isNickname)
+	return o.mayHaveWordBoundaryAtStart(left) && o.mayHaveWordBoundaryAtEnd(right) && !o.isPartOfLongerNickname(isNickname)
 }
 
 // isInContraction reports whether the match is part of a contraction, such as "don" in "don't" or "ll" in "we'll".
@@ -206,8 +206,9 @@ func (o occurrence) isInContraction() bool {
 	return false
 }
 
-// mayStartAfter reports whether there can be a word boundary between the preceding character r and the match.
-func (o occurrence) mayStartAfter(r rune) bool {
+// mayHaveWordBoundaryAtStart reports whether there can be a word boundary between the preceding character r and the
+// match.
+func (o occurrence) mayHaveWordBoundaryAtStart(r rune) bool {
 	own, other := classifyScript(firstRune(o.name)), classifyScript(r)
 	switch {
 	case !isWordRune(r):
@@ -220,8 +221,9 @@ func (o occurrence) mayStartAfter(r rune) bool {
 	return o.isLongEnoughForScript(own)
 }
 
-// mayEndBefore reports whether there can be a word boundary between the match and the following character r.
-func (o occurrence) mayEndBefore(r rune) bool {
+// mayHaveWordBoundaryAtEnd reports whether there can be a word boundary between the match and the following character
+// r.
+func (o occurrence) mayHaveWordBoundaryAtEnd(r rune) bool {
 	own, other := classifyScript(lastRune(o.name)), classifyScript(r)
 	switch {
 	case !isWordRune(r):

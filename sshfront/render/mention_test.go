@@ -12,7 +12,7 @@ func isTestNickname(name string) bool {
 	return slices.Contains(strings.Fields("bob john.doe alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
 }
 
-func TestMentionsAreDetectedAcrossScriptsButNotInAddresses(t *testing.T) {
+func TestMentionsAreDetectedInMultilingualTextButNotInURLs(t *testing.T) {
 	for name, c := range map[string]struct{ yes, no []string }{
 		"bob": {
 			yes: []string{
@@ -161,7 +161,7 @@ func TestKeywordsMatchOnlyWholeWords(t *testing.T) {
 	}
 }
 
-func TestKeywordInsideLongerWordDoesNotCountTowardSearchWorkLimit(t *testing.T) {
+func TestPartialKeywordMatchesDoNotConsumeSearchBudget(t *testing.T) {
 	s, text := MentionSearch{Name: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
 	for range 2 * maxExaminedBytes / len(text) {
 		if s.In(text, false, nil) {

@@ -103,7 +103,7 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 		if !ok {
 			lines = splitPlainLines(text)
 		}
-		w.writeLines(withNote(lines, note))
+		w.writeLines(withServerAnnotation(lines, note))
 	case ok:
 		w.writeLines(lines)
 	default:
@@ -177,9 +177,9 @@ func splitPlainLines(text string) (lines []markup.Line) {
 	return lines
 }
 
-// withNote returns the given lines with the server annotation appended. It does not modify its input, which is shared
-// between users.
-func withNote(lines []markup.Line, note string) []markup.Line {
+// withServerAnnotation returns the given lines with the server annotation appended. It does not modify its input,
+// which is shared between users.
+func withServerAnnotation(lines []markup.Line, note string) []markup.Line {
 	if len(lines) > 1 {
 		return append(slices.Clip(lines), markup.Line{Text: note, Runs: []markup.Run{{End: len(note), Face: markup.Faint}}})
 	}

@@ -310,7 +310,7 @@ func BenchmarkMentions(b *testing.B) {
 	}
 }
 
-func TestPartialWordMatchIsHighlightedForSearchTermButNotForNickname(t *testing.T) {
+func TestSearchTermIsHighlightedInsideWordsButNicknameIsNot(t *testing.T) {
 	st := Style{Width: 80, Color: true, Theme: Mono, Name: "al", Words: []string{"RESTORE", "test", "tests"}}
 	got := string(Message(nil, st, "", '>', "bob", -1, "al: restored also the testset", "", false))
 	if want := "\x1b[1mal\x1b[m: \x1b[1mrestore\x1b[md also the \x1b[1mtests\x1b[met"; !strings.Contains(got, want) {
@@ -318,7 +318,7 @@ func TestPartialWordMatchIsHighlightedForSearchTermButNotForNickname(t *testing.
 	}
 }
 
-func TestServerNoteIsUnaffectedByMessageMarkup(t *testing.T) {
+func TestEditedLabelIsUnaffectedByMessageMarkup(t *testing.T) {
 	st := Style{Width: 80, Color: true, Reader: markup.NewReader(time.Now)}
 	const note, faint = "(edited; `)", "\x1b[2m(edited; `)\x1b[m\n"
 	for text, want := range map[string]string{

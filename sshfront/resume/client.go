@@ -272,9 +272,9 @@ func (c *client) searchIfNodeUnhealthy() {
 	_ = c.state.decodeField("trouble", &trouble)
 	switch {
 	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learnedNodes()) > 1:
-		c.beginSearch(c.link.address)
+		c.beginNodeSearch(c.link.address)
 	case trouble == "" && c.stopSearch != nil:
-		c.endSearch()
+		c.endNodeSearch()
 	}
 }
 
@@ -285,20 +285,20 @@ func (c *client) learnedNodes() []string {
 	return c.Learned()
 }
 
-// beginSearch starts looking for a new node. The previous node, whose address is the argument, is tried last. Nodes
+// beginNodeSearch starts looking for a new node. The previous node, whose address is the argument, is tried last. Nodes
 // from Config.Learned are searched separately, so that unreachable addresses never delay the configured nodes. That
 // separate search starts when all configured nodes have failed once, or after dialStagger.
-func (c *client) beginSearch(last string) {
+func (c *client) beginNodeSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
-	learned := reconnect.Order(c.learnedNodes(), last)
+	learned := reconnect.ShuffleNodes(c.learnedNodes(), last)
 	c.refusal = nil
 	c.learnedErr = nil
 	c.learnedMayAccept = len(learned) > 0
 	headStart, endHeadStart := context.WithTimeout(ctx, dialStagger)
 	c.running.Go(func() {
 		defer endHeadStart()
-		c.search(ctx, reconnect.Order(c.Nodes, last), func(err error) {
+		c.search(ctx, reconnect.ShuffleNodes(c.Nodes, last), func(err error) {
 			endHeadStart()
 			c.handleConfiguredNodesFailed(err)
 		})
@@ -311,7 +311,7 @@ func (c *client) beginSearch(last string) {
 	}
 }
 
-func (c *client) endSearch() {
+func (c *client) endNodeSearch() {
 	if c.stopSearch != nil {
 		c.stopSearch()
 		c.stopSearch = nil
@@ -330,7 +330,7 @@ func (c *client) handleSessionEnd() {
 	c.sent = 0
 	c.ending = nil
 	if c.next == nil && c.stopSearch == nil {
-		c.beginSearch(was.address)
+		c.beginNodeSearch(was.address)
 	}
 	c.link = nil
 	c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", was.address))
@@ -342,7 +342,7 @@ func (c *client) handleSessionEnd() {
 
 // handleNodeFound switches to a node that is ready to serve the terminal.
 func (c *client) handleNodeFound(n *node) {
-	c.endSearch()
+	c.endNodeSearch()
 	if c.link != nil { // close the unhealthy node's session first, so that it processes no more input
 		c.next = n
 		c.link.conn.Close()
@@ -374,7 +374,7 @@ func (c *client) giveUpIfRefused() {
 	if c.refusal == nil || c.learnedMayAccept {
 		return
 	}
-	c.endSearch()
+	c.endNodeSearch()
 	if c.link == nil {
 		c.exitOffline(exitFailed, c.refusal)
 	}
@@ -411,7 +411,7 @@ func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
 		if c.local == nil {
 			c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", n.address))
 		}
-		c.beginSearch(n.address)
+		c.beginNodeSearch(n.address)
 		return
 	}
 	if c.local != nil {

@@ -93,7 +93,7 @@ func TestFailoverDiscardsOutputReceivedAfterLastStateUpdate(t *testing.T) {
 
 // The configured node dies. Each test case specifies what happens when the client redials that node and when it dials
 // a node from Config.Learned.
-func TestFailoverUsesLearnedNodesWithoutBlockingOnThem(t *testing.T) {
+func TestFailoverTriesDiscoveredNodesWithoutBlockingOnThem(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	down, refusal := errors.New("down"), &RefusedError{errors.New("another host key")}
 	for name, c := range map[string]struct {
@@ -175,7 +175,7 @@ func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 	}
 }
 
-func TestOnlyNonNetworkErrorsOfLearnedNodesAreShown(t *testing.T) {
+func TestDiscoveredNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	t.Parallel()
 	dies := startScriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
@@ -220,7 +220,7 @@ func recordDialsAfterNodeLoss(t *testing.T, nodes, learned []string) (dialled <-
 		},
 	}}
 	t.Cleanup(func() { cancel(); c.running.Wait() })
-	c.beginSearch(nodes[0])
+	c.beginNodeSearch(nodes[0])
 	(<-c.events)() // the first round has failed
 	return dials
 }
@@ -235,7 +235,7 @@ func TestFailoverSpreadsClientsAcrossRemainingNodes(t *testing.T) {
 	}
 }
 
-func TestLearnedNodeIsTriedImmediatelyAfterConfiguredNodeFails(t *testing.T) {
+func TestDiscoveredNodeIsTriedImmediatelyAfterConfiguredNodeFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		dialled := recordDialsAfterNodeLoss(t, []string{"named"}, []string{"learned"})

@@ -24,7 +24,7 @@ func fullState() State {
 	return State{
 		Who:   &Who{Name: "alice", Stream: "stream", Sessions: make([]id.Session, 8)},
 		Where: &Where{Place: "#lobby", Room: "#lobby"},
-		Shown: &Shown{Reads: makeReads(1000)},
+		Shown: &Shown{Reads: makeReadPositions(1000)},
 		Typed: &Typed{Lines: slices.Repeat([]Line{{ID: "a", Text: long}}, 21), Back: slices.Repeat([]string{"a, [b]"}, 52)},
 		Live: &line.Live{
 			Draft: strings.Repeat(`",`, line.DefaultLimit/2), Latest: make([]string, 400), Pending: slices.Repeat([]string{long[:1024]}, 64),
@@ -33,7 +33,7 @@ func fullState() State {
 	}
 }
 
-func makeReads(n int) (all []Read) {
+func makeReadPositions(n int) (all []Read) {
 	for i := range n {
 		all = append(all, Read{Place: fmt.Sprintf("@%050d|%050d", i, i)})
 	}
@@ -115,7 +115,7 @@ func FuzzDecodeState(f *testing.F) {
 
 func TestEncodeDropsNonessentialDataFromOversizedState(t *testing.T) {
 	manyPlaces, longHistory := fullState(), fullState()
-	manyPlaces.Shown.Reads = makeReads(maxReads + 1)
+	manyPlaces.Shown.Reads = makeReadPositions(maxReads + 1)
 	*longHistory.History = slices.Repeat([]string{strings.Repeat("a", 10_000)}, 100)
 	for state, hasHistory := range map[*State]bool{&manyPlaces: true, &longHistory: false} {
 		h := rawState{}

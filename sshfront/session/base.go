@@ -115,25 +115,25 @@ func (b *base) mustHoldInput() bool {
 	return !h.Attached || h.Session != b.id
 }
 
-// restoreReturnedLine puts the oldest returned line into the prompt. This is deferred until the queue is idle,
+// restoreNextUnsentLine puts the oldest returned line into the prompt. This is deferred until the queue is idle,
 // because a queued command may switch to a place that the line is not intended for.
-func (b *base) restoreReturnedLine() {
+func (b *base) restoreNextUnsentLine() {
 	b.restorePending = !b.queue.Idle()
 	if !b.restorePending && b.lifecycle.phase == attached && !b.lifecycle.isClosing() && !b.mustHoldInput() {
-		b.queue.RestoreNextReturned()
+		b.queue.RestoreNextUnsentLine()
 	}
 }
 
 // hasTypeAhead reports whether the user has started another line after the one being run.
 func (b *base) hasTypeAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
 
-// returnQueuedLines puts all queued lines back into the prompt, so that the user can decide whether to resend them.
-// It leaves the lines of a "moniker chat" client queued. They are safe to send later, because they have idempotency
-// keys and the user is still at this terminal.
-func (b *base) returnQueuedLines() {
+// returnQueuedLinesToPrompt puts all queued lines back into the prompt, so that the user can decide whether to resend
+// them. It leaves the lines of a "moniker chat" client queued. They are safe to send later, because they have
+// idempotency keys and the user is still at this terminal.
+func (b *base) returnQueuedLinesToPrompt() {
 	if b.kind != resumable {
-		b.queue.ReturnAfterOutage(b.host.NodeName, unreachedPlaceTitle.In(b.screen.Prefs.Lang))
-		b.restoreReturnedLine()
+		b.queue.ReturnToPromptAfterOutage(b.host.NodeName, unreachedPlaceTitle.In(b.screen.Prefs.Lang))
+		b.restoreNextUnsentLine()
 	}
 }
 
@@ -191,7 +191,7 @@ func (b *base) commandContext() chat.Call {
 	c := b.timeline.CommandContext()
 	c.Leader, c.Trouble = b.host.Health().Leader, b.outageText()
 	c.NextUnread = b.timeline.NextUnread
-	c.Drafts = b.draftTitles
+	c.Drafts = b.titlesOfPlacesWithDrafts
 	c.Round = b.cycleStart
 	c.Warned = b.pendingConfirmation
 	c.Sent = b.selector.sent
@@ -216,9 +216,9 @@ func (b *base) placeTitle(place string) string {
 	return place
 }
 
-// draftTitles returns the display names of the other places that have a draft.
-func (b *base) draftTitles() (all []string) {
-	for _, d := range b.queue.ParkedDrafts() {
+// titlesOfPlacesWithDrafts returns the display names of the other places that have a draft.
+func (b *base) titlesOfPlacesWithDrafts() (all []string) {
+	for _, d := range b.queue.StashedDrafts() {
 		all = append(all, b.placeTitle(d.Place))
 	}
 	return all

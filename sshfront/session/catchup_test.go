@@ -174,7 +174,7 @@ func TestMentionSentJustBeforeSuspensionIsListedOnResume(t *testing.T) {
 	})
 }
 
-func TestResumedSessionRingsBellForMissedMentionAndShowsInvitationsLast(t *testing.T) {
+func TestResumedSessionAnnouncesMissedMentionsAndInvitations(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		alice.session.StandStill()
 		synctest.Wait()
@@ -310,7 +310,7 @@ func TestMentionsInFeedGapAreListed(t *testing.T) {
 	})
 }
 
-func TestMessagesInFeedGapAreCountedOnceEvenIfReadOnAnotherTerminal(t *testing.T) {
+func TestSkippedMessagesAreNotCountedAgainInNextFeedGap(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		synctest.Wait()
 		r.cluster.FallBehind()

@@ -112,17 +112,17 @@ func TestMonikerChatUsesLocaleWhileDisconnected(t *testing.T) {
 		n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 		c := fronttest.StartChatClientWithLocale(t, "zh_CN.UTF-8", "小红", n1, n2)
 		c.WaitForText("#lobby 小红> ")
-		c.Kill("n2")
-		c.Kill("n1")
+		c.MakeNodeUnreachable("n2")
+		c.MakeNodeUnreachable("n1")
 		c.Type("你好\r")
 		c.WaitForText("未发出  你好")
 		c.WaitForText("正在重连：")
-		c.Revive("n2")
+		c.MakeNodeReachable("n2")
 		c.WaitForText("已重连到 n2")
 	})
 }
 
-func TestProgramsGetEnglishDataAndChineseErrors(t *testing.T) {
+func TestScriptsInChineseLocaleGetEnglishOutputAndChineseErrors(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("bob")

@@ -14,15 +14,15 @@ import (
 	"moniker/sshfront/render"
 )
 
-// codeRedeemer redeems a code from /key add, which adds the client's key to the user who created the code.
-type codeRedeemer struct {
+// pairingCodeRedeemer redeems a code from /key add, which adds the client's key to the user who created the code.
+type pairingCodeRedeemer struct {
 	*base
 	login *loginFlow
 }
 
 // handleLoginInput handles a line entered at the nickname prompt, which is either a nickname or a code. An empty line
 // claims the suggested nickname.
-func (c codeRedeemer) handleLoginInput(typed string) {
+func (c pairingCodeRedeemer) handleLoginInput(typed string) {
 	if typed == "" {
 		typed = c.suggestedNick
 	}
@@ -37,7 +37,7 @@ func (c codeRedeemer) handleLoginInput(typed string) {
 }
 
 // parseCode extracts a /key add code from the input at the nickname prompt, and reports whether there is one.
-func (c codeRedeemer) parseCode(typed string) (keycode.Code, bool) {
+func (c pairingCodeRedeemer) parseCode(typed string) (keycode.Code, bool) {
 	if code, open := chat.OpenCode(c.commandContext(), typed); open {
 		return code, true
 	}
@@ -52,7 +52,7 @@ func (c codeRedeemer) parseCode(typed string) (keycode.Code, bool) {
 
 // codeFromUsername returns the code that the client passed as its SSH user name. The user name counts as a code only
 // if that code can currently be redeemed.
-func (c codeRedeemer) codeFromUsername() (keycode.Code, bool) {
+func (c pairingCodeRedeemer) codeFromUsername() (keycode.Code, bool) {
 	if _, is := keycode.Parse(c.client.User()); !is {
 		return "", false
 	}
@@ -60,7 +60,7 @@ func (c codeRedeemer) codeFromUsername() (keycode.Code, bool) {
 }
 
 // redeemAtLogin redeems a code that was given instead of a nickname, asking the user for confirmation if necessary.
-func (c codeRedeemer) redeemAtLogin(code keycode.Code) {
+func (c pairingCodeRedeemer) redeemAtLogin(code keycode.Code) {
 	actor := c.user.Actor()
 	actor.PendingConfirmation = c.pendingConfirmation
 	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // No confirmation is needed if the key was removed from its user, because redeeming the code then abandons no account.
@@ -73,7 +73,7 @@ func (c codeRedeemer) redeemAtLogin(code keycode.Code) {
 
 // redeem asks the cluster to add the client's key to the identity that created the code. line is the command that
 // contained the code, if any.
-func (c codeRedeemer) redeem(line chat.Line, code keycode.Code) {
+func (c pairingCodeRedeemer) redeem(line chat.Line, code keycode.Code) {
 	if c.client.Identity().Guest() {
 		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
 		return
@@ -94,7 +94,7 @@ func (c codeRedeemer) redeem(line chat.Line, code keycode.Code) {
 	})
 }
 
-func (c codeRedeemer) handleResult(a fsm.Answer, err error) {
+func (c pairingCodeRedeemer) handleResult(a fsm.Answer, err error) {
 	c.finishRequest()
 	switch {
 	case err != nil:
@@ -111,13 +111,13 @@ func (c codeRedeemer) handleResult(a fsm.Answer, err error) {
 	}
 }
 
-func (c codeRedeemer) refuseAndReprompt(explanation string) {
+func (c pairingCodeRedeemer) refuseAndReprompt(explanation string) {
 	c.screen.ShowRefusal(explanation)
 	c.repromptForNick()
 }
 
 // repromptForNick shows the nickname prompt again if the user has no nickname.
-func (c codeRedeemer) repromptForNick() {
+func (c pairingCodeRedeemer) repromptForNick() {
 	if !c.user.Named() {
 		c.login.promptForNick(lease.Nick{})
 	}

@@ -16,7 +16,7 @@ func sendFromBobToCarol(r *testEnv) {
 	time.Sleep(settleTime)
 }
 
-func TestReplyIsHeldBackIfNewSenderWasNotYetShown(t *testing.T) {
+func TestSlashReplyIsHeldBackIfLatestDirectMessageIsUnseen(t *testing.T) {
 	withAlice := carolConversationWith("alice")
 	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "lunch?|yes", slowRTT: "lunch?"} {
 		withSlowLink(t, roundTrip, func(r *testEnv, carol *client) {
@@ -56,7 +56,7 @@ func TestConfirmationIsIgnoredUntilWarningReachesClient(t *testing.T) {
 	})
 }
 
-func TestIncomingDirectMessageLeavesRestoredLineInPrompt(t *testing.T) {
+func TestIncomingDirectMessageLeavesRestoredDraftInPrompt(t *testing.T) {
 	withSlowLink(t, 300*time.Millisecond, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob one\rthe password is\r", settleTime)
 		r.all[0].typeAndWait("/msg carol lunch?\r", 0)

@@ -97,7 +97,7 @@ func TestUnansweredClaimIsNotReportedAsRefused(t *testing.T) {
 func TestUnsentLineIsRestoredOnlyWhenPromptIsEmpty(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.PartitionAndType(alice, "one")
+	m.PartitionAndSendInput(alice, "one")
 	alice.Type("a draft")
 	alice.WaitForText("#lobby alice> a draft")
 	m.HealPartition(alice)
@@ -114,7 +114,7 @@ func TestUnsentLineIsRestoredOnlyWhenPromptIsEmpty(t *testing.T) {
 func TestUnsentLinesReturnToPromptAfterReattach(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.PartitionAndType(alice, "one", "two")
+	m.PartitionAndSendInput(alice, "one", "two")
 	m.HealPartition(alice)
 	alice.WaitForText("Not sent while n1 was cut off. Enter sends it, Ctrl-C drops it.")
 	alice.WaitForText("#lobby alice> one")
@@ -133,7 +133,7 @@ func TestUnsentLinesReturnToPromptAfterReattach(t *testing.T) {
 
 // Text typed before the user can have seen a restored line is not appended to that line. The same holds for text that
 // arrives together with the key that emptied the prompt.
-func TestTypeAheadIsNotAppendedToRestoredLine(t *testing.T) {
+func TestTypeAheadIsNotAppendedToRestoredDraft(t *testing.T) {
 	for _, c := range []struct {
 		glance time.Duration
 		typed  string
@@ -291,7 +291,7 @@ func TestPipedLinesAreThrottledAndAllSent(t *testing.T) {
 	})
 }
 
-func TestWelcomeTextReportsOtherTerminalOnDeadNode(t *testing.T) {
+func TestWelcomeTextListsUsersSessionOnUnresponsiveNode(t *testing.T) {
 	w := fakecluster.New(t)
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	h.LogInToLobby("alice")
@@ -422,11 +422,11 @@ func TestUnsentLineIsRestoredWhenNodeIsHealthyAgain(t *testing.T) {
 	alice.WaitForText("alice  one")
 }
 
-func TestLinesQueuedAfterSwitchKeyAreNotRestoredInOldPlace(t *testing.T) {
+func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, h := fronttest.NewFakeHealthNode(t)
 		alice := h.LogInToLobby("alice")
-		m.PartitionAndType(alice, "one")
+		m.PartitionAndSendInput(alice, "one")
 		alice.Type("\x1b2for ops\rmark")
 		alice.WaitForText("#lobby alice> mark")
 		alice.Type("\x03") // Ctrl-C restores the next unsent line, even if the node recovers first.

@@ -40,9 +40,9 @@ func (d *draftManager) joinEvent(place string) id.Event {
 	return d.user.Access.Joined(place)
 }
 
-// parkReturnedLines stores the returned lines as the draft of the place that the user is leaving.
-func (d *draftManager) parkReturnedLines() {
-	place, lines := d.timeline.Place, d.queue.TakeReturned()
+// stashUnsentLinesAsDraft stores the returned lines as the draft of the place that the user is leaving.
+func (d *draftManager) stashUnsentLinesAsDraft() {
+	place, lines := d.timeline.Place, d.queue.TakeLinesToRestore()
 	lines = slices.DeleteFunc(lines, func(text string) bool {
 		_, picked := d.selector.findBinding(place, text)
 		if picked || !isMessageCommand(text) {
@@ -54,9 +54,9 @@ func (d *draftManager) parkReturnedLines() {
 	if len(lines) == 0 {
 		return
 	}
-	d.moveToHistory(d.queue.ParkDraft(queue.Draft{Place: place, Joined: d.joinEvent(place), Lines: lines})...)
+	d.moveToHistory(d.queue.StashDraft(queue.Draft{Place: place, Joined: d.joinEvent(place), Lines: lines})...)
 	d.moveInaccessibleToHistory()
-	if len(d.linesForPlace(d.queue.ParkedDrafts(), place)) > 0 {
+	if len(d.linesForPlace(d.queue.StashedDrafts(), place)) > 0 {
 		d.screen.ShowResponse(d.screen.Text("Your draft waits in %s.", d.timeline.Title()))
 	}
 }
@@ -64,16 +64,16 @@ func (d *draftManager) parkReturnedLines() {
 // syncWithCurrentPlace restores the draft of the current place, and moves the drafts of inaccessible places into the
 // prompt history.
 func (d *draftManager) syncWithCurrentPlace() {
-	if len(d.queue.ParkedDrafts()) == 0 || d.lifecycle.phase != attached {
+	if len(d.queue.StashedDrafts()) == 0 || d.lifecycle.phase != attached {
 		return
 	}
 	here := func(p queue.Draft) bool { return p.Place == d.timeline.Place }
-	if slices.ContainsFunc(d.queue.ParkedDrafts(), here) {
+	if slices.ContainsFunc(d.queue.StashedDrafts(), here) {
 		d.timeline.RefreshAccess()
 	}
 	d.moveInaccessibleToHistory()
 	if d.user.Access.Live {
-		for _, p := range d.queue.UnparkDrafts(here) {
+		for _, p := range d.queue.TakeStashedDrafts(here) {
 			d.queue.ReturnToPrompt(p.Lines...)
 			d.restorePending = true
 		}
@@ -82,7 +82,7 @@ func (d *draftManager) syncWithCurrentPlace() {
 
 func (d *draftManager) moveInaccessibleToHistory() {
 	if a := &d.user.Access; a.Live {
-		d.moveToHistory(d.queue.UnparkDrafts(func(p queue.Draft) bool {
+		d.moveToHistory(d.queue.TakeStashedDrafts(func(p queue.Draft) bool {
 			return !a.Reads(p.Place) || d.joinEvent(p.Place) != p.Joined || d.partnerHasNoNick(p.Place)
 		})...)
 	}
@@ -180,9 +180,9 @@ func (d *draftManager) deleteSaved(k savedDraft) {
 	d.user.Propose("", fsm.TakeDraft{Kept: k.Kept}.By, func(fsm.Answer, error) {})
 }
 
-// newestSavedConversation returns the place of the newest saved draft and, for a direct conversation, the partner's
+// placeOfNewestSavedDraft returns the place of the newest saved draft and, for a direct conversation, the partner's
 // nickname. It returns empty strings if the user has already typed something else.
-func (d *draftManager) newestSavedConversation() (place, with string) {
+func (d *draftManager) placeOfNewestSavedDraft() (place, with string) {
 	if all := d.loadSaved(); len(all) > 0 && d.kind != pipe && len(d.all()) == 0 && d.queue.Idle() {
 		return all[0].Place, all[0].with
 	}
@@ -206,14 +206,14 @@ func (d *draftManager) restoreSaved() {
 		case len(p.Lines) == 0:
 		case !k.accessible:
 			d.moveToHistory(p)
-		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.CanPark(p):
+		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.HasSpaceForDraft(p):
 			left = true
 			continue
 		case k.Place == d.timeline.Place:
 			d.queue.ReturnToPrompt(p.Lines...)
 			here = true
 		default:
-			d.queue.ParkDraft(p)
+			d.queue.StashDraft(p)
 			if len(has) == 0 {
 				elsewhere = append(elsewhere, d.placeTitle(k.Place))
 			}

@@ -24,7 +24,7 @@ func evictOpsHistory(s *fronttest.Fixture) {
 	s.WaitIdle()
 }
 
-func TestForgetCommandAcceptsConfirmationCodeOnlyOnNextLine(t *testing.T) {
+func TestSlashForgetAcceptsConfirmationCodeOnlyAsNextInput(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAsUser("alice", fsm.Post{Room: "#spare", Text: "mine"})
 		p.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
@@ -74,7 +74,7 @@ func TestMembersAreNotifiedOfRoomDeletion(t *testing.T) {
 
 // A lagging reader still finds erased messages in the feed. They are no longer in the history, so the reader must use
 // the later erasure events to filter them out.
-func TestLaggingReaderGetsNoTextFromErasedUserOrRoom(t *testing.T) {
+func TestLaggingSubscriberGetsNoTextFromErasedUserOrRoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("bot"))
@@ -100,8 +100,8 @@ func TestReconnectDoesNotRecreateErasedUser(t *testing.T) {
 		alice.WaitForText("#lobby alice> ")
 		b.Send(`{"do":"say","id":"a","room":"#lobby","text":"first"}`)
 		seen := b.WaitForEvent("done").ID
-		alice.Kill("n2")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n2")
+		alice.MakeNodeUnreachable("n1")
 		alice.WaitForText("reconnecting: ")
 		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("alice")})
 		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("echo")})
@@ -110,7 +110,7 @@ func TestReconnectDoesNotRecreateErasedUser(t *testing.T) {
 		if first, second := b.WaitForEvent("bye"), again.Next(); first.Error != "erased" || second.Error != "erased" {
 			t.Errorf("the bot gets %+v, and then %+v", first, second)
 		}
-		alice.Revive("n2")
+		alice.MakeNodeReachable("n2")
 		alice.WaitForText("You were erased")
 		if exit := alice.WaitExit(); exit != 1 || w.HasUser("alice") || w.HasUser("echo") {
 			t.Errorf("the exit status is %d; alice is known: %v, the bot: %v", exit, w.HasUser("alice"), w.HasUser("echo"))
@@ -127,7 +127,7 @@ func TestOthersSeeWhoDeletedArchivedMessage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestEditAndDeleteCommandsWarnIfNumberMayMeanSearchResult(t *testing.T) {
+func TestEditAndDeleteWarnOfAmbiguousMessageNumberAfterSearch(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("my password\n", "precious\n")
 		p.PressKeys("/search password\n", "/edit 1 other\n", "/edit [1] other\n", "/context 1\n", "/delete 1\n")

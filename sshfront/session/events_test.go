@@ -79,7 +79,7 @@ func TestEveryUserFacingRefusalCodeHasText(t *testing.T) {
 
 // The feed still has messages that were evicted from the history, so the reader must apply the later edit and delete
 // events to them.
-func TestLaggingReaderGetsNoDeletedTextAfterEviction(t *testing.T) {
+func TestLaggingSubscriberGetsNoDeletedTextAfterHistoryEviction(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})

@@ -18,7 +18,7 @@ func toFullWidth(s string) string {
 	}, s)
 }
 
-func TestFullWidthKeyCodeIsNotMistakenForNickname(t *testing.T) {
+func TestFullWidthPairingCodeIsNotMistakenForNickname(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
@@ -30,10 +30,10 @@ func TestFullWidthKeyCodeIsNotMistakenForNickname(t *testing.T) {
 	} {
 		p := h.LogInWithKey("alice", key, true)
 		p.WaitForText("If alice is you, type the code")
-		p.Type(typed(requestKeyCode(alice)) + "\r")
+		p.Type(typed(requestPairingCode(alice)) + "\r")
 		p.WaitForText("This key is one of alice's now")
 	}
-	p := h.LogInWithKey(strings.ReplaceAll(requestKeyCode(alice), " ", ""), "car", true)
+	p := h.LogInWithKey(strings.ReplaceAll(requestPairingCode(alice), " ", ""), "car", true)
 	p.WaitForText("This key is one of alice's now")
 }
 
@@ -42,7 +42,7 @@ func TestCommandWithFullWidthSlashIsNotPostedToRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob, carol := h.LogInToLobby("alice"), h.LogInToLobby("bob"), h.LogInToLobby("carol")
-	code := requestKeyCode(alice)
+	code := requestPairingCode(alice)
 	alice.Type("、msg carol secret one\r／ｍｓｇ　＠carol secret two\r、w carol secret three\r")
 	carol.WaitForText("[alice]  secret one")
 	carol.WaitForText("[alice]  secret two")

@@ -27,7 +27,7 @@ func (n outageNotifier) check(now time.Time) {
 		if n.kind != resumable {
 			n.screen.ShowSystem(n.screen.Text("%s has a majority again after %s.", n.host.NodeName, lang.Span(render.Ago(lasted))), false)
 		}
-		n.restoreReturnedLine()
+		n.restoreNextUnsentLine()
 	}
 }
 

@@ -182,7 +182,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 			k.queue.EditNewestUnsent()
 		}
 	case line.Go:
-		k.handleSwitchKey(a.Text)
+		k.handlePlaceSwitchShortcut(a.Text)
 	case line.Complete:
 		k.completeWord(a)
 	case line.Clear:
@@ -256,8 +256,9 @@ func (k *keyboard) detectPaste(l chat.Line, more bool) {
 	k.paste.endsLine = false
 }
 
-// handleSwitchKey queues a keyboard shortcut that switches places, so that it runs in order with the entered lines.
-func (k *keyboard) handleSwitchKey(key string) {
+// handlePlaceSwitchShortcut queues a keyboard shortcut that switches places, so that it runs in order with the
+// entered lines.
+func (k *keyboard) handlePlaceSwitchShortcut(key string) {
 	switch {
 	case k.lifecycle.isAtLoginPrompt() || k.lifecycle.isClosing():
 	case len(k.queue.Waiting()) >= queue.MaxLines || (k.queue.Full() && k.screen.Editor.Typed() != ""):
@@ -265,7 +266,7 @@ func (k *keyboard) handleSwitchKey(key string) {
 		k.queue.HoldAfterFailedMove()
 	default:
 		k.selector.beforePlaceSwitch()
-		k.queue.PushSwitchKey(key)
+		k.queue.PushPlaceSwitchShortcut(key)
 		k.enqueueLines()
 	}
 }
@@ -288,7 +289,7 @@ func (k *keyboard) offerToSplit(text string, l chat.Line, explanation string, fo
 	freeSlots := k.queue.FreeSlots()
 	if followed {
 		k.restorePending = true
-		if !k.queue.ReturnOrRefuse(text) {
+		if !k.queue.TryReturnToPrompt(text) {
 			return
 		}
 	} else {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestLateControlKeyEndsUnterminatedPaste(t *testing.T) {
+func TestControlKeyAfterTimeoutEndsUnterminatedPaste(t *testing.T) {
 	var p pasteState
 	at := time.Now()
 	for _, c := range []struct {

@@ -17,8 +17,8 @@ import (
 	"moniker/sshfront/session"
 )
 
-// requestKeyCode runs /key add and returns the code that it shows.
-func requestKeyCode(p *fronttest.User) string {
+// requestPairingCode runs /key add and returns the code that it shows.
+func requestPairingCode(p *fronttest.User) string {
 	p.T.Helper()
 	codes := regexp.MustCompile(`(?:[0-9A-Z]{4} ){2}[0-9A-Z]{4}`)
 	before := len(codes.FindAllString(p.Out.String(), -1))
@@ -30,13 +30,13 @@ func requestKeyCode(p *fronttest.User) string {
 	return codes.FindAllString(s, -1)[before]
 }
 
-func TestKeyCodeAddsKeyOfNewDevice(t *testing.T) {
+func TestPairingCodeAddsKeyOfNewDevice(t *testing.T) {
 	w := fakecluster.New(t)
 	h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	alice := h1.LogInToLobby("alice")
 	phone := h2.LogInWithKey("alice", "phone", true)
 	phone.WaitForText("If alice is you, type the code that /key add shows on your other device.")
-	phone.Type(strings.ToLower(requestKeyCode(alice)) + "\r")
+	phone.Type(strings.ToLower(requestPairingCode(alice)) + "\r")
 	phone.WaitForText("This key is one of alice's now")
 	phone.WaitForText("You also logged in on n1 at 10:30; both are you.")
 	phone.WaitForText("#lobby alice> ")
@@ -61,7 +61,7 @@ func TestKeyCodeAddsKeyOfNewDevice(t *testing.T) {
 	phone.WaitForText("Code: ")
 	phone.Type("phone\r")
 	phone.WaitForText("Only a code helps here.")
-	phone.Type(strings.ReplaceAll(requestKeyCode(alice), " ", "") + "\r")
+	phone.Type(strings.ReplaceAll(requestPairingCode(alice), " ", "") + "\r")
 	phone.WaitForText("#lobby alice> ")
 	if got, want := h1.Owner("alice"), testkey.ID("alice"); got != want {
 		t.Errorf("alice is %s's", got)
@@ -84,7 +84,7 @@ func TestSessionsSwitchIdentityWhenKeyChangesOwner(t *testing.T) {
 	two.WaitForText("#lobby stray> ")
 	one.Type("/join #strays\r")
 	one.WaitForText("#strays stray> ")
-	one.Type("/key " + requestKeyCode(alice) + "\r")
+	one.Type("/key " + requestPairingCode(alice) + "\r")
 	one.WaitForText("#lobby alice> ")
 	two.WaitForText("#lobby alice> ")
 	alice.WaitForText("stray left")
@@ -107,12 +107,12 @@ func TestSessionsSwitchIdentityWhenKeyChangesOwner(t *testing.T) {
 	}
 }
 
-func TestKeyCodeTypedInRoomIsNotPosted(t *testing.T) {
+func TestPairingCodeTypedInRoomIsNotPosted(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	bob.WaitForText("#lobby bob> ")
-	requestKeyCode(bob) // While a /key add code is valid, the next line could be a mistyped copy of that code.
+	requestPairingCode(bob) // While a /key add code is valid, the next line could be a mistyped copy of that code.
 	alice.Type("K7QM 2XWD 9FHT\r")
 	alice.WaitForText("That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT")
 	alice.WaitForText("What you typed is back in your\r\nprompt.")
@@ -127,10 +127,10 @@ func TestKeyCodeTypedInRoomIsNotPosted(t *testing.T) {
 	}
 }
 
-func TestKeyCodesAreRateLimitedAndSingleUse(t *testing.T) {
+func TestPairingCodesAreRateLimitedAndSingleUse(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice := h.LogInToLobby("alice")
-	code := requestKeyCode(alice)
+	code := requestPairingCode(alice)
 	m := h.LogInWithKey("alice", "mallory", true)
 	m.WaitForText("Another name [alice2]: ")
 	for _, guess := range []string{"AAAA BBBB 0001", "aaaa-bbbb-0002"} {
@@ -158,7 +158,7 @@ func TestKeyCodesAreRateLimitedAndSingleUse(t *testing.T) {
 	phone.WaitForText("#lobby alice> ")
 	phone.Type("/key " + code + "\r")
 	phone.WaitForText("This code is not valid")
-	last := requestKeyCode(alice)
+	last := requestPairingCode(alice)
 	phone.Type("/key " + last + "\r")
 	phone.WaitForText("This key is already yours. The code is still valid, for another device.")
 }
@@ -194,7 +194,7 @@ func TestOperatorMayUseAnyOfTheirKeys(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	phone := h.LogInWithKey("alice", "phone", true)
 	phone.WaitForText("Another name [")
-	phone.Type(requestKeyCode(alice) + "\r")
+	phone.Type(requestPairingCode(alice) + "\r")
 	phone.WaitForText("#lobby alice> ")
 	p := h.NewSession(h.Dial("x", "phone"))
 	h.Must(p.Session.Start("admin watch"))
@@ -216,7 +216,7 @@ func TestCommandEndsIfKeyIsRemovedBeforeFeedWatchStarts(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	phone := h.LogInWithKey("alice", "phone", true)
 	phone.WaitForText("Another name [")
-	phone.Type(requestKeyCode(alice) + "\r")
+	phone.Type(requestPairingCode(alice) + "\r")
 	phone.WaitForText("#lobby alice> ")
 	node.held.Store(true)
 	p := h.NewSession(h.Dial("x", "phone"))

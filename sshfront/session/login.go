@@ -38,11 +38,11 @@ type loginFlow struct {
 	placeAmbiguous   bool                   // input typed during the login may be intended for a different place
 	hasBufferedInput func() bool            // reports whether input has arrived that the session has not processed
 	stalled          bool                   // input typed during the login may still be in flight
-	absence          absenceState           // the state needed to reattach; valid in the suspended and reattaching phases
+	absence          reattachState          // the state needed to reattach; valid in the suspended and reattaching phases
 }
 
-// absenceState holds what a session needs to reattach after its client was suspended or disconnected.
-type absenceState struct {
+// reattachState holds what a session needs to reattach after its client was suspended or disconnected.
+type reattachState struct {
 	name                lease.Nick // the nickname to reclaim; zero if the user was still choosing one
 	since               time.Time
 	retry               time.Time // when to retry the claim; zero if no retry is scheduled
@@ -183,7 +183,7 @@ func (l *loginFlow) completeLogin() {
 	l.lifecycle.enterPhase(attached)
 	l.id = l.user.Seat().Holds().Session
 	l.deadline = time.Time{}
-	l.absence = absenceState{}
+	l.absence = reattachState{}
 	if explanation := l.client.Banned(); explanation != "" { // the node has applied a ban together with the login
 		l.denyAccess(explanation)
 		return
@@ -200,7 +200,7 @@ func (l *loginFlow) completeLogin() {
 	}
 	l.idle.clearStaleAway(l.previousLogin.Left)
 	l.idle.start(time.Now())
-	l.restoreReturnedLine()
+	l.restoreNextUnsentLine()
 }
 
 // returnLoginTypeAhead returns the lines typed during the login to the prompt if they may be intended for another
@@ -209,7 +209,7 @@ func (l *loginFlow) returnLoginTypeAhead() {
 	if !l.placeAmbiguous {
 		return
 	}
-	movesOn := l.queue.ReturnTypeAhead(l.timeline.Title())
+	movesOn := l.queue.ReturnTypeAheadToPrompt(l.timeline.Title())
 	if (l.stalled || l.hasBufferedInput()) && !movesOn { // Input may be buffered if the scheduler delayed the login.
 		l.queue.HoldAfterUnexpectedMove()
 	}
@@ -286,7 +286,7 @@ func (l *loginFlow) startPrompt(p phase) {
 		l.lifecycle.finish(endNoNick)
 		return
 	}
-	l.queue.ClearForQuestion()
+	l.queue.ClearForNickPrompt()
 	if l.deadline.IsZero() {
 		l.deadline = time.Now().Add(l.host.Limits.Login)
 	}
@@ -318,7 +318,7 @@ func (l *loginFlow) switchIdentity() {
 		return nil
 	})
 	if !l.user.Named() {
-		l.returnQueuedLines() // Lines typed before the user had a nickname are not sent automatically.
+		l.returnQueuedLinesToPrompt() // Lines typed before the user had a nickname are not sent automatically.
 	}
 	l.handleNickLost("the key belongs to another user")
 	if l.lifecycle.lastActivePhase() == needsCode {

@@ -34,7 +34,7 @@ func forBothClients(t *testing.T, test func(o fronttest.TwoNodeFixture, alice fr
 // plain ssh client.
 func failOver(o fronttest.TwoNodeFixture, at fronttest.Terminal) {
 	if client, is := at.(*fronttest.ChatClient); is {
-		client.Kill("n1")
+		client.MakeNodeUnreachable("n1")
 		client.WaitForText("reconnected to n2")
 		o.Press(at, "")
 	}
@@ -191,10 +191,10 @@ func TestTypeAheadDoesNotConfirmWarning(t *testing.T) {
 	})
 }
 
-func TestRedeemingKeyCodeOfAnotherUserNeedsConfirmationAndLeaksNoMessages(t *testing.T) {
+func TestRedeemingAnotherUsersPairingCodeNeedsConfirmation(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice, mal := o.H1.LogInToLobby("alice"), o.H1.LogInToLobby("mal")
-		line := "/key " + requestKeyCode(mal) + "\r"
+		line := "/key " + requestPairingCode(mal) + "\r"
 		o.Press(mal, "my own\r")
 		o.Press(alice, "/msg bob narwhal\r", line)
 		alice.WaitForText("This gives your key")
@@ -266,7 +266,7 @@ func TestTerminalJoinsLobbyWhenUserLeavesLastRoomFromAnotherClient(t *testing.T)
 	})
 }
 
-func TestLineTypedAfterAltAShortcutIsHeldBackIfLinkIsStalled(t *testing.T) {
+func TestMessageAfterRoomSwitchShortcutIsHeldBackOnStalledConnection(t *testing.T) {
 	for _, keys := range []string{"secret\r", "secret\r/join #dev\r"} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			alice, tap := o.H1.LogInPausable("alice")
@@ -289,10 +289,10 @@ func TestLinesTypedDuringOutageAreNotTreatedAsPaste(t *testing.T) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
 		alice.WaitForText("#lobby alice> ")
 		o.Press(alice, "/msg ")
-		alice.Kill("n2")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n2")
+		alice.MakeNodeUnreachable("n1")
 		o.Press(alice, "bob brb", "\r", "hello", "\r", "/msg bob ", "user\rpassword\r")
-		alice.Revive("n2")
+		alice.MakeNodeReachable("n2")
 		alice.WaitForText("reconnected to n2")
 		o.Press(alice, "")
 		o.AssertAlicePosted(aliceConversationWith("bob"), "brb", "user")

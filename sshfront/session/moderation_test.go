@@ -233,7 +233,7 @@ func TestMessageOfTheDayIsShownAtLogin(t *testing.T) {
 
 // After a refused /join or /query, the following lines are not posted in the old place. This holds both for programs
 // and for users who type ahead.
-func TestLinesAfterRefusedSwitchAreNotPostedInOldPlace(t *testing.T) {
+func TestInputAfterRefusedPlaceSwitchIsNotPostedInOldPlace(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, carol := h.LogInToOps("alice"), h.LogIn("carol")
@@ -262,7 +262,7 @@ func TestLinesAfterRefusedSwitchAreNotPostedInOldPlace(t *testing.T) {
 	}
 }
 
-func TestKickedProgramSendsNothingToAnotherRoom(t *testing.T) {
+func TestKickedScriptSendsNothingToAnotherRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToOps("alice")
@@ -337,7 +337,7 @@ func waitForRestoredLine(p *fronttest.User, line, after string) {
 }
 
 // A command appended to a restored line would be posted as text, which could leak a code or a direct message.
-func TestCommandIsNotAppendedToRestoredLine(t *testing.T) {
+func TestCommandIsNotAppendedToRestoredDraft(t *testing.T) {
 	w := fakecluster.New(t)
 	w.AdvanceAndRenew(id.Second)
 	h := fronttest.StartServer(t, w.N1, nil)

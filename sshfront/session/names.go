@@ -25,7 +25,7 @@ func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.Pr
 	p, known := st.People().Get(who)
 	sessions := st.Lease().Connections(st.Lease().Of(who))
 	if len(sessions) == 0 {
-		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: recentlyLostNode(st, who, key)}
+		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: sessionRecentlyEndedByNodeLoss(st, who, key)}
 	}
 	silent := chat.Silence(st, sessions[0]) // shortest silence among the user's sessions
 	for _, sid := range sessions[1:] {
@@ -37,9 +37,9 @@ func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.Pr
 	return timeline.PreviousLogin{Known: known, Left: st.Clock() - id.Wall(silent), Lost: true} // The nodes of all the user's sessions are unresponsive.
 }
 
-// recentlyLostNode reports whether the owner's last session with the nickname ended because its node was lost, no
-// longer than a grace period ago.
-func recentlyLostNode(st *fsm.State, owner id.Identity, key string) bool {
+// sessionRecentlyEndedByNodeLoss reports whether the owner's last session with the nickname ended because its node
+// was lost, no longer than a grace period ago.
+func sessionRecentlyEndedByNodeLoss(st *fsm.State, owner id.Identity, key string) bool {
 	e := host.LastPresenceChange(st, key)
 	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) && isNodeLoss(e)
 }

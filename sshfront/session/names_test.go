@@ -8,7 +8,7 @@ import (
 
 // The sessions of an exited node are detached over several log entries. During all of these entries, a new login must
 // assume that typed-ahead input may be intended for another place.
-func TestInputTypedDuringLoginIsAmbiguousAfterPreviousNodeExits(t *testing.T) {
+func TestTypeAheadDestinationIsUncertainAfterPreviousNodeExits(t *testing.T) {
 	c := newLaggingNode(t)
 	bob := nameOf("bob")
 	unsure := func() bool { return isLoginPlaceAmbiguous(c.Leader, idOf("bob"), bob.Key) }

@@ -21,7 +21,7 @@ type pasteState struct {
 	// which would make all later keys count as pasted text.
 	lastByteAt time.Time
 	// offer is the pending offer to split an overlong text that is back in the prompt.
-	offer *splitOffer
+	offer *pendingMessageSplit
 	// truncated is true if text was dropped because the prompt was full.
 	truncated bool
 	// endsLine is true if the latest input completed an already started line with text and Enter in one chunk. That
@@ -39,8 +39,8 @@ func (s *pasteState) inspectInput(p []byte, blank bool) {
 	s.endsLine = entered && !blank && len(text) > 0 && text[0] != '\x1b'
 }
 
-// splitOffer is a long text that the next Enter sends as several messages.
-type splitOffer struct {
+// pendingMessageSplit is a long text that the next Enter sends as several messages.
+type pendingMessageSplit struct {
 	typed string
 	parts []string
 }
@@ -72,7 +72,7 @@ func (s *pasteState) prepareSplit(typed string, l chat.Line, limit int) int {
 	if len(parts) > queue.MaxLines || p.Err() != nil {
 		return 0
 	}
-	s.offer = &splitOffer{typed: typed, parts: parts}
+	s.offer = &pendingMessageSplit{typed: typed, parts: parts}
 	return len(parts)
 }
 

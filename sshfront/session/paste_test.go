@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestKeysWorkAfterAnUnfinishedPaste(t *testing.T) {
+func TestKeyboardWorksAfterUnterminatedPaste(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Paste = time.Nanosecond })
 	alice := h.LogInToLobby("alice")
 	alice.Type("\x1b[200~cut off")

@@ -35,7 +35,7 @@ func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
 		n.queue.MoveUnsentToHistory(t.Title())
 	}
 	n.timeline.Location = timeline.RoomLocation(first)
-	if place, partner := n.drafts.newestSavedConversation(); partner != "" {
+	if place, partner := n.drafts.placeOfNewestSavedDraft(); partner != "" {
 		n.timeline.Location = timeline.Location{Place: place, Room: first, With: partner}
 	}
 	n.timeline.ShowWelcome(before)
@@ -45,7 +45,7 @@ func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
 // resumePlace returns a reconnected terminal to its previous place and shows what it missed. away is the length of
 // the absence. fromLostNode is true if the terminal has failed over from another node.
 func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
-	missed := n.queue.TakeMoveFailed()
+	missed := n.queue.TakePlaceSwitchFailure()
 	if open, same := n.checkCurrentPlace(); !open || !same {
 		if !open {
 			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
@@ -60,7 +60,7 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 		away = 0
 	}
 	n.afterOutputReceived(n.selector.markInputStale())
-	n.screen.Out.AddMarks(n.timeline.Read) // The previous seat may not have reported these read positions.
+	n.screen.Out.AddReadMarks(n.timeline.Read) // The previous seat may not have reported these read positions.
 	n.timeline.Resume(away, fromLostNode)
 	n.drafts.deleteOwnSavedDrafts()
 	if fromLostNode {
@@ -116,7 +116,7 @@ func (n navigator) initialRoom() string {
 func (n navigator) enterPlace(place, partner string, cause timeline.PrintCause) bool {
 	entered := n.timeline.EnterPlace(place, partner, cause, func() {
 		if place != n.timeline.Place {
-			n.drafts.parkReturnedLines()
+			n.drafts.stashUnsentLinesAsDraft()
 		}
 	})
 	if entered {
@@ -129,15 +129,15 @@ func (n navigator) enterPlace(place, partner string, cause timeline.PrintCause) 
 // enterRequestedPlace enters the place that a command asks for.
 func (n navigator) enterRequestedPlace(command chat.Line, place, partner string) {
 	if began := cmp.Or(n.cycleStart, n.timeline.Place); n.enterPlace(place, partner, timeline.UserRequested) {
-		n.queue.MarkMoveSucceeded()
+		n.queue.MarkPlaceSwitchSucceeded()
 		if !command.Next() && !command.Picks() {
 			return
 		}
 		if place != began {
 			n.cycleStart = began
 		}
-		if n.kind != pipe && !n.queue.ReturnTypeAhead(n.timeline.Title()) {
-			n.queue.HoldUntilReceipt()
+		if n.kind != pipe && !n.queue.ReturnTypeAheadToPrompt(n.timeline.Title()) {
+			n.queue.HoldLinesUntilPromptAcked()
 		}
 		return
 	}
@@ -151,8 +151,8 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 // are held back, because they were typed for the other place.
 func (n navigator) handleFailedCommand(command chat.Line) {
 	if command.Moves() {
-		n.queue.HandleFailedMove(command, n.timeline.Title())
-		n.restoreReturnedLine()
+		n.queue.HandleFailedPlaceSwitch(command, n.timeline.Title())
+		n.restoreNextUnsentLine()
 	}
 }
 

@@ -30,7 +30,7 @@ func (r reconciler) reconcileSeat() {
 		r.id = h.Session
 		r.idle.resetAfterReattach(time.Now())
 		r.health.check(time.Now()) // Show first that the node is back.
-		r.returnQueuedLines()
+		r.returnQueuedLinesToPrompt()
 	}
 	switch {
 	case r.queue.Busy():

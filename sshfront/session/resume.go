@@ -62,7 +62,7 @@ func (r *resumeState) restore(saved *resume.State) {
 			p.Lines = append(p.Lines, safe.Text(text))
 		}
 		if len(p.Lines) > 0 {
-			r.drafts.moveToHistory(r.queue.ParkDraft(p)...)
+			r.drafts.moveToHistory(r.queue.StashDraft(p)...)
 		}
 	}
 	var name lease.Nick
@@ -73,7 +73,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	}
 	gone := time.Duration(min(max(0, *cmp.Or(saved.Gone, new(int64))), 1e9)) * time.Second
 	r.lifecycle.enterPhase(reattaching)
-	r.login.absence = absenceState{name: name, since: time.Now().Add(-gone), resumed: true}
+	r.login.absence = reattachState{name: name, since: time.Now().Add(-gone), resumed: true}
 
 	w := saved.Where
 	r.timeline.Location = timeline.Location{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
@@ -92,7 +92,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	r.timeline.EventAtLastKey = saved.Shown.Keyed
 	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
 	for _, read := range firstN(saved.Shown.Reads, maxReadPositions) {
-		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
+		r.timeline.Read = r.timeline.Read.WithReadPosition(read.Place, read.At)
 	}
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
@@ -183,8 +183,8 @@ func (r *resumeState) snapshot() resume.State {
 	if r.outage.Level > 0 {
 		outage = r.host.NoMajority()
 	}
-	drafts := make([]resume.Draft, 0, len(r.queue.ParkedDrafts()))
-	for _, d := range r.queue.ParkedDrafts() {
+	drafts := make([]resume.Draft, 0, len(r.queue.StashedDrafts()))
+	for _, d := range r.queue.StashedDrafts() {
 		drafts = append(drafts, resume.Draft(d))
 	}
 	st := resume.State{
@@ -203,7 +203,7 @@ func (r *resumeState) snapshot() resume.State {
 
 // snapshotInput returns the part of the resume state that describes unfinished input.
 func (r *resumeState) snapshotInput() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.ReturnedLines()), Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
+	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.LinesReturnedToPrompt()), Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
 	for _, text := range r.login.absence.unconfirmedCommands {
 		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
 	}

@@ -11,7 +11,7 @@ import (
 
 const altA = "\x1ba"
 
-func TestAltACyclesThroughUnreadPlacesAndReturnsToDraft(t *testing.T) {
+func TestNextUnreadShortcutCyclesThroughPlacesAndReturnsToDraft(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(o.Bob, "alice: look\r/join #dev\rchatter\r")
@@ -71,7 +71,7 @@ func TestRoomSwitchShortcutRunsInOrderWithQueuedLines(t *testing.T) {
 			o.PauseCommits()
 			o.Press(alice, "one\rtwo\rleft\x1b2three\rright\x1b3")
 			if dies {
-				alice.Kill("n1")
+				alice.MakeNodeUnreachable("n1")
 			}
 			o.Press(alice, "four\r")
 			o.ResumeCommits()
@@ -86,17 +86,17 @@ func TestRoomSwitchShortcutRunsInOrderWithQueuedLines(t *testing.T) {
 	}
 }
 
-func TestLineTypedDuringFailoverIsHeldBackIfUserCouldNotSeeCurrentRoom(t *testing.T) {
+func TestFailoverHoldsBackInputIfUserCouldNotSeeCurrentRoom(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
 		alice.WaitForText("#lobby alice> ")
 		o.Press(alice, "\x1b2", "for dev", "\x1b1")
-		alice.Kill("n2")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n2")
+		alice.MakeNodeUnreachable("n1")
 		o.Press(o.Bob, "news\r")
 		o.Press(alice, "", "\x1b", "a word\r", "half", altA, "blind\r/part\r")
 		alice.WaitForText("unsent  Alt-A")
-		alice.Revive("n2")
+		alice.MakeNodeReachable("n2")
 		alice.WaitForText("Not sent, because you typed it before you saw that you are in #ops.")
 		o.AssertPrompt(&alice.Out, "#ops alice> blind")
 		o.Press(alice, "", altA)
@@ -113,7 +113,7 @@ func TestLineTypedDuringFailoverIsHeldBackIfUserCouldNotSeeCurrentRoom(t *testin
 
 // A node running 0.2.0 reads only the text of a queued line, so it cannot replay a shortcut that switches places. The
 // lines after the shortcut must return to the prompt.
-func TestOlderNodeHoldsBackLinesQueuedAfterSwitchKey(t *testing.T) {
+func TestOlderReleaseHoldsBackInputQueuedAfterRoomSwitchShortcut(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		typed := &resume.Typed{Lines: []resume.Line{{Text: resume.KeyText}, {ID: "x", Text: "elsewhere"}}}
 		alice := o.ResumeSession(resume.State{Typed: typed})
@@ -141,7 +141,7 @@ func TestFailoverPreservesDraftSavedByAnotherTerminal(t *testing.T) {
 		o.Press(other, "\x1b3", "ok")
 		other.Session.Close()
 		o.Press(alice, "")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		o.Press(alice, "", "")
 		alice.WaitForText("reconnected to n2")
 		if !o.HasDraft("alice") {

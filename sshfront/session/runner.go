@@ -18,7 +18,7 @@ type lineRunner struct {
 	*base
 	places     navigator
 	login      *loginFlow
-	codes      codeRedeemer
+	codes      pairingCodeRedeemer
 	reconciler reconciler
 
 	throttledUntil time.Time // the rate limit delays the next line until this time; zero if the line is not delayed
@@ -135,7 +135,7 @@ func (r *lineRunner) postMessage(l chat.Line) {
 	r.pendingConfirmation = ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
-		r.returnRefusedLine(l, out.Answer)
+		r.returnRefusedLineToPrompt(l, out.Answer)
 		return
 	}
 	r.updatePartnerNick(out.With)
@@ -149,9 +149,9 @@ func (r *lineRunner) updatePartnerNick(with string) {
 	}
 }
 
-// returnRefusedLine puts a refused line back into the prompt. The lines queued after it go back too, because the user
-// typed them on the assumption that the refused line had been sent.
-func (r *lineRunner) returnRefusedLine(l chat.Line, explanation string) {
+// returnRefusedLineToPrompt puts a refused line back into the prompt. The lines queued after it go back too, because
+// the user typed them on the assumption that the refused line had been sent.
+func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string) {
 	if r.kind == pipe {
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
 		return
@@ -159,8 +159,8 @@ func (r *lineRunner) returnRefusedLine(l chat.Line, explanation string) {
 	r.screen.ShowRefusal(r.screen.Text("%s What you typed is back in your prompt.", explanation))
 	r.selector.onLineRefused(l, true)
 	r.queue.ReturnToPrompt(l.Typed)
-	r.queue.ReturnWaiting()
-	r.restoreReturnedLine()
+	r.queue.ReturnQueuedMessagesToPrompt()
+	r.restoreNextUnsentLine()
 }
 
 // echoAndRunCommand runs a slash command. It echoes the command first, unless it is a message or a keyboard shortcut.
@@ -222,7 +222,7 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	r.timeline.ShowResults(out)
 	switch {
 	case out.Returns && l.Says():
-		r.returnRefusedLine(l, out.Answer)
+		r.returnRefusedLineToPrompt(l, out.Answer)
 	case out.Refused:
 		if l.Says() {
 			r.echoCommand(l.Typed) // Show the user which line was refused.
@@ -235,7 +235,7 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	case out.Draft != "":
 		r.fillPrompt(r.selector.bindEditCommand(out))
 	case l.Moves() && out.Go == "" && out.Propose == nil: // The user is already in the requested place.
-		r.queue.MarkMoveSucceeded()
+		r.queue.MarkPlaceSwitchSucceeded()
 		fallthrough
 	default:
 		r.screen.ShowResponse(out.Answer)
@@ -279,7 +279,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	r.finishRequest()
 	switch reason := host.DeclineReason(err); {
 	case reason != nil && p.message:
-		r.returnRefusedLine(p.line, r.screen.Text("%s", reason))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("%s", reason))
 	case reason != nil:
 		r.screen.ShowRefusal(p.ExplainRefusal(r.screen.Text("%s", reason)))
 		r.places.handleFailedCommand(p.line)
@@ -288,7 +288,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 			r.screen.ShowRefusal(p.SkippedStepsText)
 		}
 		r.queue.PushFront(p.line)
-		r.returnQueuedLines()
+		r.returnQueuedLinesToPrompt()
 	case err != nil && r.kind == resumable: // The client still has the line, and the next node determines its outcome.
 		r.queue.PushFront(p.line)
 		r.lifecycle.finish(endOutcomeUnknown)
@@ -369,11 +369,11 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
 	switch {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
-		r.returnRefusedLine(p.line, u.Refused(a))
+		r.returnRefusedLineToPrompt(p.line, u.Refused(a))
 	case plain && a.Code == fsm.NeedsLevel:
-		r.returnRefusedLine(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
 	case plain && a.Code == fsm.NotThere:
-		r.returnRefusedLine(p.line, r.screen.Text("The message that you reply to is not here any more."))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is not here any more."))
 	case p.message:
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:

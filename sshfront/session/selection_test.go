@@ -34,9 +34,9 @@ func TestReactionDoesNotTargetMessageThatArrivedWhileTyping(t *testing.T) {
 				p.WaitIdle()
 				p.AssertShown("my cat died")
 				p.PressKeys(keys[1])
-				p.AssertOpsHistory("Friday? | lunch? [+1] | my cat died")
+				p.AssertOpsRoomHistory("Friday? | lunch? [+1] | my cat died")
 				p.PressKeys("/react oh\n")
-				p.AssertOpsHistory("Friday? | lunch? [+1] | my cat died [oh]")
+				p.AssertOpsRoomHistory("Friday? | lunch? [+1] | my cat died [oh]")
 			})
 		})
 	}
@@ -50,7 +50,7 @@ func TestQueuedCommandsKeepTheirTargetMessages(t *testing.T) {
 		p.Wait(fronttest.RateInterval)
 		p.Post("alice", "ops", "from her phone")
 		p.Wait(2 * fronttest.RateInterval)
-		p.AssertOpsHistory("Friday? | lunch? [+1] | one | two | late | three | from her phone")
+		p.AssertOpsRoomHistory("Friday? | lunch? [+1] | one | two | late | three | from her phone")
 	}, "terminal", "moniker chat", "ssh -T")
 }
 
@@ -61,7 +61,7 @@ func TestCommandIsRefusedIfTargetIsDeletedWhileTyping(t *testing.T) {
 		p.PressKeys("1\n")
 		p.AssertShown("a message was deleted while you typed")
 		p.PressKeys("one\ntwo\nthree\n/delete\n/delete\n")
-		p.AssertOpsHistory("Friday? |  | one |  | ")
+		p.AssertOpsRoomHistory("Friday? |  | one |  | ")
 	})
 }
 
@@ -74,7 +74,7 @@ func TestRepliesAndReactionsTargetSelectedMessage(t *testing.T) {
 		p.AssertShown(`replying to bob 10:30: Monday\?`, `↳ bob: Monday\? 10:30 alice yes`)
 		p.PressKeys("plain\n", "\x0f\x0f\x0f\x0f"+fronttest.AltDown, "/react **\n", "/react ok\n")
 		p.PressKeys(fronttest.AltUp, fronttest.KeyEsc, "escaped\n", fronttest.AltUp, fronttest.AltDown, "stepped out\n", fronttest.AltUp, "\x03", "dropped\n", fronttest.AltUp, "/me nods\n")
-		p.AssertOpsHistory("Monday? | lunch? [ok] | yes^1 | plain | escaped | stepped out | dropped | nods^7")
+		p.AssertOpsRoomHistory("Monday? | lunch? [ok] | yes^1 | plain | escaped | stepped out | dropped | nods^7")
 	})
 }
 
@@ -82,7 +82,7 @@ func TestSelectionSkipsDeletedAndIgnoredMessages(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.DeleteMessage("bob", p.Post("bob", "ops", "oops"))
 		p.PressKeys("/ignore carol\n", fronttest.AltUp, "yes\n", "/react +1\n", "/raw carol\n")
-		p.AssertOpsHistory("Friday? [+1] | lunch? |  | yes^1")
+		p.AssertOpsRoomHistory("Friday? [+1] | lunch? |  | yes^1")
 		p.AssertNotShown("lunch")
 	})
 }
@@ -94,11 +94,11 @@ func TestReplyToDeletedMessageReturnsToPrompt(t *testing.T) {
 		p.AssertShown("The message that you picked is not here any more")
 		p.PressKeys("s\n")
 		p.AssertShown("not here any more. What you typed is back in your prompt")
-		p.AssertOpsHistory("Friday? |  | mine")
+		p.AssertOpsRoomHistory("Friday? |  | mine")
 		p.PressKeys("\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "/delete")
 		p.DeleteMessage("bob", p.Bob)
 		p.PressKeys("\n")
-		p.AssertOpsHistory(" |  | mine | yes")
+		p.AssertOpsRoomHistory(" |  | mine | yes")
 	})
 }
 
@@ -108,11 +108,11 @@ func TestDeleteDoesNothingIfSelectedMessageIsAlreadyDeleted(t *testing.T) {
 		p.DeleteMessage("carol", p.Carol)
 		p.Wait(fronttest.RateInterval)
 		p.PressKeys("/delete\n", "plain\n")
-		p.AssertOpsHistory("Friday? |  | rules | plain")
+		p.AssertOpsRoomHistory("Friday? |  | rules | plain")
 	})
 }
 
-func TestSelectionIsClearedOnSwitchAndRestoredWithDraft(t *testing.T) {
+func TestSelectionIsClearedOnPlaceSwitchAndRestoredWithDraft(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys(fronttest.AltUp, "/join #spare\n", "elsewhere\n")
 		p.AssertShown("not picked any more")
@@ -122,7 +122,7 @@ func TestSelectionIsClearedOnSwitchAndRestoredWithDraft(t *testing.T) {
 		p.PressKeys("/join #ops\n")
 		p.Post("bob", "spare", "news")
 		p.PressKeys(fronttest.AltUp, "yes", "\x1ba", "/join #ops\n", " please\n")
-		p.AssertOpsHistory("Friday? | lunch? | yes please^2")
+		p.AssertOpsRoomHistory("Friday? | lunch? | yes please^2")
 	})
 }
 
@@ -133,7 +133,7 @@ func TestRefusedReplyKeepsTargetWhenResent(t *testing.T) {
 		p.AssertShown("back in your prompt")
 		p.ApplyAsUser("bob", fsm.SetReadOnly{Room: "#ops"})
 		p.PressKeys("\n", fronttest.KeyUp+"\n")
-		p.AssertOpsHistory("Friday? | lunch? | yes^2 | yes")
+		p.AssertOpsRoomHistory("Friday? | lunch? | yes^2 | yes")
 	})
 }
 
@@ -145,14 +145,14 @@ func TestReplyCommandIsRefusedWhileMessageIsSelected(t *testing.T) {
 		p.AssertNotShown("[to bob]")
 		p.PressKeys("/msg bob secret\n", "yes\n")
 		p.AssertShown(`\[to bob\] secret`)
-		p.AssertOpsHistory("Friday? | lunch? | yes^2")
+		p.AssertOpsRoomHistory("Friday? | lunch? | yes^2")
 	})
 }
 
-func TestEscAndTheNextLineMayArriveTogether(t *testing.T) {
+func TestEscClearsSelectionEvenIfTextFollowsImmediately(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys(fronttest.AltUp, fronttest.KeyEsc+"/msg bob secret\n", "mine\n", "/edit\n", fronttest.KeyEsc+"hello\n")
-		p.AssertOpsHistory("Friday? | lunch? | mine | hello")
+		p.AssertOpsRoomHistory("Friday? | lunch? | mine | hello")
 	})
 }
 
@@ -164,9 +164,9 @@ func TestEditCommandPutsOldTextIntoPrompt(t *testing.T) {
 		p.AssertNotShown("That was the message after")
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/edit \t", "!\n")
 		p.AssertShown(`That was the message after carol: lunch\?`)
-		p.AssertOpsHistory("Friday? | lunch? | s/a/b/ is sed! | 2 servers are down")
+		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is sed! | 2 servers are down")
 		p.PressKeys("/edit 2\n", fronttest.KeyEsc, "new\n", "/edit s/sed/ed/\n", "/edit 2\n", "?", fronttest.KeyEsc, fronttest.KeyUp, "\n")
-		p.AssertOpsHistory("Friday? | lunch? | s/a/b/ is ed! | 2 servers are down? | new")
+		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is ed! | 2 servers are down? | new")
 		p.PressKeys(strings.Repeat(fronttest.AltUp, 4), "/edit mine\n")
 		p.AssertShown("That message is by carol")
 	})
@@ -186,34 +186,34 @@ func TestEditCommandKeepsItsTargetWhenBroughtBackIntoPrompt(t *testing.T) {
 				p.PressKeys("old\n", "last\n", fronttest.AltUp+fronttest.AltUp, "/edit\n", "er")
 				p.PressKeys(keys...)
 				p.PressKeys("!\n")
-				p.AssertOpsHistory("Friday? | lunch? | older! | last")
+				p.AssertOpsRoomHistory("Friday? | lunch? | older! | last")
 				if m := p.InMemoryMessages("spare"); len(m) > 0 && m[0].Text != "mine" {
 					p.Errorf("#spare has %q", m[0].Text)
 				}
 				p.PressKeys("/edit 2\n", "\x15", "/edit ", "older!", "?\n")
-				p.AssertOpsHistory("Friday? | lunch? | older! | older!?")
+				p.AssertOpsRoomHistory("Friday? | lunch? | older! | older!?")
 			})
 		})
 	}
 }
 
-func TestCommandRepeatedFromHistoryKeepsLastTarget(t *testing.T) {
+func TestCommandRepeatedWithUpArrowTargetsSameMessage(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/react +1\n", fronttest.KeyUp, "\n")
-		p.AssertOpsHistory("Friday? | lunch?")
+		p.AssertOpsRoomHistory("Friday? | lunch?")
 		p.PressKeys(fronttest.KeyUp, "\x15", "plain\n", "/react +1\n", fronttest.KeyUp, "\n")
-		p.AssertOpsHistory("Friday? | lunch? | plain")
+		p.AssertOpsRoomHistory("Friday? | lunch? | plain")
 		p.PressKeys("gone\n", fronttest.AltUp, "/delete\n", fronttest.KeyUp, "\n")
-		p.AssertOpsHistory("Friday? | lunch? | plain | ")
+		p.AssertOpsRoomHistory("Friday? | lunch? | plain | ")
 	})
 }
 
-func TestDraftKeepsSelectionWhenSameTextIsSentElsewhere(t *testing.T) {
+func TestDraftKeepsReplyTargetWhenSameTextIsSentInAnotherRoom(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("yes\n")
 		p.Post("bob", "spare", "news")
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "yes", "\x1ba", fronttest.KeyUp, "\n", "/join #ops\n", "\n")
-		p.AssertOpsHistory("Friday? | lunch? | yes | yes^2")
+		p.AssertOpsRoomHistory("Friday? | lunch? | yes | yes^2")
 	})
 }
 
@@ -222,7 +222,7 @@ func TestEditPreservesCodeIndentation(t *testing.T) {
 		p.Post("alice", "ops", "\tmake\n\tmake test")
 		p.WaitIdle()
 		p.PressKeys("/edit\n", "s\n")
-		p.AssertOpsHistory("Friday? | lunch? | \tmake\n\tmake tests")
+		p.AssertOpsRoomHistory("Friday? | lunch? | \tmake\n\tmake tests")
 	})
 }
 
@@ -235,11 +235,11 @@ func TestDeletionNoticeQuotesPrecedingMessage(t *testing.T) {
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/delete\n")
 		p.AssertShown("Only operators")
 		p.PressKeys(fronttest.AltDown, "/delete\n")
-		p.AssertOpsHistory("Friday? | lunch? |  | ")
+		p.AssertOpsRoomHistory("Friday? | lunch? |  | ")
 	})
 }
 
-func TestRawCommandPrintsMessageAsTyped(t *testing.T) {
+func TestSlashRawPrintsMessageAsTyped(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		code := "all:\n\techo **" + strings.Repeat("long ", 60) + "**"
 		p.Post("bob", "ops", code+"\x1b[2J\a")
@@ -263,7 +263,7 @@ func TestSelectionAndQueuedRepliesSurviveFailover(t *testing.T) {
 		p.Post("bob", "ops", "late")
 		p.PressKeys("ft\n")
 		p.Wait(4 * fronttest.RateInterval)
-		p.AssertOpsHistory("Friday? | lunch? [+1] | one | two | late | waits^2 | draft^1")
+		p.AssertOpsRoomHistory("Friday? | lunch? [+1] | one | two | late | waits^2 | draft^1")
 	}, "moniker chat")
 }
 
@@ -274,12 +274,12 @@ func TestCommandTypedOfflineDoesNotTargetMissedMessage(t *testing.T) {
 	bob, alice := n2.LogInToLobby("bob"), fronttest.StartChatClient(t, "alice", n1)
 	bob.Type("seen\r")
 	alice.WaitForText("bob  seen")
-	alice.Kill("n1")
+	alice.MakeNodeUnreachable("n1")
 	bob.Type("missed\r")
 	bob.WaitForText("bob  missed")
 	alice.Type("/react +1\r")
 	alice.WaitForText("unsent  /react +1")
-	alice.Revive("n1")
+	alice.MakeNodeReachable("n1")
 	bob.WaitForText("alice +1 to bob: seen")
 }
 
@@ -292,7 +292,7 @@ func TestMessageCanBeSelectedDuringFailover(t *testing.T) {
 		bob.Type("first\rsecond\r")
 		alice.WaitForText("bob  second")
 		w.PauseCommits()
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		alice.Type(fronttest.AltUp + fronttest.AltUp + "/react +1\r")
 		fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() > 0 })
 		synctest.Wait()
@@ -309,7 +309,7 @@ func TestSavedDraftKeepsSelectedMessage(t *testing.T) {
 		p.Client = p.Fixture.Start(p.Interface, p.MustDial(), "ops")
 		p.Wait(fronttest.RateInterval)
 		p.PressKeys("!\n")
-		p.AssertOpsHistory("Friday? | lunch? | first | 2 servers!")
+		p.AssertOpsRoomHistory("Friday? | lunch? | first | 2 servers!")
 	}, "terminal")
 }
 
@@ -329,7 +329,7 @@ func TestUnfinishedEditStaysInItsRoomWhenUserSwitchesRooms(t *testing.T) {
 		p.PressKeys("mine\n")
 		p.Post("bob", "spare", "news")
 		p.PressKeys("", "/edit\n\x1ba", "/join #ops\n", "", "!\n")
-		p.AssertOpsHistory("Friday? | lunch? | mine!")
+		p.AssertOpsRoomHistory("Friday? | lunch? | mine!")
 		p.AssertShown("Your draft waits in #ops")
 	}, "moniker chat")
 }
@@ -345,14 +345,14 @@ func TestDumbTerminalPrintsSelectedMessage(t *testing.T) {
 		p.OpenChannel(p.MustDial(), fronttest.ChannelRequest{Kind: "pty-req", Payload: ssh.Marshal(pty)}, fronttest.ChannelRequest{Kind: "shell"})
 		p.PressKeys("/join #ops\r", "\x0f\x0f", "yes\r")
 		p.AssertShown(`replying to bob 10:30: Friday\?`)
-		p.AssertOpsHistory("Friday? | lunch? | yes^1")
+		p.AssertOpsRoomHistory("Friday? | lunch? | yes^1")
 		p.PressKeys("\x0f\x0f", "/react +1\r")
 		p.PressKeys(fronttest.KeyUp)
 		p.AssertShown(`picked carol 10:30: lunch\?`)
 	}, "terminal")
 }
 
-func TestReplyReturnsToPromptBelowFeatureLevel3(t *testing.T) {
+func TestReplyIsRefusedBelowFeatureLevel3(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.NewAtLevel(t, nil, 2)
 	alice := fronttest.StartServer(t, w.N1, nil).LogInToLobby("alice")
@@ -365,7 +365,7 @@ func TestReplyReturnsToPromptBelowFeatureLevel3(t *testing.T) {
 	alice.WaitForText("alice  yes")
 }
 
-func TestReplyMentionsTheAuthor(t *testing.T) {
+func TestReplyCountsAsMentionOfOriginalAuthor(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		mine := p.Post("alice", "spare", "Friday?")
 		p.ApplyAsUser("bob", fsm.Post{Room: "#spare", Text: "fine", ReplyTo: mine})
@@ -395,11 +395,11 @@ func TestRepliesFromBotsAndScriptsIncludeQuote(t *testing.T) {
 		send = p.Fixture.Start(fronttest.Interface{First: fmt.Sprintf("send --reply %s spare yes", record.ID(p.Bob))}, p.MustDial(), "spare")
 		p.WaitIdle()
 		send.AssertExited(1, "not here any more")
-		p.AssertOpsHistory("Friday? |  | yes^1 | no^2")
+		p.AssertOpsRoomHistory("Friday? |  | yes^1 | no^2")
 	}, "bot")
 }
 
-func TestPickCommandSelectsMentionOrSearchResult(t *testing.T) {
+func TestSlashPickSelectsMentionOrSearchResult(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/join #spare\n", "/pick\n")
 		p.AssertShown("no such message for you")
@@ -416,23 +416,23 @@ func TestPickCommandSelectsMentionOrSearchResult(t *testing.T) {
 		p.AssertShown("replying to carol .*psst", "@carol alice>")
 		p.PressKeys("/search all Friday\n", "/pick [1]\n", "yes\n")
 		p.AssertNotShown("not picked any more")
-		p.AssertOpsHistory("Friday? | lunch? | alice: one [b] [c] | alice: two [a] | chatter | yes^1")
+		p.AssertOpsRoomHistory("Friday? | lunch? | alice: one [b] [c] | alice: two [a] | chatter | yes^1")
 	})
 }
 
-func TestPickCommandHoldsBackTypeAhead(t *testing.T) {
+func TestInputTypedRightAfterSlashPickIsHeldBack(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.Post("bob", "spare", "alice: well?")
 		p.WaitIdle()
 		p.PressKeys("/pick 2\nsecret\n", "\x03", "/pick\rsecret\r")
 		p.AssertShown("before you saw that you are in #spare")
-		p.AssertEqual("sent", len(p.AlicePosts("ops"))+len(p.AlicePosts("spare")), 0)
+		p.AssertEqual("sent", len(p.TextsPostedByAlice("ops"))+len(p.TextsPostedByAlice("spare")), 0)
 		p.PressKeys("\n")
 		p.AssertEqual("the reply is to", p.InMemoryMessages("spare")[1].Answers, testkey.ID("bob"))
 	})
 }
 
-func TestPickCommandRefusesMessagesThatCannotBeRepliedTo(t *testing.T) {
+func TestSlashPickRefusesMessagesThatCannotBeRepliedTo(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/search lunch\n")
 		p.DeleteMessage("carol", p.Carol)

@@ -31,7 +31,7 @@ type Session struct {
 	idle       idleTracker
 	health     outageNotifier
 	login      loginFlow
-	codes      codeRedeemer
+	codes      pairingCodeRedeemer
 	suspension suspender
 	reconciler reconciler
 	runner     lineRunner
@@ -74,7 +74,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	b.conn = conn
 	b.ctx = ch.Context
 	b.hostKeys = ch.HostKeys
-	b.inbox.wake, b.inbox.onNotify = host.NewSignal(), s.standby.startIfVacant
+	b.inbox.wake, b.inbox.onNotify = host.NewSignal(), s.standby.startIfNoLoopIsRunning
 	s.standby = standbyLoop{inbox: &b.inbox, wait: s.waitForWork, step: s.step, done: make(chan bool)}
 
 	client.Identify()
@@ -97,7 +97,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	s.health = outageNotifier{b}
 	places := navigator{b, &s.drafts}
 	s.login = loginFlow{base: b, health: s.health, idle: &s.idle, places: places, hasBufferedInput: s.hasBufferedInput}
-	s.codes = codeRedeemer{b, &s.login}
+	s.codes = pairingCodeRedeemer{b, &s.login}
 	s.suspension = suspender{base: b, login: &s.login, drafts: &s.drafts}
 	s.reconciler = reconciler{b, s.health, &s.idle, places, &s.login}
 	s.runner = lineRunner{base: b, places: places, login: &s.login, codes: s.codes, reconciler: s.reconciler}
@@ -141,12 +141,12 @@ func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = fals
 func (s *Session) Name() string { return s.base.user.Seat().Holds().Nick.Display }
 
 // Unconfirmed reports whether messages have been sent to the client since the last call to the Written method.
-func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWrittenMarks() }
+func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWrittenReadMarks() }
 
 // Written returns a function that marks the messages written so far as read. The caller should ping the client after
 // calling Written, and call the function when the client replies.
 func (s *Session) Written() (seen func()) {
-	seat, marks := s.base.user.Seat(), s.base.screen.Out.TakeWrittenMarks()
+	seat, marks := s.base.user.Seat(), s.base.screen.Out.TakeWrittenReadMarks()
 	return func() { reportReadPositions(seat, marks) }
 }
 
@@ -225,16 +225,16 @@ func (s *Session) updateAndRedraw() {
 	}
 	s.reconciler.reconcileAccess()
 	if b.lifecycle.phase == attached {
-		b.queue.TakeMoveFailed() // Clear the failed-move flag, because the user of an attached client sees the failure on the screen.
+		b.queue.TakePlaceSwitchFailure() // Clear the failed-move flag, because the user of an attached client sees the failure on the screen.
 	}
-	b.queue.RequestReceipts(b.afterOutputReceived)
+	b.queue.RequestOutputAcks(b.afterOutputReceived)
 	s.drafts.syncWithCurrentPlace()
 	if !s.hostKeysChecked && b.lifecycle.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
 		b.screen.ShowSystem(chat.HostKeyNotice(b.commandContext()), true)
 	}
 	if b.restorePending && b.queue.Idle() {
-		b.restoreReturnedLine() // Restore the returned line only now, after all input that arrived with the last key has been processed.
+		b.restoreNextUnsentLine() // Restore the returned line only now, after all input that arrived with the last key has been processed.
 	}
 	if b.lifecycle.phase == attached {
 		b.selector.refreshSelection()
@@ -281,7 +281,7 @@ func (s *Session) waitForWork() {
 // canReadInput reports whether input may be pending and the session is ready to process it.
 func (s *Session) canReadInput() bool {
 	b := &s.base
-	return s.inputPending && !b.lifecycle.isClosing() && s.keyboard.canAcceptInput() && !b.queue.IsInputPaused() && !b.screen.Out.Exceeds(maxOutbox)
+	return s.inputPending && !b.lifecycle.isClosing() && s.keyboard.canAcceptInput() && !b.queue.IsInputPaused() && !b.screen.Out.IsPendingOverLimit(maxOutbox)
 }
 
 func (s *Session) hasBufferedInput() bool { return len(s.in) > 0 }

@@ -101,7 +101,7 @@ func TestNextIdleCheckIsScheduledAtIdleDeadline(t *testing.T) {
 
 // Redeeming a code can give the session a new seat while the node waits for the client's acknowledgement. The
 // acknowledged read positions belong to the old seat.
-func TestReadAcknowledgementAppliesToOriginalSeat(t *testing.T) {
+func TestPendingReadPositionsApplyToOldSeatAfterIdentitySwitch(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		reads := func(s Seat) int { return s.(*fakecluster.Seat).ReadCalls() }
 		r.postAsBob("hello")

@@ -37,7 +37,7 @@ func TestTwoUsersExchangeMessages(t *testing.T) {
 	bob.WaitForText("#lobby robert> ")
 }
 
-func TestLineAppearsWhenCommitted(t *testing.T) {
+func TestMessageAppearsWhenCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)

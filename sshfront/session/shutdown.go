@@ -81,7 +81,7 @@ func (s *shutdown) endForFailover() int {
 
 // showDrafts shows the drafts of other places, which the user may have forgotten.
 func (s *shutdown) showDrafts() {
-	for _, d := range s.queue.ParkedDrafts() {
+	for _, d := range s.queue.StashedDrafts() {
 		for _, text := range d.Lines {
 			s.screen.ShowResponse(s.screen.Text("Not sent in %s: %s", s.placeTitle(d.Place), text))
 		}
@@ -93,7 +93,7 @@ func (s *shutdown) showUnsent() {
 	q := s.queue
 	named := s.user.Named()
 	stopped := s.reason == endServerStopping && s.kind == pipe
-	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.ReturnedLines()) == 0 && !stopped) {
+	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.LinesReturnedToPrompt()) == 0 && !stopped) {
 		return
 	}
 	busy := q.Busy() && (named || (!stopped && !s.lifecycle.isClientAway())) // A login in flight is not reported as a command.
@@ -137,7 +137,7 @@ func (s *shutdown) reportFinalReadPositions() {
 		return
 	}
 	s.screen.Out.WaitDrained(drainTimeout)
-	written := s.screen.Out.TakeWrittenMarks() // Take the marks first, because the reply confirms only output written before the ping.
+	written := s.screen.Out.TakeWrittenReadMarks() // Take the marks first, because the reply confirms only output written before the ping.
 	answers := s.conn.Answers(drainTimeout)
 	if answers {
 		reportReadPositions(s.user.Seat(), written)

@@ -27,7 +27,7 @@ func TestShutdownReportsUnreadPipedInput(t *testing.T) {
 	})
 }
 
-func TestShutdownReportsLineQueuedDuringLogin(t *testing.T) {
+func TestShutdownReportsInputQueuedDuringLoginAsUnsent(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		r.cluster.FallBehind() // the login is not answered
 		program := connectPipe(r)

@@ -69,7 +69,7 @@ func (e *testEnv) checkPosted(t *testing.T, at *client, place, want string) {
 	}
 }
 
-func TestLineTypedRightAfterAltAIsSentOnlyOnFastLink(t *testing.T) {
+func TestMessageRightAfterRoomSwitchShortcutIsSentOnlyIfLatencyIsLow(t *testing.T) {
 	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "news|hello", verySlowRTT: "news"} {
 		withSlowLink(t, roundTrip, func(r *testEnv, carol *client) {
 			carol.typeAndWait(altA, 0)
@@ -120,7 +120,7 @@ func TestTypeAheadAfterExplicitJoinIsSentOnSlowLink(t *testing.T) {
 	}
 }
 
-func TestLinesAreHeldBackUntilUserCanReadNotice(t *testing.T) {
+func TestInputIsHeldBackUntilUserHasTimeToSeeKick(t *testing.T) {
 	for _, roundTrip := range []time.Duration{0, slowRTT} {
 		withSlowLink(t, roundTrip, func(r *testEnv, carol *client) {
 			carol.typeAndWait("/join #ops\r", settleTime)
@@ -179,7 +179,7 @@ func TestPromptStaysUsableWithManyHeldBackLines(t *testing.T) {
 		for i := range 60 {
 			carol.typeAndWait(fmt.Sprint("line ", i, "\r"), 20*time.Millisecond)
 		}
-		if n := len(carol.session.base.queue.ReturnedLines()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
+		if n := len(carol.session.base.queue.LinesReturnedToPrompt()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
 			t.Errorf("%d lines wait\n%s", n, carol.out.String())
 		}
 		carol.typeAndWait("/join #a\r", 0)
@@ -197,7 +197,7 @@ func TestOverlongPastedLinesRespectQueueLimit(t *testing.T) {
 			}
 			carol.typeAndWait("\rx", 0)
 		}
-		if n := len(carol.session.base.queue.ReturnedLines()); n == 0 || n > queue.MaxLines {
+		if n := len(carol.session.base.queue.LinesReturnedToPrompt()); n == 0 || n > queue.MaxLines {
 			t.Errorf("%d lines wait", n)
 		}
 	})
@@ -217,7 +217,7 @@ func TestJoinWorksWhenHeldBackLinesFillQueue(t *testing.T) {
 	})
 }
 
-func TestTypeAheadOnSlowLinkIsNotAppendedToRestoredLine(t *testing.T) {
+func TestTypeAheadOnSlowLinkIsNotAppendedToRestoredDraft(t *testing.T) {
 	for _, keys := range []string{altA + "one\r", "/msg bob zero\rone\r", "/join #a,#b\r/msg bob one\r"} {
 		withSlowLink(t, slowRTT, func(_ *testEnv, carol *client) {
 			carol.typeAndWait(keys, pastReactionTime)
@@ -229,7 +229,7 @@ func TestTypeAheadOnSlowLinkIsNotAppendedToRestoredLine(t *testing.T) {
 	}
 }
 
-func TestTypeAheadAfterRefusedJoinIsHeldBackUntilNextSwitch(t *testing.T) {
+func TestRefusedJoinHoldsBackTypeAheadUntilNextPlaceSwitch(t *testing.T) {
 	for command, inDev := range map[string]string{"/part #ops\r": "", "/join #dev\r": "one|two"} {
 		withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 			for _, keys := range []string{"/join #a,#b\r", command, "one\r", "two\r"} {
@@ -252,7 +252,7 @@ func TestPasteProtectionEndsWhenDraftIsCleared(t *testing.T) {
 	})
 }
 
-func TestHeldBackPasteIsReportedAgainIfItContinuesAfterPause(t *testing.T) {
+func TestPasteWarningIsRepeatedIfPasteContinuesAfterPause(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(_ *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob one\rtwo\rthree\r", pastReactionTime)
 		carol.typeAndWait("four\r", settleTime)

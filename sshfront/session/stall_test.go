@@ -126,7 +126,7 @@ func TestResumeRetriesClaimUntilClusterResponds(t *testing.T) {
 	})
 }
 
-func TestAbsenceIsMeasuredFromLastClientResponse(t *testing.T) {
+func TestReportedStallDurationStartsAtLastClientResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 		alice, tap := h.LogInPausable("alice")

@@ -35,7 +35,7 @@ func (l *standbyLoop) writeOutput(inputPending bool) bool {
 	}
 	l.vacant.Store(true)
 	if l.inbox.reasons.Load() != 0 {
-		l.startIfVacant()
+		l.startIfNoLoopIsRunning()
 	}
 	l.out.Run()
 	if l.vacant.CompareAndSwap(true, false) {
@@ -45,9 +45,9 @@ func (l *standbyLoop) writeOutput(inputPending bool) bool {
 	return <-l.done
 }
 
-// startIfVacant starts the standby goroutine if no goroutine is running the session loop. It is safe for concurrent
-// use.
-func (l *standbyLoop) startIfVacant() {
+// startIfNoLoopIsRunning starts the standby goroutine if no goroutine is running the session loop. It is safe for
+// concurrent use.
+func (l *standbyLoop) startIfNoLoopIsRunning() {
 	if !l.vacant.CompareAndSwap(true, false) {
 		return
 	}

@@ -58,7 +58,7 @@ func (s *statusArea) update() {
 	if unread != "" {
 		hint = s.hint
 	}
-	if len(q.Waiting())+len(q.ReturnedLines()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 && !s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
+	if len(q.Waiting())+len(q.LinesReturnedToPrompt()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 && !s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
 		ed.SetPending(nil)
 		ed.SetStatusHinted(others, -1, hint)
 		return
@@ -121,7 +121,7 @@ func abbreviateTitle(title string, cells int) string {
 func (s *statusArea) unsentRows() (rows, items []string) {
 	q, paused := s.queue, !s.runner.throttledUntil.IsZero()
 	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
-	unsent := slices.Clone(q.ReturnedLines())
+	unsent := slices.Clone(q.LinesReturnedToPrompt())
 	if q.InFlightMessage() != "" && (q.IsRequestSlow() || s.outage.Level > 0) {
 		items = append(items, s.screen.Text("1 sending"))
 		row(s.screen.Text("sending"), q.InFlightMessage())
@@ -146,7 +146,7 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		items = []string{q.StatusHint}
 	case len(unsent) > 0:
 		item := s.screen.Text("%d unsent", len(unsent))
-		if len(q.ReturnedLines()) > 0 && !s.mustHoldInput() {
+		if len(q.LinesReturnedToPrompt()) > 0 && !s.mustHoldInput() {
 			item = s.screen.Text("%d unsent, next in the prompt", len(unsent))
 		}
 		items = append([]string{item}, items...)

@@ -32,18 +32,18 @@ func (s *suspender) syncPhase() {
 	case s.silent && s.lifecycle.isAtLoginPrompt() && !s.queue.Busy():
 		s.promptPhase = p
 		s.lifecycle.enterPhase(suspended)
-		s.login.absence = absenceState{}
+		s.login.absence = reattachState{}
 	case !s.silent && p == suspended:
 		s.resumeSession()
 	}
 }
 
 func (s *suspender) suspend() {
-	s.login.absence = absenceState{name: s.user.Name(), since: s.lastHeard}
+	s.login.absence = reattachState{name: s.user.Name(), since: s.lastHeard}
 	s.drafts.snapshotUnsent()
 	s.drafts.saveToCluster(s.drafts.all()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
 	if s.kind != pipe {
-		s.queue.ReturnWaiting() // The user may move to another terminal before these lines can be sent.
+		s.queue.ReturnQueuedMessagesToPrompt() // The user may move to another terminal before these lines can be sent.
 	}
 	s.clearNick("the client is silent")
 	s.lifecycle.enterPhase(suspended)

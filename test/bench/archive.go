@@ -28,15 +28,16 @@ const (
 
 const backgroundSearchers = 2 // number of users who search continuously while commit latency is measured
 
-// clusterSeed describes the initial data of a cluster that starts with existing history. The first node starts with a
-// snapshot and no log, as it would after a restore, so the IDs of the generated messages precede all log entries.
-type clusterSeed struct {
+// initialClusterData describes the initial data of a cluster that starts with existing history. The first node starts
+// with a snapshot and no log, as it would after a restore, so the IDs of the generated messages precede all log
+// entries.
+type initialClusterData struct {
 	archiveDir string   // directory of the archive to copy to the next node; "" for an empty archive
 	applied    id.Index // log index of the first node's snapshot
 }
 
 // prepareDataDir populates a node's data directory before its first start.
-func (s *clusterSeed) prepareDataDir(dir string, self id.Node, c nodeConfig) error {
+func (s *initialClusterData) prepareDataDir(dir string, self id.Node, c nodeConfig) error {
 	if c.Found {
 		state, err := populatedState(0, 0, 1)
 		if err != nil {
@@ -109,8 +110,8 @@ func measureStartup(b *bench) error {
 	}
 	var large, empty, plain footprint
 	err := errors.Join(
-		measure(&large, func(g *processGroup) error { return g.addNodes(1, &clusterSeed{archiveDir: b.archiveDir}) }),
-		measure(&empty, func(g *processGroup) error { return g.addNodes(1, &clusterSeed{}) }),
+		measure(&large, func(g *processGroup) error { return g.addNodes(1, &initialClusterData{archiveDir: b.archiveDir}) }),
+		measure(&empty, func(g *processGroup) error { return g.addNodes(1, &initialClusterData{}) }),
 		measure(&plain, func(g *processGroup) error { return g.start("sqlite", b.archiveDir) }),
 	)
 	if err != nil {
@@ -131,8 +132,8 @@ func measureBackfill(b *bench) error {
 		if err != nil {
 			return err
 		}
-		r := &clusterSeed{archiveDir: b.archiveDir}
-		if err := g.addCheckedNodes(1, r); err != nil {
+		r := &initialClusterData{archiveDir: b.archiveDir}
+		if err := g.addNodesAndAwaitArchiveCheck(1, r); err != nil {
 			return err
 		}
 		r.archiveDir = ""
@@ -155,7 +156,7 @@ func measurePosts(b *bench) error {
 		if err != nil {
 			return err
 		}
-		if err := g.addCheckedNodes(3, &clusterSeed{archiveDir: b.archiveDir}); err != nil {
+		if err := g.addNodesAndAwaitArchiveCheck(3, &initialClusterData{archiveDir: b.archiveDir}); err != nil {
 			return err
 		}
 		nodes, err := g.nodesLeaderFirst()

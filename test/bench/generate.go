@@ -86,7 +86,7 @@ func generatedRow(i int) archival.Row {
 	r := rand.New(rand.NewPCG(uint64(i), 1))
 	author := zipf(r, authors)
 	row := archival.Row{Place: noisyRoom, Message: history.Message{
-		ID: generatedID(i), Wall: generatedWall(i), From: generatedAuthor(author), Nick: userName(author), Text: generatedText(r),
+		ID: generatedID(i), Wall: generatedTimestamp(i), From: generatedAuthor(author), Nick: userName(author), Text: generatedText(r),
 	}}
 	row.Version = row.ID
 	if i%1000 == 0 {
@@ -101,7 +101,7 @@ func generatedRow(i int) archival.Row {
 }
 
 func generatedID(i int) id.Event        { return id.Event{Index: id.Index(i + 1)} }
-func generatedWall(i int) id.Wall       { return 1_700_000_000_000_000 + id.Wall(i)*8_000_000 }
+func generatedTimestamp(i int) id.Wall  { return 1_700_000_000_000_000 + id.Wall(i)*8_000_000 }
 func generatedAuthor(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
 // generatedText returns a random message text of about 80 bytes. One text in ten is Chinese, and the others use a

@@ -23,7 +23,7 @@ type largeRoomBench struct {
 	*processGroup
 	size       int      // users in the room
 	quarter    int      // number of users who leave the room
-	bystanders *process // child process whose clients measure latency during the load; see runBystanders
+	bystanders *process // child process whose clients measure latency during the load; see runBystanderClients
 	err        error    // first error; after an error, the methods of largeRoomBench do nothing
 }
 
@@ -46,7 +46,7 @@ func measureLargeRoom(b *bench) error {
 		stay, gone := newClientPool(), newClientPool()
 		defer stay.disconnect()
 		defer gone.disconnect()
-		if err := startFromState(g, 3, newPopulatedBuilder(known, known, h.size)); err != nil {
+		if err := startClusterFromState(g, 3, newPopulatedBuilder(known, known, h.size)); err != nil {
 			return err
 		}
 		h.runUnlessFailed(func() error { _, err := g.runAdmin("node lead " + nodeName(0)); return err })
@@ -211,11 +211,11 @@ func (h *largeRoomBench) measureDisruption(name, what string, idle nodeCost, act
 	h.record(what+": times that the node became read-only", "", h.readMetric("moniker_times_read_only_total")-readOnly)
 }
 
-// runBystanders is the main function of a child process that connects one speaker and one listener to each address.
-// They run in a separate process so that the benchmark's other clients do not add to their latency. The "talk"
-// command starts posting ten messages per second. The "longest" command stops posting and returns the maximum
+// runBystanderClients is the main function of a child process that connects one speaker and one listener to each
+// address. They run in a separate process so that the benchmark's other clients do not add to their latency. The
+// "talk" command starts posting ten messages per second. The "longest" command stops posting and returns the maximum
 // latency.
-func runBystanders(firstUser string, addrs []string) error {
+func runBystanderClients(firstUser string, addrs []string) error {
 	first, err := strconv.Atoi(firstUser)
 	others := newClientPool()
 	others.deliveryTimeout = 5 * time.Second

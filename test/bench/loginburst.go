@@ -34,7 +34,9 @@ func measureLoginBurst(b *bench) error {
 	}
 	var ours, bare loginBurstResult
 	err := errors.Join(
-		measure(&ours, func(g *processGroup) error { return startFromState(g, 1, newPopulatedBuilder(users, users, users)) }),
+		measure(&ours, func(g *processGroup) error {
+			return startClusterFromState(g, 1, newPopulatedBuilder(users, users, users))
+		}),
 		measure(&bare, func(g *processGroup) error { return g.start("bare", g.clientAddr(0)) }),
 	)
 	if err != nil {

@@ -118,7 +118,7 @@ func run(args []string, out io.Writer) error {
 	case *snapshots != "" && *format == "json":
 		return errors.New("-snapshots prints a table only")
 	case *snapshots != "":
-		return runSnapshots(*snapshots, out)
+		return runSnapshotBenchmark(*snapshots, out)
 	}
 	var chosen []scenario
 	for name := range strings.SplitSeq(*only, ",") {

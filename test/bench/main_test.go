@@ -30,7 +30,7 @@ func TestInvalidFlagsAreRejectedBeforeAnyScenarioRuns(t *testing.T) {
 	}
 }
 
-func TestExtendedArchiveGivesSameSearchResultsAsPlainSQLite(t *testing.T) {
+func TestSearchBenchmarkExtendsExistingArchive(t *testing.T) {
 	dir := t.TempDir()
 	for _, step := range []struct{ args, want string }{
 		{"-only generate -messages 100", "PART"},

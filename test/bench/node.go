@@ -45,7 +45,7 @@ const (
 func startNodes(g *processGroup) error { return g.addNodes(3, nil) }
 
 // addNodes starts count more nodes without SSH. seed is nil for a cluster without history.
-func (g *processGroup) addNodes(count int, seed *clusterSeed) error {
+func (g *processGroup) addNodes(count int, seed *initialClusterData) error {
 	if g.authority == nil {
 		authority, err := transport.NewAuthority(benchCluster, cryptorand.Reader)
 		if err != nil {
@@ -125,7 +125,7 @@ func runNode(dir string) error {
 	}
 	l := &loadGenerator{node: n, prefix: fmt.Sprint("u", os.Getpid(), "-")}
 	l.poster = sync.OnceValues(l.claimNick)
-	all["leads"], all["admit"] = l.handleLeads, l.handleAdmit
+	all["leads"], all["admit"] = l.handleLeaderCheck, l.handleAddMember
 	all.addLoadCommands("claim", func() error { _, err := l.claimNick(); return err })
 	post := func() error { return l.post(sampleMessage) }
 	all.addLoadCommands("post", post)
@@ -186,9 +186,9 @@ type loadGenerator struct {
 	poster     func() (*cluster.Seat, error)
 }
 
-// handleLeads implements the "leads" command. It returns 1 if this node is the leader and three voters are reachable,
-// and 0 otherwise.
-func (l *loadGenerator) handleLeads(string) (float64, error) {
+// handleLeaderCheck implements the "leads" command. It returns 1 if this node is the leader and three voters are
+// reachable, and 0 otherwise.
+func (l *loadGenerator) handleLeaderCheck(string) (float64, error) {
 	status, voters := l.node.Status(context.Background()), 0
 	for _, n := range status.Nodes {
 		if n.Voter && n.Reachable {
@@ -201,8 +201,8 @@ func (l *loadGenerator) handleLeads(string) (float64, error) {
 	return 0, nil
 }
 
-// handleAdmit implements the "admit ID NAME ADDR" command, which adds a member to the cluster.
-func (l *loadGenerator) handleAdmit(args string) (float64, error) {
+// handleAddMember implements the "admit ID NAME ADDR" command, which adds a member to the cluster.
+func (l *loadGenerator) handleAddMember(args string) (float64, error) {
 	f, ctx := strings.Fields(args), context.Background()
 	token, c, err := cluster.NewToken(member.Voter, time.Hour, "")
 	if err != nil {

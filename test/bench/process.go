@@ -203,7 +203,7 @@ func runChild(role string, args []string) error {
 	case "chat":
 		return runChat(args)
 	case "others":
-		return runBystanders(args[0], args[1:])
+		return runBystanderClients(args[0], args[1:])
 	case "sqlite":
 		return runSQLiteBaseline(args[0])
 	case "bare":

@@ -21,7 +21,7 @@ func measureReads(b *bench) error {
 	state := newPopulatedBuilder(members+2, 2, 2) // the first two users share a separate room
 	state.addUnreadRooms(b.users)
 	return b.withGroup(func(g *processGroup) error {
-		if err := startFromState(g, 1, state); err != nil {
+		if err := startClusterFromState(g, 1, state); err != nil {
 			return err
 		}
 		state = nil
@@ -47,7 +47,7 @@ func measureReads(b *bench) error {
 			tabs = append(tabs, time.Since(began))
 		}
 		b.add(fmt.Sprintf("Tab on a word that none of %d members has, p50", members), "ms", millis(percentile(tabs, 50)))
-		return b.measureLockHolds(g, []readOp{
+		return b.measureLockHoldTimes(g, []readOp{
 			{"Tab", tab},
 			{"/names, /who and /rooms", func() error { return errors.Join(press("/names\r"), press("/who\r"), press("/rooms\r")) }},
 			{fmt.Sprintf("a login with %d rooms of %d unread messages, and /search all", numUnreadRooms, b.users), func() error {
@@ -73,9 +73,9 @@ type readOp struct {
 	do   func() error
 }
 
-// measureLockHolds measures how long each read operation blocks log entries from being applied. To produce entries, a
-// user posts a new message as soon as the previous message is delivered.
-func (b *bench) measureLockHolds(g *processGroup, reads []readOp) error {
+// measureLockHoldTimes measures how long each read operation blocks log entries from being applied. To produce
+// entries, a user posts a new message as soon as the previous message is delivered.
+func (b *bench) measureLockHoldTimes(g *processGroup, reads []readOp) error {
 	c, node := newClientPool(), g.nodes[0]
 	defer c.disconnect()
 	_, err := node.call("hold-begin")

@@ -48,7 +48,7 @@ func (b *bench) measureRepairCost() (cost repairCost, err error) {
 		return cost, err
 	}
 	err = b.withGroup(func(g *processGroup) error {
-		if err := g.addCheckedNodes(3, &clusterSeed{archiveDir: b.archiveDir}); err != nil {
+		if err := g.addNodesAndAwaitArchiveCheck(3, &initialClusterData{archiveDir: b.archiveDir}); err != nil {
 			return err
 		}
 		cpu, err := g.measureCPU("check", func() (err error) {
@@ -82,9 +82,9 @@ func (b *bench) measureRepairCost() (cost repairCost, err error) {
 	return cost, err
 }
 
-// addCheckedNodes adds nodes and waits until they have checked their archives, so that the startup check does not
-// affect later measurements.
-func (g *processGroup) addCheckedNodes(count int, seed *clusterSeed) error {
+// addNodesAndAwaitArchiveCheck adds nodes and waits until they have checked their archives, so that the startup check
+// does not affect later measurements.
+func (g *processGroup) addNodesAndAwaitArchiveCheck(count int, seed *initialClusterData) error {
 	if err := g.addNodes(count, seed); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func (b *bench) measureClusterSize(g *processGroup, nodes int) error {
 	const roomSize, perSecond = 50, 50
 	rooms := 5 * b.users / roomSize
 	users := rooms * roomSize
-	if err := startFromState(g, nodes, newPopulatedBuilder(users, users, roomSize)); err != nil {
+	if err := startClusterFromState(g, nodes, newPopulatedBuilder(users, users, roomSize)); err != nil {
 		return err
 	}
 	c := newClientPool()

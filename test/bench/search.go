@@ -37,7 +37,7 @@ func searchCases(messages int) (all []searchCase) {
 		for _, q := range []searchCase{
 			{name: "the newest page", latencyGoal: pageLatencyGoal},
 			{name: "a page in the middle", latencyGoal: pageLatencyGoal, before: generatedID(messages / 2)},
-			{name: "a page before a date", latencyGoal: pageLatencyGoal, until: generatedWall(messages / 2)},
+			{name: "a page before a date", latencyGoal: pageLatencyGoal, until: generatedTimestamp(messages / 2)},
 			{name: "a rare word", latencyGoal: searchLatencyGoal, words: []string{rareWord}},
 			{name: "a common word", latencyGoal: searchLatencyGoal, words: []string{commonWord}},
 			{name: "a rare and a common word", latencyGoal: searchLatencyGoal, words: []string{commonWord, rareWord}},

@@ -49,7 +49,7 @@ func measureSearchContention(b *bench) error {
 		if err := c.write(archival.Batch{Rows: rows}); err != nil {
 			return err
 		}
-		uncontended, _, err := searchOldest(c, 0)
+		uncontended, _, err := searchForOldestMessage(c, 0)
 		if err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func measureSearchContention(b *bench) error {
 				}
 			})
 		}
-		took, missed, err := searchOldest(c, b.duration/3)
+		took, missed, err := searchForOldestMessage(c, b.duration/3)
 		cancel()
 		crowd.Wait()
 		b.add(fmt.Sprintf("%d messages: a rare word while %d users search, p50", b.messages, costlySearchers), "ms", percentile(took, 50)).
@@ -77,9 +77,9 @@ func measureSearchContention(b *bench) error {
 	})
 }
 
-// searchOldest searches for the rare word ten times, each after a pause. It returns the duration of each search in
-// milliseconds, and the number of searches that did not find the word in time.
-func searchOldest(querier archiveQuerier, pause time.Duration) (took []float64, missed int, err error) {
+// searchForOldestMessage searches for the rare word ten times, each after a pause. It returns the duration of each
+// search in milliseconds, and the number of searches that did not find the word in time.
+func searchForOldestMessage(querier archiveQuerier, pause time.Duration) (took []float64, missed int, err error) {
 	who := id.Identity(fmt.Sprint("every ", pause)) // use one identity per pause value, so that searches from an earlier call are not charged to this user
 	for range 10 {
 		<-time.After(pause)

@@ -59,9 +59,9 @@ func startMoniker(g *processGroup, nodes int, backup string) error {
 	return g.applySettings("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
 }
 
-// startFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin in
-// their grace period.
-func startFromState(g *processGroup, nodes int, state *stateBuilder) error {
+// startClusterFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin
+// in their grace period.
+func startClusterFromState(g *processGroup, nodes int, state *stateBuilder) error {
 	file := filepath.Join(g.dir, "backup")
 	state.flush()
 	if state.err != nil {

@@ -21,7 +21,7 @@ func measureLargeState(b *bench) error {
 	const roomSize, perSecond = 10, 100
 	names, sessions := 100*b.users, roomSize*b.users
 	return b.withGroup(func(g *processGroup) error {
-		if err := startFromState(g, 3, newPopulatedBuilder(names, sessions, roomSize)); err != nil {
+		if err := startClusterFromState(g, 3, newPopulatedBuilder(names, sessions, roomSize)); err != nil {
 			return err
 		}
 		c := newClientPool()
@@ -96,13 +96,13 @@ func (s *intervalStats) measure(g *processGroup, measureInterval func() (traffic
 	defer pauseGC()()
 	written := map[int]bool{}
 	for range maxIntervals {
-		before := g.newestSnapshots()
+		before := g.newestSnapshotTimes()
 		stats, err := measureInterval()
 		if err != nil {
 			return err
 		}
 		noSnapshot := true
-		for node, name := range g.newestSnapshots() {
+		for node, name := range g.newestSnapshotTimes() {
 			if name != before[node] || strings.HasSuffix(name, ".tmp") {
 				written[node] = true
 				noSnapshot = false
@@ -121,9 +121,9 @@ func (s *intervalStats) measure(g *processGroup, measureInterval func() (traffic
 	return nil
 }
 
-// newestSnapshots returns the time suffix of each node's newest snapshot. Raft names a snapshot TERM-INDEX-TIME, and
-// appends .tmp while writing it.
-func (g *processGroup) newestSnapshots() []string {
+// newestSnapshotTimes returns the time suffix of each node's newest snapshot. Raft names a snapshot TERM-INDEX-TIME,
+// and appends .tmp while writing it.
+func (g *processGroup) newestSnapshotTimes() []string {
 	newest := make([]string, len(g.nodes))
 	for i := range newest {
 		paths, _ := filepath.Glob(filepath.Join(g.dataDir(i), "snapshots", "*-*-*")) // Glob fails only if the pattern is invalid

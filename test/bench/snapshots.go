@@ -17,9 +17,9 @@ import (
 	"moniker/fsm"
 )
 
-// runSnapshots measures writing and reading snapshots. sizes lists the number of nicknames in each state, such as
-// "10000,100000". As a baseline, it writes and reads the encoded state as an uncompressed file.
-func runSnapshots(sizes string, out io.Writer) error {
+// runSnapshotBenchmark measures writing and reading snapshots. sizes lists the number of nicknames in each state,
+// such as "10000,100000". As a baseline, it writes and reads the encoded state as an uncompressed file.
+func runSnapshotBenchmark(sizes string, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "moniker-bench-")
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ func measureUnreadBacklog(b *bench) error {
 	const perSecond = 10
 	users, unread := b.users/10, 30*b.users
 	return b.withGroup(func(g *processGroup) error {
-		if err := startFromState(g, 1, newPopulatedBuilder(users+1, users+1, users+1)); err != nil {
+		if err := startClusterFromState(g, 1, newPopulatedBuilder(users+1, users+1, users+1)); err != nil {
 			return err
 		}
 		if err := g.postMany(userName(users), unread); err != nil {

@@ -78,6 +78,6 @@ func isBugDetected(t *testing.T, c *harness, s sabotage.Bug, within time.Duratio
 	return rig.WaitUntilWithInterval(within, 500*time.Millisecond, func() bool {
 		c.run.Ops, c.run.Lines, c.run.Skips = c.generator.Recorded()
 		findings, _ := checkRun(&c.run, "")
-		return slices.Equal(detectingInvariants(s, findings), s.Invariants)
+		return slices.Equal(invariantsThatDetectedBug(s, findings), s.Invariants)
 	})
 }

@@ -116,13 +116,13 @@ func (s *injector) faultDuration(f fault) time.Duration {
 }
 
 func (s *injector) repairAfter(ctx context.Context, b *stage.ActiveFault, name string, duration time.Duration) func() {
-	id := s.addActive(name + ": " + b.Description)
+	id := s.addActiveFault(name + ": " + b.Description)
 	return func() {
 		s.wait(ctx, duration)
 		repairCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
 		f, err := s.stage.Repair(repairCtx, b)
-		s.removeActive(id, f, err)
+		s.removeActiveFault(id, f, err)
 	}
 }
 
@@ -130,14 +130,14 @@ func (s *injector) repairAfter(ctx context.Context, b *stage.ActiveFault, name s
 func (s *injector) injectClientFault(ctx context.Context, f fault, seed int64) func() {
 	injected := s.generator.Inject(f.client, seed)
 	s.logf("%s: %s", f.name, injected.What)
-	id := s.addActive(f.name + ": " + injected.What)
+	id := s.addActiveFault(f.name + ": " + injected.What)
 	return func() {
 		s.wait(ctx, time.Until(s.start.Add(min(injected.To, s.end.Sub(s.start)))))
-		s.removeActive(id, injected, nil)
+		s.removeActiveFault(id, injected, nil)
 	}
 }
 
-func (s *injector) addActive(what string) int {
+func (s *injector) addActiveFault(what string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastID++
@@ -145,7 +145,7 @@ func (s *injector) addActive(what string) int {
 	return s.lastID
 }
 
-func (s *injector) removeActive(id int, f record.Fault, err error) {
+func (s *injector) removeActiveFault(id int, f record.Fault, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.active, id)

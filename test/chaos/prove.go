@@ -30,7 +30,7 @@ func runPlantedBugs(ctx context.Context, o options) (int, error) {
 		c := &harness{options: one}
 		_, err := c.execute(ctx)
 		line := fmt.Sprintf("%-14s %-18s %5.0f s  %s", s.Name, "NOT DETECTED", time.Since(began).Seconds(), s.Summary)
-		by := detectingInvariants(s, c.findings)
+		by := invariantsThatDetectedBug(s, c.findings)
 		switch {
 		case len(by) > 0:
 			line = strings.Replace(line, "NOT DETECTED", "detected", 1) + "\n               by " + strings.Join(by, ", ")
@@ -47,10 +47,10 @@ func runPlantedBugs(ctx context.Context, o options) (int, error) {
 	return exit, nil
 }
 
-// detectingInvariants returns the invariants that detected a planted bug. An invariant detects the bug if it was
+// invariantsThatDetectedBug returns the invariants that detected a planted bug. An invariant detects the bug if it was
 // violated and the bug is expected to violate it. Unexpected violations are omitted, because they may have another
 // cause. Invariants that could not be checked for lack of data are also omitted.
-func detectingInvariants(s sabotage.Bug, findings []report.Finding) []string {
+func invariantsThatDetectedBug(s sabotage.Bug, findings []report.Finding) []string {
 	var invariants []string
 	for _, f := range findings {
 		if f.Broken() && slices.Contains(s.Invariants, f.Law) {

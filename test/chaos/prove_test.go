@@ -10,7 +10,7 @@ import (
 
 func TestPlantedBugIsDetectedOnlyByExpectedInvariants(t *testing.T) {
 	s := sabotage.Bug{Invariants: []string{"Fenced", "Exactly once", "One owner", "Never late"}}
-	got := detectingInvariants(s, []report.Finding{
+	got := invariantsThatDetectedBug(s, []report.Finding{
 		{Law: "Fenced"},
 		{Law: "Exactly once", Unchecked: true},
 		{Law: "One owner", Undecided: true},

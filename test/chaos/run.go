@@ -281,7 +281,9 @@ func (h *harness) collectFinalState(notRecovered error) {
 	if notRecovered == nil {
 		notRecovered = err
 	}
-	h.run.End.History = slices.DeleteFunc(h.run.End.History, func(l record.Line) bool { return load.IsArchiveWorkloadRoom(l.Place) || l.Place == stage.ProbeRoom })
+	h.run.End.History = slices.DeleteFunc(h.run.End.History, func(l record.ScreenMessage) bool {
+		return load.IsArchiveWorkloadRoom(l.Place) || l.Place == stage.ProbeRoom
+	})
 	h.run.Faults = append(h.run.Faults, h.stage.Repairs()...)
 	h.run.End.Sessions, h.run.End.Held = sessions, left
 	h.run.Lifetimes, h.run.ProgressChecks = lives, h.stage.ProgressChecks()

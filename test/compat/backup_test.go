@@ -10,10 +10,10 @@ import (
 	"moniker/fsm"
 )
 
-// TestRecordedBackupIsRestored restores each release's recorded backup with the current binary. The restored cluster
-// must have the original host key and user data. The old release must in turn be able to restore a backup of that
-// cluster.
-func TestRecordedBackupIsRestored(t *testing.T) {
+// TestBackupFromEachReleaseCanBeRestored restores each release's recorded backup with the current binary. The
+// restored cluster must have the original host key and user data. The old release must in turn be able to restore a
+// backup of that cluster.
+func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {

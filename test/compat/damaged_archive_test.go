@@ -35,10 +35,10 @@ func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (
 		lines = append(lines, fmt.Sprintf("line %02d.", i))
 	}
 	runChatSession(t, first.ssh, "alice", lines...).Want(t, 0)
-	ancestorBackup = first.backup(t)
+	ancestorBackup = first.takeBackup(t)
 	first.stop(t, syscall.SIGTERM)
 	n = restoreCluster(t, program, ancestorBackup)
-	ownBackup = n.backup(t)
+	ownBackup = n.takeBackup(t)
 	n.stop(t, syscall.SIGTERM)
 	file := filepath.Join(n.dir, archive.File)
 	data, err := os.ReadFile(file)
@@ -47,7 +47,7 @@ func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (
 	return n, ancestorBackup, ownBackup
 }
 
-func (n *node) backup(t *testing.T) string {
+func (n *node) takeBackup(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "backup")
 	n.retryAdmin(t, "backup", "--to", file)
@@ -85,7 +85,7 @@ func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 	n1.start(t, old)
 	n1.awaitExportedLines(t, archivedLines-1)
 	n1.assertAdminOutput(t, "may be missing", "status")
-	marked := n1.backup(t)
+	marked := n1.takeBackup(t)
 	n1.stop(t, syscall.SIGTERM)
 	n1.start(t, program)
 
@@ -104,7 +104,7 @@ func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 	}
 }
 
-func TestOldReleaseOpensArchiveAndBackupThatLackOneMessage(t *testing.T) {
+func TestOldReleaseOpensArchiveAndBackupDespiteMissingMessage(t *testing.T) {
 	skipIfShort(t)
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -112,7 +112,7 @@ func TestOldReleaseOpensArchiveAndBackupThatLackOneMessage(t *testing.T) {
 	n, _, intactBackup := newNodeWithDamagedArchive(t, old, program)
 	n.start(t, program)
 	n.runAdmin(t, "archive", "check").Want(t, 6)
-	restoreCluster(t, old, n.backup(t)).awaitExportedLines(t, archivedLines-1)
+	restoreCluster(t, old, n.takeBackup(t)).awaitExportedLines(t, archivedLines-1)
 	n.stop(t, syscall.SIGTERM)
 
 	n.start(t, old)

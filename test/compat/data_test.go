@@ -29,7 +29,7 @@ type recordedOutputs struct {
 	Answers map[string]json.RawMessage `json:"answers"`
 }
 
-func TestRecordedDataIsUnchanged(t *testing.T) {
+func TestReleaseFixturesAreUnchanged(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join("testdata", "*", "data"))
 	if err != nil || len(found) != len(releases()) {
 		t.Errorf("%d releases have data, and %d a checksum: %v", len(found), len(releases()), err)
@@ -143,7 +143,7 @@ func isJSONSuperset(command string, before, now any) bool {
 // runAdminOnState runs an admin command directly against state and returns the JSON output.
 func runAdminOnState(t *testing.T, state *fsm.State, command string) []byte {
 	t.Helper()
-	commands := admin.New(stateOnlyNode{state: state}, emptyCluster{}, admin.Config{
+	commands := admin.New(stubAdminNode{state: state}, emptyCluster{}, admin.Config{
 		Self: "n1", Age: func() time.Duration { return 0 }, Feed: struct{ admin.Feed }{}, Backup: func(io.Writer) error { return nil },
 	})
 	var out, errs bytes.Buffer
@@ -156,15 +156,15 @@ func runAdminOnState(t *testing.T, state *fsm.State, command string) []byte {
 	return out.Bytes()
 }
 
-// stateOnlyNode is a stub admin.Node that supports only reading its state.
-type stateOnlyNode struct {
+// stubAdminNode is a stub admin.Node that supports only reading its state.
+type stubAdminNode struct {
 	admin.Node
 	state *fsm.State
 }
 
-func (s stateOnlyNode) View(read func(*fsm.State)) { read(s.state) }
+func (s stubAdminNode) View(read func(*fsm.State)) { read(s.state) }
 
-func (stateOnlyNode) Read(context.Context) error { return nil }
+func (stubAdminNode) Read(context.Context) error { return nil }
 
 // emptyCluster is a stub admin.Cluster whose status lists no nodes.
 type emptyCluster struct{ admin.Cluster }

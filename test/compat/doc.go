@@ -54,7 +54,7 @@
 //
 //	go test ./test/compat -run 'TestInterfaceIsCompatibleWithEveryRelease|TestRecordedDataGives' -record NAME
 //
-// and add the checksum that TestRecordedDataIsUnchanged prints to releases. If the release has a
+// and add the checksum that TestReleaseFixturesAreUnchanged prints to releases. If the release has a
 // new feature level, give it a test like fsm/level3_hash_test.go. Last, raise comingRelease in
 // cmd/moniker/app/version.go, and begin a section for it in the changelog.
 package compat

@@ -24,7 +24,7 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	}
 	r.sendLines("olga", "/register", "明天的會議室", "un café", "don’t")
 	r.sendLines("pete", "/register", "機密 "+erasedWord)
-	r.postFiller("lobby", 1100) // enough messages for the node to build an index
+	r.postFillerMessages("lobby", 1100) // enough messages for the node to build an index
 	parts := awaitIndexRebuild(t, n, 0)
 
 	hits := map[string]int{"會議": 1, "會議室": 1, "café": 1, "機密": 1}

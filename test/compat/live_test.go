@@ -7,16 +7,16 @@ import (
 	"moniker/test/long"
 )
 
-// TestNodesStartAndServeOnRecordedData starts the current binary on the data of each release. The users must still
+// TestNodesRunOnDataFromEarlierReleases starts the current binary on the data of each release. The users must still
 // have their data and be able to post. From feature level 3 on, a new node joins with the shared secret and receives
 // the archive.
-func TestNodesStartAndServeOnRecordedData(t *testing.T) {
+func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 	skipIfShort(t)
 	if !long.Enabled() { // In a long run, this test must finish before TestRollingUpgrade, which needs the same addresses.
 		t.Parallel()
 	}
 	forEachRelease(t, releases(), func(t *testing.T, r release) {
-		nodes := startRecordedNodes(t, r, program)
+		nodes := startNodesFromRecordedData(t, r, program)
 		checkRecordedUserData(t, r, nodes...)
 		if r.level < 3 {
 			return
@@ -82,8 +82,8 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	}
 }
 
-// startRecordedNodes starts the given binary on copies of a release's data directories.
-func startRecordedNodes(t *testing.T, r release, program string) []*node {
+// startNodesFromRecordedData starts the given binary on copies of a release's data directories.
+func startNodesFromRecordedData(t *testing.T, r release, program string) []*node {
 	t.Helper()
 	nodes := recordedNodes(t, r)
 	for _, n := range nodes {

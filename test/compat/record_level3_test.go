@@ -77,13 +77,13 @@ func (d clusterDriver) createArchiveOnlyMessages() (end string) {
 		d.sendMessage("olga", "--reply "+d.sendMessage(prefix+"-erased", "attic "+erasedWord+" with a person")+" attic an answer that stays")
 	}
 	end = d.sendMessage("olga", "attic the end of the first messages")
-	d.postFiller("attic", atticLines)
-	d.postFiller("@pete", directLines)
+	d.postFillerMessages("attic", atticLines)
+	d.postFillerMessages("@pete", directLines)
 	return end
 }
 
-// postFiller posts numbered messages to a place as olga.
-func (d clusterDriver) postFiller(place string, lines int) {
+// postFillerMessages posts numbered messages to a place as olga.
+func (d clusterDriver) postFillerMessages(place string, lines int) {
 	d.t.Helper()
 	res, err := runSession(mustDial(d.t, d.n1.ssh, "olga"), func(s *ssh.Session) error {
 		s.Stdin = strings.NewReader(fillerText(lines))

@@ -29,7 +29,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, releases(), func(t *testing.T, r release) {
 		released := buildRelease(t, r)
-		nodes := startRecordedNodes(t, r, released)
+		nodes := startNodesFromRecordedData(t, r, released)
 		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 		before := nickOwnersAndTokens(t, n1)
 		rig.Eventually(t, waitTimeout, "the state keeps all lines of a slow run", func() bool {

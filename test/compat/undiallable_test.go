@@ -35,7 +35,7 @@ func TestLeaderTransfersLeadershipWhenOldFollowersCannotDialIt(t *testing.T) {
 // The leader tries to transfer leadership to a follower that runs 0.3.0. The follower cannot win, because it cannot
 // dial the leader to request its vote, and 0.3.0 has no way to report that problem. The leader must stop retrying the
 // transfer.
-func TestLeaderStopsRetryingTransferToOldFollowerThatCannotWin(t *testing.T) {
+func TestLeaderAbandonsLeadershipTransferToUnelectableOldFollower(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	base := t.TempDir()

@@ -21,7 +21,7 @@ var (
 
 // TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each 0.3.0 node to the current binary during a burst of faults.
 func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
-	runUpgradeRounds(t, releasesSince("0.3.0")[0], func(r *upgradeRound) {
+	runUpgradeTrials(t, releasesSince("0.3.0")[0], func(r *upgradeTrial) {
 		for _, i := range r.rng.Perm(len(r.nodes)) {
 			r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
 		}
@@ -31,7 +31,7 @@ func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
 // TestBurstsOfFaultsDoNotBreakAdminUpgrade runs `admin upgrade` on a cluster at feature level 2 during a burst of
 // faults. The faults may make the command fail, so the test retries in up to five bursts.
 func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
-	runUpgradeRounds(t, releasesSince("0.2.0")[0], func(r *upgradeRound) {
+	runUpgradeTrials(t, releasesSince("0.2.0")[0], func(r *upgradeTrial) {
 		t := r.t
 		for _, n := range r.nodes {
 			n.stop(t, syscall.SIGTERM)
@@ -51,9 +51,9 @@ func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
 	})
 }
 
-// upgradeRound is one seeded run of an upgrade test. It has three nodes, whose users post messages and race for
+// upgradeTrial is one seeded run of an upgrade test. It has three nodes, whose users post messages and race for
 // nicknames.
-type upgradeRound struct {
+type upgradeTrial struct {
 	t     *testing.T
 	rng   *rand.Rand
 	nodes []*node
@@ -61,15 +61,15 @@ type upgradeRound struct {
 	races nickRaces
 }
 
-// runUpgradeRounds bootstraps a cluster of the given release for each seed, calls upgrade on it, and checks the
+// runUpgradeTrials bootstraps a cluster of the given release for each seed, calls upgrade on it, and checks the
 // result.
-func runUpgradeRounds(t *testing.T, from release, upgrade func(*upgradeRound)) {
+func runUpgradeTrials(t *testing.T, from release, upgrade func(*upgradeTrial)) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	released := buildRelease(t, from)
 	for seed := *seedFlag; seed < *seedFlag+*roundsFlag; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			r := &upgradeRound{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
+			r := &upgradeTrial{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
 			t.Cleanup(r.races.running.Wait) // This cleanup runs after the nodes have exited.
 			r.bootstrap(released)
 			before := nickOwnersAndTokens(t, r.nodes[0])
@@ -79,7 +79,7 @@ func runUpgradeRounds(t *testing.T, from release, upgrade func(*upgradeRound)) {
 	}
 }
 
-func (r *upgradeRound) bootstrap(released string) {
+func (r *upgradeTrial) bootstrap(released string) {
 	t, base := r.t, r.t.ArtifactDir()
 	first := newNode(t, base, "n1")
 	r.nodes = []*node{first, newNode(t, base, "n2"), newNode(t, base, "n3")}
@@ -97,7 +97,7 @@ func (r *upgradeRound) bootstrap(released string) {
 
 // runDuringBurst runs a burst of faults and calls action during the first half of the burst. It then waits until the
 // cluster has recovered.
-func (r *upgradeRound) runDuringBurst(action func(*faultBurst)) {
+func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 	b := &faultBurst{t: r.t, rng: r.rng, nodes: r.nodes}
 	at := r.rng.IntN(burstSteps / 2)
 	b.run(func(step int) {
@@ -118,7 +118,7 @@ func (r *upgradeRound) runDuringBurst(action func(*faultBurst)) {
 
 // restartOldNodesIfLeaderless restarts the nodes that run the old release if no leader is elected. A 0.3.0 node that
 // has lost an election can reject all vote requests until it restarts. Current nodes must recover without a restart.
-func (r *upgradeRound) restartOldNodesIfLeaderless() {
+func (r *upgradeTrial) restartOldNodesIfLeaderless() {
 	hasLeader := func(n *node) bool { return n.runAdmin(r.t, "status", "--check").Exit == 0 }
 	if rig.WaitUntil(20*time.Second, func() bool { return slices.ContainsFunc(r.nodes, hasLeader) }) {
 		return
@@ -133,7 +133,7 @@ func (r *upgradeRound) restartOldNodesIfLeaderless() {
 }
 
 // awaitVoters waits until every node counts all nodes as voters.
-func (r *upgradeRound) awaitVoters() {
+func (r *upgradeTrial) awaitVoters() {
 	type row struct{ Voter bool }
 	for _, n := range r.nodes {
 		rig.Eventually(r.t, waitTimeout, n.name+" counts three voters", func() bool {
@@ -146,7 +146,7 @@ func (r *upgradeRound) awaitVoters() {
 
 // check verifies that every node serves, that nicknames have kept their owners and fencing tokens, and that each
 // acknowledged message occurs exactly once in every node's state and archive.
-func (r *upgradeRound) check(tokensBefore map[string]any) {
+func (r *upgradeTrial) check(tokensBefore map[string]any) {
 	t := r.t
 	r.users.stop()
 	for _, n := range r.nodes {

@@ -28,10 +28,10 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 		"MONIKER_BACKUP_DIR=" + t.TempDir(), "MONIKER_BACKUP_EVERY=5h", "MONIKER_BACKUP_KEEP=11",
 		"MONIKER_LOG_FORMAT=json", "MONIKER_LOG_LEVEL=warn",
 	}
-	v.recordServe(n1, options, "MONIKER_INIT=yes", secretEnvVar)
+	v.recordServeCommand(n1, options, "MONIKER_INIT=yes", secretEnvVar)
 	advertised := "MONIKER_ADVERTISE_PEER=" + strings.Replace(n2.peer, "127.0.0.1", "localhost", 1)
-	v.recordServe(n2, []string{advertised}, "MONIKER_JOIN="+n1.peer, "MONIKER_TOKEN="+n2.createJoinToken(t, n1, "--non-voter"))
-	v.recordServe(n3, nil, "MONIKER_PEERS="+peersFlagValue([]*node{n1, n3}), secretEnvVar)
+	v.recordServeCommand(n2, []string{advertised}, "MONIKER_JOIN="+n1.peer, "MONIKER_TOKEN="+n2.createJoinToken(t, n1, "--non-voter"))
+	v.recordServeCommand(n3, nil, "MONIKER_PEERS="+peersFlagValue([]*node{n1, n3}), secretEnvVar)
 	metrics = readMetrics(t, n1.metrics)
 
 	file := filepath.Join(base, "backup")
@@ -60,9 +60,9 @@ func nodeAddressEnv(n *node) []string {
 	return []string{"MONIKER_NAME=" + n.name, "MONIKER_SSH=" + n.ssh, "MONIKER_PEER=" + n.peer}
 }
 
-// recordServe starts a node that is configured only through environment variables, and records the effect of each
-// variable. requiredEnv holds the variables that the node needs in order to start serving.
-func (v envVarRecorder) recordServe(n *node, options []string, requiredEnv ...string) {
+// recordServeCommand starts a node that is configured only through environment variables, and records the effect of
+// each variable. requiredEnv holds the variables that the node needs in order to start serving.
+func (v envVarRecorder) recordServeCommand(n *node, options []string, requiredEnv ...string) {
 	v.t.Helper()
 	options = append(options, nodeAddressEnv(n)...)
 	requiredEnv = append(requiredEnv, "MONIKER_DIR="+n.dir)

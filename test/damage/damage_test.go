@@ -27,7 +27,7 @@ const (
 
 func TestMain(m *testing.M) { sim.Main(m) }
 
-func TestSeedsPreserveHistoryUnderDiskFaults(t *testing.T) {
+func TestHistorySurvivesDiskFaultsAcrossRandomSeeds(t *testing.T) {
 	long.SkipIfShort(t, "it simulates clusters with SQLite")
 	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRunSeeds))
 	var mu sync.Mutex

@@ -61,8 +61,8 @@ type fault struct {
 }
 
 var (
-	badValue = fault{"a flipped bit in a value", true, flipInValue}
-	badBit   = fault{"a flipped bit", false, flipInPage}
+	badValue = fault{"a flipped bit in a value", true, flipBitInValue}
+	badBit   = fault{"a flipped bit", false, flipBitInPage}
 	oldPage  = fault{"a lost page write", false, loseWrite}
 	oldFile  = fault{"an older file", true, func(_ *rand.Rand, _, older sqliteImage, _ int) sqliteImage { return older }}
 	faults   = []fault{
@@ -74,7 +74,7 @@ var (
 	}
 )
 
-func flipInValue(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
+func flipBitInValue(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
 	if records := f.records(page); len(records) > 0 {
 		if v := randomElement(r, records); v.from < v.to {
 			f[v.from+r.IntN(v.to-v.from)] ^= 1 << r.IntN(8)
@@ -95,7 +95,7 @@ func randomUsedOffset(r *rand.Rand, page []byte) int {
 	return max(0, at-r.IntN(3))
 }
 
-func flipInPage(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
+func flipBitInPage(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
 	f.page(page)[randomUsedOffset(r, f.page(page))] ^= 1 << r.IntN(8)
 	return f
 }
@@ -231,8 +231,8 @@ func (h *harness) overwriteArchive(n *sim.Node, bad sqliteImage) {
 	d.unverifiable = d.unverifiable || slices.ContainsFunc(h.model.missingEntries(before), func(entries []id.Index) bool {
 		return !slices.ContainsFunc(lacking, func(still []id.Index) bool { return slices.Equal(still, entries) })
 	})
-	left := h.model.ranksInBatch(after)
-	for m, had := range h.model.ranksInBatch(before) {
+	left := h.model.revisionRanksInBatch(after)
+	for m, had := range h.model.revisionRanksInBatch(before) {
 		if left[m] < had {
 			d.destroyed[m] = true
 		}

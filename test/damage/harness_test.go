@@ -49,7 +49,7 @@ func newSeedResult() *seedResult {
 func (r *seedResult) runSeed(t *testing.T, seed uint64, wrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &harness{seedResult: r, t: t, rand: rand.New(rand.NewPCG(seed, 0)), model: new(historyModel), disks: map[*sim.Node]*diskState{}}
-		w.c = sim.NewWith(t, 3-2*int(seed%2), sim.Options{
+		w.c = sim.NewWithOptions(t, 3-2*int(seed%2), sim.Options{
 			OnDisk: true, WrapArchive: wrapArchive, Logger: w.logger,
 			Tune: func(c *raft.Config) { c.TrailingLogs = 1 },
 			OpenArchive: func(dir, owner string) (cluster.ArchiveStore, error) {

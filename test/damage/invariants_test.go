@@ -69,15 +69,15 @@ func (h *harness) queryCases() []queryCase {
 	return all
 }
 
-// ranksInState returns the revision of each message that a node's state machine knows.
-func (h *harness) ranksInState(n *sim.Node) map[*message]revisionRank {
+// revisionRanksInState returns the revision of each message that a node's state machine knows.
+func (h *harness) revisionRanksInState(n *sim.Node) map[*message]revisionRank {
 	known := map[*message]revisionRank{}
 	var logs []archival.Log
 	n.View(func(s *fsm.State) { logs = s.Logs() })
 	for _, l := range logs {
 		for _, kept := range l.Messages {
 			m := h.model.find(kept.ID)
-			known[m] = m.rankOf(kept)
+			known[m] = m.revisionRankOf(kept)
 		}
 	}
 	for _, m := range h.model.messages {
@@ -91,7 +91,7 @@ func (h *harness) ranksInState(n *sim.Node) map[*message]revisionRank {
 // verifyQueries runs all query cases on a node, and checks that no returned row has erased text. It returns an error
 // if a query fails or misses a wanted message.
 func (h *harness) verifyQueries(n *sim.Node, wanted func(*message) bool) (failure error) {
-	state, ctx := h.ranksInState(n), h.repairContext()
+	state, ctx := h.revisionRanksInState(n), h.repairContext()
 	for _, qc := range h.queryCases() {
 		shown := map[*message]revisionRank{}
 		q := qc.query
@@ -103,10 +103,10 @@ func (h *harness) verifyQueries(n *sim.Node, wanted func(*message) bool) (failur
 			}
 			for _, r := range slices.DeleteFunc(p.Rows, isPlaceholder) {
 				m := h.model.find(r.ID)
-				if m == nil || m.rankOf(r.Message) == 0 {
+				if m == nil || m.revisionRankOf(r.Message) == 0 {
 					h.t.Fatalf("%s shows a message that was never sent: %+v", n.Name, r)
 				}
-				shown[m] = m.rankOf(r.Message)
+				shown[m] = m.revisionRankOf(r.Message)
 				if known := max(m.required, state[m]); !h.disks[n].invisible && isErased(m, shown[m], known) {
 					h.recordViolation(erasedStaysGone, fmt.Errorf("%s shows revision %d of %v in %s; the state knows %v", n.Name, shown[m], m, qc.name, state[m]))
 				}
@@ -158,10 +158,10 @@ func (h *harness) verifyMissingDataIsReported(n *sim.Node) {
 	h.verifyLossesAreAccepted(n)
 }
 
-// verifyAfterCheck verifies the invariants on a node that has just checked its archive.
-func (h *harness) verifyAfterCheck(n *sim.Node) {
+// verifyAfterArchiveCheck verifies the invariants on a node that has just checked its archive.
+func (h *harness) verifyAfterArchiveCheck(n *sim.Node) {
 	h.verifyMissingDataIsReported(n)
-	has := h.model.ranksInBatch(h.readableRecords(n))
+	has := h.model.revisionRanksInBatch(h.readableRecords(n))
 	err := h.verifyQueries(n, func(m *message) bool { return has[m] == m.latest })
 	d := h.disks[n]
 	if d.beyondRows {
@@ -186,9 +186,9 @@ func (h *harness) verifyNoFalseAlarms() {
 	provable := slices.ContainsFunc(h.c.Nodes, func(n *sim.Node) bool { return !h.disks[n].unverifiable })
 	switch {
 	case nothingMissing && provable:
-		h.recordViolation(noFalseAlarm, h.eventually(h.eachNode(checkComplete)))
+		h.recordViolation(noFalseAlarm, h.eventually(h.newAllNodesCheck(checkComplete)))
 		h.reached["checks with nothing lacking"]++
-	case nothingMissing && h.eachNode(checkComplete)() != nil:
+	case nothingMissing && h.newAllNodesCheck(checkComplete)() != nil:
 		h.reached[excusedAlarms]++
 	}
 	for _, n := range h.c.Nodes {
@@ -202,8 +202,8 @@ func (h *harness) verifyNoFalseAlarms() {
 // verifyAfterRepair verifies that all nodes serve every surviving message, once all gaps have been filled or accepted
 // as lost.
 func (h *harness) verifyAfterRepair() {
-	h.model.requireCopies(h.readableRecords(h.c.Nodes...))
-	h.recordViolation(copiesAreServed, h.eventually(h.eachNode(func(n *sim.Node) error {
+	h.model.markMessagesRequired(h.readableRecords(h.c.Nodes...))
+	h.recordViolation(copiesAreServed, h.eventually(h.newAllNodesCheck(func(n *sim.Node) error {
 		return h.verifyQueries(n, func(m *message) bool { return m.required == m.latest })
 	})))
 }

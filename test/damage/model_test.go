@@ -37,7 +37,7 @@ func (m *message) newest() revision { return m.revisions[len(m.revisions)-1] }
 
 func (m *message) isLive() bool { return m.latest != rankErased && m.newest().text != "" }
 
-func (m *message) rankOf(shown history.Message) revisionRank {
+func (m *message) revisionRankOf(shown history.Message) revisionRank {
 	return revisionRank(1 + slices.Index(m.revisions, revision{shown.Text, len(shown.Reactions)}))
 }
 
@@ -76,16 +76,16 @@ func (h *historyModel) find(at id.Event) *message {
 	return h.messages[i]
 }
 
-// ranksInBatch returns the newest revision or erasure (see revisionRank) that b holds for each message. It also
+// revisionRanksInBatch returns the newest revision or erasure (see revisionRank) that b holds for each message. It also
 // records the rows' versions in the model, because a row recovered from the state machine gets a new version.
-func (h *historyModel) ranksInBatch(b archival.Batch) map[*message]revisionRank {
+func (h *historyModel) revisionRanksInBatch(b archival.Batch) map[*message]revisionRank {
 	known := make(map[*message]revisionRank, len(h.messages))
 	for _, r := range b.Rows {
 		m := h.find(r.ID)
 		if m == nil || isPlaceholder(r) {
 			continue
 		}
-		has := m.rankOf(r.Message)
+		has := m.revisionRankOf(r.Message)
 		known[m] = max(known[m], has)
 		if has == m.latest && !slices.Contains(m.entries, r.Version.Index) {
 			m.entries = append(m.entries, r.Version.Index)
@@ -99,10 +99,10 @@ func (h *historyModel) ranksInBatch(b archival.Batch) map[*message]revisionRank 
 	return known
 }
 
-// requireCopies records that the cluster again has the messages whose latest revision is in b, so nodes must serve
-// them. It returns how many of those messages the model had considered destroyed.
-func (h *historyModel) requireCopies(b archival.Batch) (regained int) {
-	for m, has := range h.ranksInBatch(b) {
+// markMessagesRequired records that the cluster again has the messages whose latest revision is in b, so nodes must
+// serve them. It returns how many of those messages the model had considered destroyed.
+func (h *historyModel) markMessagesRequired(b archival.Batch) (regained int) {
+	for m, has := range h.revisionRanksInBatch(b) {
 		if has == m.latest && m.required < has {
 			m.required = has
 			regained++
@@ -115,8 +115,8 @@ func (h *historyModel) requireCopies(b archival.Batch) (regained int) {
 // surviving revision of a message, nodes are no longer required to serve that revision. It returns the number of such
 // messages.
 func (h *historyModel) tolerateDestroyedCopies(before, after archival.Batch) (destroyed int) {
-	left := h.ranksInBatch(after)
-	for m, had := range h.ranksInBatch(before) {
+	left := h.revisionRanksInBatch(after)
+	for m, had := range h.revisionRanksInBatch(before) {
 		if left[m] < min(had, m.required) {
 			m.required = left[m]
 			destroyed++
@@ -127,7 +127,7 @@ func (h *historyModel) tolerateDestroyedCopies(before, after archival.Batch) (de
 
 // missingEntries returns the log indexes of each latest revision and each erasure that is missing from b.
 func (h *historyModel) missingEntries(b archival.Batch) (all [][]id.Index) {
-	known := h.ranksInBatch(b)
+	known := h.revisionRanksInBatch(b)
 	for _, m := range h.messages {
 		if m.latest != rankErased && known[m] < m.latest {
 			all = append(all, m.entries)

@@ -28,7 +28,7 @@ func (h *harness) checkArchive(n *sim.Node) {
 	}
 	h.disks[n].unchecked = false
 	h.disks[n].invisible = false
-	h.verifyAfterCheck(n)
+	h.verifyAfterArchiveCheck(n)
 }
 
 // checkAllArchives checks the archives of all nodes, and waits until they have backfilled what they can.
@@ -56,8 +56,8 @@ func (h *harness) checkWithNodeDown() {
 	h.catchUp()
 }
 
-// eachNode returns a function that runs test on every node and returns the first error.
-func (h *harness) eachNode(test func(*sim.Node) error) func() error {
+// newAllNodesCheck returns a function that runs test on every node and returns the first error.
+func (h *harness) newAllNodesCheck(test func(*sim.Node) error) func() error {
 	return func() error {
 		for _, n := range h.c.Nodes {
 			if err := test(n); err != nil {
@@ -69,7 +69,7 @@ func (h *harness) eachNode(test func(*sim.Node) error) func() error {
 }
 
 func (h *harness) awaitBackfill() {
-	h.recordViolation(repairsTerminate, h.eventually(h.eachNode(func(n *sim.Node) error {
+	h.recordViolation(repairsTerminate, h.eventually(h.newAllNodesCheck(func(n *sim.Node) error {
 		r := n.Archive().Report()
 		if open := r.Lacks().Without(r.Unfillable...); len(open) > 0 {
 			return fmt.Errorf("neither fills %v nor calls it unfillable", open)
@@ -85,7 +85,7 @@ func (h *harness) runRepairProcedure() {
 	if h.rand.IntN(2) == 0 {
 		h.importBackup()
 	}
-	h.recordViolation(repairsTerminate, h.eventually(h.eachNode(h.acceptLoss)))
+	h.recordViolation(repairsTerminate, h.eventually(h.newAllNodesCheck(h.acceptLoss)))
 	h.verifyAfterRepair()
 	h.verifyNoFalseAlarms()
 }
@@ -173,7 +173,7 @@ func (h *harness) removeNode() {
 // A message may be lost if none of the remaining nodes has it, but one of them has not yet detected that its own copy
 // was destroyed.
 func (h *harness) tolerateUndetectedLosses(rest []*sim.Node) {
-	left := h.model.ranksInBatch(h.readableRecords(rest...))
+	left := h.model.revisionRanksInBatch(h.readableRecords(rest...))
 	for _, n := range rest {
 		if !h.disks[n].unchecked {
 			continue
@@ -221,7 +221,7 @@ func (h *harness) importBackup() {
 		return
 	}
 	h.advanceTime(importPropagationTime)
-	if h.model.requireCopies(b.Batch) > 0 {
+	if h.model.markMessagesRequired(b.Batch) > 0 {
 		h.reached["imports of a last copy"]++
 	}
 }
@@ -236,7 +236,7 @@ func (h *harness) restoreBackup() {
 	h.reached["restores"]++
 	h.backups = h.backups[:i+1] // later backups belong to the abandoned history
 	h.model = b.model.clone()
-	has := h.model.ranksInBatch(b.Archive().Batch)
+	has := h.model.revisionRanksInBatch(b.Archive().Batch)
 	for _, m := range h.model.messages {
 		m.required = has[m]
 	}

@@ -142,13 +142,13 @@ func (w *workload) post(lines int) {
 func (w *workload) recordRevision(m *message, at id.Event, r revision) {
 	m.revisions = append(m.revisions, r)
 	m.entries = []id.Index{at.Index}
-	w.setLatestRank(m, revisionRank(len(m.revisions)))
+	w.setLatestRevisionRank(m, revisionRank(len(m.revisions)))
 }
 
-// setLatestRank records that the message m was revised or erased. If a node's file had already lost the previous row
-// of m, the file is marked as unable to prove its completeness, because the node cannot know that the lost row is
-// obsolete.
-func (w *workload) setLatestRank(m *message, latest revisionRank) {
+// setLatestRevisionRank records that the message m was revised or erased. If a node's file had already lost the
+// previous row of m, the file is marked as unable to prove its completeness, because the node cannot know that the
+// lost row is obsolete.
+func (w *workload) setLatestRevisionRank(m *message, latest revisionRank) {
 	m.latest = latest
 	m.required = latest
 	for _, d := range w.disks {
@@ -230,7 +230,7 @@ func (w *workload) proposeErasure(kind string, cmd fsm.Command, e archival.Erasu
 	for _, m := range w.model.messages {
 		if m.coveredBy(e) {
 			m.forgotten = m.forgotten || e.OfPerson()
-			w.setLatestRank(m, rankErased)
+			w.setLatestRevisionRank(m, rankErased)
 		}
 	}
 }

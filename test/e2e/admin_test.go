@@ -36,7 +36,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 
 	t.Run("status", func(t *testing.T) { checkStatus(t, d) })
 	t.Run("nick list", func(t *testing.T) {
-		list := adminJSON[[]nickJSON](t, d, "nick", "list")
+		list := runAdminJSON[[]nickJSON](t, d, "nick", "list")
 		if !slices.IsSortedFunc(list, func(a, b nickJSON) int { return strings.Compare(a.Nick, b.Nick) }) {
 			t.Errorf("names are not in byte order: %+v", list)
 		}
@@ -57,7 +57,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		assertMatches(t, table, `(?m)^zoe +grace +\d+  ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
 	})
 	t.Run("nick show", func(t *testing.T) {
-		n := adminJSON[nickJSON](t, d, "nick", "show", "anna")
+		n := runAdminJSON[nickJSON](t, d, "nick", "show", "anna")
 		if n.Nick != "anna" || n.Owner != key || n.State != "held" || n.Registered || len(n.Sessions) != 1 || n.Sessions[0].Node != "n2" ||
 			n.Sessions[0].Since.Location().String() != "UTC" || *n.Expires <= 0 || *n.Expires > 10_000 {
 			t.Errorf("%+v", n)
@@ -73,7 +73,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 	})
 	t.Run("session list", func(t *testing.T) {
 		var mine *sessionJSON
-		for _, s := range adminJSON[[]sessionJSON](t, d, "session", "list") {
+		for _, s := range runAdminJSON[[]sessionJSON](t, d, "session", "list") {
 			if s.Nick == "anna" {
 				mine = &s
 			}

@@ -121,7 +121,7 @@ func TestBastionPromptsOnlyOnceAcrossFailover(t *testing.T) {
 	}
 }
 
-func TestBastionCannotPromptDuringReconnect(t *testing.T) {
+func TestReconnectDoesNotPromptForBastionPassphrase(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	config := b.writeSSHConfig(t, d, "locked", "Host n1", "ProxyCommand ssh -F "+b.dir+"/ssh_config -W %h:%p bastion")
 	bob, alice := d.logIn(t, "bob", "n3"), startChatUntilPassphrasePrompt(t, d, config, "n1")

@@ -124,7 +124,7 @@ func TestUsersOnDifferentNodesExchangeMessages(t *testing.T) {
 	if exit := bob.waitForExit(); exit != 0 {
 		t.Errorf("/release: exit %d", exit)
 	}
-	names := adminJSON[[]nickJSON](t, d, "nick", "list")
+	names := runAdminJSON[[]nickJSON](t, d, "nick", "list")
 	if len(names) != 2 || names[0].Nick != "alice" || names[1].Nick != "robert" || names[0].State != "grace" || names[1].State != "grace" {
 		t.Errorf("names are %+v, want alice in grace, and robert, which was left by /nick", names)
 	}
@@ -158,7 +158,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	ownerKey, malloryKey := fingerprint(t, d.path("keys", "alice.pub")), fingerprint(t, d.path("keys", "mallory.pub"))
 	q := regexp.QuoteMeta
 	alice := d.logIn(t, "alice", "n1")
-	token := adminJSON[nickJSON](t, d, "nick", "show", "alice").Token
+	token := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Token
 
 	const since = `  since      ([A-Z]\w\w )?\d\d:\d\d UTC \(\d+ (s|min)\)` + "\n"
 	held := "alice belongs to another key, and its owner is here.\n" +
@@ -220,7 +220,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	mallory.waitForExit()
 
 	alice = d.logIn(t, "alice", "n3")
-	if now := adminJSON[nickJSON](t, d, "nick", "show", "alice"); now.Token != token || now.Owner != ownerKey || now.State != "held" {
+	if now := runAdminJSON[nickJSON](t, d, "nick", "show", "alice"); now.Token != token || now.Owner != ownerKey || now.State != "held" {
 		t.Errorf("alice is %+v, want token %s", now, token)
 	}
 	if alice.countMessages("alice", "hello") != 0 {
@@ -231,7 +231,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	alice.waitForExit()
 	d.awaitConvergence(t)
 	d.runSSH(t, "mallory", "alice", "n1", "now it is mine\n").Want(t, 0, "alice  now it is mine\n")
-	if now := adminJSON[nickJSON](t, d, "nick", "show", "alice"); parseFencingToken(t, now.Token) <= parseFencingToken(t, token) || now.Owner != malloryKey {
+	if now := runAdminJSON[nickJSON](t, d, "nick", "show", "alice"); parseFencingToken(t, now.Token) <= parseFencingToken(t, token) || now.Owner != malloryKey {
 		t.Errorf("alice is %+v, want mallory's with a token larger than %s", now, token)
 	}
 }

@@ -20,7 +20,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	alice.waitForMessage("bob", "are you there", waitTimeout)
 	alice.sendLine("yes")
 	bob.waitForMessage("alice", "yes", waitTimeout)
-	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	before := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
 	// A user's read position is saved in two steps. The node learns the position when the client answers a keepalive,
 	// which is sent after 3 s. The node then replicates the position with its next lease renewal, up to 3.3 s later.
 	const readPositionSaveDelay = 8000 // milliseconds of cluster time
@@ -42,7 +42,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	alice.waitForPrompt("#lobby alice>")
 	t.Logf("alice was back after %s", time.Since(killed))
 	alice.assertShown("Welcome back, alice.")
-	after := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
 	if after.Token != before.Token || after.State != "held" {
 		t.Errorf("alice was %+v, and is %+v", before, after)
 	}
@@ -66,7 +66,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 // checkStatusWithoutMajority checks what the only running node reports.
 func checkStatusWithoutMajority(t *testing.T, d *demoCluster, up string) {
 	d.runAdmin(t, "status").Want(t, 0, "leader none ", "quorum no, 0 of 3 voters up", "n1    yes    unreachable")
-	s := adminJSON[statusJSON](t, d, "status")
+	s := runAdminJSON[statusJSON](t, d, "status")
 	if s.Quorum || s.Leader != "" || len(s.Nodes) != 3 {
 		t.Errorf("status is %+v", s)
 	}
@@ -86,7 +86,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 	alice := d.logIn(t, "alice", "n2")
 	alice.sendLine("accepted by all three")
 	alice.waitForMessage("alice", "accepted by all three", waitTimeout)
-	token := adminJSON[nickJSON](t, d, "nick", "show", "alice").Token
+	token := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Token
 	d.kill(t, "n1", syscall.SIGKILL)
 	d.kill(t, "n3", syscall.SIGKILL)
 
@@ -145,7 +145,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 
 	d.restartNode(t, "n1")
 	d.awaitConvergence(t)
-	if now := adminJSON[nickJSON](t, d, "nick", "show", "alice"); now.Token != token || now.State != "held" {
+	if now := runAdminJSON[nickJSON](t, d, "nick", "show", "alice"); now.Token != token || now.State != "held" {
 		t.Errorf("alice is %+v, want token %s", now, token)
 	}
 	bobThen := d.logIn(t, "bob", "n1")

@@ -152,8 +152,8 @@ func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 	alice.waitFor("Bye. alice stays yours", waitTimeout)
 	alice.waitForExit()
 	bob := d.logIn(t, "bob", "n2")
-	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
-	bobBefore := adminJSON[nickJSON](t, d, "nick", "show", "bob")
+	before := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
+	bobBefore := runAdminJSON[nickJSON](t, d, "nick", "show", "bob")
 	hostKey := fingerprint(t, d.path("known_hosts"))
 	ids, peers := map[string]string{}, map[string]string{}
 	for _, n := range d.awaitLeaderStatus(t).Nodes {
@@ -179,8 +179,8 @@ func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"), "\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
 		t.Errorf("the first line is %q", first)
 	}
-	after := adminJSON[nickJSON](t, d, "nick", "show", "alice")
-	bobAfter := adminJSON[nickJSON](t, d, "nick", "show", "bob")
+	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
+	bobAfter := runAdminJSON[nickJSON](t, d, "nick", "show", "bob")
 	if after.Token != before.Token || after.Owner != before.Owner || after.State != "grace" {
 		t.Errorf("alice was %+v, and is %+v", before, after)
 	}

@@ -14,7 +14,7 @@ func TestDraftOutlivesKilledClient(t *testing.T) {
 	greta.Kill()
 	greta.waitForExit()
 	rig.Eventually(t, waitTimeout, "her name is in grace", func() bool {
-		return adminJSON[nickJSON](t, d, "nick", "show", "greta").State == "grace"
+		return runAdminJSON[nickJSON](t, d, "nick", "show", "greta").State == "grace"
 	})
 	greta = d.openTerminal(t, "greta", "greta", "n2")
 	greta.waitForPrompt("#lobby greta> half a li")

@@ -122,10 +122,10 @@ func shutDownSharedCluster() error {
 	return nil
 }
 
-// TestOwnerReturnsWhileOldConnectionIsOpen breaks clients' connections in various ways, all but one of which leave
-// the connection open on the node. Each fault hits two users. The first user reconnects immediately from another
-// machine. The second user stays disconnected, and the node must release that user's nickname in time.
-func TestOwnerReturnsWhileOldConnectionIsOpen(t *testing.T) {
+// TestOwnerReturnsWhileOldConnectionIsOpenAndKeepsNickname breaks clients' connections in various ways, all but one
+// of which leave the connection open on the node. Each fault hits two users. The first user reconnects immediately
+// from another machine. The second user stays disconnected, and the node must release that user's nickname in time.
+func TestOwnerReturnsWhileOldConnectionIsOpenAndKeepsNickname(t *testing.T) {
 	parallelUnlessMeasuring(t)
 	openSharedCluster(t)
 	for i, fault := range clientFaults() {
@@ -165,7 +165,7 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 		typeOnDeadConnections()
 	}
 	later := make(chan func(), 1)
-	go func() { later <- w.watchRelease(t, fault, absent, injectedAt) }()
+	go func() { later <- w.awaitNickGracePeriod(t, fault, absent, injectedAt) }()
 	testReconnect(t, fault, m, returning, home, away, lastHealthyAt, injectedAt)
 	(<-later)()
 
@@ -244,9 +244,9 @@ func (w *faultCluster) checkSameToken(t *testing.T, p faultyUser) {
 	}
 }
 
-// watchRelease polls until the nickname of a disconnected user enters its grace period. The returned function checks
-// the result and must be called on the test's goroutine.
-func (w *faultCluster) watchRelease(t *testing.T, fault clientFault, p faultyUser, injectedAt time.Time) func() {
+// awaitNickGracePeriod polls until the nickname of a disconnected user enters its grace period. The returned function
+// checks the result and must be called on the test's goroutine.
+func (w *faultCluster) awaitNickGracePeriod(t *testing.T, fault clientFault, p faultyUser, injectedAt time.Time) func() {
 	var m timeBounds
 	m.after = injectedAt
 	for {

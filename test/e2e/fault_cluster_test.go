@@ -66,7 +66,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	w.mustAdmin(t, "n1", "setting", "set", "keepalive.hold", "0s") // Do not hold unresponsive connections open, because they never resume in these tests.
 	w.awaitConvergence(t)
 	rig.Eventually(t, waitTimeout, "all vote", func() bool {
-		for _, n := range adminJSON[statusJSON](t, w.demoCluster, "status").Nodes {
+		for _, n := range runAdminJSON[statusJSON](t, w.demoCluster, "status").Nodes {
 			if !n.Voter {
 				return false
 			}

@@ -102,7 +102,7 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	took := time.Since(began)
 	faultMeasurements.add(row, columnEarlyReconnect, took)
 	t.Logf("alice was back in %s, %s after", took, time.Since(killed))
-	if limit := loginTimeLimit + time.Since(killed) - took; took > limit+electionAllowance(isLeader) {
+	if limit := loginTimeLimit + time.Since(killed) - took; took > limit+extraTimeForElection(isLeader) {
 		t.Errorf("alice was back in %s", took)
 	}
 	shown := len(reconnected.seqNumbers())
@@ -128,8 +128,8 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	w.awaitConvergence(t)
 }
 
-// electionAllowance returns the extra time allowed for an election if the failed node was the leader.
-func electionAllowance(isLeader bool) time.Duration {
+// extraTimeForElection returns the extra time allowed for an election if the failed node was the leader.
+func extraTimeForElection(isLeader bool) time.Duration {
 	if isLeader {
 		return time.Second
 	}
@@ -312,7 +312,7 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 	reconnected, took := c.logInTimed(t, c.clientMachine, "alice", c.otherNode)
 	faultMeasurements.add(c.row, columnEarlyReconnect, took)
 	t.Logf("alice was back on %s in %s, %s after", c.otherNode, took, time.Since(cutOff))
-	if took > loginTimeLimit+electionAllowance(c.wasLeader) {
+	if took > loginTimeLimit+extraTimeForElection(c.wasLeader) {
 		t.Errorf("alice was back in %s", took)
 	}
 	reconnected.assertShown("Welcome back, alice.")

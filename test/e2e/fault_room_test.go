@@ -212,7 +212,7 @@ func (a *roomLatencyTest) measureWithDeadClients(t *testing.T, run int) {
 			still.Signal(syscall.SIGSTOP)
 			far.addDropRules(t, far.outboundRule(), far.inboundRule())
 		}
-		return func() { a.awaitRelease(t, dead, deadConnReleaseLimit) }
+		return func() { a.awaitSessionsEnded(t, dead, deadConnReleaseLimit) }
 	})
 }
 
@@ -228,12 +228,12 @@ func (a *roomLatencyTest) measureWithFault(t *testing.T, fault clientFault, run 
 			fault.inject(t, m, []*terminal{p})
 			clients = append(clients, p)
 		}
-		return func() { a.awaitRelease(t, clients, fault.releaseLimit) }
+		return func() { a.awaitSessionsEnded(t, clients, fault.releaseLimit) }
 	})
 }
 
-// awaitRelease waits until the sessions of all these users have ended.
-func (a *roomLatencyTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration) {
+// awaitSessionsEnded waits until the sessions of all these users have ended.
+func (a *roomLatencyTest) awaitSessionsEnded(t *testing.T, gone []*terminal, d time.Duration) {
 	t.Helper()
 	a.awaitNicks(t, d+schedulingSlack, "they are gone", func(names map[string]nickJSON) bool {
 		return !slices.ContainsFunc(gone, func(p *terminal) bool { return names[p.name].State == "held" })

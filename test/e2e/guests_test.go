@@ -34,7 +34,7 @@ func TestGuestsLogInWithoutKey(t *testing.T) {
 	alice.waitForMessage("carol", "hello", waitTimeout)
 	alice.sendLine("/names")
 	alice.waitFor("carol (guest)", waitTimeout)
-	owner := adminJSON[nickJSON](t, d, "nick", "show", "alice").Owner
+	owner := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Owner
 	if want := fingerprint(t, d.path("keys", "alice.pub")); owner != want {
 		t.Errorf("alice is %s's, want %s", owner, want)
 	}

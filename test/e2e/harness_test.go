@@ -320,8 +320,8 @@ func (d *demoCluster) makeLeader(t *testing.T, node string) {
 	})
 }
 
-// adminJSON runs an admin command and decodes its JSON output.
-func adminJSON[T any](t *testing.T, d *demoCluster, args ...string) T {
+// runAdminJSON runs an admin command and decodes its JSON output.
+func runAdminJSON[T any](t *testing.T, d *demoCluster, args ...string) T {
 	t.Helper()
 	r := d.runAdmin(t, append(args, "-o", "json")...).Want(t, 0)
 	return decodeStrictJSON[T](t, r.Out)
@@ -419,7 +419,7 @@ func (d *demoCluster) awaitLeaderStatus(t *testing.T, args ...string) statusJSON
 	t.Helper()
 	var s statusJSON
 	rig.Eventually(t, waitTimeout, "there is a leader", func() bool {
-		s = adminJSON[statusJSON](t, d, append(args, "status")...)
+		s = runAdminJSON[statusJSON](t, d, append(args, "status")...)
 		return s.Leader != "" && s.Quorum
 	})
 	return s
@@ -440,7 +440,7 @@ func otherNodes(node string) []string {
 func (d *demoCluster) awaitConvergence(t *testing.T) {
 	t.Helper()
 	rig.Eventually(t, waitTimeout, "all nodes have the same", func() bool {
-		s := adminJSON[statusJSON](t, d, "status")
+		s := runAdminJSON[statusJSON](t, d, "status")
 		for _, n := range s.Nodes {
 			if !n.Reachable || n.Applied == nil || *n.Applied != *s.Nodes[0].Applied {
 				return false
@@ -453,7 +453,7 @@ func (d *demoCluster) awaitConvergence(t *testing.T) {
 	same := func() bool {
 		for _, n := range nodeNames() {
 			var got strings.Builder
-			for _, name := range adminJSON[[]nickJSON](t, d, n, "nick", "list", "--stale") {
+			for _, name := range runAdminJSON[[]nickJSON](t, d, n, "nick", "list", "--stale") {
 				fmt.Fprintln(&got, name.Nick, name.Owner, name.State, name.Token)
 			}
 			names[n] = got.String()

@@ -71,7 +71,7 @@ func (p *terminal) quitAndAssertNoHostKeyNotice() {
 	}
 }
 
-func TestHostKeyRotationWorksWhetherClientKnowsOneOrSeveralNodes(t *testing.T) {
+func TestHostKeyRotationWorksWithRealSSHClients(t *testing.T) {
 	d := startDemo(t)
 	var (
 		two    = d.newSSHUser(t, "two", 1, 2)
@@ -86,7 +86,7 @@ func TestHostKeyRotationWorksWhetherClientKnowsOneOrSeveralNodes(t *testing.T) {
 		var got []string
 		rig.WaitUntil(waitTimeout, func() bool {
 			got = nil
-			for _, p := range adminJSON[[]map[string]any](t, d, "n1", "hostkey", "pending") {
+			for _, p := range runAdminJSON[[]map[string]any](t, d, "n1", "hostkey", "pending") {
 				got = append(got, fmt.Sprint(p["nick"]))
 			}
 			return slices.Equal(got, want)

@@ -49,14 +49,14 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 	first := token("first")
 	n2 := start(1, "--join", peerAddr(0), "--token", "@"+first)
 	rig.Eventually(t, waitTimeout, "n2 counts", func() bool {
-		s := adminJSON[statusJSON](t, d, "n1", "status")
+		s := runAdminJSON[statusJSON](t, d, "n1", "status")
 		return len(s.Nodes) == 2 && s.Nodes[1].Voter && s.Nodes[1].Reachable
 	})
 
 	refused(2, first)
 	expired := token("expired", "--ttl", "1s")
 	rig.Eventually(t, waitTimeout, "the token has expired", func() bool {
-		return len(adminJSON[[]map[string]any](t, d, "n1", "token", "list")) == 1
+		return len(runAdminJSON[[]map[string]any](t, d, "n1", "token", "list")) == 1
 	})
 	refused(2, expired)
 	good := token("good")

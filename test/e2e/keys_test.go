@@ -29,7 +29,7 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 	phone.waitForPrompt("#lobby alice>")
 	phone.sendLine("it is me")
 	alice.waitForMessage("alice", "it is me", waitTimeout)
-	owner := adminJSON[nickJSON](t, d, "nick", "show", "alice").Owner
+	owner := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Owner
 	if want := fingerprint(t, d.path("keys", "alice.pub")); owner != want {
 		t.Errorf("alice is %s's, want %s", owner, want)
 	}

@@ -22,7 +22,7 @@ func TestTwoUsersChatWhileTheLeaderIsKilled(t *testing.T) {
 	bob := d.logInWithoutOpenSSH(t, "bob", otherNodes(leader)[0])
 	alice.sendLine("are you there")
 	bob.waitForMessage("alice", "are you there", waitTimeout)
-	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	before := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
 
 	alice.typeKeys("half a li")
 	alice.waitForPrompt("#lobby alice> half a li")
@@ -41,7 +41,7 @@ func TestTwoUsersChatWhileTheLeaderIsKilled(t *testing.T) {
 	if now := d.awaitLeaderStatus(t).Leader; now == leader {
 		t.Errorf("%s is dead and still the leader", now)
 	}
-	after := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
 	if after.State != "held" || after.Owner != before.Owner || after.Token != before.Token {
 		t.Errorf("the name was %+v, and is %+v", before, after)
 	}

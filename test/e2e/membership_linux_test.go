@@ -33,9 +33,9 @@ type fleet struct {
 	posted        []string
 }
 
-// TestFiveNodesJoinMoveAndLeave takes one cluster through the membership changes and maintenance of a long-lived
-// deployment. After each step, every node must accept a message and have all earlier messages.
-func TestFiveNodesJoinMoveAndLeave(t *testing.T) {
+// TestFiveNodesJoinChangeAddressAndLeave takes one cluster through the membership changes and maintenance of a
+// long-lived deployment. After each step, every node must accept a message and have all earlier messages.
+func TestFiveNodesJoinChangeAddressAndLeave(t *testing.T) {
 	rig.RequireTools(t, "strace")
 	if !long.Race {
 		parallelUnlessMeasuring(t) // Do not wait for a demo slot, because the longest test must start immediately.
@@ -47,7 +47,7 @@ func TestFiveNodesJoinMoveAndLeave(t *testing.T) {
 	}{
 		{"join", f.joinAndPromote},
 		{"twin", f.checkClonedNodeIsRejected},
-		{"move one", f.moveOneNode},
+		{"move one", f.restartNodeOnNewMachine},
 		{"rotate", f.rotateSecrets},
 		{"replace", f.replaceBootstrapNode},
 		{"move all", f.moveAllBehindSlowNAT},
@@ -236,7 +236,7 @@ func (f *fleet) checkClonedNodeIsRejected() {
 		Want(f.t, exitRefused, "another process runs with the key of this node")
 }
 
-func (f *fleet) moveOneNode() {
+func (f *fleet) restartNodeOnNewMachine() {
 	f.crash("n3")
 	f.assignMachine("n3")
 	f.start("n3")

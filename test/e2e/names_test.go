@@ -13,7 +13,7 @@ func (p *tmuxPane) sendLineAndWait(line, want string) {
 	p.waitFor(want)
 }
 
-func TestReleaseCommandFreesNicknameButQuittingOrRenamingDoesNot(t *testing.T) {
+func TestNicknameStaysOwnedUntilExplicitlyReleased(t *testing.T) {
 	d := startDemo(t)
 	frank := d.logInWithTmux(t, "frank", "n1", 80, 24)
 	frank.sendLineAndWait("/nick frank-lunch", "#lobby frank-lunch>")
@@ -34,7 +34,7 @@ func TestReleaseCommandFreesNicknameButQuittingOrRenamingDoesNot(t *testing.T) {
 	d.openTerminal(t, "mallory", "frank", "n2").waitForPrompt("#lobby frank>")
 }
 
-func TestPrivateRoomDistinguishesOldAndNewNickOwner(t *testing.T) {
+func TestNewNicknameOwnerDoesNotInheritPrivateRoomAccess(t *testing.T) {
 	d := startDemo(t)
 	alice, former := d.logInWithTmux(t, "alice", "n1", 200, 50), d.logInWithTmux(t, "lena", "n2", 80, 24)
 	alice.sendLineAndWait("/join crew", "#crew alice>")

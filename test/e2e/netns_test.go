@@ -266,7 +266,7 @@ func countConnections(t *testing.T, pid int, to *machine) int {
 	return n
 }
 
-func TestNetworkIsRemovedAfterTest(t *testing.T) {
+func TestClosingNetworkRemovesItsNamespacesAndProcesses(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t)
 	a, b := n.addMachine(t, "a"), n.addMachine(t, "b")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestMentionInQuietRoomNotifiesDesktopAndSetsTitle(t *testing.T) {
+func TestMentionSendsDesktopNotificationAndSetsWindowTitle(t *testing.T) {
 	d := startDemo(t)
 	withSSH := d.logIn(t, "nora", "n1")
 	for _, line := range []string{"/join #quiet", "/notify mentions", "/join #noisy", "/set desktop on", "/set title on"} {

@@ -110,7 +110,7 @@ func TestErrorSuggestsChownIfEmptyDataDirBelongsToRoot(t *testing.T) {
 	}
 }
 
-func TestUserCanInitializeOwnEmptyDataDirUnderSudo(t *testing.T) {
+func TestUserCanInitializeTheirEmptyDataDirWithSudo(t *testing.T) {
 	newPackagedInstall(t, nobodyUID, 0o700).start("env SUDO_UID=65534", "--name n1 --init")
 }
 

@@ -13,7 +13,7 @@ import (
 
 // This test checks read positions with the real binary and OpenSSH, and runs the push notification script from
 // docs/scripts.md. The detailed rules are tested in sshfront.
-func TestReadPositionsAreSyncedAndPushScriptForwardsMentions(t *testing.T) {
+func TestReadPositionSyncAndPushNotificationsWorkEndToEnd(t *testing.T) {
 	d := startDemo(t)
 	d.runSSH(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitOK)
 	d.runSSH(t, "bob", "bob", "n3", "", "join", "desk").Want(t, exitOK) // Bob's terminals open in the room that he joined last.

@@ -57,7 +57,7 @@ func seedChatData(t *testing.T, d *demoCluster) uint64 {
 	alice.waitFor("between us", waitTimeout)
 	alice.sendLine("/set clock seconds")
 	alice.waitForPrompt("#lobby alice>")
-	return parseFencingToken(t, adminJSON[nickJSON](t, d, "nick", "show", "alice").Token)
+	return parseFencingToken(t, runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Token)
 }
 
 // checkChatDataRecovered checks that alice can log in with her old known_hosts and still has her nickname and
@@ -78,7 +78,7 @@ func checkChatDataRecovered(t *testing.T, d *demoCluster, node string, oldToken 
 	rig.Eventually(t, waitTimeout, "alice is heard", func() bool {
 		return regexp.MustCompile(`\d\d:\d\d:\d\d[ >] *alice  hello from after`).MatchString(alice.screenText())
 	})
-	if token := parseFencingToken(t, adminJSON[nickJSON](t, d, node, "nick", "show", "alice").Token); token <= oldToken {
+	if token := parseFencingToken(t, runAdminJSON[nickJSON](t, d, node, "nick", "show", "alice").Token); token <= oldToken {
 		t.Errorf("alice has token %d, and had %d", token, oldToken)
 	}
 }

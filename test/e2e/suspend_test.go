@@ -21,7 +21,7 @@ func TestSuspendedClientResumesWithDraftAndMissedMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := func(want string) func() bool {
-		return func() bool { return adminJSON[nickJSON](t, d, "nick", "show", "alice").State == want }
+		return func() bool { return runAdminJSON[nickJSON](t, d, "nick", "show", "alice").State == want }
 	}
 	rig.Eventually(t, waitTimeout, "alice is gone", state("grace"))
 	bob.sendLine("while you sleep")

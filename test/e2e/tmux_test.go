@@ -41,21 +41,21 @@ func (d *demoCluster) startTmuxPane(t *testing.T, name string, width, height int
 	args := []string{"-f", "/dev/null", "-u", "new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
 		"sh", "-c", `ssh "$@"; echo $? >"$0"`, p.status}
 	args = append(args, sshArgs...)
-	p.tmux(append(args, ";", "set", "remain-on-exit", "on", ";", "set", "status", "off")...)
-	pid, err := strconv.Atoi(p.tmux("display-message", "-p", "#{pid}"))
+	p.runTmux(append(args, ";", "set", "remain-on-exit", "on", ";", "set", "status", "off")...)
+	pid, err := strconv.Atoi(p.runTmux("display-message", "-p", "#{pid}"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		p.tmux("kill-server")
+		p.runTmux("kill-server")
 		rig.Eventually(t, waitTimeout, "tmux has ended", func() bool { return !isAlive(pid) })
 	})
 	rig.Eventually(t, waitTimeout, name+" has a prompt", func() bool { return strings.HasSuffix(p.screen(), "#lobby "+name+">") })
 	return p
 }
 
-// tmux runs a tmux command and returns its output.
-func (p *tmuxPane) tmux(args ...string) string {
+// runTmux runs a tmux command and returns its output.
+func (p *tmuxPane) runTmux(args ...string) string {
 	p.t.Helper()
 	cmd := exec.Command("tmux", append([]string{"-S", p.socket}, args...)...)
 	cmd.Env = p.env
@@ -69,22 +69,22 @@ func (p *tmuxPane) tmux(args ...string) string {
 // pressKeys presses keys by their tmux names.
 func (p *tmuxPane) pressKeys(names ...string) {
 	p.t.Helper()
-	p.tmux(append([]string{"send-keys"}, names...)...)
+	p.runTmux(append([]string{"send-keys"}, names...)...)
 }
 
 // typeText sends text as literal keystrokes.
-func (p *tmuxPane) typeText(text string) { p.t.Helper(); p.tmux("send-keys", "-l", text) }
+func (p *tmuxPane) typeText(text string) { p.t.Helper(); p.runTmux("send-keys", "-l", text) }
 
 // paste pastes a text, as a bracketed paste if the program requests that.
 func (p *tmuxPane) paste(text string) {
 	p.t.Helper()
-	p.tmux("set-buffer", text)
-	p.tmux("paste-buffer", "-p")
+	p.runTmux("set-buffer", text)
+	p.runTmux("paste-buffer", "-p")
 }
 
 func (p *tmuxPane) resize(width int) {
 	p.t.Helper()
-	p.tmux("resize-window", "-x", strconv.Itoa(width))
+	p.runTmux("resize-window", "-x", strconv.Itoa(width))
 }
 
 var leadingTimestamp = regexp.MustCompile(`(?m)^\d\d:\d\d`)
@@ -100,14 +100,14 @@ func (p *tmuxPane) scrollback() string { p.t.Helper(); return p.capture("-S", "-
 
 func (p *tmuxPane) capture(more ...string) string {
 	p.t.Helper()
-	rows := strings.Split(p.tmux(append([]string{"capture-pane", "-p"}, more...)...), "\n")
+	rows := strings.Split(p.runTmux(append([]string{"capture-pane", "-p"}, more...)...), "\n")
 	rows = slices.DeleteFunc(rows, dateSeparator.MatchString)
 	return leadingTimestamp.ReplaceAllString(strings.Join(rows, "\n"), "10:30")
 }
 
 func (p *tmuxPane) cursor() string {
 	p.t.Helper()
-	return p.tmux("display-message", "-p", "#{cursor_x},#{cursor_y}")
+	return p.runTmux("display-message", "-p", "#{cursor_x},#{cursor_y}")
 }
 
 // waitForScreenSuffix waits until the screen ends with want and the cursor is at the given "column,row". An empty

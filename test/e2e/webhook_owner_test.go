@@ -89,7 +89,7 @@ func TestWebhookKeepsNicknameAndPrivateRoomAfterOutage(t *testing.T) {
 	alice.waitFor("registered users", waitTimeout)
 	awaitGraceExpiry := func() {
 		rig.Eventually(t, waitTimeout, "the name is reserved", func() bool {
-			return adminJSON[map[string]any](t, d, "nick", "show", "alerts")["state"] == "reserved"
+			return runAdminJSON[map[string]any](t, d, "nick", "show", "alerts")["state"] == "reserved"
 		})
 	}
 

@@ -73,7 +73,7 @@ func (l *Ledger) Check() Verdict {
 	messages, versions := l.buildMessageHistories()
 	for i := range l.Looks {
 		obs := &l.Looks[i]
-		shown := v.checkShown(obs, versions)
+		shown := v.checkObservedTexts(obs, versions)
 		if obs.Whole {
 			v.CompleteObservations++
 		}
@@ -98,9 +98,9 @@ func (l *Ledger) ErasedTexts() (texts []string) {
 	return texts
 }
 
-// checkShown verifies that every text in an observation is allowed to be there, and returns the set of messages that
-// the texts belong to.
-func (v *Verdict) checkShown(l *Observation, versions map[string]*version) map[*message]bool {
+// checkObservedTexts verifies that every text in an observation is allowed to be there, and returns the set of
+// messages that the texts belong to.
+func (v *Verdict) checkObservedTexts(l *Observation, versions map[string]*version) map[*message]bool {
 	shown := map[*message]bool{}
 	for _, text := range l.Texts {
 		ver := versions[text]

@@ -40,7 +40,7 @@ func newObservation(from, to int64, texts string, lost ...Span) Observation {
 	return Observation{Span: Span{from, to}, Whole: true, Texts: strings.Fields(texts), Lost: lost}
 }
 
-func TestCheckComparesObservationsWithAcknowledgedOps(t *testing.T) {
+func TestCheckerDetectsLostDuplicatedAndResurrectedMessages(t *testing.T) {
 	const right = "kept new late "
 	type test struct {
 		looks  []Observation
@@ -78,7 +78,7 @@ func TestCheckComparesObservationsWithAcknowledgedOps(t *testing.T) {
 	}
 }
 
-func TestRunWithNoObservationsOrErasuresFailsCoverageCheck(t *testing.T) {
+func TestCoverageCheckRequiresObservationsAndErasures(t *testing.T) {
 	complete := []Observation{newObservation(20, 20, "kept new late")}
 	if err := (&Ledger{Acts: exampleOps(), Looks: complete}).Check().RequireCoverage(3, Edit, Forget); err != nil {
 		t.Error(err)

@@ -46,7 +46,7 @@ func (h *History) archiveVerdict() ledger.Verdict {
 	for _, op := range h.Ops {
 		a := ledger.Op{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Post, Who: string(op.Identity), Place: room, Text: op.Text}
 		if op.Outcome == OK {
-			a.Span, a.Outcome = scribe.SpanAt(op.Event.Index), ledger.Done
+			a.Span, a.Outcome = scribe.SingleIndexSpan(op.Event.Index), ledger.Done
 		}
 		if op.Kind == Post && (op.Outcome == OK || op.Outcome == Unknown) {
 			l.Acts = append(l.Acts, a)
@@ -73,7 +73,7 @@ func newArchiveWorkload(w *testCluster) *archiveWorkload {
 	return a
 }
 
-func (a *archiveWorkload) processStarted(n *cluster.Node) {
+func (a *archiveWorkload) onProcessStarted(n *cluster.Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.processes = append(a.processes, n)
@@ -134,9 +134,9 @@ func (a *archiveWorkload) hasEnoughActivity() bool {
 	})
 }
 
-// exclusiveEntries returns the log entries that only the selected hosts have archived. It ignores copies on
+// entriesArchivedOnlyOnHosts returns the log entries that only the selected hosts have archived. It ignores copies on
 // unselected hosts that are being removed from the cluster.
-func (a *archiveWorkload) exclusiveEntries(selected func(*hostNode) bool) (only archival.Ranges) {
+func (a *archiveWorkload) entriesArchivedOnlyOnHosts(selected func(*hostNode) bool) (only archival.Ranges) {
 	var others []archival.Range
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
@@ -155,7 +155,7 @@ func (a *archiveWorkload) exclusiveEntries(selected func(*hostNode) bool) (only 
 // permittedLoss returns the log entries that may be missing without violating an invariant, because their last copy
 // was destroyed or is on a removed host.
 func (a *archiveWorkload) permittedLoss() archival.Ranges {
-	lost := a.exclusiveEntries(func(h *hostNode) bool { return h.removed })
+	lost := a.entriesArchivedOnlyOnHosts(func(h *hostNode) bool { return h.removed })
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range a.destroyed {
@@ -166,7 +166,7 @@ func (a *archiveWorkload) permittedLoss() archival.Ranges {
 
 // destroyArchives calls destroy for each host, and records the entries whose last copy is lost as a result.
 func (a *archiveWorkload) destroyArchives(destroy func(*hostNode), hosts ...*hostNode) {
-	only := a.exclusiveEntries(func(h *hostNode) bool { return slices.Contains(hosts, h) })
+	only := a.entriesArchivedOnlyOnHosts(func(h *hostNode) bool { return slices.Contains(hosts, h) })
 	a.mu.Lock()
 	for _, r := range only {
 		a.destroyed = a.destroyed.With(r)
@@ -264,7 +264,7 @@ func oneOrAllAvailableHosts(w *testCluster, r *rand.Rand) []*hostNode {
 	return w.availableHosts()
 }
 
-func failArchives(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func failArchiveWrites(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	hosts := oneOrAllAvailableHosts(w, r)
 	set := func(err error) {
 		for _, h := range hosts {
@@ -275,7 +275,7 @@ func failArchives(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()
 	return "writes to the archives of " + formatHostNames(hosts) + " fail", func() { set(nil) }
 }
 
-func slowArchives(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func slowDownArchiveWrites(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	hosts, write := oneOrAllAvailableHosts(w, r), time.Duration(100+r.IntN(2000))*time.Millisecond
 	set := func(d time.Duration) {
 		for _, h := range hosts {

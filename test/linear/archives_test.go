@@ -11,7 +11,7 @@ import (
 
 // All archives are deleted after the Raft logs were compacted, so history is permanently lost. Random seeds rarely
 // produce this case.
-func TestOperatorAcceptsLossOfAllArchives(t *testing.T) {
+func TestArchiveChecksPassAfterOperatorAcceptsTotalLoss(t *testing.T) {
 	long.Only(t, "it plays a whole run")
 	t.Parallel()
 	h := Run(t, Plan{Seed: 5, Nodes: 3, Length: 14 * time.Second, Scrubs: true, Steps: []Step{

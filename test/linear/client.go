@@ -36,14 +36,14 @@ func (c *client) run() {
 		s := c.w.openSeat(c.clientID, c.identity, proc)
 		if s.claim(c.randomNick(), c.randomTimeout()) {
 			c.read()
-			c.useSeat(s)
+			c.runRandomActions(s)
 		}
 		c.leaveSeat(s)
 	}
 }
 
-// useSeat performs random actions until the client leaves or its session or node has ended.
-func (c *client) useSeat(s *recordingSeat) {
+// runRandomActions performs random actions until the client leaves or its session or node has ended.
+func (c *client) runRandomActions(s *recordingSeat) {
 	for c.w.isRunning() && c.rand.IntN(9) > 0 {
 		c.sleep(20, 260)
 		select {
@@ -62,7 +62,7 @@ func (c *client) useSeat(s *recordingSeat) {
 			held := s.seat.Holds()
 			if s.claim(c.randomNick(), c.randomTimeout()) {
 				if now := s.seat.Holds(); held.Attached && now.Session == held.Session && now.Token != held.Token {
-					c.postStale(s.proc, held)
+					c.postWithStaleSessionOrToken(s.proc, held)
 				}
 				c.read()
 			}
@@ -82,7 +82,7 @@ func (c *client) leaveSeat(s *recordingSeat) {
 	}
 	c.read()
 	if proc, ok := c.w.randomProcess(c.rand); ok && held.Attached && c.rand.IntN(2) == 0 {
-		c.postStale(proc, held)
+		c.postWithStaleSessionOrToken(proc, held)
 	}
 }
 
@@ -101,8 +101,8 @@ func (c *client) post(s *recordingSeat) {
 	}
 }
 
-// postStale posts with an ended session or an old token, which must be refused.
-func (c *client) postStale(proc process, held cluster.Holding) {
+// postWithStaleSessionOrToken posts with an ended session or an old token, which must be refused.
+func (c *client) postWithStaleSessionOrToken(proc process, held cluster.Holding) {
 	op := c.w.rec.begin(&Op{
 		Kind: StalePost, ClientID: c.clientID, Identity: c.identity, Node: proc.name, Process: proc.number,
 		Text: c.nextMessage(), Session: held.Session, Token: held.Token, Name: held.Nick.Key,

@@ -73,7 +73,7 @@ type testCluster struct {
 	probes          []Probe
 	stablePeriods   []StablePeriod
 	recoveries      []Recovery
-	statusMisses    []StatusMiss
+	statusMisses    []FailureMissedByStatus
 }
 
 // hostNode tracks one node across restarts. Its fields are guarded by testCluster.mu.
@@ -116,7 +116,7 @@ func runPlan(t *testing.T, p Plan) *History {
 		}()
 		w.start(t, p)
 		w.startClients(&clients, p)
-		if !w.runBursts(p.Bursts) || !w.runRounds(p.InitialRounds) {
+		if !w.runBursts(p.Bursts) || !w.runFaultRounds(p.InitialRounds) {
 			return
 		}
 		w.runFaults(p)
@@ -124,7 +124,7 @@ func runPlan(t *testing.T, p Plan) *History {
 			return
 		}
 		w.await(10*time.Second, w.hasEnoughActivity) // the faults may have left the clients too little time
-		if !w.runRounds(p.Rounds) {
+		if !w.runFaultRounds(p.Rounds) {
 			return
 		}
 		w.stopped.Store(true)
@@ -164,7 +164,7 @@ func (w *testCluster) start(t *testing.T, p Plan) {
 	if p.Scrubs {
 		scrubbing = 5 * time.Second
 	}
-	w.c = sim.NewWith(abortingTB{t}, p.Nodes, o)
+	w.c = sim.NewWithOptions(abortingTB{t}, p.Nodes, o)
 	first := w.c.Nodes[0]
 	for _, s := range []struct {
 		name  setting.Name
@@ -207,12 +207,12 @@ func (w *testCluster) addNode(n *sim.Node) *hostNode {
 	w.mu.Lock()
 	w.hosts = append(w.hosts, h)
 	w.mu.Unlock()
-	w.processStarted(h)
+	w.onProcessStarted(h)
 	return h
 }
 
-// processStarted registers the host's new process and starts recording its applied messages and Raft configurations.
-func (w *testCluster) processStarted(h *hostNode) {
+// onProcessStarted registers the host's new process and starts recording its applied messages and Raft configurations.
+func (w *testCluster) onProcessStarted(h *hostNode) {
 	w.mu.Lock()
 	h.process++
 	h.node, h.ended = h.Node.Node, make(chan struct{})
@@ -221,13 +221,13 @@ func (w *testCluster) processStarted(h *hostNode) {
 	proc, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
 	h.inspector = inspector
 	w.mu.Unlock()
-	w.archives.processStarted(proc.node)
+	w.archives.onProcessStarted(proc.node)
 	w.watchers.Go(func() { w.recordApplied(proc.node, proc.ended, segment) })
 	w.watchers.Go(func() { w.recordConfigurations(proc, inspector) })
 }
 
-// processEnded records that the host's current process has exited or is about to exit.
-func (w *testCluster) processEnded(h *hostNode) {
+// onProcessEnded records that the host's current process has exited or is about to exit.
+func (w *testCluster) onProcessEnded(h *hostNode) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if h.node != nil {
@@ -319,7 +319,7 @@ func (w *testCluster) close() {
 		return
 	}
 	for _, h := range w.allHosts() {
-		w.processEnded(h)
+		w.onProcessEnded(h)
 	}
 	w.c.Close()
 }

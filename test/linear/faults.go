@@ -29,7 +29,7 @@ var faults = map[string]fault{
 	}},
 	"crash leader": {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
 	"crash all":    {1, crashAll},
-	"slow":         {3, slowLinks},
+	"slow":         {3, slowDownLinks},
 	"hang leader":  {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hangDisk(w.leader()) }},
 	"hang": {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 		return w.hangDisk(w.randomAvailableHost(r))
@@ -48,10 +48,10 @@ var faults = map[string]fault{
 	"snapshot":           {4, takeSnapshots},
 	"late connection":    {3, delayConnection},
 	"frozen sender":      {2, freezeSender},
-	"slow disk":          {3, slowDisk},
-	"move":               {2, moveNode},
-	"move back":          {1, moveBack},
-	"move all":           {1, moveAll},
+	"slow disk":          {3, slowDownDisk},
+	"move":               {2, changeNodeAddress},
+	"move back":          {1, restorePreviousAddress},
+	"move all":           {1, changeAllAddresses},
 	"uneven disks":       {3, addDiskJitter},
 	"uneven links":       {2, addLinkJitter},
 	"firewall":           {3, blockInbound},
@@ -62,21 +62,21 @@ var faults = map[string]fault{
 	"power cut":          {2, cutPower},
 	"isolate candidate":  {0, isolateCandidate},
 	"isolate loser":      {0, isolateElectionLoser},
-	"lose a minority":    {0, loseMinority},
+	"lose a minority":    {0, failMinorityOfVoters},
 	"demote":             {0, demoteNode},
 	"promote":            {0, promoteNode},
 	"lead in turn":       {0, alternateLeaders},
-	"two sites":          {0, makeFollowerRemote},
+	"two sites":          {0, raiseFollowerLatency},
 	"new speeds":         {0, randomizeSpeeds},
 	"archive deleted":    {0, offlineArchiveFault("is deleted", (*archiveWorkload).delete)},
 	"archive torn":       {0, offlineArchiveFault("is damaged", (*archiveWorkload).damage)},
 	"archive put back":   {0, offlineArchiveFault("is replaced by an older copy", (*archiveWorkload).restoreBackup)},
 	"archive damaged":    {0, damageArchive},
 	"archives deleted":   {0, deleteAllArchives},
-	"archives fail":      {0, failArchives},
-	"archives slow":      {0, slowArchives},
-	"absence":            {0, beginVoterAbsence},
-	"return":             {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endVoterAbsence(), nil }},
+	"archives fail":      {0, failArchiveWrites},
+	"archives slow":      {0, slowDownArchiveWrites},
+	"absence":            {0, takeVoterOffline},
+	"return":             {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.bringVoterOnline(), nil }},
 }
 
 // availableHosts returns the hosts that a fault can target. They are running and are not absent, stopping or being
@@ -232,7 +232,7 @@ func flapLinks(w *testCluster, r *rand.Rand, duration time.Duration) (string, fu
 	return h.Name + " was cut off and came back, again and again", end
 }
 
-func slowLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func slowDownLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	all := w.allHosts()
 	latency := time.Duration(5+r.IntN(120)) * time.Millisecond
 	set := func(d time.Duration) {

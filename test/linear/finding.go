@@ -26,15 +26,15 @@ const searchTimeout = 20 * time.Second
 
 // Check runs all checkers on a history.
 func Check(h *History) []Finding {
-	found := checkWithoutSearch(h)
+	found := checkWithoutPorcupine(h)
 	if h.Complete {
 		found = append(found, checkOwnership(h, searchTimeout)...)
 	}
 	return found
 }
 
-// checkWithoutSearch runs all checkers except porcupine, whose search can take searchTimeout for each nickname.
-func checkWithoutSearch(h *History) []Finding {
+// checkWithoutPorcupine runs all checkers except porcupine, whose search can take searchTimeout for each nickname.
+func checkWithoutPorcupine(h *History) []Finding {
 	var found []Finding
 	for _, b := range h.Problems {
 		found = append(found, Finding{Checker: "finish", Message: b})

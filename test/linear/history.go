@@ -140,7 +140,7 @@ type History struct {
 	Probes        []Probe
 	StablePeriods []StablePeriod
 	Recoveries    []Recovery
-	StatusMisses  []StatusMiss
+	StatusMisses  []FailureMissedByStatus
 	Annotations   []Annotation  // starts and ends of faults
 	Log           string        // combined log output of all nodes
 	FinalRoom     []Message     // all messages that any process has applied

@@ -58,7 +58,7 @@ func planForSeed(seed uint64) Plan {
 	return p
 }
 
-func TestSeedsSatisfyAllInvariants(t *testing.T) {
+func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, 24))
 	var mu sync.Mutex
 	var sum Activity

@@ -20,8 +20,8 @@ func (w *testCluster) newPort() int {
 	return 7300 + w.moves
 }
 
-// moveHost stops or crashes a host. The returned function restarts the host on the given port.
-func (w *testCluster) moveHost(h *hostNode, r *rand.Rand, port int) (string, func()) {
+// changeHostPort stops or crashes a host. The returned function restarts the host on the given port.
+func (w *testCluster) changeHostPort(h *hostNode, r *rand.Rand, port int) (string, func()) {
 	halt := w.crash
 	if r.IntN(2) == 0 {
 		halt = w.stop
@@ -35,28 +35,29 @@ func (w *testCluster) moveHost(h *hostNode, r *rand.Rand, port int) (string, fun
 	return desc + " and moves to " + h.address(), restart
 }
 
-func moveNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	return w.moveHost(w.randomAvailableHost(r), r, w.newPort())
+func changeNodeAddress(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	return w.changeHostPort(w.randomAvailableHost(r), r, w.newPort())
 }
 
-// moveBack moves a host back to its previous address. A host that has never moved is first moved to a new address.
-func moveBack(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+// restorePreviousAddress moves a host back to its previous address. A host that has never moved is first moved to a
+// new address.
+func restorePreviousAddress(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	h := w.randomAvailableHost(r)
 	if h == nil {
 		return "", nil
 	}
 	if h.formerPort == 0 {
-		desc, restart := w.moveHost(h, r, w.newPort())
+		desc, restart := w.changeHostPort(h, r, w.newPort())
 		w.rec.annotate("%s", desc)
 		restart()
 		w.awaitMembership()
 	}
-	return w.moveHost(h, r, h.formerPort)
+	return w.changeHostPort(h, r, h.formerPort)
 }
 
-// moveAll moves all available hosts to a new port by the procedure in the manual. Every host except the first
-// restarts with the first host's new address as a hint. Later restarts have no hint.
-func moveAll(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
+// changeAllAddresses moves all available hosts to a new port by the procedure in the manual. Every host except the
+// first restarts with the first host's new address as a hint. Later restarts have no hint.
+func changeAllAddresses(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
 	movers := w.availableHosts()
 	if len(movers) == 0 {
 		return "", nil
@@ -72,9 +73,9 @@ func moveAll(w *testCluster, r *rand.Rand, duration time.Duration) (string, func
 	return fmt.Sprintf("%s crash and move to port %d", formatHostNames(movers), port), restart
 }
 
-// restartWithHints restarts each host that knows no working peer address, as an operator would have to. It gives each
-// restarted host an address hint that points to the host with the newest Raft configuration.
-func (w *testCluster) restartWithHints(hosts []*hostNode) {
+// restartWithAddressHints restarts each host that knows no working peer address, as an operator would have to. It
+// gives each restarted host an address hint that points to the host with the newest Raft configuration.
+func (w *testCluster) restartWithAddressHints(hosts []*hostNode) {
 	if len(hosts) == 0 {
 		return
 	}
@@ -110,7 +111,7 @@ func (w *testCluster) restartWithHints(hosts []*hostNode) {
 	for _, h := range hosts {
 		if !slices.Contains(found, h) {
 			w.rec.annotate("%s knows no live address, and is given that of %s", h.Name, newest.Name)
-			w.processEnded(h)
+			w.onProcessEnded(h)
 			h.Crash()
 			h.Hints = []string{newest.address()}
 			w.restart(h)

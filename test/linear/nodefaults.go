@@ -18,7 +18,7 @@ func (w *testCluster) crash(h *hostNode) (string, func()) {
 	for _, x := range w.linksFrom(h) {
 		clean = clean && w.cuts[x] == 0
 	}
-	w.processEnded(h)
+	w.onProcessEnded(h)
 	h.Crash()
 	if clean {
 		w.recordOutage(h)
@@ -30,7 +30,7 @@ func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 	w.latestClusterTime() // cache the cluster time while there are still processes to ask
 	down := w.availableHosts()
 	for _, h := range down {
-		w.processEnded(h)
+		w.onProcessEnded(h)
 		h.Crash()
 	}
 	return "all crash", func() {
@@ -46,12 +46,12 @@ func (w *testCluster) restart(h *hostNode) {
 	if h.Running() || w.isFullyRemoved(h) {
 		return
 	}
-	w.processEnded(h)
+	w.onProcessEnded(h)
 	w.recordTermination(h, "it started again")
 	h.Crash() // discards writes that are still pending if the process ended by itself
 	h.Start()
 	h.hinted, h.Hints = h.Hints, nil
-	w.processStarted(h)
+	w.onProcessStarted(h)
 	w.rec.annotate("%s starts", h.Name)
 }
 
@@ -73,7 +73,7 @@ func (w *testCluster) stop(h *hostNode) (string, func()) {
 	stopped := make(chan struct{})
 	w.background.Go(func() {
 		h.Stop()
-		w.processEnded(h)
+		w.onProcessEnded(h)
 		close(stopped)
 	})
 	return h.Name + " is stopped", func() {

@@ -18,16 +18,16 @@ type nodeLog struct {
 
 // logger returns the logger for one node.
 func (l *nodeLog) logger(node string) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Output: nodeWriter{l, node}, Level: hclog.Info, DisableTime: true})
+	return hclog.New(&hclog.LoggerOptions{Output: nodeLogWriter{l, node}, Level: hclog.Info, DisableTime: true})
 }
 
-type nodeWriter struct {
+type nodeLogWriter struct {
 	log  *nodeLog
 	node string
 }
 
 // Write implements io.Writer. hclog writes one line at a time.
-func (w nodeWriter) Write(p []byte) (int, error) {
+func (w nodeLogWriter) Write(p []byte) (int, error) {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	at := 0.0

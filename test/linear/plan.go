@@ -13,13 +13,13 @@ import (
 type Plan struct {
 	Seed          uint64
 	Nodes         int
-	Bursts        []Burst // the bursts run before all rounds and steps
-	InitialRounds []Round // the rounds that run before the steps
+	Bursts        []Burst      // the bursts run before all rounds and steps
+	InitialRounds []FaultRound // the rounds that run before the steps
 	Length        time.Duration
-	Steps         []Step  // faults that may overlap and that all end within Plan.Length
-	Rounds        []Round // the rounds that run after the steps
-	Scrubs        bool    // shortens erase.within, so that nodes often take snapshots and compact their logs
-	SQLite        bool    // stores the archives in SQLite files instead of in memory
+	Steps         []Step       // faults that may overlap and that all end within Plan.Length
+	Rounds        []FaultRound // the rounds that run after the steps
+	Scrubs        bool         // shortens erase.within, so that nodes often take snapshots and compact their logs
+	SQLite        bool         // stores the archives in SQLite files instead of in memory
 	// WrapArchive wraps every archive store in order to inject a bug. It may be nil.
 	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore
 	// StaleReads injects a bug that makes clients read without a read barrier.
@@ -37,9 +37,9 @@ type Step struct {
 	AwaitsMembership bool // the next step waits for the membership change (rounds only)
 }
 
-// Round is a sequence of faults followed by two checks. First, a majority must accept commands while the round's
+// FaultRound is a sequence of faults followed by two checks. First, a majority must accept commands while the round's
 // persistent faults are still active. Then the faults end, and every node must serve clients again.
-type Round []Step
+type FaultRound []Step
 
 // newPlan creates a fault plan from a seed. Half of the seeds yield rapid bursts of faults (newBurstPlan), and the
 // others yield steps and rounds (newStepPlan).
@@ -58,9 +58,9 @@ func newStepPlan(seed uint64) Plan {
 	if seed%3 == 0 {
 		p.Nodes = 5
 	}
-	rounds := make([]Round, 1+r.IntN(3))
+	rounds := make([]FaultRound, 1+r.IntN(3))
 	for i := range rounds {
-		rounds[i] = newRound(r)
+		rounds[i] = newFaultRound(r)
 	}
 	numInitial := r.IntN(len(rounds) + 1)
 	p.InitialRounds, p.Rounds = rounds[:numInitial], rounds[numInitial:]
@@ -87,7 +87,7 @@ func (p *Plan) addArchiveFaults(r *rand.Rand) {
 		duration := min(time.Duration(100+r.IntN(3000))*time.Millisecond, p.Length-at)
 		p.Steps = append(p.Steps, Step{At: at, For: duration, Fault: weightedChoice(r, weights), Seed: r.Uint64()})
 	}
-	for _, rounds := range [][]Round{p.InitialRounds, p.Rounds} {
+	for _, rounds := range [][]FaultRound{p.InitialRounds, p.Rounds} {
 		for i, round := range rounds {
 			if r.IntN(2) == 0 {
 				f := weightedChoice(r, map[string]int{"archive damaged": 1, "archives fail": 1, "archives slow": 1})
@@ -127,10 +127,10 @@ func newSteps(r *rand.Rand, n int) []Step {
 	return steps
 }
 
-// newRound returns a random round with three phases. First a voter may go offline, then members or addresses change,
-// and finally faults are injected before or after the voter returns. Snapshots are taken before the changes, so that
-// they contain an outdated configuration.
-func newRound(r *rand.Rand) (round Round) {
+// newFaultRound returns a random round with three phases. First a voter may go offline, then members or addresses
+// change, and finally faults are injected before or after the voter returns. Snapshots are taken before the changes,
+// so that they contain an outdated configuration.
+func newFaultRound(r *rand.Rand) (round FaultRound) {
 	step := func(fault string, persistent bool) Step {
 		return Step{Fault: fault, For: time.Duration(50+r.IntN(600)) * time.Millisecond, Seed: r.Uint64(), Persistent: persistent}
 	}

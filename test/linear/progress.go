@@ -59,7 +59,7 @@ func (w *testCluster) probeProgress() bool {
 		w.endOldestFault()
 	}
 	healthy := w.healthyHosts()
-	w.restartWithHints(healthy)
+	w.restartWithAddressHints(healthy)
 	probe := Probe{At: w.rec.now(), Limit: progressTimeout + progressWrites*w.slowestWrite, Majority: formatHostNames(healthy), Faults: w.describePersistentFaults()}
 	w.rec.annotate("%s must make progress", probe.Majority)
 	voters := w.voters()

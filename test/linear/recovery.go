@@ -22,7 +22,7 @@ func (w *testCluster) heal() bool {
 	for _, h := range w.allHosts() {
 		w.restart(h)
 	}
-	w.restartWithHints(w.healthyHosts())
+	w.restartWithAddressHints(w.healthyHosts())
 	for _, h := range w.allHosts() {
 		if !w.await(recoveryTimeout, func() bool { w.restartExitedProcesses(); return w.wasRemoved(h) || (h.Running() && h.IsServing()) }) {
 			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryTimeout, h.Running(), h.Err, h.Health())

@@ -82,7 +82,7 @@ func (w *testCluster) powerOff(h *hostNode) (string, func()) {
 		return "", nil
 	}
 	_, heal := w.isolate(h)
-	w.processEnded(h)
+	w.onProcessEnded(h)
 	h.Crash()
 	return h.Name + " loses power", func() {
 		heal()
@@ -90,9 +90,9 @@ func (w *testCluster) powerOff(h *hostNode) (string, func()) {
 	}
 }
 
-// loseMinority crashes or isolates as many voters as the cluster can tolerate, so that every remaining vote is
+// failMinorityOfVoters crashes or isolates as many voters as the cluster can tolerate, so that every remaining vote is
 // needed. It prefers the leader, and then the hosts that are already down.
-func loseMinority(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func failMinorityOfVoters(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	voters := w.voters()
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	leader := w.leaderOrRandomHost(r)

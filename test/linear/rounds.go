@@ -20,9 +20,9 @@ type persistentFault struct {
 	end  func()
 }
 
-// runRounds executes the rounds. It returns false if a majority made no progress or the cluster did not recover. It
-// throttles the clients meanwhile, so that waiting is cheap to simulate.
-func (w *testCluster) runRounds(rounds []Round) bool {
+// runFaultRounds executes the rounds. It returns false if a majority made no progress or the cluster did not recover.
+// It throttles the clients meanwhile, so that waiting is cheap to simulate.
+func (w *testCluster) runFaultRounds(rounds []FaultRound) bool {
 	w.throttled.Store(true)
 	defer w.throttled.Store(false)
 	for _, round := range rounds {
@@ -73,7 +73,7 @@ func (w *testCluster) endPersistentFaults() {
 	}
 }
 
-// endOldestFault ends the oldest persistent fault. If beginVoterAbsence has taken a voter offline, that fault is
+// endOldestFault ends the oldest persistent fault. If takeVoterOffline has taken a voter offline, that fault is
 // always the oldest, so endOldestFault brings the voter back.
 func (w *testCluster) endOldestFault() {
 	f := w.persistent[0]
@@ -81,9 +81,9 @@ func (w *testCluster) endOldestFault() {
 	f.end()
 }
 
-// beginVoterAbsence crashes, stops or isolates a voter, so that the voter misses the membership and address changes
+// takeVoterOffline crashes, stops or isolates a voter, so that the voter misses the membership and address changes
 // that follow. This fault must be the first persistent fault of its round.
-func beginVoterAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (desc string, end func()) {
+func takeVoterOffline(w *testCluster, r *rand.Rand, _ time.Duration) (desc string, end func()) {
 	voters := slices.DeleteFunc(w.voters(), func(h *hostNode) bool { return !w.isAvailable(h) })
 	if len(voters) == 0 {
 		return "", nil
@@ -95,9 +95,9 @@ func beginVoterAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (desc stri
 	return desc, end
 }
 
-// endVoterAbsence brings the absent voter back and returns a description of the event. It returns "" if no voter is
+// bringVoterOnline brings the absent voter back and returns a description of the event. It returns "" if no voter is
 // absent.
-func (w *testCluster) endVoterAbsence() string {
+func (w *testCluster) bringVoterOnline() string {
 	h := w.absentVoter
 	if h == nil {
 		return ""

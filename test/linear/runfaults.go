@@ -81,7 +81,7 @@ func (w *testCluster) restartExitedProcesses() {
 			continue
 		}
 		w.rec.annotate("%s has stopped: %v", h.Name, h.Err)
-		w.processEnded(h)
+		w.onProcessEnded(h)
 		w.restart(h)
 	}
 }

@@ -74,7 +74,7 @@ func shortSearchTimeout() time.Duration {
 // runCheckers runs the checkers on a history. It skips porcupine's slow search unless the checker under test is
 // "names".
 func runCheckers(h *History, checker string) []Finding {
-	found := checkWithoutSearch(h)
+	found := checkWithoutPorcupine(h)
 	if checker == "names" && h.Complete {
 		found = append(found, checkOwnership(h, shortSearchTimeout())...)
 	}
@@ -102,7 +102,7 @@ func detectsViolation(t *testing.T, h *History, checker string) (found, undecide
 func mustDetect(t *testing.T, h *History, checker string) {
 	t.Helper()
 	if found, undecided := detectsViolation(t, h, checker); !found {
-		t.Errorf("%s found no error (undecided: %t); other findings: %v", checker, undecided, checkWithoutSearch(h))
+		t.Errorf("%s found no error (undecided: %t); other findings: %v", checker, undecided, checkWithoutPorcupine(h))
 	}
 }
 
@@ -144,8 +144,8 @@ func mustDetectOwnershipViolation(t *testing.T, sabotage func(*History)) {
 	t.Errorf("none of %d histories could be decided in time", numHistories)
 }
 
-// middleOp returns the operation in the middle of all operations that satisfy match.
-func middleOp(t *testing.T, h *History, match func(*Op) bool) *Op {
+// middleMatchingOp returns the operation in the middle of all operations that satisfy match.
+func middleMatchingOp(t *testing.T, h *History, match func(*Op) bool) *Op {
 	t.Helper()
 	var all []*Op
 	for i := range h.Ops {
@@ -180,7 +180,7 @@ func TestSaboteurIsCaughtReadingStaleState(t *testing.T) {
 
 func TestSaboteurIsCaughtLosingAcceptedPost(t *testing.T) {
 	h := correctHistory(t)
-	op := middleOp(t, h, isAcceptedPost)
+	op := middleMatchingOp(t, h, isAcceptedPost)
 	lost := func(l Message) bool { return l.Text == op.Text }
 	h.FinalRoom = slices.DeleteFunc(h.FinalRoom, lost)
 	for i := range h.Applied {
@@ -191,14 +191,14 @@ func TestSaboteurIsCaughtLosingAcceptedPost(t *testing.T) {
 
 func TestSaboteurIsCaughtLosingPostOnOneReplica(t *testing.T) {
 	h := correctHistory(t)
-	read := middleOp(t, h, func(op *Op) bool { return len(op.Messages) == inMemoryMessages })
+	read := middleMatchingOp(t, h, func(op *Op) bool { return len(op.Messages) == inMemoryMessages })
 	read.Messages = slices.Delete(read.Messages, 3, 4)
 	mustDetect(t, h, "room")
 }
 
-// TestSaboteurFaultyArchiveStoresAreDetected records a real run for each faulty archive store. In each run, a node
+// TestSaboteurIsCaughtUsingFaultyArchiveStores records a real run for each faulty archive store. In each run, a node
 // restarts with an archive backup that is older than its snapshot.
-func TestSaboteurFaultyArchiveStoresAreDetected(t *testing.T) {
+func TestSaboteurIsCaughtUsingFaultyArchiveStores(t *testing.T) {
 	long.Only(t, "it simulates a cluster for each faulty archive")
 	for name, c := range map[string]struct {
 		wrap       func(cluster.ArchiveStore) cluster.ArchiveStore
@@ -252,7 +252,7 @@ func TestSaboteurIsCaughtSwappingPostsOnOneNode(t *testing.T) {
 func TestSaboteurIsCaughtSwappingPostsOnAllNodes(t *testing.T) {
 	h := correctHistory(t)
 	i := slices.IndexFunc(h.FinalRoom, func(l Message) bool {
-		op := middleOp(t, h, func(op *Op) bool { return op.Kind == Post && op.Text == l.Text })
+		op := middleMatchingOp(t, h, func(op *Op) bool { return op.Kind == Post && op.Text == l.Text })
 		next := slices.IndexFunc(h.Ops, func(o Op) bool {
 			return o.Kind == Post && o.Outcome == OK && o.Call > op.Return && o.Identity != op.Identity && o.Text == messageAfter(h, l).Text
 		})
@@ -297,7 +297,7 @@ func messageAfter(h *History, l Message) Message {
 
 func TestSaboteurIsCaughtGrantingNickToSecondUser(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
-		op := middleOp(t, h, func(op *Op) bool {
+		op := middleMatchingOp(t, h, func(op *Op) bool {
 			return op.Kind == Claim && op.Code == fsm.Taken && len(op.ObservedNicks) == 1 && op.ObservedNicks[0].State == lease.Held
 		})
 		op.Outcome, op.Code, op.ObservedNicks, op.Token = OK, 0, nil, 1_000_000
@@ -308,7 +308,7 @@ func TestSaboteurIsCaughtGrantingNickToSecondUser(t *testing.T) {
 // token.
 func findOwnerChange(t *testing.T, h *History) (op *Op, before id.Token) {
 	t.Helper()
-	op = middleOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK && previousToken(h, *op) != 0 })
+	op = middleMatchingOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK && previousToken(h, *op) != 0 })
 	return op, previousToken(h, *op)
 }
 
@@ -350,12 +350,12 @@ func TestSaboteurIsCaughtReusingFencingToken(t *testing.T) {
 	})
 }
 
-// TestSaboteurIsCaughtGrantingDecreasingTokens swaps the tokens of two nicknames. The tokens of each nickname remain
-// in order, so only a comparison across nicknames reveals the error.
-func TestSaboteurIsCaughtGrantingDecreasingTokens(t *testing.T) {
+// TestSaboteurIsCaughtGrantingFencingTokensOutOfOrder swaps the tokens of two nicknames. The tokens of each nickname
+// remain in order, so only a comparison across nicknames reveals the error.
+func TestSaboteurIsCaughtGrantingFencingTokensOutOfOrder(t *testing.T) {
 	h := correctHistory(t)
-	first := middleOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK })
-	later := middleOp(t, h, func(op *Op) bool {
+	first := middleMatchingOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK })
+	later := middleMatchingOp(t, h, func(op *Op) bool {
 		return op.Kind == Claim && op.Outcome == OK && op.Name != first.Name && op.Token > first.Token+3
 	})
 	replaceTokens(h, map[id.Token]id.Token{first.Token: later.Token, later.Token: first.Token})
@@ -379,7 +379,7 @@ func TestSaboteurIsCaughtExpiringLeaseLate(t *testing.T) {
 			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity, Token: op.Token, LiveSessions: []id.Session{op.Session}, LiveComplete: true}
 		}
 	}
-	read := middleOp(t, h, func(op *Op) bool {
+	read := middleMatchingOp(t, h, func(op *Op) bool {
 		return op.Kind == Read && op.Outcome == OK && op.At > dead.From+13*time.Second && op.Done < dead.From+16*time.Second
 	})
 	if session == (id.Session{}) {
@@ -392,7 +392,7 @@ func TestSaboteurIsCaughtExpiringLeaseLate(t *testing.T) {
 
 func TestSaboteurIsCaughtEndingGracePeriodLate(t *testing.T) {
 	keep := func(h *History) {
-		read := middleOp(t, h, func(op *Op) bool {
+		read := middleMatchingOp(t, h, func(op *Op) bool {
 			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.ObservedNicks, func(s ObservedNick) bool { return s.State == lease.Grace })
 		})
 		read.ClusterTime = read.ClusterTime.Add(clusterDuration(grace + expirySlack + time.Second))
@@ -405,12 +405,12 @@ func TestSaboteurIsCaughtEndingGracePeriodLate(t *testing.T) {
 
 func TestSaboteurIsCaughtAcceptingPostFromEndedSession(t *testing.T) {
 	h := correctHistory(t)
-	op := middleOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
+	op := middleMatchingOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
 	op.Outcome, op.Code = OK, 0
 	mustDetect(t, h, "room")
 
 	h = correctHistory(t)
-	op = middleOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
+	op = middleMatchingOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
 	last := h.FinalRoom[len(h.FinalRoom)-1].ID
 	last.Sub++
 	h.FinalRoom = append(h.FinalRoom, Message{last, op.Identity, op.Name, op.Text})
@@ -420,13 +420,13 @@ func TestSaboteurIsCaughtAcceptingPostFromEndedSession(t *testing.T) {
 // TestSaboteurIsCaughtAcceptingPostAfterAuthorLeft moves an accepted post to after the end of its session.
 func TestSaboteurIsCaughtAcceptingPostAfterAuthorLeft(t *testing.T) {
 	mustDetectOwnershipViolation(t, func(h *History) {
-		left := middleOp(t, h, func(op *Op) bool {
+		left := middleMatchingOp(t, h, func(op *Op) bool {
 			return op.Kind == Leave && op.Outcome == OK && len(op.PriorNicks) == 1 &&
 				slices.ContainsFunc(h.Ops, func(o Op) bool {
 					return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.PriorNicks[0]
 				})
 		})
-		post := middleOp(t, h, func(o *Op) bool {
+		post := middleMatchingOp(t, h, func(o *Op) bool {
 			return o.Kind == Post && o.Outcome == OK && o.Seat == left.Seat && o.Name == left.PriorNicks[0]
 		})
 		post.Call, post.Return, post.At, post.Done = left.Return, left.Return, left.Done, left.Done
@@ -443,7 +443,7 @@ func TestSaboteurRunWithoutFaultsIsInconclusive(t *testing.T) {
 // One node therefore appears healthy but accepts no command, which the checker must report.
 func TestSaboteurIsCaughtStallingMajority(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
-	h := Run(t, Plan{Seed: 1, Nodes: 3, InitialRounds: []Round{{{Fault: "crash leader", Persistent: true}}, {{Fault: "halves", Persistent: true}}}})
+	h := Run(t, Plan{Seed: 1, Nodes: 3, InitialRounds: []FaultRound{{{Fault: "crash leader", Persistent: true}}, {{Fault: "halves", Persistent: true}}}})
 	mustDetect(t, h, "progress")
 	if len(h.Probes) != 5 {
 		t.Fatalf("want probes through two nodes and then through three, got %+v", h.Probes)
@@ -469,10 +469,10 @@ func TestSaboteurIsCaughtRevertingRaftConfiguration(t *testing.T) {
 	mustDetect(t, h, "configuration")
 }
 
-// TestSaboteurIsCaughtStoringOldConfiguration edits a history so that one node's snapshot contains the cluster's
-// initial configuration, and Raft on that node uses it. The node is consistent with itself, so only a comparison with
-// the other nodes reveals the error.
-func TestSaboteurIsCaughtStoringOldConfiguration(t *testing.T) {
+// TestSaboteurIsCaughtSnapshottingStaleRaftConfiguration edits a history so that one node's snapshot contains the
+// cluster's initial configuration, and Raft on that node uses it. The node is consistent with itself, so only a
+// comparison with the other nodes reveals the error.
+func TestSaboteurIsCaughtSnapshottingStaleRaftConfiguration(t *testing.T) {
 	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	first, last := h.Samples[0].Stored[0], &h.Samples[len(h.Samples)-1]

@@ -40,9 +40,9 @@ func randomizeSpeeds(w *testCluster, r *rand.Rand, _ time.Duration) (string, fun
 	}), nil
 }
 
-// makeFollowerRemote raises one follower's network latency until resetSpeeds is called, so that the follower receives
+// raiseFollowerLatency raises one follower's network latency until resetSpeeds is called, so that the follower receives
 // every message last. It prefers the follower with the lowest ID, which is the first choice in a failover.
-func makeFollowerRemote(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func raiseFollowerLatency(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	followers := w.hostsInState(raft.Follower)
 	if len(followers) == 0 {
 		return "", nil

@@ -15,7 +15,7 @@ const (
 )
 
 // stallConnection stalls one connection and returns the hosts at its ends, which are nil if no connection was
-// stalled. If beginVoterAbsence has taken a voter offline, stallConnection brings the voter back and stalls the first
+// stalled. If takeVoterOffline has taken a voter offline, stallConnection brings the voter back and stalls the first
 // large message to that voter, such as a snapshot. Otherwise it stalls the next message to a random host.
 func (w *testCluster) stallConnection(r *rand.Rand, halfway bool) (s *memnet.Stall, from, to *hostNode) {
 	to, burst := w.absentVoter, largeMessageSize
@@ -26,7 +26,7 @@ func (w *testCluster) stallConnection(r *rand.Rand, halfway bool) (s *memnet.Sta
 		return nil, nil, nil
 	}
 	s = w.c.Net.Stall(to.Name, burst, halfway)
-	w.endVoterAbsence()
+	w.bringVoterOnline()
 	select {
 	case name := <-s.Caught():
 		all := w.allHosts()
@@ -73,9 +73,9 @@ func freezeSender(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()
 	return desc + " in the middle of a message to " + to.Name, func() { s.Release(); thaw() }
 }
 
-// slowDisk makes each disk write of a random host take 100 ms to 4 s, which is below the watchdog's limit. In most
+// slowDownDisk makes each disk write of a random host take 100 ms to 4 s, which is below the watchdog's limit. In most
 // cases the host remains fast enough to count towards a majority.
-func slowDisk(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+func slowDownDisk(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	h := w.randomAvailableHost(r)
 	if h == nil || h.writeLatency > 0 {
 		return "", nil

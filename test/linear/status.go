@@ -16,9 +16,9 @@ const (
 	statusWrites  = 20
 )
 
-// StatusMiss records a failure that `status --strict` overlooked. The command succeeded both before and after a voter
-// failed to accept a test command.
-type StatusMiss struct {
+// FailureMissedByStatus records a failure that `status --strict` overlooked. The command succeeded both before and
+// after a voter failed to accept a test command.
+type FailureMissedByStatus struct {
 	PassingNodes string // the nodes on which `status --strict` passed
 	Probe        Probe
 }
@@ -33,8 +33,8 @@ func checkStatus(h *History) (found []Finding) {
 }
 
 // probeStrictStatus tests whether `status --strict` is accurate while faults are active. If the status check passes
-// on any host, probeStrictStatus proposes a command through every voter. It records a StatusMiss if a proposal fails
-// and the status check still passes.
+// on any host, probeStrictStatus proposes a command through every voter. It records a FailureMissedByStatus if a
+// proposal fails and the status check still passes.
 func (w *testCluster) probeStrictStatus() {
 	passing := w.hostsPassingStrictStatus(w.availableHosts())
 	if len(passing) == 0 {
@@ -48,7 +48,7 @@ func (w *testCluster) probeStrictStatus() {
 		}
 		passing = w.hostsPassingStrictStatus(passing)
 		if len(passing) > 0 {
-			w.statusMisses = append(w.statusMisses, StatusMiss{formatHostNames(passing), p})
+			w.statusMisses = append(w.statusMisses, FailureMissedByStatus{formatHostNames(passing), p})
 		}
 	}
 }

@@ -50,10 +50,10 @@ func Size[T any](short, usual, full T) T {
 
 func isFullSize() bool { return Enabled() && !Race }
 
-// FewerRandomCases reduces the number of cases that package rapid generates from 100 to 25, except in long runs
+// ReduceRandomCases reduces the number of cases that package rapid generates from 100 to 25, except in long runs
 // without the race detector. RAPID_CHECKS and the -rapid.checks flag take precedence. The number applies to the whole
 // package, so each property test must call this function at its top level, before t.Parallel.
-func FewerRandomCases() {
+func ReduceRandomCases() {
 	if !isFullSize() && os.Getenv("RAPID_CHECKS") == "" {
 		setFlagDefault("rapid.checks", 25)
 	}

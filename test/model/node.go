@@ -69,7 +69,7 @@ func (w *transition) confirmAppliedCommands(n uint8) {
 		node.ConfirmedAt = max(node.ConfirmedAt, at)
 	}
 	for i, at := range node.SentAt {
-		if c := counterInSlot(uint8(i), node.Counter); at != none && c != 0 && c <= inc.Counter {
+		if c := latestRenewalCounterInSlot(uint8(i), node.Counter); at != none && c != 0 && c <= inc.Counter {
 			node.SentAt[i] = none
 			confirmRenewal(at)
 		}
@@ -83,9 +83,9 @@ func (w *transition) confirmAppliedCommands(n uint8) {
 	}
 }
 
-// counterInSlot returns the most recent renewal counter, up to and including last, that maps to the given slot of the
-// ring buffer Node.SentAt.
-func counterInSlot(slot, last uint8) uint8 {
+// latestRenewalCounterInSlot returns the most recent renewal counter, up to and including last, that maps to the
+// given slot of the ring buffer Node.SentAt.
+func latestRenewalCounterInSlot(slot, last uint8) uint8 {
 	for c := last; c > 0 && c+maxUnconfirmed > last; c-- {
 		if c%maxUnconfirmed == slot {
 			return c
@@ -184,13 +184,13 @@ func (w *transition) send(n uint8, c Cmd) {
 		w.log("the message is lost")
 	case w.cfg.DelayMessages:
 		w.Net[maxNet-1] = c // callers keep the last position empty
-		w.sortNet()
+		w.sortInFlightMessages()
 	case !w.receiveCommand(c):
 		w.log("no leader accepts it")
 	}
 }
 
-func (w *transition) sortNet() {
+func (w *transition) sortInFlightMessages() {
 	for i := maxNet - 1; i > 0 && messageLess(w.Net[i], w.Net[i-1]); i-- {
 		w.Net[i], w.Net[i-1] = w.Net[i-1], w.Net[i]
 	}

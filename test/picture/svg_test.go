@@ -24,7 +24,7 @@ func renderOutput(t *testing.T, output string) string {
 	return string(drawSVG("a <title>", screen.Cells(), screen.Cursor()))
 }
 
-func TestDrawSVG(t *testing.T) {
+func TestTerminalOutputIsRenderedAsSVG(t *testing.T) {
 	for _, c := range []struct{ name, output, want string }{
 		{"markup is escaped", `<b a="1"> & 'x'`, `<tspan x="14.0" textLength="126.0">&lt;b a=&#34;1&#34;&gt; &amp; &#39;x&#39;</tspan></text>`},
 		{"the title is escaped", "", `>a &lt;title&gt;</text>`},

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestBlocksDoNotOverlap(t *testing.T) {
+func TestPortRangesDoNotOverlap(t *testing.T) {
 	used := map[int]bool{}
 	for n := range numBlocks {
 		for i := range BlockSize {
@@ -34,7 +34,7 @@ func TestBlocksDoNotOverlap(t *testing.T) {
 	}
 }
 
-func TestReservedBlockIsFreeAndExclusive(t *testing.T) {
+func TestReservedPortsAreUnusedAndExclusive(t *testing.T) {
 	const begin = numBlocks - 1
 	at, release, err := reserveFromIndex(begin)
 	if err != nil {

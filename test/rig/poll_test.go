@@ -15,7 +15,7 @@ func TestPollingSpendsAQuarterOfItsTimeCheckingTheCondition(t *testing.T) {
 	})
 }
 
-func TestWaitUntilChecksConditionAgainAfterDeadline(t *testing.T) {
+func TestPollingRechecksConditionAfterDeadline(t *testing.T) {
 	for name, holds := range map[string]func(time.Duration, func() bool) bool{
 		"WaitUntil":             WaitUntil,
 		"WaitUntilWithInterval": func(within time.Duration, ok func() bool) bool { return WaitUntilWithInterval(within, time.Hour, ok) },

@@ -49,7 +49,7 @@ func (p *Process) start(cmd *exec.Cmd, start func(*exec.Cmd) error, readOutput f
 	if cmd.WaitDelay == 0 {
 		cmd.WaitDelay = pipeDelay
 	}
-	endWithParent(cmd)
+	killOnParentExit(cmd)
 	if err := start(cmd); err != nil {
 		return err
 	}

@@ -5,9 +5,9 @@ import (
 	"syscall"
 )
 
-// endWithParent makes the kernel kill the child process when the parent exits, even if the parent is killed and runs
+// killOnParentExit makes the kernel kill the child process when the parent exits, even if the parent is killed and runs
 // no cleanup.
-func endWithParent(cmd *exec.Cmd) {
+func killOnParentExit(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}

@@ -4,5 +4,5 @@ package rig
 
 import "os/exec"
 
-// endWithParent does nothing, because only Linux can end a process with its parent.
-func endWithParent(*exec.Cmd) {}
+// killOnParentExit does nothing, because only Linux can end a process with its parent.
+func killOnParentExit(*exec.Cmd) {}

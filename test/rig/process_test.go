@@ -21,7 +21,7 @@ func startShellScript(t *testing.T, script string) *Process {
 	return p
 }
 
-func TestRunReturnsStatusAndBothStreams(t *testing.T) {
+func TestRunningCommandCapturesExitStatusStdoutAndStderr(t *testing.T) {
 	RequireTools(t, "sh")
 	got := Run(t, exec.Command("sh", "-c", "echo out; echo err >&2; exit 3"), deadline)
 	if want := (Result{3, "out\n", "err\n"}); got != want {
@@ -42,7 +42,7 @@ func TestStopKillsAProcessThatIgnoresTheSignal(t *testing.T) {
 	}
 }
 
-func TestAwaitOutputReportsWhyAProcessIsNotReady(t *testing.T) {
+func TestWaitingForOutputReportsProcessExitOrTimeout(t *testing.T) {
 	err := startShellScript(t, "echo the port is in use >&2; exit 1").AwaitOutput("ready", deadline)
 	if err == nil || !strings.HasSuffix(err.Error(), "has ended with status 1:\nthe port is in use\n") {
 		t.Errorf("after the end: %v", err)

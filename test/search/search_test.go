@@ -133,7 +133,7 @@ func newIndexedArchive(t *testing.T, rows []archival.Row) *archive.DB {
 	return db
 }
 
-func TestSearchFindsMessageByAnyDisplayedWordSequence(t *testing.T) {
+func TestSearchFindsMessageByWordsCopiedFromScreen(t *testing.T) {
 	const searched, all = 120, 1100 // an archive with fewer messages builds no index
 	n := *seed
 	if n == 0 {

@@ -17,7 +17,7 @@ import (
 func TestNodeRestartsAtNewAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		mover := c.Leader()
 		for _, port := range []int{7301, 7401, 7201} {
@@ -80,7 +80,7 @@ func TestAllNodesRestartAtNewAddresses(t *testing.T) {
 
 // All peers of a node change their addresses while the node is down. The node then restarts with an address hint. The
 // test covers both a restart at the node's old address and a restart at a new address.
-func TestNodeFindsPeersThatAllMovedWhileItWasDown(t *testing.T) {
+func TestRestartedNodeFindsPeersAtTheirNewAddresses(t *testing.T) {
 	t.Parallel()
 	for _, port := range []int{7201, 7301} {
 		synctest.Test(t, func(t *testing.T) {
@@ -159,7 +159,7 @@ func TestProcessWithDuplicateNodeKeyExits(t *testing.T) {
 func TestClusterRestartsAlthoughSnapshotsHaveOldAddresses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, manualSnapshots)
+		c := NewWithRaftTuning(t, 3, raiseSnapshotThreshold)
 		defer c.Close()
 		c.forceSnapshots()
 		for _, n := range c.Nodes {

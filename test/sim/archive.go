@@ -86,9 +86,9 @@ func (f *ArchiveFile) Restore(c ArchiveCopy) {
 	f.withLock(func() { f.ranges = c.Coverage.Has() })
 }
 
-// importSequel writes the chat history inherited from the previous epoch to the archive file. A real node does this
-// when it first starts in a new epoch. The node must be stopped.
-func (f *ArchiveFile) importSequel(q cluster.Sequel) {
+// importPreviousEpochHistory writes the chat history inherited from the previous epoch to the archive file. A real
+// node does this when it first starts in a new epoch. The node must be stopped.
+func (f *ArchiveFile) importPreviousEpochHistory(q cluster.Sequel) {
 	s, err := f.open()
 	f.node.c.must(err)
 	err = s.Write(q.Batch, q.Coverage(s.Coverage()))

@@ -265,7 +265,7 @@ func TestSingleNodeRebuildsArchiveFromLog(t *testing.T) {
 	})
 }
 
-func TestOperatorCanMarkArchiveGapLostOnlyIfNoPeerCanFillIt(t *testing.T) {
+func TestOnlyUnrecoverableArchiveGapCanBeMarkedAsLost(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		t.Run(fmt.Sprint("returns=", returns), func(t *testing.T) {
 			withArchiveFixture(t, 3, func(a *archiveFixture) {
@@ -395,7 +395,7 @@ func TestSingleNodeBackfillsFromLogAfterArchiveQueueOverflow(t *testing.T) {
 	})
 }
 
-func TestArchiveCopyMatchesStateSnapshotDespiteConcurrentWrites(t *testing.T) {
+func TestCopyOfArchiveMatchesSnapshotDespiteConcurrentWrites(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		last, n := a.post(300, strings.Repeat("x", 3900)), a.Nodes[0]
 		var copied memarchive.Archive
@@ -428,7 +428,7 @@ func TestArchiveCopyMatchesStateSnapshotDespiteConcurrentWrites(t *testing.T) {
 func TestExistingHistoryIsArchivedOnUpgradeFromFeatureLevel2(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &archiveFixture{Cluster: NewAtLevel(t, 3, 2), t: t}
+		a := &archiveFixture{Cluster: NewAtFeatureLevel(t, 3, 2), t: t}
 		defer a.Close()
 		for _, n := range a.Nodes {
 			n.Stop()

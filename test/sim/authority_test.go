@@ -68,7 +68,7 @@ func TestCARotationCausesNoElectionAndSurvivesRestart(t *testing.T) {
 
 // A node is down during two CA rotations and a join. When it restarts, it knows neither the leader's key nor the
 // current CA.
-func TestNodeReconnectsAfterMissingCARotations(t *testing.T) {
+func TestNodeThatMissedCARotationsReconnects(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -92,7 +92,7 @@ func TestPendingJoinsSurviveCARotation(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
 		first, admitted, invited := c.Nodes[0], c.addNode("n2"), c.addNode("n3")
-		c.enrol(admitted, member.Voter)
+		c.addToMembership(admitted, member.Voter)
 		token, cmd, err := cluster.NewToken(member.Voter, time.Hour, "")
 		c.must(err)
 		c.must(first.Do(cmd))

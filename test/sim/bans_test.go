@@ -15,7 +15,7 @@ import (
 func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, frequentSnapshots)
+		c := NewWithRaftTuning(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		leader := c.Leader()
 		other, away := c.Others(leader)[0], c.Others(leader)[1]

@@ -49,7 +49,7 @@ func TestHeartbeatsToDeadFollowerStopAfterRemovalOrStepDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logs := &logCollector{level: hclog.Debug}
-				c := NewLogged(t, 3, nil, logs.logger)
+				c := NewWithLoggers(t, 3, nil, logs.logger)
 				defer c.Close()
 				leader := c.Leader()
 				dead := c.Others(leader)[0]
@@ -77,7 +77,7 @@ func TestHeartbeatsToDeadFollowerStopAfterRemovalOrStepDown(t *testing.T) {
 func TestRestartedFollowerReceivesSnapshotImmediately(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, manualSnapshots)
+		c := NewWithRaftTuning(t, 3, raiseSnapshotThreshold)
 		defer c.Close()
 		follower := c.Others(c.Leader())[0]
 		for downtime := 40 * time.Second; downtime < 52*time.Second; downtime += 3 * time.Second {

@@ -74,8 +74,8 @@ func (n *Node) lobbyMessages() []string {
 	return texts
 }
 
-// isHeldFunc returns a function that reports whether the nickname is held in the node's local state.
-func (n *Node) isHeldFunc(name string) func() bool {
+// nickHeldCondition returns a function that reports whether the nickname is held in the node's local state.
+func (n *Node) nickHeldCondition(name string) func() bool {
 	return func() bool { return n.NickStatus(name).State == lease.Held }
 }
 

@@ -133,8 +133,9 @@ type Options struct {
 	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore       // see Cluster.WrapArchive
 }
 
-// NewWith starts a cluster of n nodes named n1, n2 and so on. It returns when all nodes are serving and are voters.
-func NewWith(t testing.TB, n int, o Options) *Cluster {
+// NewWithOptions starts a cluster of n nodes named n1, n2 and so on. It returns when all nodes are serving and are
+// voters.
+func NewWithOptions(t testing.TB, n int, o Options) *Cluster {
 	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger, openArchive: o.OpenArchive, WrapArchive: o.WrapArchive}
 	if o.OpenArchive != nil {
 		c.archiveDir = t.TempDir()
@@ -146,27 +147,27 @@ func NewWith(t testing.TB, n int, o Options) *Cluster {
 }
 
 // New starts a cluster of n voters with the default options.
-func New(t testing.TB, n int) *Cluster { return NewWith(t, n, Options{}) }
+func New(t testing.TB, n int) *Cluster { return NewWithOptions(t, n, Options{}) }
 
-// NewTuned starts a cluster of n voters whose Raft settings are adjusted by tune.
-func NewTuned(t testing.TB, n int, tune func(*raft.Config)) *Cluster {
-	return NewWith(t, n, Options{Tune: tune})
+// NewWithRaftTuning starts a cluster of n voters whose Raft settings are adjusted by tune.
+func NewWithRaftTuning(t testing.TB, n int, tune func(*raft.Config)) *Cluster {
+	return NewWithOptions(t, n, Options{Tune: tune})
 }
 
-// NewLogged starts a cluster of n voters with adjusted Raft settings and a logger for each node.
-func NewLogged(t testing.TB, n int, tune func(*raft.Config), logger func(node string) hclog.Logger) *Cluster {
-	return NewWith(t, n, Options{Tune: tune, Logger: logger})
+// NewWithLoggers starts a cluster of n voters with adjusted Raft settings and a logger for each node.
+func NewWithLoggers(t testing.TB, n int, tune func(*raft.Config), logger func(node string) hclog.Logger) *Cluster {
+	return NewWithOptions(t, n, Options{Tune: tune, Logger: logger})
 }
 
-// NewAtLevel starts a cluster of n voters that support at most the given feature level.
-func NewAtLevel(t testing.TB, n int, level uint64) *Cluster {
-	return NewWith(t, n, Options{Level: level})
+// NewAtFeatureLevel starts a cluster of n voters that support at most the given feature level.
+func NewAtFeatureLevel(t testing.TB, n int, level uint64) *Cluster {
+	return NewWithOptions(t, n, Options{Level: level})
 }
 
 // NewOnDisk starts a cluster of n voters that store their data in real files. tune adjusts their Raft settings and
 // may be nil.
 func NewOnDisk(t testing.TB, n int, tune func(*raft.Config)) *Cluster {
-	return NewWith(t, n, Options{Tune: tune, OnDisk: true})
+	return NewWithOptions(t, n, Options{Tune: tune, OnDisk: true})
 }
 
 func start(c *Cluster, n int) *Cluster {
@@ -188,14 +189,14 @@ func start(c *Cluster, n int) *Cluster {
 // Join adds a node through n1 and returns when it serves.
 func (c *Cluster) Join(role member.Role) *Node {
 	node := c.addNode(c.nextNodeName())
-	c.enrol(node, role)
+	c.addToMembership(node, role)
 	node.Start()
 	c.Await(node.Name+" serves", node.IsServing)
 	return node
 }
 
-// enrol adds node to the cluster's membership through n1, without starting it.
-func (c *Cluster) enrol(node *Node, role member.Role) {
+// addToMembership adds node to the cluster's membership through n1, without starting it.
+func (c *Cluster) addToMembership(node *Node, role member.Role) {
 	token, cmd, err := cluster.NewToken(role, time.Hour, "")
 	c.must(err)
 	c.must(c.Nodes[0].Do(cmd))
@@ -206,7 +207,7 @@ func (c *Cluster) enrol(node *Node, role member.Role) {
 
 // join makes the node a member, and stores the credentials and the member list that it receives.
 func (n *Node) join(ctx context.Context, through *Node, token transport.JoinToken) error {
-	j, err := cluster.Join(ctx, n.c.Net.Host(n.Name), through.addr(), token, n.key, n.applicant())
+	j, err := cluster.Join(ctx, n.c.Net.Host(n.Name), through.addr(), token, n.key, n.joinRequestInfo())
 	if err != nil {
 		return err
 	}
@@ -276,8 +277,8 @@ func (c *Cluster) addNode(name string) *Node {
 
 func (n *Node) addr() string { return fmt.Sprintf("%s:%d", n.Name, n.Port) }
 
-// applicant returns the description of the node that is sent in its join request.
-func (n *Node) applicant() cluster.Applicant {
+// joinRequestInfo returns the description of the node that is sent in its join request.
+func (n *Node) joinRequestInfo() cluster.Applicant {
 	return cluster.Applicant{Name: cmp.Or(n.Label, n.Name), Peer: n.addr(), SSH: n.Name + ":22", Level: n.Level}
 }
 

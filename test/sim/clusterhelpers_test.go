@@ -11,15 +11,15 @@ import (
 	"moniker/fsm"
 )
 
-// manualSnapshots sets Raft's snapshot threshold so high that only forceSnapshots reaches it.
-func manualSnapshots(c *raft.Config) {
+// raiseSnapshotThreshold sets Raft's snapshot threshold so high that only forceSnapshots reaches it.
+func raiseSnapshotThreshold(c *raft.Config) {
 	c.SnapshotThreshold, c.SnapshotInterval = manualSnapshotThreshold, 500*time.Millisecond
 }
 
 const manualSnapshotThreshold = 150
 
 // forceSnapshots commits entries until each running node has taken a snapshot. The cluster must be configured with
-// manualSnapshots, so that it takes no further snapshot and later changes exist only in the log.
+// raiseSnapshotThreshold, so that it takes no further snapshot and later changes exist only in the log.
 func (c *Cluster) forceSnapshots() {
 	c.T.Helper()
 	taken := map[*Node]int64{}

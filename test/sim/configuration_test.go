@@ -18,7 +18,7 @@ func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, manualSnapshots, logs.logger)
+		c := NewWithLoggers(t, 3, raiseSnapshotThreshold, logs.logger)
 		defer c.Close()
 		n2, stale := c.Nodes[1], c.Nodes[2]
 		c.forceSnapshots()

@@ -13,7 +13,7 @@ import (
 func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		postMessages(t, c.Leader(), 100)
 		n := c.Others(c.Leader())[0]

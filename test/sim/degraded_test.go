@@ -90,7 +90,7 @@ func TestFirewalledLeaderTransfersLeadershipDespiteUnreachableFollower(t *testin
 // A leader that rejects inbound connections transfers leadership. The successor needs the vote of a slow node, so the
 // successor's election timeout is longer than the old leader's. The old leader must not start a competing election in
 // the meantime.
-func TestFirewalledLeaderTransfersLeadershipWhenQuorumNeedsSlowNode(t *testing.T) {
+func TestFirewalledLeaderTransfersLeadershipDespiteSlowVoter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)
@@ -137,7 +137,7 @@ func TestLeaderlessNodeLogsNameResolutionProblems(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 2, nil, logs.logger)
+		c := NewWithLoggers(t, 2, nil, logs.logger)
 		defer c.Close()
 		c.Nodes[1].Crash()
 		c.DNS.SetRecord("n2", "n1")

@@ -24,7 +24,7 @@ import (
 func TestNodeRestartsAfterSnapshotInstall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader(), c.Nodes[0])[0]
 		away.Stop()

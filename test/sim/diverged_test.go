@@ -45,7 +45,7 @@ func TestDivergedReplicaStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		bad, good := c.Others(leader)[0], c.Others(leader)[1]
@@ -91,7 +91,7 @@ func TestDivergedLeaderStopsAndFollowersContinue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		bad := c.Leader()
 		healthy := &Cluster{T: t, Net: c.Net, Nodes: c.Others(bad)}
@@ -183,7 +183,7 @@ func TestTwoDivergedVotersKeepRunning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 2, nil, logs.logger)
+		c := NewWithLoggers(t, 2, nil, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		bad := c.Others(leader)[0]

@@ -73,7 +73,7 @@ var voteRevokingCommands = map[string]func(*Node) fsm.Command{
 }
 
 // The leader crashes at a point where only the node being removed or demoted has received the new configuration.
-func TestOutgoingVoterDoesNotBlockElection(t *testing.T) {
+func TestVoterBeingRemovedOrDemotedDoesNotBlockElection(t *testing.T) {
 	t.Parallel()
 	for name, revokeVote := range voteRevokingCommands {
 		t.Run(name, func(t *testing.T) {
@@ -126,7 +126,7 @@ func testRevokeLeaderVote(t *testing.T, voters int, revokeVote func(*Node) fsm.C
 		t.Error("n1 has changed the configuration")
 	}
 	c.mustAcceptCommand(n2, 15*time.Second)
-	c.must(awaitNoVote(n2, n1, 15*time.Second))
+	c.must(awaitPeerNotVoter(n2, n1, 15*time.Second))
 }
 
 // The leader is to be removed or demoted, but the only other voter cannot dial it to request its vote. The leader
@@ -145,7 +145,7 @@ func TestOutgoingLeaderWaitsForElectableSuccessor(t *testing.T) {
 				time.Sleep(10 * time.Second)      // virtual time
 				assertLeaderUnchanged(t, c, leader, term)
 				c.Net.HealAll()
-				c.must(awaitNoVote(c.Others(leader)[0], leader, 15*time.Second))
+				c.must(awaitPeerNotVoter(c.Others(leader)[0], leader, 15*time.Second))
 			})
 		})
 	}
@@ -163,7 +163,7 @@ func TestDemotedNodeInMinorityDoesNotCampaign(t *testing.T) {
 		term := leader.Counts().Term
 		c.Isolate(stale)
 		c.must(leader.Do(voteRevokingCommands["demote"](demoted)))
-		c.must(awaitNoVote(demoted, demoted, 15*time.Second))
+		c.must(awaitPeerNotVoter(demoted, demoted, 15*time.Second))
 		c.Isolate(demoted)
 		c.Net.Heal(stale.Name, demoted.Name)
 		c.Net.Heal(demoted.Name, stale.Name)
@@ -173,7 +173,7 @@ func TestDemotedNodeInMinorityDoesNotCampaign(t *testing.T) {
 }
 
 // The leader and a second voter are removed at the same time. Leadership must not bounce between the two.
-func TestLeadershipTransferSkipsOutgoingVoters(t *testing.T) {
+func TestLeadershipTransferSkipsVotersBeingRemoved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newLANCluster(t, 3)

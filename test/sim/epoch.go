@@ -105,7 +105,7 @@ func (c *Cluster) startNewEpoch(n *Node, s *fsm.State, sequel cluster.Sequel) {
 	c.must(cluster.WriteStore(n.Dir(), s))
 	sequel.Extend(changes, s)
 	if s.HasArchive() {
-		n.ArchiveFile.importSequel(sequel)
+		n.ArchiveFile.importPreviousEpochHistory(sequel)
 	}
 	n.bootstrap, n.opened, c.Nodes = true, true, []*Node{n}
 	n.Start()

@@ -18,7 +18,7 @@ import (
 func TestRecoveryRetainsUncommittedLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		postMessages(t, c.Leader(), 50) // Post enough messages to trigger snapshots.
 		leader := c.Leader()
@@ -59,7 +59,7 @@ func TestRecoveryRetainsUncommittedLogEntries(t *testing.T) {
 func TestClusterSurvivesRepeatedBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 1, frequentSnapshots)
+		c := NewOnDisk(t, 1, enableFrequentSnapshots)
 		defer c.Close()
 		for epoch := range 4 {
 			postMessages(t, c.Leader(), 30)
@@ -83,7 +83,7 @@ func TestClusterCanBeRecoveredFromDisksCopiedWhileRunning(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		restore := map[*Node]func(){}
 		for _, n := range c.Nodes {

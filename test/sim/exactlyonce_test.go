@@ -153,7 +153,7 @@ func TestPostOutcomesAreAccurateAfterLeaderCrash(t *testing.T) {
 }
 
 // A follower crashes after the leader has committed its post, but before the follower learns the result.
-func TestStoppedNodeReportsPendingPostsAsUnknown(t *testing.T) {
+func TestPendingPostsHaveUnknownOutcomeWhenNodeStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -173,16 +173,16 @@ func TestStoppedNodeReportsPendingPostsAsUnknown(t *testing.T) {
 	})
 }
 
-// frequentSnapshots makes Raft take snapshots and compact the log frequently, so that an offline follower cannot
+// enableFrequentSnapshots makes Raft take snapshots and compact the log frequently, so that an offline follower cannot
 // catch up from the log.
-func frequentSnapshots(c *raft.Config) {
+func enableFrequentSnapshots(c *raft.Config) {
 	c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 20, 10, 100*time.Millisecond
 }
 
 func TestPendingCommandsGetResultsFromInstalledSnapshot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, frequentSnapshots)
+		c := NewWithRaftTuning(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		seat, _ := mustClaimNick(t, away, alice, "alice")
@@ -224,7 +224,7 @@ func TestPendingCommandsGetResultsFromInstalledSnapshot(t *testing.T) {
 func TestOutcomeIsUnknownIfInstalledSnapshotLacksResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, frequentSnapshots)
+		c := NewWithRaftTuning(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		seat, a := mustClaimNick(t, away, alice, "alice")
@@ -238,7 +238,7 @@ func TestOutcomeIsUnknownIfInstalledSnapshotLacksResult(t *testing.T) {
 		other := c.Others(away)[0]
 		c.Await("it is said", func() bool { return slices.Contains(other.lobbyMessages(), "blind") })
 		c.Isolate(away)
-		c.Await("its lease is over", func() bool { return !other.isHeldFunc("alice")() })
+		c.Await("its lease is over", func() bool { return !other.nickHeldCondition("alice")() })
 		for i := range 60 {
 			mustPost(t, talker, fmt.Sprint("line ", i))
 			time.Sleep(10 * time.Millisecond)
@@ -257,12 +257,12 @@ func TestOutcomeIsUnknownIfInstalledSnapshotLacksResult(t *testing.T) {
 	})
 }
 
-// TestClientLearnsOfSessionEndWhenNodeCatchesUpFromSnapshot checks that a client is notified that its session has
+// TestSnapshotInstallNotifiesClientOfEndedSession checks that a client is notified that its session has
 // ended, even though its node never applies the log entry that ended the session.
-func TestClientLearnsOfSessionEndWhenNodeCatchesUpFromSnapshot(t *testing.T) {
+func TestSnapshotInstallNotifiesClientOfEndedSession(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, frequentSnapshots)
+		c := NewWithRaftTuning(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		leader := c.Leader()

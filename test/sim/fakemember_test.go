@@ -61,7 +61,7 @@ func withFakeMember(t *testing.T, f func(t *testing.T, c *Cluster, p *fakeMember
 		})
 		defer p.peer.Close()
 		p.Port = 9999 // the port that openPeerPort listens on
-		c.enrol(p.Node, member.NonVoter)
+		c.addToMembership(p.Node, member.NonVoter)
 		c.Await("n2 knows the puppet", func() bool { return isMember(p.target, p.Node) })
 		f(t, c, p)
 	})
@@ -114,9 +114,9 @@ func (m *fakeMember) offerSecrets(host cluster.HostKeys, ca, cert []byte) {
 // removalLag is how much later than the leader the target node applies the fake member's removal.
 const removalLag = 500 * time.Millisecond
 
-// removeWithLag removes the fake member from the cluster, and delays the entry's replication to the target node by
-// removalLag.
-func (m *fakeMember) removeWithLag() {
+// removeWithDelayedReplication removes the fake member from the cluster, and delays the entry's replication to the
+// target node by removalLag.
+func (m *fakeMember) removeWithDelayedReplication() {
 	m.c.T.Helper()
 	leader := m.c.Nodes[0]
 	m.c.Net.Cut(leader.Name, m.target.Name)
@@ -131,7 +131,7 @@ func TestLaggingNodeRejectsHostKeysFromRemovedNode(t *testing.T) {
 	t.Parallel()
 	withFakeMember(t, func(t *testing.T, c *Cluster, p *fakeMember) {
 		p.offerSecrets(cluster.HostKeys{Version: 1, Now: []byte("from a member")}, nil, nil)
-		p.removeWithLag()
+		p.removeWithDelayedReplication()
 		p.offerSecrets(cluster.HostKeys{Version: 2, Now: []byte("from a removed node")}, nil, nil)
 		if got := string(p.target.Node.HostKeys().Now); got != "from a member" {
 			t.Errorf("n2 has the host key %q", got)
@@ -153,7 +153,7 @@ func TestLaggingNodeWithholdsHostKeysFromRemovedNode(t *testing.T) {
 		if !getsNewKey("before the removal") {
 			t.Fatal("a member does not get the new host key")
 		}
-		p.removeWithLag()
+		p.removeWithDelayedReplication()
 		if getsNewKey("after the removal") {
 			t.Error("the removed node gets the new host key")
 		}

@@ -45,7 +45,7 @@ func (c *Cluster) Replace(old *Node) *Node {
 	old.ArchiveFile.Delete()
 	node := c.addNode(old.Name)
 	node.Port, node.Level = old.Port, old.Level
-	c.enrol(node, member.Voter)
+	c.addToMembership(node, member.Voter)
 	node.Start()
 	return node
 }

@@ -30,7 +30,7 @@ func (c *Cluster) fastForwardDays(days time.Duration) {
 	time.Sleep(20 * time.Second) // virtual time
 }
 
-func TestRemovedNodeIsRefusedAfterItsRecordExpires(t *testing.T) {
+func TestRemovedNodeIsStillRefusedAfterClusterForgetsIt(t *testing.T) {
 	t.Parallel()
 	for _, rotate := range []bool{false, true} {
 		t.Run(fmt.Sprint("rotate=", rotate), func(t *testing.T) {

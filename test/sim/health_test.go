@@ -205,7 +205,7 @@ func TestOutageDurationSpansAllUnhealthyStates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		setDurationSetting(t, away, setting.LeaseGrace, 10*time.Second)

@@ -48,7 +48,7 @@ func TestNodeFetchesHostKeysAfterPartitionHeals(t *testing.T) {
 
 // A node misses a CA rotation and then starts a new rotation. The node need not fetch the current CA first, because a
 // new CA is not derived from the previous CA.
-func TestNodeCanRotateCAAfterMissingRotation(t *testing.T) {
+func TestNodeThatMissedCARotationCanStartAnother(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

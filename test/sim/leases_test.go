@@ -21,8 +21,8 @@ const (
 	grace = 10 * time.Minute
 )
 
-// slowHeartbeats makes Raft's heartbeats infrequent, so that long periods are faster to simulate.
-func slowHeartbeats(c *raft.Config) {
+// slowDownHeartbeats makes Raft's heartbeats infrequent, so that long periods are faster to simulate.
+func slowDownHeartbeats(c *raft.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 15*time.Second, 15*time.Second, 15*time.Second
 	c.CommitTimeout = time.Second
 }
@@ -30,7 +30,7 @@ func slowHeartbeats(c *raft.Config) {
 func TestLeaseRenewalsKeepIdleNicknamesHeld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, slowHeartbeats)
+		c := NewWithRaftTuning(t, 3, slowDownHeartbeats)
 		defer c.Close()
 		for i, n := range c.Nodes {
 			mustClaimNick(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
@@ -83,7 +83,7 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 		if starts := observer.countEvents(since, turn.LeaderStarted); starts < 3 {
 			t.Errorf("only %d leaders started: the test is inconclusive", starts)
 		}
-		if !seat.Holds().Attached || !observer.isHeldFunc("mallory")() {
+		if !seat.Holds().Attached || !observer.nickHeldCondition("mallory")() {
 			t.Errorf("mallory, whose node lives, holds %+v", seat.Holds())
 		}
 		if downs := observer.countEvents(since, turn.NodeDown); downs != 1 {
@@ -237,7 +237,7 @@ func TestStopDoesNotWaitForSilentPeers(t *testing.T) {
 	})
 }
 
-func TestTwoSeatsOfOneIdentityShareName(t *testing.T) {
+func TestTwoSessionsOfSameUserShareOneName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

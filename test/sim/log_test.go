@@ -81,7 +81,7 @@ func TestGracefulStopLogsNoWarnings(t *testing.T) {
 		t.Run(which, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logs := &logCollector{}
-				c := NewLogged(t, 3, nil, logs.logger)
+				c := NewWithLoggers(t, 3, nil, logs.logger)
 				defer c.Close()
 				stopping := c.Leader()
 				if which == "follower" {
@@ -109,7 +109,7 @@ func TestEachLeaderIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		for range 2 {
 			next := c.Others(c.Leader())[0]
@@ -129,7 +129,7 @@ func TestImportantEventsAreLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, frequentSnapshots, logs.logger)
+		c := NewWithLoggers(t, 3, enableFrequentSnapshots, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		away, other := c.Others(leader)[0], c.Others(leader)[1]
@@ -166,7 +166,7 @@ func TestLogLevelsMatchEventSeverity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		read := map[string]int{}
 		step := func(what string, lasts time.Duration, at *Node, want ...string) {
@@ -244,7 +244,7 @@ func TestIsolatedNodeSuppressesRepeatedRaftLogLines(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		c.Isolate(away)
@@ -262,7 +262,7 @@ func TestIsolatedNodeSuppressesRepeatedRaftLogLines(t *testing.T) {
 func TestMetricsMatchEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, frequentSnapshots)
+		c := NewWithRaftTuning(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		n := c.Others(c.Leader())[0]
 		seat, _ := mustClaimNick(t, n, alice, "alice")
@@ -314,7 +314,7 @@ func TestConsecutiveOutagesAreEachLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		stays, flaps := c.Nodes[0], c.Nodes[1]
 		c.Nodes[2].Crash()

@@ -33,7 +33,7 @@ func (a *archiveFixture) importBackup(c ArchiveCopy) {
 	a.must(a.Nodes[0].Archive().Import(a.t.Context(), c.Coverage, func(put func(archival.Batch) error) error { return put(c.Batch) }))
 }
 
-func TestMessagesNewerThanUnfillableArchiveGapStayReadable(t *testing.T) {
+func TestMessagesAfterPermanentArchiveGapStayReadable(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
@@ -102,7 +102,7 @@ func TestErasedUserStaysErasedAfterRestoringOlderArchive(t *testing.T) {
 	})
 }
 
-func TestNodeIsReportedAsHavingOnlyCopyOfRowsUntilPeersFetchThem(t *testing.T) {
+func TestStatusReportsArchiveRowsStoredOnOnlyOneNode(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
@@ -193,10 +193,10 @@ func TestBackupAndScrubWorkWhileBackfillWaitsForOfflineNode(t *testing.T) {
 	})
 }
 
-func TestLogReplayRestoresMissingRowThatPredatesArchive(t *testing.T) {
+func TestLogReplayRestoresMissingPreUpgradeMessage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &archiveFixture{Cluster: NewAtLevel(t, 1, 2), t: t}
+		a := &archiveFixture{Cluster: NewAtFeatureLevel(t, 1, 2), t: t}
 		defer a.Close()
 		n := a.Nodes[0]
 		n.Stop()
@@ -262,7 +262,7 @@ func TestInMemoryMessagesSurviveLongLivedArchiveGap(t *testing.T) {
 	})
 }
 
-func TestBackupImportDoesNotUndoDeletionKnownOnlyInMemory(t *testing.T) {
+func TestBackupImportDoesNotUndoUnarchivedDeletion(t *testing.T) {
 	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, h := a.Nodes[0], a.seat.Holds()
 		older := n.Backup().archive

@@ -38,7 +38,7 @@ func TestLeaderWithSlowDiskTransfersLeadership(t *testing.T) {
 		t.Run(write.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logs := &logCollector{}
-				c := NewLogged(t, 3, nil, logs.logger)
+				c := NewWithLoggers(t, 3, nil, logs.logger)
 				defer c.Close()
 				slow := c.Leader()
 				slow.SetDiskLatency(write)
@@ -90,7 +90,7 @@ func TestVoterThatMissedNodeReplacementCanVote(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 3, nil, logs.logger)
+		c := NewWithLoggers(t, 3, nil, logs.logger)
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 		n3.Crash()
@@ -118,7 +118,7 @@ func TestVoterThatMissedNodeReplacementCanVote(t *testing.T) {
 }
 
 // n3 is down while n4 is promoted. Later n4 needs the vote of n3, whose configuration still lists n4 as a non-voter.
-func TestVoterThatMissedPromotionCanVoteForPromotedNode(t *testing.T) {
+func TestLaggingVoterCanVoteForNewlyPromotedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -147,7 +147,7 @@ func TestRestartedLeaderDoesNotRevertMembershipChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logs := &logCollector{}
-				c := NewLogged(t, 2, manualSnapshots, logs.logger)
+				c := NewWithLoggers(t, 2, raiseSnapshotThreshold, logs.logger)
 				defer c.Close()
 				n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Join(member.NonVoter)
 				c.forceSnapshots()

@@ -60,7 +60,7 @@ func newLoggedInSeat(t *testing.T, n *Node) *cluster.Seat {
 	return seat
 }
 
-func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
+func TestRemovedNodeStopsAndReleasesNamesOfItsUsers(t *testing.T) {
 	t.Parallel()
 	for _, which := range []string{"follower", "leader"} {
 		t.Run(which, func(t *testing.T) {
@@ -129,7 +129,7 @@ func TestNewNodeReusesAddressOfRemovedNode(t *testing.T) {
 		lost.Crash()
 		replacement := c.addNode(lost.Name)
 		replacement.Label = "heir"
-		c.enrol(replacement, member.Voter)
+		c.addToMembership(replacement, member.Voter)
 		replacement.Start()
 		time.Sleep(3 * time.Second) // the address still belongs to the crashed member
 		c.must(c.Nodes[0].Do(fsm.RemoveMember{Node: lost.ID}))
@@ -213,7 +213,7 @@ func TestJoinOfUnreachableNodeDoesNotConsumeToken(t *testing.T) {
 			_, err := cluster.Join(t.Context(), c.Net.Host(late.Name), c.Nodes[0].addr(), token, late.key, a)
 			return err
 		}
-		a := late.applicant()
+		a := late.joinRequestInfo()
 		a.Answers = true
 		var refused *transport.RefusedError
 		if err := join(a); !errors.As(err, &refused) || !strings.HasPrefix(refused.Text, "n1 cannot reach n2 at n2:7201; ") {

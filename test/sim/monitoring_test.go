@@ -66,7 +66,7 @@ func TestNodeStartedWithoutQuorumCountsAllVoters(t *testing.T) {
 func TestSlowFollowerIsReportedAsLagging(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, func(c *raft.Config) { c.MaxAppendEntries = 1 })
+		c := NewWithRaftTuning(t, 3, func(c *raft.Config) { c.MaxAppendEntries = 1 })
 		defer c.Close()
 		leader := c.Leader()
 		slow, healthy := c.Others(leader)[0], c.Others(leader)[1]

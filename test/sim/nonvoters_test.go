@@ -14,7 +14,7 @@ func TestDivergedNonVotersDoNotStopVoter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}
-		c := NewLogged(t, 1, nil, logs.logger)
+		c := NewWithLoggers(t, 1, nil, logs.logger)
 		defer c.Close()
 		voter := c.Nodes[0]
 		for range 2 {

@@ -31,10 +31,10 @@ func TestRemovalIsNotReportedBeforeItIsCommitted(t *testing.T) {
 		defer release()
 		c.must(leader.Do(fsm.RemoveMember{Node: gone.ID}))
 		c.Await("the leader has sent the new configuration", hangs.Load)
-		if err := awaitNoVote(leader, gone, 2*time.Second); err == nil {
+		if err := awaitPeerNotVoter(leader, gone, 2*time.Second); err == nil {
 			t.Fatal("the vote has ended, and only the leader has stored that")
 		}
 		release()
-		c.must(awaitNoVote(leader, gone, time.Minute))
+		c.must(awaitPeerNotVoter(leader, gone, time.Minute))
 	})
 }

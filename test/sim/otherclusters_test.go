@@ -59,7 +59,7 @@ func TestDeadMemberIsRedialledAtLeastEveryTwoSeconds(t *testing.T) {
 // A peer from another cluster normally causes a warning, but release 0.2.0 does not send its cluster ID. Such a peer
 // could be a member of this cluster that is dialling a replaced node. The node must therefore warn only if its
 // cluster has no other member.
-func TestOnlySingleNodeClusterWarnsAboutPeerThatOmitsClusterID(t *testing.T) {
+func TestMissingClusterIDCausesWarningOnlyInSingleNodeCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)

@@ -30,7 +30,7 @@ func TestRemovalCancelsPendingPromotion(t *testing.T) {
 				c.must(leader.Do(fsm.SetRole{Node: gone.ID, Role: member.Voter}))
 				time.Sleep(after)
 				c.must(leader.Do(fsm.RemoveMember{Node: gone.ID}))
-				c.must(awaitNoVote(leader, gone, time.Minute))
+				c.must(awaitPeerNotVoter(leader, gone, time.Minute))
 				time.Sleep(3 * latency / 2) // the time that the operator takes to switch the node off
 				gone.Crash()
 				assertServing(t, c.Others(down, gone), 3)

@@ -53,7 +53,7 @@ func TestRecoveryFromNodeWithHighestTermKeepsAcceptedMessages(t *testing.T) {
 func TestStoreRecordsWhetherAnyNodeEverJoined(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 1, frequentSnapshots)
+		c := NewOnDisk(t, 1, enableFrequentSnapshots)
 		defer c.Close()
 		n := c.Leader()
 		check := func(after string, want bool) {

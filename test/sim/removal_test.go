@@ -36,11 +36,11 @@ func assertRemovedNodeExits(t *testing.T, c *Cluster, removed *Node, since time.
 	if took := time.Since(since); took > 15*time.Second {
 		t.Errorf("%s stopped %v after its removal", removed.Name, took)
 	}
-	assertPeersRefuse(t, c, removed)
+	assertPeersRejectRemovedNode(t, c, removed)
 }
 
-// assertPeersRefuse checks that every running node refuses connections from the removed node.
-func assertPeersRefuse(t *testing.T, c *Cluster, removed *Node) {
+// assertPeersRejectRemovedNode checks that every running node refuses connections from the removed node.
+func assertPeersRejectRemovedNode(t *testing.T, c *Cluster, removed *Node) {
 	t.Helper()
 	port := c.openPeerPort(removed.Name, removed.key)
 	defer port.Close()
@@ -143,7 +143,7 @@ func TestRemovedVoterKeepsVotingWhileNeededForQuorum(t *testing.T) {
 			t.Run(which+", the dead one "+then, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					logs := &logCollector{}
-					c := NewLogged(t, 3, nil, logs.logger)
+					c := NewWithLoggers(t, 3, nil, logs.logger)
 					defer c.Close()
 					leader := c.Leader()
 					removed, remaining, dead := leader, c.Others(leader)[0], c.Others(leader)[1]
@@ -191,7 +191,7 @@ func TestRemovedVoterKeepsVotingWhileNeededForQuorum(t *testing.T) {
 					if took := time.Since(back); took > 15*time.Second {
 						t.Errorf("it stopped %v after the others could do without", took)
 					}
-					assertPeersRefuse(t, c, removed)
+					assertPeersRejectRemovedNode(t, c, removed)
 					assertServing(t, rest, len(rest))
 				})
 			})
@@ -303,7 +303,7 @@ func TestRemovedNodeCanBeSwitchedOffOnceItsVoteIsNotNeeded(t *testing.T) {
 				}
 				c.must(leader.Do(fsm.RemoveMember{Node: removed.ID}))
 				c.Await("the node that is asked knows", func() bool { return !isMember(via, removed) })
-				if err := awaitNoVote(via, removed, 30*time.Second); err == nil {
+				if err := awaitPeerNotVoter(via, removed, 30*time.Second); err == nil {
 					t.Fatal("the vote has ended, and 2 of the other 4 voters are dead")
 				}
 				for _, ns := range leader.Status(t.Context()).Nodes {
@@ -312,7 +312,7 @@ func TestRemovedNodeCanBeSwitchedOffOnceItsVoteIsNotNeeded(t *testing.T) {
 					}
 				}
 				dead[0].Start()
-				c.must(awaitNoVote(via, removed, time.Minute))
+				c.must(awaitPeerNotVoter(via, removed, time.Minute))
 				removed.Crash()
 				assertServing(t, []*Node{leader, others[1], dead[0]}, 4)
 			})
@@ -320,7 +320,7 @@ func TestRemovedNodeCanBeSwitchedOffOnceItsVoteIsNotNeeded(t *testing.T) {
 	}
 }
 
-func awaitNoVote(via, peer *Node, within time.Duration) error {
+func awaitPeerNotVoter(via, peer *Node, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	return via.AwaitNoVote(ctx, peer.ID)

@@ -42,7 +42,7 @@ func awaitRetainedMessages(t *testing.T, nodes []*Node, want ...string) {
 func TestOneSkewedClockDoesNotExpireMessagesEarly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, slowHeartbeats)
+		c := NewWithRaftTuning(t, 3, slowDownHeartbeats)
 		defer c.Close()
 		leader := c.Leader()
 		seat, _ := mustClaimNick(t, leader, alice, "alice")

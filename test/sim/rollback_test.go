@@ -59,7 +59,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 func TestNormalRestartsDoNotTriggerRollbackDetection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		talker, _ := mustClaimNick(t, c.Leader(), mallory, "mallory")
@@ -94,7 +94,7 @@ func TestClusterStartsFromColdBackupOfAllNodes(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, frequentSnapshots)
+		c := NewOnDisk(t, 3, enableFrequentSnapshots)
 		defer c.Close()
 		postMessages(t, c.Nodes[2], 50)
 		restore := map[*Node]func(){}

@@ -32,7 +32,7 @@ type scrubFixture struct {
 func withScrubFixture(t *testing.T, logger func(string) hclog.Logger, test func(scrubFixture)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewWith(t, 3, Options{OnDisk: true, Logger: logger})
+		c := NewWithOptions(t, 3, Options{OnDisk: true, Logger: logger})
 		defer c.Close()
 		c.must(c.Nodes[0].Do(fsm.SetSetting{Name: setting.EraseWithin, Value: eraseWithin.Microseconds()}))
 		seat, _ := mustClaimNick(t, c.Nodes[0], mallory, "mallory")
@@ -103,7 +103,7 @@ func TestDeletedTextIsScrubbedDespiteFrequentRestarts(t *testing.T) {
 	})
 }
 
-func TestScrubbingIsBatchedAndForcesNoSnapshotTransfer(t *testing.T) {
+func TestScrubbingIsBatchedAndDoesNotTriggerSnapshotTransfer(t *testing.T) {
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		const each = eraseWithin / 8
 		for i := range 16 {

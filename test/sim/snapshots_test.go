@@ -14,7 +14,7 @@ import (
 func TestLocalSnapshotRacingWithInstallDoesNotRewindLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewWith(t, 3, Options{OnDisk: true})
+		c := NewWithOptions(t, 3, Options{OnDisk: true})
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 		arm := c.restartWithWriteHook(n3, "finish a snapshot", func() {
@@ -76,7 +76,7 @@ func TestSnapshotReplacesUncommittedTailOfDeposedLeader(t *testing.T) {
 // testSnapshotReplacesTail sends a snapshot to a deposed leader whose log extends extraEntries past the snapshot's
 // index.
 func testSnapshotReplacesTail(t *testing.T, extraEntries int, event func(c *Cluster, old, next *Node)) {
-	c := NewWith(t, 3, Options{OnDisk: true})
+	c := NewWithOptions(t, 3, Options{OnDisk: true})
 	defer c.Close()
 	old := c.Leader()
 	end := uint64(int(deposeWithUncommittedTail(c, old)) - extraEntries)

@@ -34,7 +34,7 @@ func (s *tamperingSnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadClo
 // newClusterWithLaggingNode returns a cluster in which n1 is the leader and n3 is down and needs a snapshot. The
 // returned function starts n3. The first snapshot that n1 then sends is passed through tamper.
 func newClusterWithLaggingNode(t *testing.T, tamper func(*raft.SnapshotMeta, io.Reader) io.Reader) (c *Cluster, start func()) {
-	c = NewTuned(t, 3, manualSnapshots)
+	c = NewWithRaftTuning(t, 3, raiseSnapshotThreshold)
 	leader, behind := c.Nodes[0], c.Nodes[2]
 	tampered := &tamperingSnapshotStore{SnapshotStore: leader.disk.snaps, tamper: tamper}
 	tampered.used.Store(true)

@@ -96,7 +96,7 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 		late.Start()
 		conn, err := port.Dial(t.Context(), "moniker-raft/1", late.addr(), "") // Raft itself never closes idle connections
 		c.must(err)
-		c.enrol(late, member.Voter)
+		c.addToMembership(late, member.Voter)
 		c.Await("it serves", late.IsServing)
 		c.must(conn.SetReadDeadline(time.Now().Add(time.Second)))
 		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -119,7 +119,7 @@ func TestJoiningNodeIsNotDisconnectedAsUnknownPeer(t *testing.T) {
 			late := c.addNode(c.nextNodeName())
 			c.SetRTT(c.Nodes[0], late, 300*time.Millisecond)
 			c.Nodes[0].SetDiskLatency(200 * time.Millisecond)
-			c.enrol(late, member.NonVoter)
+			c.addToMembership(late, member.NonVoter)
 		}
 	})
 }

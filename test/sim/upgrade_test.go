@@ -41,7 +41,7 @@ func TestNewClusterStartsAtNewestFeatureLevel(t *testing.T) {
 func TestFeatureLevelCanBeRaisedOnceAllNodesSupportIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewAtLevel(t, 3, 1)
+		c := NewAtFeatureLevel(t, 3, 1)
 		defer c.Close()
 		for i, n := range c.Nodes {
 			if err := n.raiseFeatureLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
@@ -72,10 +72,10 @@ func TestFeatureLevelCanBeRaisedOnceAllNodesSupportIt(t *testing.T) {
 
 // A node that runs an older release has been removed, but the quorum still needs its vote. The feature level must not
 // be raised yet, because the old node would stop on reaching a level that it does not support.
-func TestFeatureLevelCannotBeRaisedWhileRemovedOldNodeStillVotes(t *testing.T) {
+func TestOutdatedVoterPendingRemovalBlocksFeatureLevelUpgrade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewAtLevel(t, 3, 1)
+		c := NewAtFeatureLevel(t, 3, 1)
 		defer c.Close()
 		old := c.Others(c.Leader())[0]
 		rest := c.Others(old)
@@ -100,7 +100,7 @@ func TestFeatureLevelCannotBeRaisedWhileRemovedOldNodeStillVotes(t *testing.T) {
 func TestRaisingFeatureLevelRequiresQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewAtLevel(t, 3, 1)
+		c := NewAtFeatureLevel(t, 3, 1)
 		defer c.Close()
 		alone := c.Leader()
 		c.Isolate(alone)
@@ -123,7 +123,7 @@ func TestOutdatedNodeIsRefusedWithoutConsumingJoinToken(t *testing.T) {
 		c.must(c.Nodes[0].Do(cmd))
 		join := func(level uint64) error {
 			late.Level = level
-			_, err := cluster.Join(t.Context(), c.Net.Host("n2"), c.Nodes[0].addr(), token, late.key, late.applicant())
+			_, err := cluster.Join(t.Context(), c.Net.Host("n2"), c.Nodes[0].addr(), token, late.key, late.joinRequestInfo())
 			return err
 		}
 		if err := join(1); err == nil || !strings.Contains(err.Error(), "install the release of n1") {

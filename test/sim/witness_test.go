@@ -11,7 +11,7 @@ import (
 
 // To detect rollbacks, each node saves its peers' progress once a minute. Here n1 stops gracefully before the next
 // periodic save. After restarting, n1 must still detect that n2's data directory was rolled back.
-func TestShortRollbackIsDetectedAfterGracefulStop(t *testing.T) {
+func TestNodeDetectsPeerDataRollbackAfterGracefulRestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 2, nil)

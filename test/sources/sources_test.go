@@ -14,7 +14,7 @@ import (
 
 // The test creates a module with a program, a package that only the program imports, and tests that import neither.
 // Changing the package must invalidate the cached results of those tests.
-func TestProgramChangeInvalidatesTestCache(t *testing.T) {
+func TestChangingSourceOfBinaryInvalidatesTestCache(t *testing.T) {
 	long.Only(t, "it runs go test three times")
 	own, err := os.ReadFile("sources.go")
 	if err != nil {

@@ -42,7 +42,7 @@ type archiveChecker struct {
 func enableArchive(y *simulation) {
 	y.upgradeAll(3)
 	y.c.Await("all messages are answered", y.allPostsAnswered)
-	y.c.Await("all nodes have the same state", y.sameState)
+	y.c.Await("all nodes have the same state", y.nodesHaveSameState)
 	y.collectEvents()
 	a := &archiveChecker{y: y}
 	a.recorder = scribe.NewRecorder(a.maxAppliedIndex)
@@ -66,9 +66,9 @@ func enableArchive(y *simulation) {
 	}
 }
 
-// isWriterEvent reports whether e concerns the simulated users of package scribe. Only the archive checks track those
-// users.
-func isWriterEvent(e turn.Event) bool {
+// isArchiveWorkloadEvent reports whether e concerns the simulated users of package scribe. Only the archive checks
+// track those users.
+func isArchiveWorkloadEvent(e turn.Event) bool {
 	return scribe.IsWriterName(string(e.Identity) + e.Key + e.Place)
 }
 
@@ -128,7 +128,7 @@ func (a *archiveChecker) check() (violations []string) {
 	var expired id.Index
 	if a.y.week >= archiveWeek+expiryDelayWeeks {
 		expired = a.y.weekEndIndex[a.y.week-retentionWeeks-expiryDelayWeeks]
-		a.expiry = append(a.expiry, ledger.Op{Span: scribe.SpanAt(appliedIndex(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
+		a.expiry = append(a.expiry, ledger.Op{Span: scribe.SingleIndexSpan(appliedIndex(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
 	}
 	violations = a.awaitComplete()
 	l := a.recorder.Ledger(slices.Concat(a.expiry, postOps(a.y.posts))...)
@@ -167,7 +167,7 @@ func postOps(lines []*postAttempt) (ops []ledger.Op) {
 		}
 		switch op := &ops[at[l.text]]; {
 		case l.accepted():
-			op.Span, op.Outcome = scribe.SpanAt(l.answer.Event.Index), ledger.Done
+			op.Span, op.Outcome = scribe.SingleIndexSpan(l.answer.Event.Index), ledger.Done
 		case !l.hadNoEffect() && op.Outcome == ledger.Refused:
 			op.To, op.Outcome = ledger.Never, ledger.Unknown
 		}

@@ -21,19 +21,19 @@ type calendarEvent struct {
 
 // calendar holds the events of a year, in their order within a week.
 var calendar = []calendarEvent{
-	{"a node fell behind", everyNWeeks(1, 0), fallBehind},
+	{"a node fell behind", everyNWeeks(1, 0), stopNodeUntilLogCompacted},
 	{"a node was replaced", everyNWeeks(4, 2), replaceNode},
-	{"a node moved", everyNWeeks(9, 5), moveNode},
+	{"a node moved", everyNWeeks(9, 5), changeNodeAddress},
 	{"a disk was full", everyNWeeks(6, 3), fillDisk},
 	{"graces ended while nodes ran", everyNWeeks(26, 7), waitForGracePeriods},
 	{"messages expired while nodes ran", afterArchiveEnabled(everyNWeeks(expiryDelayWeeks+1, 0)), waitForExpiry},
 	{"a backup was taken", everyNWeeks(26, 10), backUp},
 	{"a backup was restored", everyNWeeks(26, 11), restoreBackup},
-	{"a survivor was recovered", everyNWeeks(26, 17), recoverSurvivor},
+	{"a survivor was recovered", everyNWeeks(26, 17), recoverFromSurvivingNode},
 	{"a user registered and never came back", betweenWeeks(18, 18), abandonNickname},
 	{"a program was upgraded", betweenWeeks(20, 23), upgradeOneNode},
 	{"a program went back", betweenWeeks(21, 21), downgradeOneNode},
-	{"the feature level was raised", betweenWeeks(24, 24), raiseLevel},
+	{"the feature level was raised", betweenWeeks(24, 24), raiseFeatureLevel},
 	{"the archive began", betweenWeeks(archiveWeek, archiveWeek), enableArchive},
 	{"the newest level was reached", betweenWeeks(38, 38), func(y *simulation) { y.upgradeAll(fsm.Newest) }},
 	{"an archive was deleted", afterArchiveEnabled(everyNWeeks(6, 2)), archiveFaultEvent(deleteArchive)},
@@ -56,12 +56,12 @@ func afterArchiveEnabled(in func(int) bool) func(int) bool {
 	return func(week int) bool { return week > archiveWeek && in(week) }
 }
 
-// maxCompactionWait is how long fallBehind waits for the leader to delete entries, in virtual time.
+// maxCompactionWait is how long stopNodeUntilLogCompacted waits for the leader to delete entries, in virtual time.
 const maxCompactionWait = 5 * time.Minute
 
-// fallBehind stops a node and restarts it once the other nodes have compacted away log entries that the stopped node
-// still needs.
-func fallBehind(y *simulation) {
+// stopNodeUntilLogCompacted stops a node and restarts it once the other nodes have compacted away log entries that
+// the stopped node still needs.
+func stopNodeUntilLogCompacted(y *simulation) {
 	n := y.randomServingNode()
 	has := appliedIndex(n)
 	y.stop(n, y.rand.IntN(2) == 0)
@@ -108,8 +108,8 @@ func replaceNode(y *simulation) {
 	y.c.AwaitVoters(len(y.c.Nodes))
 }
 
-// moveNode restarts a node with another address, which the others do not know.
-func moveNode(y *simulation) {
+// changeNodeAddress restarts a node with another address, which the others do not know.
+func changeNodeAddress(y *simulation) {
 	n := y.randomServingNode()
 	y.stop(n, y.rand.IntN(2) == 0)
 	n.Port++
@@ -171,7 +171,7 @@ func upgradeOneNode(y *simulation) {
 		if n.Level > 1 {
 			continue
 		}
-		if err := y.tryRaiseLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
+		if err := y.tryRaiseFeatureLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
 			y.t.Errorf("week %d: %s does not know level 2, and raising it ends with: %v", y.week, n.Name, err)
 		}
 		y.stop(n, true)
@@ -189,9 +189,9 @@ func downgradeOneNode(y *simulation) {
 	y.start(y.c.Nodes[i])
 }
 
-// raiseLevel raises the cluster to feature level 2, which all nodes must already support.
-func raiseLevel(y *simulation) {
-	y.must(y.tryRaiseLevel(2))
+// raiseFeatureLevel raises the cluster to feature level 2, which all nodes must already support.
+func raiseFeatureLevel(y *simulation) {
+	y.must(y.tryRaiseFeatureLevel(2))
 	y.c.Level = 2
 }
 
@@ -202,11 +202,11 @@ func (y *simulation) upgradeAll(level uint64) {
 		n.Level = level
 		y.start(n)
 	}
-	y.must(y.tryRaiseLevel(level))
+	y.must(y.tryRaiseFeatureLevel(level))
 	y.c.Level = level
 }
 
-func (y *simulation) tryRaiseLevel(level uint64) error {
+func (y *simulation) tryRaiseFeatureLevel(level uint64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	return y.randomServingNode().RaiseLevel(ctx, level, "")

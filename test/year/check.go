@@ -25,7 +25,7 @@ const (
 func (y *simulation) checkInvariants() (violations []string) {
 	y.t.Helper()
 	y.c.Await("all messages are answered", y.allPostsAnswered)
-	y.c.Await("all nodes have the same state", y.sameState)
+	y.c.Await("all nodes have the same state", y.nodesHaveSameState)
 	y.collectEvents()
 	events := y.eventLog.sorted()
 	names := replayOwnership(events, y.epochs...)
@@ -65,8 +65,8 @@ func (y *simulation) allPostsAnswered() bool {
 	return !slices.ContainsFunc(y.posts, func(l *postAttempt) bool { return !l.done })
 }
 
-// sameState reports whether all nodes have applied the same entries and have the same state.
-func (y *simulation) sameState() bool {
+// nodesHaveSameState reports whether all nodes have applied the same entries and have the same state.
+func (y *simulation) nodesHaveSameState() bool {
 	var at id.Index
 	for i, n := range y.c.Nodes {
 		if i > 0 && appliedIndex(n) != at {

@@ -19,11 +19,11 @@ type epoch struct {
 	names []lease.Status
 }
 
-// recoverSurvivor simulates the permanent loss of all nodes but one, and recovers a new cluster from the survivor. No
-// data is lost.
-func recoverSurvivor(y *simulation) {
+// recoverFromSurvivingNode simulates the permanent loss of all nodes but one, and recovers a new cluster from the
+// survivor. No data is lost.
+func recoverFromSurvivingNode(y *simulation) {
 	y.c.Await("all messages are answered", y.allPostsAnswered)
-	y.c.Await("all nodes have the same state", y.sameState)
+	y.c.Await("all nodes have the same state", y.nodesHaveSameState)
 	y.awaitArchives()
 	survivor := y.randomServingNode()
 	at, last := clusterTime(survivor), appliedIndex(survivor)

@@ -27,7 +27,7 @@ func (l *eventLog) readFeed(n *cluster.Node) {
 	events, next, _ := n.Feed().Next(l.cursors[n], 1<<20)
 	l.cursors[n] = next
 	for _, e := range events {
-		if !isWriterEvent(e) {
+		if !isArchiveWorkloadEvent(e) {
 			l.add(n.Name(), e)
 		}
 	}

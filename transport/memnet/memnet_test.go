@@ -104,7 +104,7 @@ func TestCuttingLinkAffectsOnlyOneDirection(t *testing.T) {
 	})
 }
 
-func TestDialWaitsOnCutLink(t *testing.T) {
+func TestDialBlocksUntilPartitionHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		l, _ := n.Host("b").Listen(":1")

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestStallHoldsBackOneConnection(t *testing.T) {
+func TestStallingOneConnectionDoesNotDelayOthers(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		halfway     bool

@@ -260,7 +260,7 @@ func (f *backfiller) replayGap(ctx context.Context, gap archival.Range) error {
 	cost := 0
 	replayed, err := replica.Replay(ctx, f.Log, f.Snapshots, gap, func(c archival.Changes) (err error) {
 		if c.Begins {
-			err = f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return f.a.writeHistory(c.Seed, seedVersion) })
+			err = f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return f.a.writeHistory(c.Seed, initialRowVersion) })
 		}
 		b.Add(c.Batch)
 		cost += c.Cost()

@@ -14,14 +14,14 @@ const (
 	diskFullPollInterval = time.Second
 )
 
-// CheckPressure makes WatchPressure poll the voters soon. It does not block.
-func (a *Archiver) CheckPressure() { a.highTraffic.Notify() }
+// TriggerBackpressureCheck makes MonitorBackpressure poll the voters soon. It does not block.
+func (a *Archiver) TriggerBackpressureCheck() { a.highTraffic.Notify() }
 
-// WatchPressure applies backpressure until ctx is done. While fewer than a majority of the voters can archive new
+// MonitorBackpressure applies backpressure until ctx is done. While fewer than a majority of the voters can archive new
 // messages, it repeatedly calls hold(reason), and afterwards it calls hold(nil). The reason is ErrDiskFull, or
 // ErrBusy if queues are more than half full. Because all nodes queue the same changes, a node polls the others only
-// after it has queued a certain amount itself, or after a call of CheckPressure.
-func (a *Archiver) WatchPressure(ctx context.Context, others Others, hold func(reason error)) {
+// after it has queued a certain amount itself, or after a call of TriggerBackpressureCheck.
+func (a *Archiver) MonitorBackpressure(ctx context.Context, others Others, hold func(reason error)) {
 	var busy, full base.WarningLimiter
 	defer hold(nil) // release held proposals, so that the stream can complete them
 	for {

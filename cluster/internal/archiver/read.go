@@ -122,15 +122,15 @@ func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error)
 	return all, err
 }
 
-// Stored reads archived rows for retention and statistics. It works even while the archive has a gap or is not
-// writable, so its rows must never be shown to users.
-type Stored struct{ a *Archiver }
+// GapTolerantReader reads archived rows for retention and statistics. It works even while the archive has a gap or is
+// not writable, so its rows must never be shown to users.
+type GapTolerantReader struct{ a *Archiver }
 
-// Stored returns a reader for retention and statistics that ignores gaps.
-func (a *Archiver) Stored() Stored { return Stored{a} }
+// GapTolerantReader returns a reader for retention and statistics that ignores gaps.
+func (a *Archiver) GapTolerantReader() GapTolerantReader { return GapTolerantReader{a} }
 
 // Select returns a page of rows.
-func (s Stored) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
+func (s GapTolerantReader) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
 	err = s.readAfterFlush(ctx, func() (err error) {
 		p, err = s.a.store.Select(ctx, q)
 		return err
@@ -140,7 +140,7 @@ func (s Stored) Select(ctx context.Context, q archival.Query) (p archival.Page, 
 
 // Places returns the archive's usage per place. While the counts still include erased rows, it also returns
 // archival.ErrPurging.
-func (s Stored) Places(ctx context.Context) (all []archival.Usage, err error) {
+func (s GapTolerantReader) Places(ctx context.Context) (all []archival.Usage, err error) {
 	err = s.readAfterFlush(ctx, func() (err error) {
 		all, err = s.a.store.Places(ctx)
 		return err
@@ -151,7 +151,7 @@ func (s Stored) Places(ctx context.Context) (all []archival.Usage, err error) {
 // readAfterFlush flushes the write queue and then calls f. If the flush fails, it still writes the queued erasures
 // before calling f. Otherwise retention would count rows that are already erased, and would erase more rows than
 // necessary.
-func (s Stored) readAfterFlush(ctx context.Context, f func() error) error {
+func (s GapTolerantReader) readAfterFlush(ctx context.Context, f func() error) error {
 	err := s.a.readAfterFlush(ctx, maxIndex, func(archival.Coverage) error { return f() })
 	if !errors.Is(err, errNotWritable) {
 		return err

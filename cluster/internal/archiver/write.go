@@ -148,7 +148,7 @@ func (a *Archiver) flush() error {
 		if n == 0 {
 			return nil
 		}
-		if err := a.writeHistory(c.Seed, seedVersion); err != nil {
+		if err := a.writeHistory(c.Seed, initialRowVersion); err != nil {
 			return err
 		}
 		if err := a.writeBatch(c.Batch, queue[n-1].index, nil); err != nil {
@@ -244,9 +244,9 @@ func (a *Archiver) writeHistory(logs []archival.Log, version func(*history.Messa
 	return a.writeBatch(b, 0, nil)
 }
 
-// seedVersion returns the row version to use when an in-memory message is copied into a new archive. That version is
-// the message's own id.
-func seedVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
+// initialRowVersion returns the row version to use when an in-memory message is copied into a new archive. That
+// version is the message's own id.
+func initialRowVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
 
 // modifyIfUndamaged flushes the queue and calls write under the write lock. It returns errRebuilt instead if the
 // store was damaged or repaired since the caller read generation.

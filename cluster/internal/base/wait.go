@@ -77,9 +77,9 @@ func ParallelMap[T, R any](items []T, f func(T) R) []R {
 	return results
 }
 
-// FirstN calls f concurrently for all items and returns the first n items for which f returns true, or nil if there
-// are fewer. It cancels the remaining calls once n have returned true.
-func FirstN[T any](ctx context.Context, items []T, n int, f func(context.Context, T) bool) []T {
+// FirstNToSucceed calls f concurrently for all items and returns the first n items for which f returns true, or nil
+// if there are fewer. It cancels the remaining calls once n have returned true.
+func FirstNToSucceed[T any](ctx context.Context, items []T, n int, f func(context.Context, T) bool) []T {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
@@ -108,5 +108,5 @@ func FirstN[T any](ctx context.Context, items []T, n int, f func(context.Context
 // AtLeastN calls f concurrently for all items and reports whether at least n calls return true. It cancels the
 // remaining calls once n have returned true.
 func AtLeastN[T any](ctx context.Context, items []T, n int, f func(context.Context, T) bool) bool {
-	return FirstN(ctx, items, n, f) != nil
+	return FirstNToSucceed(ctx, items, n, f) != nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-func TestAtLeastNReturnsOnceEnoughCallsSucceed(t *testing.T) {
+func TestWaitEndsOnceEnoughCallsSucceed(t *testing.T) {
 	for _, c := range []struct {
 		answers string // one letter per call: y for yes, n for no, s for silent
 		needed  int

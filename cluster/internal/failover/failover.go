@@ -36,12 +36,12 @@ type Watcher struct {
 // New returns a Watcher and registers it as the handler of peer.MsgSuspect.
 func New(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Watcher {
 	w := &Watcher{env: env, view: v, timing: t, peers: peers, trans: trans}
-	peers.Handle(peer.MsgSuspect, w.handleSuspect)
+	peers.Handle(peer.MsgSuspect, w.serveLeaderAssessment)
 	return w
 }
 
-// handleSuspect responds to peer.MsgSuspect with this node's assessment of the leader.
-func (w *Watcher) handleSuspect(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
+// serveLeaderAssessment responds to peer.MsgSuspect with this node's assessment of the leader.
+func (w *Watcher) serveLeaderAssessment(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
 	term, _ := binary.Uvarint(payload) // a malformed payload yields term zero, which is treated as a past term
 	// Raft exposes a new term only after persisting it. Until then, only challengedTerm shows that this node has
 	// started an election.

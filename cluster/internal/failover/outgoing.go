@@ -36,7 +36,7 @@ func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 		case o := <-requests:
 			term := w.view.Term()
 			due := func() bool {
-				return w.isFollowerInTerm(term) && w.isBlockingCandidate(o.Data.(raft.RequestPreVoteRequest))
+				return w.isFollowerInTerm(term) && w.isBlockingElection(o.Data.(raft.RequestPreVoteRequest))
 			}
 			if due() && w.majorityHasNoLeader(ctx) && w.trans.Campaign(ctx, due) {
 				w.env.Log.Warn("this node stands for election without a vote, because the others lack the entry that has taken it away")
@@ -45,9 +45,9 @@ func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 	}
 }
 
-// isBlockingCandidate reports whether this node is a non-voter, has not heard from a leader for outgoingVoterDelay,
+// isBlockingElection reports whether this node is a non-voter, has not heard from a leader for outgoingVoterDelay,
 // and has a newer log than the candidate.
-func (w *Watcher) isBlockingCandidate(candidate raft.RequestPreVoteRequest) bool {
+func (w *Watcher) isBlockingElection(candidate raft.RequestPreVoteRequest) bool {
 	r := w.view.Raft()
 	if w.view.HasVote(w.env.Self) || time.Since(r.LastContact()) < w.timing.AdjustTimeout(outgoingVoterDelay) {
 		return false

@@ -47,7 +47,7 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 	}
 	for _, session := range out.Overtaken {
 		if session.Incarnation == inc {
-			r.seats.onReadElsewhere(session)
+			r.seats.onReadInOtherSession(session)
 		}
 	}
 	r.recordAppliedRenewals()

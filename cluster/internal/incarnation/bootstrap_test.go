@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/setting"
 )
 
-func TestRetentionSizeLimitIsRemovedOnlyInNewCluster(t *testing.T) {
+func TestOnlyNewClusterDefaultsToUnlimitedArchiveSize(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []fsm.Command // commands applied by an earlier incarnation that crashed
 		want   int64

@@ -85,7 +85,7 @@ func (m *HealthMonitor) Run(ctx context.Context) {
 			leader = m.logLeaderChange(leader)
 			logged = m.logHealthChange(logged, *v)
 		}
-		if v.differsVisibly(announced) {
+		if v.hasUserVisibleChange(announced) {
 			announced = v
 			for _, s := range m.renewer.seats.list() {
 				s.wake()
@@ -125,7 +125,7 @@ func (m *HealthMonitor) currentSample(force bool) *healthSample {
 		v.leader = m.view.NameOf(leader)
 	}
 	m.newest.Store(v)
-	if v.differsVisibly(prev) {
+	if v.hasUserVisibleChange(prev) {
 		m.changed.Notify() // wake Run, in case the caller is another goroutine
 	}
 	return v
@@ -135,8 +135,8 @@ func (m *HealthMonitor) isFresh(v *healthSample) bool {
 	return m.env.Clock.Boot()-v.at < healthCheckInterval
 }
 
-// differsVisibly reports whether v and o differ in a way that users must be shown.
-func (v *healthSample) differsVisibly(o *healthSample) bool {
+// hasUserVisibleChange reports whether v and o differ in a way that users must be shown.
+func (v *healthSample) hasUserVisibleChange(o *healthSample) bool {
 	return v.state != o.state || v.removed != o.removed
 }
 

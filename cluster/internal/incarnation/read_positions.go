@@ -39,7 +39,7 @@ func (q *readPositionQueue) nextBatches(inc id.Incarnation, period, now time.Dur
 		q.collectedAt = now
 		for _, s := range q.seats.list() {
 			if h := s.Holds(); h.Attached && h.Session.Incarnation == inc {
-				q.waiting = append(q.waiting, s.unreportedPositions()...)
+				q.waiting = append(q.waiting, s.unreportedReadPositions()...)
 			}
 		}
 	}
@@ -59,9 +59,9 @@ func (s *Seat) Read(place string, at id.Event) {
 	s.mu.Unlock()
 }
 
-// unreportedPositions returns the read positions that the state machine does not have yet, oldest first. It also
+// unreportedReadPositions returns the read positions that the state machine does not have yet, oldest first. It also
 // deletes from the seat any positions that the state machine already has or would reject.
-func (s *Seat) unreportedPositions() (all []fsm.Position) {
+func (s *Seat) unreportedReadPositions() (all []fsm.Position) {
 	s.mu.Lock()
 	none := len(s.unreported) == 0
 	s.mu.Unlock()
@@ -89,7 +89,7 @@ func (s *Seat) unreportedPositions() (all []fsm.Position) {
 // ends.
 func (s *Seat) finalReadPositions(ctx context.Context) []fsm.Position {
 	for {
-		changed, all := s.seats.machine.Changed(), s.unreportedPositions()
+		changed, all := s.seats.machine.Changed(), s.unreportedReadPositions()
 		if len(all) <= fsm.MaxReads || !s.Holds().Attached || ctx.Err() != nil {
 			return all[:min(len(all), fsm.MaxReads)]
 		}
@@ -100,8 +100,8 @@ func (s *Seat) finalReadPositions(ctx context.Context) []fsm.Position {
 	}
 }
 
-// onReadElsewhere wakes the session's seat after the user's read position has advanced in another session.
-func (ss *Seats) onReadElsewhere(session id.Session) {
+// onReadInOtherSession wakes the session's seat after the user's read position has advanced in another session.
+func (ss *Seats) onReadInOtherSession(session id.Session) {
 	ss.mu.Lock()
 	s := ss.byID[session]
 	ss.mu.Unlock()

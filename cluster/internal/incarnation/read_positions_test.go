@@ -117,7 +117,7 @@ func TestInvalidReadPositionIsNotSent(t *testing.T) {
 	}
 }
 
-func TestSeatLeaveSavesMoreReadPositionsThanFitInOneCommand(t *testing.T) {
+func TestDisconnectSavesReadPositionsThatNeedSeveralCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newServingNode(t)
 		seats, marks := n.attachUsers(t, fsm.MaxReads+10), map[string]id.Event{}

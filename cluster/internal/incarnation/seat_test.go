@@ -182,7 +182,7 @@ func TestDetachIsTheLastCommandOfASession(t *testing.T) {
 	}
 }
 
-func TestLeaveDuringReattachLeaksNoSession(t *testing.T) {
+func TestDisconnectDuringReattachLeaksNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 200 {
 			n, s := newAttachedSeat(t, alice, "alice")
@@ -252,7 +252,7 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 	})
 }
 
-func TestStraySessionIsDetectedEvenIfSomeSeatsAreUnattached(t *testing.T) {
+func TestOrphanedSessionIsDetectedWhileOtherUsersAreLoggingIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, s := newAttachedSeat(t, alice, "alice")
 		stray := id.Session{Incarnation: n.renewer.incarnation, Number: 1000}
@@ -458,7 +458,7 @@ func TestSeatIsUpdatedWhenOperatorRenamesOrBansUser(t *testing.T) {
 
 // While the node has no lease, alice opens a terminal on another node. Her old terminal is reattached, but her bot
 // and exec command are refused because of the session limit.
-func TestReattachingBotOrExecSessionDoesNotEvictTerminalSession(t *testing.T) {
+func TestReattachedBotOrExecSessionDoesNotEvictTerminal(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newServingNode(t)

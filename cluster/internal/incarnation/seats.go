@@ -125,14 +125,14 @@ func (ss *Seats) syncFromState(s *Seat, session id.Session) {
 			name = st.Lease().Name(row.Nick)
 		}
 	})
-	if s.updateHolding(session, name, exists) {
+	if s.updateFromSessionRecord(session, name, exists) {
 		s.wake()
 	}
 }
 
-// updateHolding sets the seat's Holding from the session's record in the state, and reports whether the Holding
-// changed.
-func (s *Seat) updateHolding(session id.Session, name lease.Status, exists bool) bool {
+// updateFromSessionRecord sets the seat's Holding from the session's record in the state, and reports whether the
+// Holding changed.
+func (s *Seat) updateFromSessionRecord(session id.Session, name lease.Status, exists bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := &s.holding
@@ -160,7 +160,7 @@ func (s *Seat) updateHolding(session id.Session, name lease.Status, exists bool)
 func (ss *Seats) reattachAll(inc id.Incarnation) {
 	var terminals, programs []*Seat
 	for _, s := range ss.list() {
-		s.endIfErased()
+		s.endIfUserErased()
 		s.mu.Lock()
 		switch {
 		case s.lastNick.Key == "":
@@ -193,9 +193,9 @@ func (ss *Seats) reattachAll(inc id.Incarnation) {
 	}
 }
 
-// endIfErased ends the seat if its user was erased while the seat had no session, because reattaching would recreate
-// the user.
-func (s *Seat) endIfErased() {
+// endIfUserErased ends the seat if its user was erased while the seat had no session, because reattaching would
+// recreate the user.
+func (s *Seat) endIfUserErased() {
 	erased := false
 	s.seats.machine.View(func(st *fsm.State) {
 		s.mu.Lock()

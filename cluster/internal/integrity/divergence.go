@@ -79,7 +79,7 @@ func (c *DivergenceChecker) Run(ctx context.Context, handOver func()) {
 			mismatchLogged = false
 		case ok:
 			handOver()
-			c.env.Halt(dataError(c.env, Diverged{Index: local.Index, Have: local.Hash, Wants: theirs},
+			c.env.Halt(newRejoinRequiredError(c.env, Diverged{Index: local.Index, Have: local.Hash, Wants: theirs},
 				"Start this node again. If it stops again, its data is wrong. "))
 			return
 		case !mismatchLogged:

@@ -90,7 +90,7 @@ func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 	}
 	if answer == frameRolledBack {
 		lost := RolledBack{Has: has, Had: had, Witness: name}
-		h.env.Halt(dataError(h.env, lost, h.duplicateProcessAdvice()))
+		h.env.Halt(newRejoinRequiredError(h.env, lost, h.duplicateProcessAdvice()))
 		return lost
 	}
 	kind, _, err = transport.ReadFrame(conn, maxHandshakeFrame, nil)
@@ -116,9 +116,9 @@ func (r RolledBack) Error() string {
 		r.Has, r.Witness, r.Had)
 }
 
-// dataError wraps cause in a store.Error that tells the operator to rejoin the node. The advice argument is prepended
-// to those instructions.
-func dataError(env *base.Env, cause error, advice string) error {
+// newRejoinRequiredError wraps cause in a store.Error that tells the operator to rejoin the node. The advice argument
+// is prepended to those instructions.
+func newRejoinRequiredError(env *base.Env, cause error, advice string) error {
 	return &store.Error{What: cause.Error(), Do: advice + strings.Replace(store.JoinAnew, "NAME", env.Name, 1), Err: cause}
 }
 

@@ -68,7 +68,7 @@ func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte
 // admit adds a new node to the cluster. The node's join token has already been authenticated. A single command
 // consumes the token and adds the member, so the state machine refuses a second node with the same token.
 func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte, error) {
-	a, version, err := decodeApplicant(r.Payload)
+	a, version, err := decodeJoinRequest(r.Payload)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	}
 	var command fsm.Command = fsm.AddMember{Token: r.TokenID, Node: id.Node(r.PeerID), Name: a.Name, Peer: a.Peer, SSH: a.SSH}
 	if bySecret {
-		if command, err = ad.secretJoinCommand(ctx, id.Node(r.PeerID), a); err != nil {
+		if command, err = ad.buildSharedSecretJoinCommand(ctx, id.Node(r.PeerID), a); err != nil {
 			return nil, err
 		}
 	}
@@ -165,7 +165,7 @@ func (ad *admitter) buildJoinResponse(r transport.JoinRequest, version byte) ([]
 		return nil, ad.redirectToLeader()
 	}
 	m, _ := ad.view.Member(id.Node(r.PeerID))
-	g, err := secrets.NewGrant(authority, m, r.PeerPub)
+	g, err := secrets.IssueCredentials(authority, m, r.PeerPub)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate: %w", err)
 	}

@@ -54,8 +54,8 @@ func (j Joined) encode(version byte) []byte {
 	return e.Bytes()
 }
 
-// decodeJoined decodes a join response. It ignores trailing fields added by later releases.
-func decodeJoined(b []byte) (j Joined, err error) {
+// decodeJoinResponse decodes a join response. It ignores trailing fields added by later releases.
+func decodeJoinResponse(b []byte) (j Joined, err error) {
 	d := wire.NewDecoder(b)
 	v := d.Byte()
 	if v < joinVersion1 || v > joinVersion2 {
@@ -95,8 +95,8 @@ func (a Applicant) encode(version byte) []byte {
 	return e.Bytes()
 }
 
-// decodeApplicant decodes a join request. A version 1 request implies feature level 1.
-func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
+// decodeJoinRequest decodes a join request. A version 1 request implies feature level 1.
+func decodeJoinRequest(b []byte) (a Applicant, version byte, err error) {
 	d := wire.NewDecoder(b)
 	version = d.Byte()
 	if version < joinVersion1 || version > joinVersion2 {
@@ -128,7 +128,7 @@ func Join(ctx context.Context, network transport.Network, addr string, token tra
 		case err != nil:
 			return Joined{}, translateJoinError(err)
 		default:
-			return decodeJoined(answer)
+			return decodeJoinResponse(answer)
 		}
 	}
 	return Joined{}, fmt.Errorf("no node admitted this one: each redirected it to another")

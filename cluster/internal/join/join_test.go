@@ -35,9 +35,9 @@ func TestJoinDetectsPeerThatSupportsOnlyVersion1(t *testing.T) {
 	}
 }
 
-func TestApplicantDecodesInBothProtocolVersions(t *testing.T) {
+func TestJoinRequestDecodesInBothProtocolVersions(t *testing.T) {
 	a := Applicant{Name: "n2", Peer: "a:1", SSH: "a:2", Release: "v1.4.0", Level: 2, Answers: true}
-	if got, version, err := decodeApplicant(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
+	if got, version, err := decodeJoinRequest(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
 		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
 	}
 	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // the encoding used by release 0.1.0
@@ -45,42 +45,42 @@ func TestApplicantDecodesInBothProtocolVersions(t *testing.T) {
 		t.Errorf("in version 1 it is %q", got)
 	}
 	a.Release, a.Level, a.Answers = "", 1, false
-	if got, version, err := decodeApplicant(first); got != a || version != joinVersion1 || err != nil {
+	if got, version, err := decodeJoinRequest(first); got != a || version != joinVersion1 || err != nil {
 		t.Errorf("from release 0.1.0 it is %+v, version %d, %v", got, version, err)
 	}
 	for _, bad := range [][]byte{nil, {3}, first[:5]} {
-		if _, _, err := decodeApplicant(bad); err == nil {
+		if _, _, err := decodeJoinRequest(bad); err == nil {
 			t.Errorf("%q is accepted", bad)
 		}
 	}
 }
 
-func TestDecodeJoinedRejectsTruncatedAndOversizedInput(t *testing.T) {
+func TestTruncatedOrOversizedJoinResponseIsRejected(t *testing.T) {
 	want := Joined{
 		Cluster: "c", CA: []byte("ca"), Cert: []byte("cert"), Secrets: []byte("key"), Authority: []byte("pem"),
 		Peers: []string{"a:1", "b:1"},
 	}
-	got, err := decodeJoined(want.encode(joinVersion2))
+	got, err := decodeJoinResponse(want.encode(joinVersion2))
 	if err != nil || got.Cluster != "c" || string(got.Secrets) != "key" || string(got.Authority) != "pem" || !slices.Equal(got.Peers, want.Peers) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	encoded := want.encode(joinVersion2)
 	for n := range encoded {
-		if _, err := decodeJoined(encoded[:n]); err == nil {
+		if _, err := decodeJoinResponse(encoded[:n]); err == nil {
 			t.Errorf("%d of %d bytes were taken", n, len(encoded))
 		}
 	}
-	if _, err := decodeJoined(append(encoded, 0)); err != nil {
+	if _, err := decodeJoinResponse(append(encoded, 0)); err != nil {
 		t.Errorf("with a field of a later release: %v", err)
 	}
 	newer := slices.Clone(encoded)
 	newer[0] = joinVersion2 + 1
-	if _, err := decodeJoined(newer); err == nil {
+	if _, err := decodeJoinResponse(newer); err == nil {
 		t.Error("another version was taken")
 	}
 	big := want
 	big.Secrets = make([]byte, peer.MaxSecret+1)
-	if _, err := decodeJoined(big.encode(joinVersion2)); err == nil {
+	if _, err := decodeJoinResponse(big.encode(joinVersion2)); err == nil {
 		t.Error("a secret over the limit was taken")
 	}
 	var e wire.Encoder
@@ -90,7 +90,7 @@ func TestDecodeJoinedRejectsTruncatedAndOversizedInput(t *testing.T) {
 		e.Blob(nil)
 	}
 	e.Uint(1 << 40)
-	if _, err := decodeJoined(e.Bytes()); err == nil {
+	if _, err := decodeJoinResponse(e.Bytes()); err == nil {
 		t.Error("2^40 peers were believed")
 	}
 }
@@ -98,7 +98,7 @@ func TestDecodeJoinedRejectsTruncatedAndOversizedInput(t *testing.T) {
 func FuzzDecodeJoined(f *testing.F) {
 	f.Add(Joined{Cluster: "c", CA: []byte("x"), Peers: []string{"a:1"}}.encode(joinVersion2))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if j, err := decodeJoined(b); err == nil && !bytes.HasPrefix(b, j.encode(b[0])) {
+		if j, err := decodeJoinResponse(b); err == nil && !bytes.HasPrefix(b, j.encode(b[0])) {
 			t.Errorf("%x is read and written as %x", b, j.encode(b[0]))
 		}
 	})

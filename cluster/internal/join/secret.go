@@ -21,14 +21,14 @@ func (ad *admitter) checkLeader() error {
 	return fmt.Errorf("%s knows no leader. Start the other members. If a majority of them has lost its disks: moniker recover --help", ad.env.Name)
 }
 
-// secretJoinCommand returns the command that admits a node by the shared secret, or an error that explains why the
-// node cannot join yet.
+// buildSharedSecretJoinCommand returns the command that admits a node by the shared secret, or an error that explains
+// why the node cannot join yet.
 //
 // The command may replace an old voter whose lease has expired and whose address the new node has. The old voter
 // cannot help to commit the command, so the other voters must form a majority. The replacement does not lose the CA
 // key, because this node holds the key. It loses no message either, because the join is refused while the old voter
 // may have the only copy of a message.
-func (ad *admitter) secretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
+func (ad *admitter) buildSharedSecretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
 	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemovedMember()}
 	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
 		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a member: moniker admin upgrade", answer.Refusal.Limit)

@@ -25,10 +25,10 @@ func encodePost(n uint64, size int) []byte {
 	return fsm.Proposal{From: inc, Number: n, Command: fsm.Post{Text: string(make([]byte, size))}}.Encode(nil)
 }
 
-func encodeUnnumbered(c fsm.Command) []byte { return fsm.Proposal{Command: c}.Encode(nil) }
+func encodeWithoutSequenceNumber(c fsm.Command) []byte { return fsm.Proposal{Command: c}.Encode(nil) }
 
-// nextEntryKinds builds the next entry and returns the kinds of its commands and whether it contains a Tick.
-func nextEntryKinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick bool) {
+// nextEntryCommandKinds builds the next entry and returns the kinds of its commands and whether it contains a Tick.
+func nextEntryCommandKinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick bool) {
 	t.Helper()
 	count, body, tick, _ := l.nextEntry(now)
 	if len(body) > base.MaxBundleBytes+fsm.MaxCommand {
@@ -44,15 +44,15 @@ func nextEntryKinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick 
 	return ks, tick
 }
 
-func TestTickIsLastCommandInEntryAndOnlyOneTickIsInFlight(t *testing.T) {
+func TestTickCommandsAreProposedOneAtATimeAtEndOfEntry(t *testing.T) {
 	l := batcherWithDueTick()
 	l.enqueue([][]byte{encodePost(1, 10)}, false, false)
-	ks, tick := nextEntryKinds(t, l, 100)
+	ks, tick := nextEntryCommandKinds(t, l, 100)
 	if !tick || len(ks) != 2 || ks[1] != fsm.KindTick {
 		t.Errorf("an entry at the deadline: %v", ks)
 	}
 	l.enqueue([][]byte{encodePost(2, 10)}, false, false)
-	if ks, tick := nextEntryKinds(t, l, 200); tick || len(ks) != 1 {
+	if ks, tick := nextEntryCommandKinds(t, l, 200); tick || len(ks) != 1 {
 		t.Errorf("while a Tick is under way: %v", ks)
 	}
 	if l.hasWork(200) {
@@ -63,7 +63,7 @@ func TestTickIsLastCommandInEntryAndOnlyOneTickIsInFlight(t *testing.T) {
 	if !l.hasWork(200) {
 		t.Error("after the Tick nothing is left to do, though something is due")
 	}
-	if ks, _ := nextEntryKinds(t, batcherWithDueTick(), 99); len(ks) != 0 {
+	if ks, _ := nextEntryCommandKinds(t, batcherWithDueTick(), 99); len(ks) != 0 {
 		t.Errorf("before the deadline: %v", ks)
 	}
 }
@@ -72,14 +72,14 @@ func TestBatcherProposesNoTickWhileRenewalIsQueued(t *testing.T) {
 	l := batcherWithDueTick()
 	many := make([][]byte, 300)
 	for i := range many {
-		many[i] = encodeUnnumbered(fsm.Exit{Incarnation: id.Incarnation(i + 1)})
+		many[i] = encodeWithoutSequenceNumber(fsm.Exit{Incarnation: id.Incarnation(i + 1)})
 	}
 	l.enqueue(many, true, false)
-	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
-	if ks, tick := nextEntryKinds(t, l, 100); tick {
+	l.enqueue([][]byte{encodeWithoutSequenceNumber(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	if ks, tick := nextEntryCommandKinds(t, l, 100); tick {
 		t.Errorf("a Tick before the Renew, in an entry of %d", len(ks))
 	}
-	ks, tick := nextEntryKinds(t, l, 100)
+	ks, tick := nextEntryCommandKinds(t, l, 100)
 	if !tick || ks[len(ks)-2] != fsm.KindRenew || ks[len(ks)-1] != fsm.KindTick {
 		t.Errorf("then: %v", ks)
 	}
@@ -91,8 +91,8 @@ func TestBatcherLimitsEntrySizeAndPutsUrgentCommandsFirst(t *testing.T) {
 	for n := range uint64(600) {
 		l.enqueue([][]byte{encodePost(n+1, 10)}, false, false)
 	}
-	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
-	ks, _ := nextEntryKinds(t, l, 0)
+	l.enqueue([][]byte{encodeWithoutSequenceNumber(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	ks, _ := nextEntryCommandKinds(t, l, 0)
 	if len(ks) > fsm.MaxBatch || len(ks) < fsm.MaxBatch-1 || ks[0] != fsm.KindRenew {
 		t.Errorf("an entry of %d, first %d", len(ks), ks[0])
 	}
@@ -100,7 +100,7 @@ func TestBatcherLimitsEntrySizeAndPutsUrgentCommandsFirst(t *testing.T) {
 	for n := range uint64(10) {
 		l.enqueue([][]byte{encodePost(n+1, 15<<10)}, false, false)
 	}
-	if ks, tick := nextEntryKinds(t, l, 100); len(ks) != 5 || !tick { // four commands of 15 KiB each, plus the Tick command
+	if ks, tick := nextEntryCommandKinds(t, l, 100); len(ks) != 5 || !tick { // four commands of 15 KiB each, plus the Tick command
 		t.Errorf("an entry of large commands has %d", len(ks))
 	}
 }
@@ -114,7 +114,7 @@ func TestFullQueueDoesNotDropRenewal(t *testing.T) {
 	if l.queueBytes > maxQueueBytes {
 		t.Errorf("%d bytes wait", l.queueBytes)
 	}
-	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	l.enqueue([][]byte{encodeWithoutSequenceNumber(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
 	if len(l.urgent) != 1 || !l.renewQueued {
 		t.Error("the renewal was dropped")
 	}
@@ -170,7 +170,7 @@ func TestAppliedEntryWakesTheBatcher(t *testing.T) {
 	}
 }
 
-func TestAwaitAppliedWaitsForAllSubmittedEntries(t *testing.T) {
+func TestBatcherCanWaitUntilAllSubmittedEntriesAreApplied(t *testing.T) {
 	l := batcherWithDueTick()
 	if err := l.awaitApplied(t.Context()); err != base.ErrNoLeader {
 		t.Errorf("before it opened: %v", err)

@@ -44,16 +44,16 @@ func TestNodesForwardOnlyTheirOwnProposals(t *testing.T) {
 		{"two of its own", peer.MsgStream, append(stream(mine, fsm.Detach{}), stream(mine, fsm.Detach{})...), 2},
 		{"another's stream", peer.MsgStream, stream(other, fsm.Detach{}), 0},
 		{"another's behind its own", peer.MsgStream, append(stream(mine, fsm.Detach{}), stream(other, fsm.Detach{})...), 0},
-		{"its renewal", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 1},
-		{"another's renewal", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: other, Counter: 1}), 0},
-		{"its exit", peer.MsgUrgent, encodeUnnumbered(fsm.Exit{Incarnation: mine}), 1},
-		{"another's exit", peer.MsgUrgent, encodeUnnumbered(fsm.Exit{Incarnation: other}), 0},
-		{"its registration", peer.MsgUrgent, encodeUnnumbered(fsm.Register{Node: "me", Incarnation: 13}), 1},
-		{"another's registration", peer.MsgUrgent, encodeUnnumbered(fsm.Register{Node: "other", Incarnation: 13}), 0},
-		{"a tick", peer.MsgUrgent, encodeUnnumbered(fsm.Tick{}), 0},
-		{"a leader's start", peer.MsgUrgent, encodeUnnumbered(fsm.LeaderStart{Node: "me"}), 0},
-		{"a founding", peer.MsgUrgent, encodeUnnumbered(fsm.Found{Cluster: "c", Node: "me", Name: "me"}), 0},
-		{"a renewal as a stream", peer.MsgStream, encodeUnnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 0},
+		{"its renewal", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Renew{Incarnation: mine, Counter: 1}), 1},
+		{"another's renewal", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Renew{Incarnation: other, Counter: 1}), 0},
+		{"its exit", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Exit{Incarnation: mine}), 1},
+		{"another's exit", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Exit{Incarnation: other}), 0},
+		{"its registration", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Register{Node: "me", Incarnation: 13}), 1},
+		{"another's registration", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Register{Node: "other", Incarnation: 13}), 0},
+		{"a tick", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Tick{}), 0},
+		{"a leader's start", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.LeaderStart{Node: "me"}), 0},
+		{"a founding", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Found{Cluster: "c", Node: "me", Name: "me"}), 0},
+		{"a renewal as a stream", peer.MsgStream, encodeWithoutSequenceNumber(fsm.Renew{Incarnation: mine, Counter: 1}), 0},
 		{"a stream as urgent", peer.MsgUrgent, stream(mine, fsm.Detach{}), 0},
 		{"cut short", peer.MsgStream, stream(mine, fsm.Detach{})[:5], 0},
 		{"of an unknown kind", peer.MsgStream, append([]byte{250}, stream(mine, fsm.Detach{})[1:]...), 0},
@@ -84,14 +84,14 @@ func FuzzForwardedProposals(f *testing.F) {
 	})
 }
 
-func TestForwardingDoesNotWaitForReaders(t *testing.T) {
+func TestForwardingDoesNotWaitForStateLock(t *testing.T) {
 	m := replica.New(fake.Env("me", fake.NewClock()))
 	n, f, b := newForwarderWithMachine(t, m)
 	n.Register("me", inc)
 	fake.RunWhileStateLocked(m, func() {
 		f.receive("me", peer.MsgStream, encodePost(1, 10))
-		f.receive("me", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1}))
-		if ks, _ := nextEntryKinds(t, b, 0); len(ks) != 2 {
+		f.receive("me", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Renew{Incarnation: inc, Counter: 1}))
+		if ks, _ := nextEntryCommandKinds(t, b, 0); len(ks) != 2 {
 			t.Errorf("the next entry has %v", ks)
 		}
 	})

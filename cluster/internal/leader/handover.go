@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	leadTimeout     = 5 * time.Second         // total time allowed for Handover.Lead, including retries
+	leadTimeout     = 5 * time.Second         // total time allowed for Handover.TransferLeadership, including retries
 	takeOverTimeout = 1500 * time.Millisecond // time allowed for the new leader to start its term
 	chooseTimeout   = 1500 * time.Millisecond // time allowed for a successor to catch up and dial the other voters
 	quiesceTimeout  = time.Second             // time allowed for the in-flight entries to be applied here and stored by the successor
@@ -56,15 +56,15 @@ func NewHandover(l *Leadership, t *timing.Timing, peers *peer.Peers, trans *raft
 		slot: make(chan struct{}, 1),
 	}
 	peers.Handle(peer.MsgLead, func(ctx context.Context, _ id.Node, target []byte) ([]byte, error) {
-		return []byte{h.serveLead(ctx, id.Node(target))}, nil
+		return []byte{h.serveHandoverRequest(ctx, id.Node(target))}, nil
 	})
-	peers.Handle(peer.MsgElectable, h.serveElectable)
+	peers.Handle(peer.MsgElectable, h.serveElectabilityCheck)
 	return h
 }
 
-// Lead asks the leader to hand over to target, and retries until target is the leader or the attempt times out. See
-// cluster.Node.Lead.
-func (h *Handover) Lead(ctx context.Context, target id.Node) error {
+// TransferLeadership asks the leader to hand over to target, and retries until target is the leader or the attempt
+// times out. See cluster.Node.Lead.
+func (h *Handover) TransferLeadership(ctx context.Context, target id.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.AdjustTimeout(leadTimeout/4))
 	defer cancel()
 	failure := base.ErrNoLeader
@@ -121,8 +121,8 @@ func (h *Handover) requestHandover(ctx context.Context, target id.Node) error {
 	return base.ErrNoLeader
 }
 
-// serveLead answers peer.MsgLead.
-func (h *Handover) serveLead(ctx context.Context, target id.Node) byte {
+// serveHandoverRequest answers peer.MsgLead.
+func (h *Handover) serveHandoverRequest(ctx context.Context, target id.Node) byte {
 	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.AdjustTimeout(leadTimeout/4))
 	defer cancel()
 	if target == h.env.Self {

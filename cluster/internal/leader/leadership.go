@@ -50,8 +50,8 @@ func (l *Leadership) EstablishedTerm() (term uint64, ok bool) {
 	return b.term, true
 }
 
-// TimesLeading returns how often this node has become the leader.
-func (l *Leadership) TimesLeading() int64 { return l.timesLeading.Load() }
+// ElectionsWon returns how often this node has become the leader.
+func (l *Leadership) ElectionsWon() int64 { return l.timesLeading.Load() }
 
 // Run runs a batcher whenever raft makes this node the leader, until ctx ends. It is the only reader of raft's
 // LeaderCh, which buffers only the latest value. Run may therefore miss a loss of leadership, so it treats every true

@@ -39,7 +39,7 @@ type ReachabilityMonitor struct {
 // NewReachabilityMonitor returns a ReachabilityMonitor and registers it as the handler of peer.MsgCallBack.
 func NewReachabilityMonitor(f *Forwarder, h *Handover) *ReachabilityMonitor {
 	r := &ReachabilityMonitor{env: h.env, view: h.view, machine: h.machine, timing: h.timing, peers: h.peers, forwarder: f, handover: h}
-	r.peers.Handle(peer.MsgCallBack, r.serveCallBack)
+	r.peers.Handle(peer.MsgCallBack, r.serveDialBack)
 	return r
 }
 
@@ -63,11 +63,11 @@ func (r *ReachabilityMonitor) Run(ctx context.Context) {
 	}
 }
 
-// callBackResult is the result of asking a voter to call back.
-type callBackResult int
+// dialBackResult is the result of asking a voter to call back.
+type dialBackResult int
 
 const (
-	noResponse callBackResult = iota
+	noResponse dialBackResult = iota
 	cannotDial
 	calledBack
 )
@@ -80,7 +80,7 @@ func (r *ReachabilityMonitor) votersUnableToDialLeader(ctx context.Context) (cut
 	}
 	voters := r.view.Voters()
 	unserved := 0
-	for i, c := range base.ParallelMap(voters, func(voter id.Node) callBackResult { return r.requestCallBack(ctx, voter) }) {
+	for i, c := range base.ParallelMap(voters, func(voter id.Node) dialBackResult { return r.requestDialBack(ctx, voter) }) {
 		if c != calledBack {
 			unserved++
 		}
@@ -94,9 +94,9 @@ func (r *ReachabilityMonitor) votersUnableToDialLeader(ctx context.Context) (cut
 	return cutOff
 }
 
-// requestCallBack asks a voter to connect back to this node. Releases up to 0.3.0 do not support the request, so such
+// requestDialBack asks a voter to connect back to this node. Releases up to 0.3.0 do not support the request, so such
 // a voter counts as having called back if its renewals arrive on time.
-func (r *ReachabilityMonitor) requestCallBack(ctx context.Context, voter id.Node) callBackResult {
+func (r *ReachabilityMonitor) requestDialBack(ctx context.Context, voter id.Node) dialBackResult {
 	if voter == r.env.Self {
 		return calledBack
 	}
@@ -122,14 +122,14 @@ func (r *ReachabilityMonitor) isRenewalOverdue(voter id.Node) bool {
 	return r.forwarder.renewals.timeSinceLast(voter) > ttl/fsm.RenewalsPerTTL+r.timing.AdjustTimeout(renewalSlack)
 }
 
-// serveCallBack handles peer.MsgCallBack. It tests both the command connection and the renewal connection, because a
+// serveDialBack handles peer.MsgCallBack. It tests both the command connection and the renewal connection, because a
 // firewall may block only new connections.
-func (r *ReachabilityMonitor) serveCallBack(ctx context.Context, leader id.Node, payload []byte) ([]byte, error) {
+func (r *ReachabilityMonitor) serveDialBack(ctx context.Context, leader id.Node, payload []byte) ([]byte, error) {
 	limit, _ := binary.Varint(payload) // zero if the payload is malformed
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(limit)*time.Millisecond)
 	defer cancel()
 	reached := base.AtLeastN(ctx, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
 		return base.Retry(ctx, func() bool { return r.peers.CanReach(ctx, leader, kind) })
 	})
-	return encodeYesNo(reached), nil
+	return encodeBool(reached), nil
 }

@@ -15,7 +15,7 @@ import (
 // yesResponse is the positive response to peer.MsgElectable and peer.MsgCallBack. An empty response means no.
 const yesResponse = "\x01"
 
-func encodeYesNo(is bool) []byte {
+func encodeBool(is bool) []byte {
 	if is {
 		return []byte(yesResponse)
 	}
@@ -60,7 +60,7 @@ func (h *Handover) OnLeaderChanged() {
 
 // isEligibleSuccessor reports whether the node is another voter that is not being demoted or removed.
 func (h *Handover) isEligibleSuccessor(node id.Node) bool {
-	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsOutgoing(node)
+	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsNonVoterOrRemoved(node)
 }
 
 // chooseSuccessor returns the first candidate that has caught up and can be elected.
@@ -68,7 +68,7 @@ func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node, ru
 	ctx, cancel := h.timing.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
 	applied := h.view.Applied()
-	first := base.FirstN(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
+	first := base.FirstNToSucceed(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
 		return h.peers.AwaitApplied(ctx, node, applied) && h.isElectable(ctx, node, rule)
 	})
 	if first == nil {
@@ -88,16 +88,16 @@ func (h *Handover) isElectable(ctx context.Context, node id.Node, rule cooldownP
 	return string(answer) == yesResponse
 }
 
-// serveElectable handles peer.MsgElectable. It checks that this node can open new connections to a majority, as a
-// candidate has to.
-func (h *Handover) serveElectable(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
+// serveElectabilityCheck handles peer.MsgElectable. It checks that this node can open new connections to a majority,
+// as a candidate has to.
+func (h *Handover) serveElectabilityCheck(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
 	if !h.trans.MayLead() || h.env.IsStopping() {
-		return encodeYesNo(false), nil
+		return encodeBool(false), nil
 	}
 	ctx, cancel := h.timing.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
 	voters := h.view.Voters()
-	return encodeYesNo(base.AtLeastN(ctx, voters, len(voters)/2+1, h.canDial)), nil
+	return encodeBool(base.AtLeastN(ctx, voters, len(voters)/2+1, h.canDial)), nil
 }
 
 func (h *Handover) canDial(ctx context.Context, node id.Node) bool {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestNominationCooldownIsPerNode(t *testing.T) {
+func TestSuccessorNominationCooldownIsPerNode(t *testing.T) {
 	var p nominationCooldowns
 	p.start("a", 0)
 	if !p.isActive("a", 0) || p.isActive("b", 0) {

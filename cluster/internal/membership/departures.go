@@ -25,7 +25,7 @@ func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.
 	defer m.Feed().Watch(wake.Notify)()
 	for {
 		d.readFeed()
-		d.logCompleted()
+		d.logCompletedDepartures()
 		select {
 		case <-ctx.Done():
 			return
@@ -69,7 +69,7 @@ func (dl *departureLogger) readFeed() {
 			case turn.NodeDown:
 				dl.pending[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Why}
 			case turn.NodeUp:
-				dl.logReturn(e.Node)
+				dl.logNodeRecovered(e.Node)
 			case turn.Graced:
 				for _, d := range dl.pending {
 					if d.node == e.Node && d.reason == e.Why {
@@ -81,9 +81,9 @@ func (dl *departureLogger) readFeed() {
 	}
 }
 
-// logCompleted logs each pending departure once all of the node's nicknames have entered their grace period and the
-// feed has been read up to that point.
-func (dl *departureLogger) logCompleted() {
+// logCompletedDepartures logs each pending departure once all of the node's nicknames have entered their grace period
+// and the feed has been read up to that point.
+func (dl *departureLogger) logCompletedDepartures() {
 	for inc, d := range dl.pending {
 		complete := fsm.Query(dl.machine.View, func(s *fsm.State) bool { return s.Lease().Carried(inc) == 0 && dl.machine.Feed().Head() == dl.cursor })
 		if !complete {
@@ -108,14 +108,14 @@ func (dl *departureLogger) logCompleted() {
 		}
 		dl.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.nicksInGrace)
 		if d.returned {
-			dl.logReturn(d.node)
+			dl.logNodeRecovered(d.node)
 		}
 	}
 }
 
-// logReturn logs that a node is serving again. If the node's departure has not been logged yet, the return is logged
-// later, after the departure.
-func (dl *departureLogger) logReturn(node id.Node) {
+// logNodeRecovered logs that a node is serving again. If the node's departure has not been logged yet, the return is
+// logged later, after the departure.
+func (dl *departureLogger) logNodeRecovered(node id.Node) {
 	for _, d := range dl.pending {
 		d.returned = d.returned || d.node == node
 	}

@@ -13,7 +13,7 @@ import (
 
 // A node goes down, and some of its users' nicknames enter their grace period only after the logger has read the
 // feed. The logger must count those nicknames too before it logs the node's departure.
-func TestDepartureIsLoggedAfterAllNicknamesEnterGracePeriod(t *testing.T) {
+func TestNodeDepartureIsLoggedOnceItsNicknamesAreInGracePeriod(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
 	m, log := replica.New(env), fake.CaptureLog(env)
 	n := fake.NewLog(t, m, "me")
@@ -26,12 +26,12 @@ func TestDepartureIsLoggedAfterAllNicknamesEnterGracePeriod(t *testing.T) {
 	for range 10 {
 		n.Apply(0, fsm.Tick{})
 	}
-	d.logCompleted()
+	d.logCompletedDepartures()
 	if log.Len() > 0 {
 		t.Errorf("logged before the feed was read: %s", log)
 	}
 	d.readFeed()
-	d.logCompleted()
+	d.logCompletedDepartures()
 	if !strings.Contains(log.String(), "names_in_grace=1") {
 		t.Errorf("logged: %s", log)
 	}

@@ -56,7 +56,7 @@ type Discovery struct {
 // which to look for members.
 func NewDiscovery(env *base.Env, v *view.View, peers *peer.Peers, authorizer *roster.Authorizer, c *raftguard.ConfigurationGuard, hints []string) *Discovery {
 	s := &Discovery{env: env, view: v, peers: peers, authorizer: authorizer, configuration: c, hints: hints}
-	peers.Handle(peer.MsgFind, s.serveFind)
+	peers.Handle(peer.MsgFind, s.serveDiscoveryRequest)
 	return s
 }
 
@@ -112,7 +112,7 @@ func (s *Discovery) Run(ctx context.Context, serving func() bool) {
 		reason := s.explainNoLeader(answers) + s.ownAddressAdvice(answers)
 		s.waitReason.Store(&reason)
 		if (reason != explained || now-explainedAt >= logWaitInterval) && !s.env.Removed.IsSet() {
-			s.env.Log.Log(s.waitLogLevel(answers, now-began), "this node waits for a leader: "+reason)
+			s.env.Log.Log(s.noLeaderLogLevel(answers, now-began), "this node waits for a leader: "+reason)
 			explained, explainedAt = reason, now
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Discovery) Run(ctx context.Context, serving func() bool) {
 
 // searchOnce asks all members that it can find for the addresses that they know. It returns
 // their answers, and whether this node has learned an address.
-func (s *Discovery) searchOnce(ctx context.Context) (answers []findResponse, learned bool) {
+func (s *Discovery) searchOnce(ctx context.Context) (answers []discoveryResponse, learned bool) {
 	var endpoints []endpoint
 	for _, server := range s.view.Servers() {
 		for _, addr := range s.peers.Addresses(id.Node(server.ID)) { // including this node's old addresses, which another member may have taken over
@@ -139,7 +139,7 @@ func (s *Discovery) searchOnce(ctx context.Context) (answers []findResponse, lea
 		for _, p := range endpoints {
 			tried[p] = true
 		}
-		found := base.ParallelMap(endpoints, func(p endpoint) findResponse { return s.queryEndpoint(ctx, p) })
+		found := base.ParallelMap(endpoints, func(p endpoint) discoveryResponse { return s.queryEndpoint(ctx, p) })
 		endpoints = nil
 		for _, f := range found {
 			if f.err == nil {
@@ -161,8 +161,8 @@ func (s *Discovery) searchOnce(ctx context.Context) (answers []findResponse, lea
 
 // queryEndpoint sends this node's address to the node at p, and returns that node's response with the addresses that
 // it knows.
-func (s *Discovery) queryEndpoint(ctx context.Context, p endpoint) findResponse {
-	w := findResponse{endpoint: p}
+func (s *Discovery) queryEndpoint(ctx context.Context, p endpoint) discoveryResponse {
+	w := discoveryResponse{endpoint: p}
 	node, err := s.identifyMember(ctx, p)
 	if err != nil {
 		w.err = err
@@ -170,7 +170,7 @@ func (s *Discovery) queryEndpoint(ctx context.Context, p endpoint) findResponse 
 	}
 	w.node, w.moved = node, s.peers.RecordAddress(node, p.addr)
 	s.authorizer.Accept(node)
-	answer, err := s.callFind(ctx, node)
+	answer, err := s.sendDiscoveryRequest(ctx, node)
 	if errors.As(err, new(*transport.RemoteError)) {
 		return w // release 0.1.0 does not support peer.MsgFind
 	}
@@ -212,9 +212,9 @@ func (s *Discovery) identifyMember(ctx context.Context, p endpoint) (id.Node, er
 	}
 }
 
-// callFind sends peer.MsgFind to a node. It first requests a status report, which has a shorter timeout, so that a
-// dead address does not delay the search for long.
-func (s *Discovery) callFind(ctx context.Context, node id.Node) ([]byte, error) {
+// sendDiscoveryRequest sends peer.MsgFind to a node. It first requests a status report, which has a shorter timeout,
+// so that a dead address does not delay the search for long.
+func (s *Discovery) sendDiscoveryRequest(ctx context.Context, node id.Node) ([]byte, error) {
 	call := func(limit time.Duration, kind peer.Kind, payload []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -229,8 +229,8 @@ func (s *Discovery) callFind(ctx context.Context, node id.Node) ([]byte, error) 
 	return call(findTimeout, peer.MsgFind, e.Bytes())
 }
 
-// findResponse is the response to peer.MsgFind, together with the caller's local record of the query.
-type findResponse struct {
+// discoveryResponse is the response to peer.MsgFind, together with the caller's local record of the query.
+type discoveryResponse struct {
 	endpoint                     // the node that was queried
 	err               error      // the error, if the node did not respond
 	moved             bool       // the responder was not previously known to be at this address
@@ -243,7 +243,7 @@ type findResponse struct {
 }
 
 // Code implements wire.Coded.
-func (r *findResponse) Code(x *wire.Coder) {
+func (r *discoveryResponse) Code(x *wire.Coder) {
 	wire.String(x, &r.name, member.MaxName)
 	x.Bool(&r.callerUnreachable)
 	wire.String(x, &r.duplicateAddr, member.MaxAddr)
@@ -255,16 +255,17 @@ func (r *findResponse) Code(x *wire.Coder) {
 	})
 }
 
-// serveFind handles peer.MsgFind, in which another node announces its address. It accepts a new address only if the
-// calling process responds at that address, and no other process with the caller's key responds at the old address.
-func (s *Discovery) serveFind(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
+// serveDiscoveryRequest handles peer.MsgFind, in which another node announces its address. It accepts a new address
+// only if the calling process responds at that address, and no other process with the caller's key responds at the
+// old address.
+func (s *Discovery) serveDiscoveryRequest(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
 	d := wire.NewDecoder(payload)
 	process, addr := d.Uint(), d.String(member.MaxAddr)
 	if d.Err() != nil {
 		return nil, d.Err()
 	}
 	known := s.peers.Address(node)
-	w := findResponse{name: s.env.Name}
+	w := discoveryResponse{name: s.env.Name}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	var before uint64
@@ -305,7 +306,7 @@ func (s *Discovery) serveFind(ctx context.Context, node id.Node, payload []byte)
 
 // respondingNodes returns the nodes that responded, including this node, and whether they form a majority of the
 // voters.
-func (s *Discovery) respondingNodes(answers []findResponse) (answered map[id.Node]bool, majority bool) {
+func (s *Discovery) respondingNodes(answers []discoveryResponse) (answered map[id.Node]bool, majority bool) {
 	answered = map[id.Node]bool{s.env.Self: true}
 	for _, w := range answers {
 		answered[w.node] = answered[w.node] || w.err == nil
@@ -315,9 +316,9 @@ func (s *Discovery) respondingNodes(answers []findResponse) (answered map[id.Nod
 	return answered, len(voters)-len(missing) > len(voters)/2
 }
 
-// waitLogLevel returns the log level for the message that this node is waiting for a leader. The level is Error if
+// noLeaderLogLevel returns the log level for the message that this node is waiting for a leader. The level is Error if
 // the wait has lasted logWaitInterval, or if a node that was serving cannot reach a majority. Otherwise it is Warn.
-func (s *Discovery) waitLogLevel(answers []findResponse, waited time.Duration) hclog.Level {
+func (s *Discovery) noLeaderLogLevel(answers []discoveryResponse, waited time.Duration) hclog.Level {
 	_, majority := s.respondingNodes(answers)
 	if waited >= logWaitInterval || (!majority && s.env.Ready.IsSet()) {
 		return hclog.Error
@@ -326,13 +327,13 @@ func (s *Discovery) waitLogLevel(answers []findResponse, waited time.Duration) h
 }
 
 // explainNoLeader describes why this node has no leader. The result is phrased to complete a sentence in the log.
-func (s *Discovery) explainNoLeader(answers []findResponse) string {
+func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 	if s.configuration.CheckNotStale() != nil {
 		return "it has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
 	}
 	answered, majority := s.respondingNodes(answers)
 	var up []string
-	var failed []findResponse
+	var failed []discoveryResponse
 	for _, w := range answers {
 		switch {
 		case w.err != nil && answered[w.node]: // the node responded at another address
@@ -372,7 +373,7 @@ func (s *Discovery) explainNoLeader(answers []findResponse) string {
 
 // ownAddressAdvice returns extra advice for the operator if this node reached itself when it dialed another member's
 // address. Otherwise it returns "".
-func (s *Discovery) ownAddressAdvice(answers []findResponse) string {
+func (s *Discovery) ownAddressAdvice(answers []discoveryResponse) string {
 	for _, w := range answers {
 		if errors.Is(w.err, errOwnAddress) && w.node != "" && w.node != s.env.Self {
 			return fmt.Sprintf(". This node gives %s as its address, and answers at %s. If it has moved there, start it with --advertise-peer %[2]s", s.env.Peer, w.addr)
@@ -384,14 +385,14 @@ func (s *Discovery) ownAddressAdvice(answers []findResponse) string {
 // describeUnresponsive lists the members that did not respond, followed by any other addresses from Config.Hints that
 // failed. Each hint address is listed with its error, because the address may be mistyped. Errors of members are
 // omitted, because they are logged elsewhere.
-func describeUnresponsive(failed []findResponse, nameOf func(id.Node) string) []string {
+func describeUnresponsive(failed []discoveryResponse, nameOf func(id.Node) string) []string {
 	var members, hints []string
 	for _, w := range failed {
 		if w.node != "" && errors.As(w.err, new(*net.DNSError)) {
 			members = append(members, nameOf(w.node)+" at "+w.addr+" (that name does not resolve)")
 		} else if w.node != "" {
 			members = append(members, nameOf(w.node)+" at "+w.addr)
-		} else if !slices.ContainsFunc(failed, func(m findResponse) bool { return m.node != "" && m.addr == w.addr }) {
+		} else if !slices.ContainsFunc(failed, func(m discoveryResponse) bool { return m.node != "" && m.addr == w.addr }) {
 			hints = append(hints, fmt.Sprintf("%s (%v)", w.addr, w.err))
 		}
 	}

@@ -13,7 +13,7 @@ func server(id, addr string, s raft.ServerSuffrage) raft.Server {
 	return raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr), Suffrage: s}
 }
 
-func TestPlanBringsServersInLineWithMembers(t *testing.T) {
+func TestPlanReconcilesRaftConfigurationWithMemberList(t *testing.T) {
 	const V, N = raft.Voter, raft.Nonvoter
 	m := func(node, addr string, r member.Role) member.Member {
 		return member.Member{ID: id.Node(node), Peer: addr, Role: r}

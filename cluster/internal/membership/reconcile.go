@@ -85,7 +85,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context) bool {
 	// A leader hands leadership over instead of demoting or removing itself. Otherwise it could be deposed while
 	// holding the only copy of the configuration entry. If the handover fails, continue with the other changes,
 	// because a successor may have to be promoted first.
-	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.tryHandOver(ctx) {
+	if (r.view.IsNonVoterOrRemoved(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.tryHandOver(ctx) {
 		return false
 	}
 	members, servers := r.view.Members(), r.view.Servers()

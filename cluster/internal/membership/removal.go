@@ -86,9 +86,9 @@ func (r *RemovalWatcher) contactServers(ctx context.Context) {
 	r.peers.Reports(ctx, servers)
 }
 
-// AwaitNoVote waits until raft has committed a configuration in which the node is not a voter. See
+// AwaitVoterRemoval waits until raft has committed a configuration in which the node is not a voter. See
 // cluster.Node.AwaitNoVote.
-func (r *RemovalWatcher) AwaitNoVote(ctx context.Context, node id.Node) error {
+func (r *RemovalWatcher) AwaitVoterRemoval(ctx context.Context, node id.Node) error {
 	ticker := time.NewTicker(voteCheckEvery)
 	defer ticker.Stop()
 	checks, newest := 0, uint64(0) // number of consecutive checks in which the node was not a voter, and the last log index at the second such check

@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestBackpressureHoldsMessageAndLaterCommandsOfSameSession(t *testing.T) {
+func TestBackpressurePreservesCommandOrderWithinSession(t *testing.T) {
 	s := New(fake.NewClock(), timing.New(), func() uint64 { return fsm.Newest })
 	s.Open(1)
 	var g Backpressure

@@ -18,18 +18,18 @@ import (
 
 const inc = id.Incarnation(7)
 
-// completions records the errors passed to each command's callback.
-type completions map[int][]error
+// callbackRecorder records the errors passed to each command's callback.
+type callbackRecorder map[int][]error
 
-func (c completions) callback(i int) func(fsm.Answer, error) {
+func (c callbackRecorder) callback(i int) func(fsm.Answer, error) {
 	return func(_ fsm.Answer, err error) { c[i] = append(c[i], err) }
 }
 
 // newTestStream returns a stream with n commands, numbered from 1.
-func newTestStream(t *testing.T, n int) (*Stream, *fake.Clock, completions) {
+func newTestStream(t *testing.T, n int) (*Stream, *fake.Clock, callbackRecorder) {
 	t.Helper()
 	clock := fake.NewClock()
-	s, d := New(clock, timing.New(), func() uint64 { return fsm.Newest }), completions{}
+	s, d := New(clock, timing.New(), func() uint64 { return fsm.Newest }), callbackRecorder{}
 	s.Open(inc)
 	for i := 1; i <= n; i++ {
 		s.Propose(inc, fsm.Detach{}, false, d.callback(i))

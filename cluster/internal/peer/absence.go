@@ -14,8 +14,8 @@ const (
 	logAbsenceInterval = 10 * time.Minute
 )
 
-// absence tracks how long a node has been unresponsive, starting at the first failed request for its report.
-type absence struct {
+// peerOutage tracks how long a node has been unresponsive, starting at the first failed request for its report.
+type peerOutage struct {
 	since, loggedAt time.Duration // boot clock times; loggedAt is zero until the first warning
 }
 

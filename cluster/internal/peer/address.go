@@ -147,7 +147,7 @@ func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*tr
 	if len(routes) == 0 {
 		return nil, base.ErrNoAddress
 	}
-	conn, taken, err := dialFirst(ctx, routes, func(ctx context.Context, r route) (*transport.Conn, error) {
+	conn, taken, err := dialFirstReachable(ctx, routes, func(ctx context.Context, r route) (*transport.Conn, error) {
 		if r.isIP {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, ipTimeout)
@@ -162,10 +162,10 @@ func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*tr
 	return conn, err
 }
 
-// dialFirst dials the routes with staggered starts and returns the first connection that succeeds. Each dial starts
-// when the previous dial has failed or has taken nextAddressAfter. If all fail, dialFirst returns the first route's
-// error.
-func dialFirst(ctx context.Context, routes []route, connect func(context.Context, route) (*transport.Conn, error)) (*transport.Conn, route, error) {
+// dialFirstReachable dials the routes with staggered starts and returns the first connection that succeeds. Each dial
+// starts when the previous dial has failed or has taken nextAddressAfter. If all fail, dialFirstReachable returns the
+// first route's error.
+func dialFirstReachable(ctx context.Context, routes []route, connect func(context.Context, route) (*transport.Conn, error)) (*transport.Conn, route, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	conns := make([]*transport.Conn, len(routes))

@@ -43,7 +43,7 @@ type Peers struct {
 	open       map[linkKey]*transport.Peer
 	closed     bool                      // the node has stopped, so new connections are closed at once
 	answeredAt map[id.Node]time.Duration // when each node last responded, on the boot clock
-	absent     map[id.Node]absence
+	absent     map[id.Node]peerOutage
 }
 
 // Handler handles a call from another node. If it returns an error, the caller receives the error's text.
@@ -60,7 +60,7 @@ type linkKey struct {
 func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, stable raft.StableStore) (*Peers, error) {
 	p := &Peers{
 		env: env, view: v, timing: t, port: port, calls: map[Kind]Handler{}, oneways: map[Kind]func(id.Node, []byte){},
-		open: map[linkKey]*transport.Peer{}, answeredAt: map[id.Node]time.Duration{}, absent: map[id.Node]absence{}, newMembers: base.NewSignal(),
+		open: map[linkKey]*transport.Peer{}, answeredAt: map[id.Node]time.Duration{}, absent: map[id.Node]peerOutage{}, newMembers: base.NewSignal(),
 	}
 	p.book = &addressBook{member: v.Member, servers: v.Servers, connect: p.DialAt, stable: stable, changed: base.NewSignal()}
 	p.Handle(MsgReport, p.serveReport)

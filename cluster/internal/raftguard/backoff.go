@@ -39,12 +39,12 @@ func (a *appendBackoff) waitForFollower(to raft.ServerID, term uint64) {
 	a.absent[to] = true
 	a.mu.Unlock()
 	defer a.markReachable(to)
-	for a.ctx.Err() == nil && a.isAbsent(to) && a.isReplicating(to, term) {
+	for a.ctx.Err() == nil && a.isUnreachable(to) && a.isReplicating(to, term) {
 		base.Sleep(a.ctx, followerPollInterval)
 	}
 }
 
-func (a *appendBackoff) isAbsent(to raft.ServerID) bool {
+func (a *appendBackoff) isUnreachable(to raft.ServerID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.absent[to]

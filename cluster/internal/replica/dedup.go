@@ -33,10 +33,10 @@ type identity [identityLen]byte
 
 var errMalformedDedup = errors.New("the folded state is malformed")
 
-// nextIdentity returns the offset of the first complete identity in b. If there is none, found is false. b may still
-// end with the beginning of an identity, so the offset is then the earliest position at which such a partial identity
-// could start.
-func nextIdentity(b []byte) (at int, found bool) {
+// findIdentityOffset returns the offset of the first complete identity in b. If there is none, found is false. b may
+// still end with the beginning of an identity, so the offset is then the earliest position at which such a partial
+// identity could start.
+func findIdentityOffset(b []byte) (at int, found bool) {
 	at = bytes.Index(b, []byte(identityPrefix))
 	if at < 0 {
 		return max(0, len(b)-len(identityPrefix)+1), false
@@ -62,7 +62,7 @@ func (e *dedupEncoder) write(b []byte) error {
 	all := append(e.part, b...)
 	e.part = all
 	for {
-		next, found := nextIdentity(e.part[e.searched:])
+		next, found := findIdentityOffset(e.part[e.searched:])
 		e.searched += next
 		if !found {
 			break
@@ -151,7 +151,7 @@ func (u *dedupDecoder) copyPart() error {
 		return wrapUnexpectedEOF(err)
 	}
 	for at := 0; ; at += identityLen {
-		next, found := nextIdentity(b[at:])
+		next, found := findIdentityOffset(b[at:])
 		at += next
 		if !found {
 			if uint64(len(b)) < u.left {

@@ -63,7 +63,7 @@ func TestSlowReaderLearnsHowManyEventsItMissed(t *testing.T) {
 	}
 }
 
-func TestFeedFindsCursorThatFollowsGivenEvent(t *testing.T) {
+func TestFeedCanResumeAfterGivenEvent(t *testing.T) {
 	f := newFeed()
 	if at, whole := f.Since(id.Event{Index: 9}); at != 0 || whole {
 		t.Errorf("an empty feed: %d, %v", at, whole)

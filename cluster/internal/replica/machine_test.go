@@ -129,7 +129,7 @@ func TestReplicaStopsAtAnUnreadableEntry(t *testing.T) {
 
 // A diverged leader's wrong hash stays in the log forever. A correct replica applies such an entry normally and
 // triggers a hash comparison with the voters.
-func TestEntryWithMismatchedHashIsAppliedAndTriggersDivergenceCheck(t *testing.T) {
+func TestHashMismatchTriggersDivergenceCheckButEntryIsApplied(t *testing.T) {
 	n, reference := newTestMachine(t), newTestMachine(t)
 	exit := fsm.Proposal{Command: fsm.Exit{Incarnation: 1}}.Encode(nil)
 	check := n.machine.Summary().Check

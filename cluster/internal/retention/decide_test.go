@@ -22,7 +22,7 @@ const (
 	today = 20_000 * day
 )
 
-func TestRetentionUsesTimeThatMostClocksHaveReached(t *testing.T) {
+func TestRetentionUsesTimeReachedByMajorityOfNodeClocks(t *testing.T) {
 	for _, c := range []struct {
 		clocks []id.Wall
 		voters int
@@ -159,7 +159,7 @@ func TestSteadyClockAcceptsForwardJumpAfterOneDay(t *testing.T) {
 	}
 }
 
-func TestSizeLimitTrimsLargestPlacesFirst(t *testing.T) {
+func TestSizeLimitTrimsLargestRoomsAndConversationsFirst(t *testing.T) {
 	for limit, want := range map[int64][3]int64{13_500: {30, 100, 5}, 10_000: {30, 64, 5}, 4_600: {20, 20, 5}, 1_000: {3, 3, 3}} {
 		a := newPopulatedArchive()
 		cuts, _ := evictionsForSizeLimit(t.Context(), a, allOpen, limit)

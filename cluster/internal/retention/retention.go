@@ -23,7 +23,7 @@ const (
 	purgePollInterval = 250 * time.Millisecond // how often usage is polled while it still includes erased rows
 )
 
-// Archive provides read access to this node's archive. See archiver.Stored.
+// Archive provides read access to this node's archive. See archiver.GapTolerantReader.
 type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 	Places(context.Context) ([]archival.Usage, error)

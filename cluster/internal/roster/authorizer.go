@@ -29,13 +29,14 @@ type Authorizer struct {
 func NewAuthorizer(env *base.Env, r *Roster, t *timing.Timing, port *transport.Port, peers *peer.Peers) *Authorizer {
 	a := &Authorizer{Roster: r, env: env, timing: t, port: port, peers: peers}
 	port.SetRoster(r)
-	peers.Handle(peer.MsgMember, a.serveMember)
+	peers.Handle(peer.MsgMember, a.serveMembershipQuery)
 	return a
 }
 
-// DropRemoved closes the connections of removed nodes that have left raft's configuration, and sets env.Removed if
-// this node was removed. It must be called when the members or raft's configuration change. It does not block.
-func (a *Authorizer) DropRemoved() {
+// DisconnectRemovedNodes closes the connections of removed nodes that have left raft's configuration, and sets
+// env.Removed if this node was removed. It must be called when the members or raft's configuration change. It does
+// not block.
+func (a *Authorizer) DisconnectRemovedNodes() {
 	for _, m := range a.view.Members() {
 		if m.Role != member.Removed {
 			continue
@@ -50,9 +51,9 @@ func (a *Authorizer) DropRemoved() {
 	}
 }
 
-// DropUnknownPeers closes the connections of peers that are not known to be members. It must be called when this node
-// first appears in the state, and after a snapshot restore. It does not block.
-func (a *Authorizer) DropUnknownPeers() {
+// DisconnectUnknownPeers closes the connections of peers that are not known to be members. It must be called when
+// this node first appears in the state, and after a snapshot restore. It does not block.
+func (a *Authorizer) DisconnectUnknownPeers() {
 	if a.view.Raft() == nil {
 		return
 	}
@@ -109,7 +110,7 @@ func (a *Authorizer) anyMemberVouches(ctx context.Context, unknown id.Node) bool
 	})
 }
 
-func (a *Authorizer) serveMember(_ context.Context, _ id.Node, payload []byte) ([]byte, error) {
+func (a *Authorizer) serveMembershipQuery(_ context.Context, _ id.Node, payload []byte) ([]byte, error) {
 	if a.view.IsMember(id.Node(payload)) {
 		return []byte{1}, nil
 	}

@@ -34,7 +34,7 @@ func newTestRoster(t *testing.T, self id.Node, joined ...id.Node) (*fake.Log, *r
 	return log, m, New(view.New(self, m, nil), joined)
 }
 
-func TestRosterCanQueueAcceptAndRevokeUnknownPeer(t *testing.T) {
+func TestUnknownPeerCanBeAcceptedAndLaterRevoked(t *testing.T) {
 	_, _, r := newTestRoster(t, "me")
 	for range 2 * maxQueuedUnknownPeers { // a full queue does not block
 		if !r.IsUnknownPeer("x") {

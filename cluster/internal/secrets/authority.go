@@ -14,14 +14,14 @@ import (
 	"moniker/transport"
 )
 
-// Grant holds the credentials that a node with the CA key issues to a member.
-type Grant struct {
+// IssuedCredentials holds the credentials that a node with the CA key issues to a member.
+type IssuedCredentials struct {
 	CA, Cert  []byte // the certificates of the CA and of the node
 	Authority []byte // the CA certificate and key; empty unless the member is a voter
 }
 
-// NewGrant issues credentials to the member with the public key pub.
-func NewGrant(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g Grant, err error) {
+// IssueCredentials issues credentials to the member with the public key pub.
+func IssueCredentials(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g IssuedCredentials, err error) {
 	if len(pub) != ed25519.PublicKeySize || transport.NodeID(pub) != string(m.ID) {
 		return g, errors.New("the key is not that of the member")
 	}
@@ -32,9 +32,9 @@ func NewGrant(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g
 	return g, err
 }
 
-// installGrant persists a grant and starts using it if the grant's CA is newer than this node's, or if the grant
+// installCredentials persists a grant and starts using it if the grant's CA is newer than this node's, or if the grant
 // provides the CA key that this node lacks. The caller must have done a linearizable read since the CA was created.
-func (sy *Syncer) installGrant(g Grant) error {
+func (sy *Syncer) installCredentials(g IssuedCredentials) error {
 	sy.installMu.Lock()
 	defer sy.installMu.Unlock()
 	credentials, have := sy.port.Credentials()
@@ -104,9 +104,9 @@ func (sy *Syncer) RotateCA(ctx context.Context) (fingerprint string, missing []s
 	if err != nil {
 		return "", nil, err
 	}
-	g, err := NewGrant(authority, self, credentials.Key.Public())
+	g, err := IssueCredentials(authority, self, credentials.Key.Public())
 	if err == nil {
-		err = sy.installGrant(g)
+		err = sy.installCredentials(g)
 	}
 	if err != nil {
 		return "", nil, err

@@ -103,7 +103,7 @@ func (r *request) Code(x *wire.Coder) {
 // response carries the secrets that are newer than the caller's. A field is zero if the caller is up to date.
 type response struct {
 	host  HostKeys
-	grant Grant
+	grant IssuedCredentials
 }
 
 // Code implements wire.Coded.
@@ -166,7 +166,7 @@ func (sy *Syncer) installResponse(ctx context.Context, from id.Node, payload []b
 	if err := sy.installHostKeys(a.host); err != nil || len(a.grant.CA) == 0 {
 		return err
 	}
-	return sy.installGrant(a.grant)
+	return sy.installCredentials(a.grant)
 }
 
 // installHostKeys stores host keys if they are newer than this node's.
@@ -221,7 +221,7 @@ func (sy *Syncer) serveSecrets(ctx context.Context, node id.Node, payload []byte
 	if a.host.Version > 0 || grants {
 		m, err := sy.readMember(ctx, node)
 		if err == nil && grants {
-			a.grant, err = NewGrant(authority, m, theirs.pub)
+			a.grant, err = IssueCredentials(authority, m, theirs.pub)
 		}
 		if err != nil {
 			return nil, err

@@ -80,7 +80,7 @@ func TestSecretsWireFormatIsStable(t *testing.T) {
 	for want, m := range map[string]wire.Coded{
 		"\x05\x01\x06\x01f\x01p": &request{hostKeys: 5, wantsKey: true, ca: transport.CAVersion{Generation: 6, Fingerprint: "f"}, pub: []byte("p")},
 		"\x05\x01n\x01x\x01a\x01c\x01e": &response{
-			HostKeys{Version: 5, Now: []byte("n"), Next: []byte("x")}, Grant{Authority: []byte("a"), CA: []byte("c"), Cert: []byte("e")},
+			HostKeys{Version: 5, Now: []byte("n"), Next: []byte("x")}, IssuedCredentials{Authority: []byte("a"), CA: []byte("c"), Cert: []byte("e")},
 		},
 	} {
 		if got := string(peer.Encode(m)); got != want {

@@ -35,7 +35,7 @@ type Warning struct{ What, Do string }
 // Warnings returns a warning for each sighting of another cluster. self is the name of the node that saw them.
 func (o OtherClusters) Warnings(self string) (all []Warning) {
 	if o.Caller != nil {
-		all = append(all, callWarning(*o.Caller, self))
+		all = append(all, foreignCallerWarning(*o.Caller, self))
 	}
 	for _, t := range o.Taken {
 		all = append(all, t.warning())
@@ -47,7 +47,7 @@ func (o OtherClusters) Warnings(self string) (all []Warning) {
 // all other steps wipe a data directory.
 const checkMountsAdvice = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
 
-func callWarning(c transport.Caller, self string) Warning {
+func foreignCallerWarning(c transport.Caller, self string) Warning {
 	other := "another cluster"
 	if c.Cluster != "" {
 		other += " (" + c.Cluster + ")"
@@ -109,7 +109,7 @@ func (o *Observer) Called(c transport.Caller) {
 	o.calledAt = now
 	o.mu.Unlock()
 	if log {
-		o.warn(callWarning(c, o.env.Name))
+		o.warn(foreignCallerWarning(c, o.env.Name))
 	}
 }
 

@@ -64,7 +64,7 @@ func (s *Survey) logProblems(t *loggedProblems) {
 		s.env.Log.Info("disks and links are fast again")
 	}
 	t.behind = s.logLaggingNodes(t.behind, s.buildNodeStatuses(s.progress.lastReports(), now))
-	ahead := s.ClockAhead()
+	ahead := s.LocalClockOffset()
 	switch {
 	case ahead.Abs() >= timing.ClockSkewThreshold && t.clock.ShouldWarn(now, false):
 		s.env.Log.Warn("the clock of this node differs from the other nodes' clocks, so it shows wrong times", "ahead_by", ahead.Round(time.Second))

@@ -23,7 +23,7 @@ func TestLagIsTheAgeOfTheOldestMissingEntry(t *testing.T) {
 	}
 }
 
-func TestIndexSampleHistoryIsBounded(t *testing.T) {
+func TestNumberOfAppliedIndexSamplesIsBounded(t *testing.T) {
 	var p progressTracker
 	for i := 1; i <= 3*maxIndexSamples; i++ {
 		p.recordRound(map[id.Node]*peer.Report{"n": {Applied: id.Index(i)}}, time.Duration(i))

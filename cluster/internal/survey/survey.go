@@ -44,11 +44,11 @@ func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peer
 }
 
 // Run measures the other nodes periodically until ctx ends. After each round it updates the timeouts, logs any
-// slowness, lag or clock skew, and calls onMeasured.
+// slowness, lag or clock skew, and calls onPeersMeasured.
 func (s *Survey) Run(ctx context.Context, onMeasured func()) {
 	var logged loggedProblems
 	for ctx.Err() == nil {
-		s.measureRound(ctx)
+		s.runMeasurementRound(ctx)
 		s.logProblems(&logged)
 		onMeasured()
 		if _, _, known := s.view.Leader(); known {
@@ -59,7 +59,7 @@ func (s *Survey) Run(ctx context.Context, onMeasured func()) {
 	}
 }
 
-func (s *Survey) measureRound(ctx context.Context) {
+func (s *Survey) runMeasurementRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
 	voters, reports := s.view.Voters(), s.fetchReports(ctx)
@@ -68,7 +68,7 @@ func (s *Survey) measureRound(ctx context.Context) {
 	for node, r := range reports {
 		answered[node] = r != nil
 	}
-	s.timing.RecordRound(answered)
+	s.timing.RecordRespondingNodes(answered)
 	s.timing.UpdateTimeouts(s.env.Self, voters)
 }
 
@@ -97,9 +97,11 @@ func (s *Survey) VotersUpAndLag() (votersUp int, lag time.Duration) {
 	return up, lag
 }
 
-// ClockAhead returns how far this node's wall clock is ahead of the others', or zero if that is not
+// LocalClockOffset returns how far this node's wall clock is ahead of the others', or zero if that is not
 // known.
-func (s *Survey) ClockAhead() time.Duration { return s.timing.ClockOffsets(s.env.Self)[s.env.Self] }
+func (s *Survey) LocalClockOffset() time.Duration {
+	return s.timing.ClockOffsets(s.env.Self)[s.env.Self]
+}
 
 // Status collects reports from all nodes and returns this node's view of the cluster. It takes less than a second
 // unless the cluster is slow. It does not set the Waits field.

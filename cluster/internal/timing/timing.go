@@ -114,9 +114,9 @@ func (t *Timing) RecordSample(node id.Node, a Sample) {
 	}
 }
 
-// RecordRound records which nodes responded in a measurement round. It discards the measurements of nodes that are
-// not in the map.
-func (t *Timing) RecordRound(answered map[id.Node]bool) {
+// RecordRespondingNodes records which nodes responded in a measurement round. It discards the measurements of nodes
+// that are not in the map.
+func (t *Timing) RecordRespondingNodes(answered map[id.Node]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for node, m := range t.nodes {

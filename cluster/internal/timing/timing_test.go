@@ -32,7 +32,7 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 			p.RecordSample(node, Sample{RoundTrip: o.roundTrip, WriteLatency: o.write})
 			nodes, answered[node] = append(nodes, node), !o.silent
 		}
-		p.RecordRound(answered)
+		p.RecordRespondingNodes(answered)
 		p.UpdateTimeouts("me", nodes)
 		if got := time.Duration(p.election.Load()); got != c.want {
 			t.Errorf("%s: an election may take %v, want %v", c.what, got, c.want)

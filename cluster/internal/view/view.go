@@ -173,8 +173,9 @@ func (v *View) VoterAddress(node id.Node) (addr raft.ServerAddress, ok bool) {
 	return s.Address, ok && s.Suffrage == raft.Voter && !v.IsRemoved(node)
 }
 
-// IsOutgoing reports whether the state marks the node as a non-voter or as removed. Raft may still count its vote.
-func (v *View) IsOutgoing(node id.Node) bool {
+// IsNonVoterOrRemoved reports whether the state marks the node as a non-voter or as removed. Raft may still count its
+// vote.
+func (v *View) IsNonVoterOrRemoved(node id.Node) bool {
 	m, known := v.Member(node)
 	return known && m.Role != member.Voter
 }

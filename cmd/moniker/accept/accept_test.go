@@ -32,7 +32,7 @@ func (l *flakyListener) Accept() (net.Conn, error) {
 func (l *flakyListener) Close() error   { return nil }
 func (l *flakyListener) Addr() net.Addr { return &net.UnixAddr{} }
 
-func TestNextRetriesUntilAcceptSucceeds(t *testing.T) {
+func TestFailedAcceptIsRetriedUntilItSucceeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const fails = 20
 		began := time.Now()
@@ -47,7 +47,7 @@ func TestNextRetriesUntilAcceptSucceeds(t *testing.T) {
 	})
 }
 
-func TestNextStopsOnClosedListenerOrCanceledContext(t *testing.T) {
+func TestAcceptRetriesStopOnClosedListenerOrCanceledContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := Next(t.Context(), &flakyListener{fails: 1, closed: true}); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("closed: %v", err)

@@ -24,7 +24,7 @@ import (
 // TestOnlyListedKeysAndOperatorsLogIn runs a random sequence of operations and checks the guarantees of
 // docs/access.md after each step.
 func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
-	long.FewerRandomCases()
+	long.ReduceRandomCases()
 	var keys []id.Fingerprint
 	for _, comment := range strings.Fields("a b c d e f g") {
 		keys = append(keys, keyFingerprint(comment))
@@ -117,9 +117,9 @@ func (m *accessModel) randomCommandStep(commands ...string) func(*rapid.T) {
 	}
 }
 
-// attachKey commits a login with the given key, even if the key was removed. A lagging node that has not yet applied
-// the removal could propose such a login.
-func attachKey(log *memlog.Log, key id.Fingerprint, name lease.Nick) (id.Identity, fsm.Code) {
+// commitLoginWithKey commits a login with the given key, even if the key was removed. A lagging node that has not yet
+// applied the removal could propose such a login.
+func commitLoginWithKey(log *memlog.Log, key id.Fingerprint, name lease.Nick) (id.Identity, fsm.Code) {
 	who, _ := log.State.Keys().Who(key)
 	c := fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(log.Index)}, Identity: who, Nick: name}
 	if key != who.First() {
@@ -129,7 +129,7 @@ func attachKey(log *memlog.Log, key id.Fingerprint, name lease.Nick) (id.Identit
 }
 
 func (m *accessModel) login(t *rapid.T) {
-	_, code := attachKey(m.Log, m.drawKey(t), mustParseNick(t, drawName(t)))
+	_, code := commitLoginWithKey(m.Log, m.drawKey(t), mustParseNick(t, drawName(t)))
 	t.Logf("login: %v", code)
 }
 
@@ -272,7 +272,7 @@ func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
 			}
 			continue
 		}
-		who, code := attachKey(log, key, mustParseNick(t, name))
+		who, code := commitLoginWithKey(log, key, mustParseNick(t, name))
 		if code != fsm.OK || who != m.teamNickOwners()[name] || who != listed[key] || names[who] != "" && names[who] != name {
 			t.Fatalf("%s logs in as %s with the name %s: %v; the team is %v", key, who, name, code, m.teamNickOwners())
 		}
@@ -281,7 +281,7 @@ func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
 	if len(m.teamNickOwners()) != len(names) {
 		t.Fatalf("the team is %v, and the file has %v", m.teamNickOwners(), names)
 	}
-	if _, code := attachKey(log, mallory.First(), testNick("mallory")); code != fsm.NotAllowed {
+	if _, code := commitLoginWithKey(log, mallory.First(), testNick("mallory")); code != fsm.NotAllowed {
 		t.Fatalf("a stranger's login: %v", code)
 	}
 	for _, s := range m.State.Lease().Sessions() {
@@ -336,7 +336,7 @@ func (m *accessModel) keysThatCanLogIn(t *rapid.T) map[id.Fingerprint]id.Identit
 	log.Commit(inc1, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
 	log.Commit(inc1, fsm.SetSetting{Name: setting.LimitNames, Value: 100})
 	for i, key := range m.keys {
-		if who, code := attachKey(log, key, testNick(fmt.Sprint("probe", i))); code == fsm.OK {
+		if who, code := commitLoginWithKey(log, key, testNick(fmt.Sprint("probe", i))); code == fsm.OK {
 			users[key] = who
 		}
 	}

@@ -251,7 +251,7 @@ const (
 	annotationReadsBackup   = "reads backup" // the command reads a backup from standard input
 )
 
-func markGrantsAccess(cmd *cobra.Command) *cobra.Command {
+func markAsAccessGranting(cmd *cobra.Command) *cobra.Command {
 	cmd.Annotations[annotationGrantsAccess] = "yes"
 	return cmd
 }

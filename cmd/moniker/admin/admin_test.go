@@ -243,7 +243,7 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 
 const removedN2 = "n2 is removed. You may switch it off and delete its folder.\n"
 
-func TestNodeRemoveCanBeRepeatedAfterTimeout(t *testing.T) {
+func TestNodeRemovalCanBeRepeatedAfterTimeout(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes = []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Leader: true}, {Name: "n2", ID: node2, Voter: true, Reachable: true},

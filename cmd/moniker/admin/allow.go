@@ -12,8 +12,8 @@ import (
 	"moniker/fsm/setting"
 )
 
-// allowedJSON is a key that the allowlist admits.
-type allowedJSON struct {
+// allowedKeyJSON is a key that the allowlist admits.
+type allowedKeyJSON struct {
 	Identity id.Identity    `json:"identity"` // identity of the key's user
 	Nick     nullString     `json:"nick"`     // the user's latest nickname; null if the user never logged in
 	Note     nullString     `json:"note"`
@@ -26,7 +26,7 @@ func (c *call) allowCommand() *cobra.Command {
 	list := keyList{
 		entryFormat: "%s on the allowlist", limit: setting.LimitAllowed,
 		len:      func(s *fsm.State) int { return s.Bans().AllowedLen() },
-		isPerKey: isAllowlistPerKey, warnings: allowWarnings,
+		isPerKey: isAllowlistPerKey, warnings: allowlistChangeWarnings,
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			a, listed := s.Bans().Allowance(who)
 			return a.Note, listed
@@ -52,9 +52,9 @@ func (c *call) allowCommand() *cobra.Command {
 
 func isAllowlistPerKey(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
-// allowWarnings returns the warnings that `allow add` or `allow remove` prints. givenKeys holds the keys passed to
-// the command, and s is the state before the changes.
-func allowWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
+// allowlistChangeWarnings returns the warnings that `allow add` or `allow remove` prints. givenKeys holds the keys
+// passed to the command, and s is the state before the changes.
+func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
 	for _, ch := range changes {
 		who, _ := s.Keys().Who(ch.Key)
@@ -82,7 +82,7 @@ func removalWarnings(s *fsm.State, who id.Identity, givenKeys map[id.Fingerprint
 	if s.IsOperator(who) {
 		warnings = append(warnings, userLabel(s, who)+" is an operator, and can still log in with every key.")
 	}
-	return append(warnings, teamWarning(s, who)...)
+	return append(warnings, teamFileReminder(s, who)...)
 }
 
 // implicitlyAllowedKeys returns the keys of an allowlisted user that can log in without their own allowlist entry. It
@@ -114,7 +114,7 @@ func userLabel(s *fsm.State, who id.Identity) string {
 }
 
 func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
-	all := []allowedJSON{}
+	all := []allowedKeyJSON{}
 	var now timestamp
 	var exceptions []string
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
@@ -122,7 +122,7 @@ func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 		for _, a := range s.ListedKeys() {
 			who, _ := s.Keys().Who(a.Who.First())
 			p, _ := s.People().Get(who)
-			all = append(all, allowedJSON{Key: a.Who.First(), Identity: who, Nick: nullString(p.Nick), Note: nullString(a.Note), By: nullString(a.By), Since: timestamp(a.Wall)})
+			all = append(all, allowedKeyJSON{Key: a.Who.First(), Identity: who, Nick: nullString(p.Nick), Note: nullString(a.Note), By: nullString(a.By), Since: timestamp(a.Wall)})
 		}
 		exceptions = allowlistExceptions(s, all)
 	})
@@ -132,18 +132,18 @@ func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 	if !c.json {
 		defer c.printWarnings(exceptions)
 	}
-	return showList(c, all, []column[allowedJSON]{
-		{title: "KEY", cell: func(a allowedJSON) string { return string(a.Key) }},
-		{title: "NAME", cell: func(a allowedJSON) string { return a.Nick.orDash() }},
-		{title: "NOTE", cell: func(a allowedJSON) string { return a.Note.orDash() }},
-		{title: "SINCE (UTC)", cell: func(a allowedJSON) string { return a.Since.format(now) }},
-		{title: "BY", cell: func(a allowedJSON) string { return formatActor(a.By) }},
+	return showList(c, all, []column[allowedKeyJSON]{
+		{title: "KEY", cell: func(a allowedKeyJSON) string { return string(a.Key) }},
+		{title: "NAME", cell: func(a allowedKeyJSON) string { return a.Nick.orDash() }},
+		{title: "NOTE", cell: func(a allowedKeyJSON) string { return a.Note.orDash() }},
+		{title: "SINCE (UTC)", cell: func(a allowedKeyJSON) string { return a.Since.format(now) }},
+		{title: "BY", cell: func(a allowedKeyJSON) string { return formatActor(a.By) }},
 	})
 }
 
 // allowlistExceptions returns a warning for each key that is on the allowlist but cannot log in, and for each key
 // that is not on the allowlist but can log in.
-func allowlistExceptions(s *fsm.State, listed []allowedJSON) (lines []string) {
+func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string) {
 	if s.Settings().Get(setting.Allowlist) == 0 {
 		return []string{allowlistOffHint}
 	}

@@ -16,7 +16,7 @@ func newClusterWithTwoKeyUser(t *testing.T, level uint64) *fakeCluster {
 	return f
 }
 
-func TestAllowAddCommandDoesNotSilentlyReadmitLostKey(t *testing.T) {
+func TestAddingUserToAllowlistDoesNotSilentlyReadmitLostKey(t *testing.T) {
 	lost := generateKey("lost").fingerprint
 	for _, level := range []uint64{3, fsm.Newest} {
 		f := newClusterWithTwoKeyUser(t, level)
@@ -32,7 +32,7 @@ func TestAllowAddCommandDoesNotSilentlyReadmitLostKey(t *testing.T) {
 	}
 }
 
-func TestAllowlistSyncCanRemoveOneOfUsersKeys(t *testing.T) {
+func TestAllowlistSyncCanRemoveOneKeyOfMultiKeyUser(t *testing.T) {
 	f := newClusterWithTwoKeyUser(t, fsm.Newest)
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "removed  "+generateKey("lost").fingerprint+"  mallory", "1 unchanged")
 	if f.loginIdentity("lost") != "" || f.State.Unlisted(mallory) {

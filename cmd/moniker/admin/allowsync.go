@@ -24,7 +24,7 @@ type allowSyncJSON struct {
 
 func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 	var dry bool
-	cmd := markGrantsAccess(withOperand(Keys, cli.Command("sync FILE", "make the list equal to a file of keys", func(cmd *cobra.Command, args []string) error {
+	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("sync FILE", "make the list equal to a file of keys", func(cmd *cobra.Command, args []string) error {
 		if err := c.requireStdinOperand(cmd, args); err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 		}
 		ch := l.newChange(s, changeRemoved, a.Who.First(), a.Who, a.Note)
 		plan.Changes = append(plan.Changes, ch)
-		warnings = append(warnings, teamWarning(s, ch.Identity)...)
+		warnings = append(warnings, teamFileReminder(s, ch.Identity)...)
 		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
 			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but is an operator and can log in.", userLabel(s, ch.Identity)))
 		}

@@ -97,7 +97,7 @@ func (c *call) runArchiveAcceptLoss(cmd *cobra.Command, _ []string) error {
 	case own.Complete():
 		return c.showRepairResult(ctx, repairResult{summary: "There is no loss to accept.\n"}, own)
 	case len(lost) == 0:
-		return c.stillFillableError(own)
+		return c.backfillStillPossibleError(own)
 	}
 	when := c.describeTimeRanges(ctx, lost)
 	if err := c.confirmIrreversible(ctx, lossWarning(own, when), "accept"); err != nil {
@@ -105,7 +105,7 @@ func (c *call) runArchiveAcceptLoss(cmd *cobra.Command, _ []string) error {
 	}
 	err := c.config.Repairer.AcceptLoss(ctx, lost)
 	if errors.Is(err, archival.ErrIncomplete) {
-		return c.stillFillableError(c.localArchiveReport(ctx))
+		return c.backfillStillPossibleError(c.localArchiveReport(ctx))
 	} else if err != nil {
 		return cli.Failf(archiveStatusHint, "the loss was not accepted: %s.", err)
 	}
@@ -127,7 +127,7 @@ func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Rang
 		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.MissingMessagesHint)
 		return
 	}
-	io.WriteString(c.Stderr, c.missingMessageLines(ctx, c.localArchiveReport(ctx)))
+	io.WriteString(c.Stderr, c.describeMissingMessages(ctx, c.localArchiveReport(ctx)))
 }
 
 // lossWarning returns a warning that explains the consequences of giving up on archived messages that no cluster
@@ -142,7 +142,7 @@ func lossWarning(a cluster.ArchiveReport, when string) string {
 
 const damagedFilesWarning = "The nodes delete the files that they have set aside (archive.db-damaged-*)."
 
-func (c *call) stillFillableError(own cluster.ArchiveReport) error {
+func (c *call) backfillStillPossibleError(own cluster.ArchiveReport) error {
 	do := "Nothing was changed. " + archiveStatusHint
 	if own.Waits != "" {
 		do = "Nothing was changed. It waits: " + safe.Line(own.Waits) + "."
@@ -195,7 +195,7 @@ func (c *call) showRepairResult(ctx context.Context, done repairResult, after cl
 	if c.json {
 		return c.showJSON(repairJSON{c.config.Self, nullString(done.damage), rangesToJSON(done.filled), rangesToJSON(done.accepted), archiveToJSON(after)})
 	}
-	rest := c.missingMessageLines(ctx, after)
+	rest := c.describeMissingMessages(ctx, after)
 	if rest == "" {
 		rest = "The archive of " + c.config.Self + " is complete.\n"
 	}

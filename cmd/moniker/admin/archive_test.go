@@ -41,29 +41,29 @@ func (r *fakeRepairer) Check(context.Context) (string, error) {
 	return r.damage, nil
 }
 
-func (r *fakeRepairer) markFilled(entries archival.Ranges) {
+func (r *fakeRepairer) markBackfilled(entries archival.Ranges) {
 	r.changes++
 	r.report.Coverage = r.report.Filled(entries...)
 	r.report.Unfillable = r.report.Unfillable.Without(entries...)
 }
 
 func (r *fakeRepairer) AcceptLoss(_ context.Context, entries archival.Ranges) error {
-	r.markFilled(entries)
+	r.markBackfilled(entries)
 	r.report.Lost = entries
 	return nil
 }
 
 func (r *fakeRepairer) Import(_ context.Context, has archival.Coverage, read func(func(archival.Batch) error) error) error {
-	r.markFilled(has.Has())
+	r.markBackfilled(has.Has())
 	return read(func(b archival.Batch) error {
 		r.report.Messages += int64(len(b.Rows))
 		return nil
 	})
 }
 
-type fullSpool struct{ Spool }
+type diskFullSpool struct{ Spool }
 
-func (fullSpool) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+func (diskFullSpool) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 // runAndExpect runs a command and checks that it exits with the given status and prints all the given texts.
 func (r *fakeRepairer) runAndExpect(line string, stdin []byte, exit int, texts ...string) {
@@ -74,7 +74,7 @@ func (r *fakeRepairer) runAndExpect(line string, stdin []byte, exit int, texts .
 	config.Spool = func() (Spool, error) {
 		file, err := os.CreateTemp(r.t.TempDir(), "")
 		if r.diskFull {
-			return fullSpool{file}, err
+			return diskFullSpool{file}, err
 		}
 		return file, err
 	}
@@ -134,7 +134,7 @@ func TestArchiveFillCommandRejectsInvalidOrForeignBackup(t *testing.T) {
 	r.runAndExpect("audit", nil, cli.Done, "archive fill < backup of cluster c1")
 }
 
-func TestArchiveFillNeedsConfirmationIfLossIsNewerThanBackup(t *testing.T) {
+func TestBackfillNeedsConfirmationIfBackupPredatesDataLoss(t *testing.T) {
 	r := newFakeRepairer(t)
 	valid := makeBackup(t, r.State)
 	r.runAndExpect("archive fill", valid, cli.Done, "nothing to fill")
@@ -171,7 +171,7 @@ func TestArchiveCheckFailsIfMessagesRemainMissing(t *testing.T) {
 	r.runAndExpect("archive check", nil, cli.Degraded, "a bad row", "archive fill")
 }
 
-func TestOutputDistinguishesGapsHolesAndAcceptedLosses(t *testing.T) {
+func TestOutputDistinguishesReasonsForMissingArchiveMessages(t *testing.T) {
 	r, some := newFakeRepairer(t), archival.Ranges{{Through: 9}}
 	r.report.Gaps = some
 	r.runAndExpect("status --strict", nil, cli.Degraded, "The archive of n1 is being filled", "degraded: the archive of n1 is being filled")
@@ -199,7 +199,7 @@ func TestRetentionChangeNeedsConfirmationIfArchiveHasGap(t *testing.T) {
 	}
 }
 
-func TestLastRemainingArchiveIsCheckedBeforeNodeIsRemoved(t *testing.T) {
+func TestNodeRemovalIsRefusedIfOnlyOtherArchiveIsDamaged(t *testing.T) {
 	r := newFakeRepairer(t)
 	r.undetectedHoles = archival.Ranges{{Through: 9}}
 	r.status.Nodes[2].Archive = nil

@@ -175,7 +175,7 @@ func TestParseNetworkReturnsCanonicalPrefix(t *testing.T) {
 	}
 }
 
-func TestNickRenameMovesSessionsToNewNick(t *testing.T) {
+func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})

@@ -112,7 +112,7 @@ func newHealthyCluster(t *testing.T) *fakeCluster {
 	return f
 }
 
-func TestNodeRemoveNeedsConfirmation(t *testing.T) {
+func TestNodeRemovalNeedsConfirmation(t *testing.T) {
 	f := newHealthyCluster(t)
 	r, question := f.runWithPrompt("node remove n2", fixedAnswer(""))
 	expectExactOutput(t, r, 1, "", declinedMessage)

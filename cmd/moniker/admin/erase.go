@@ -154,8 +154,8 @@ func (c *call) countMessages(ctx context.Context, a Archive, q archival.Query) (
 	})
 }
 
-// erasedJSON describes the erased messages in the output of `person forget` and `room delete`.
-type erasedJSON struct {
+// erasedMessagesJSON describes the erased messages in the output of `person forget` and `room delete`.
+type erasedMessagesJSON struct {
 	Messages   int       `json:"messages"`
 	AtLeast    bool      `json:"at_least"`     // the count is incomplete, so the Messages field is a lower bound
 	OffDisksBy timestamp `json:"off_disks_by"` // time by which running nodes remove the text from disk
@@ -163,7 +163,7 @@ type erasedJSON struct {
 
 // countMessagesWithTimeout returns the total number of messages that match the queries. It sets AtLeast if counting
 // fails or takes longer than countTimeout.
-func (c *call) countMessagesWithTimeout(ctx context.Context, queries ...archival.Query) (sum erasedJSON) {
+func (c *call) countMessagesWithTimeout(ctx context.Context, queries ...archival.Query) (sum erasedMessagesJSON) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	for _, q := range queries {
@@ -174,7 +174,7 @@ func (c *call) countMessagesWithTimeout(ctx context.Context, queries ...archival
 	return sum
 }
 
-func (e erasedJSON) formatCount() string {
+func (e erasedMessagesJSON) formatCount() string {
 	if e.AtLeast {
 		return "at least " + render.Plural(e.Messages, "message")
 	}
@@ -183,7 +183,7 @@ func (e erasedJSON) formatCount() string {
 
 // showErasureResult prints the result of an erasure. It first sets e.OffDisksBy, the time by which the text will be
 // removed from disk. The result parameter is the value to print as JSON, and e must point to a field of that value.
-func (c *call) showErasureResult(result any, e *erasedJSON, summary string) error {
+func (c *call) showErasureResult(result any, e *erasedMessagesJSON, summary string) error {
 	var within id.Duration
 	c.node.View(func(s *fsm.State) {
 		within = s.Settings().Span(setting.EraseWithin)
@@ -203,7 +203,7 @@ type personForgetJSON struct {
 	Identity id.Identity `json:"identity"`
 	Names    int         `json:"names"`
 	Keys     int         `json:"keys"`
-	erasedJSON
+	erasedMessagesJSON
 }
 
 func (c *call) personCommand() *cobra.Command {
@@ -270,14 +270,14 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 		}
 		return theirs(r)
 	}
-	out.erasedJSON = c.countMessagesWithTimeout(ctx, q)
+	out.erasedMessagesJSON = c.countMessagesWithTimeout(ctx, q)
 	out.Nick = found.nick
 	counts := strings.Join([]string{render.Plural(out.Names, "name"), render.Plural(out.Keys, "key"), out.formatCount(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
 	warning := fmt.Sprintf("this erases %s: %s, and their private conversations. Backups keep them.", found.fullName(), counts)
 	if len(emptied) > 0 {
 		fmt.Fprintf(c.Stderr, "%s is the last member of %s. A room with an age of its own loses all messages when it closes, also those of others.\n",
 			safe.Line(found.shortName()), safe.Line(strings.Join(emptied, ", ")))
-	} else if !known && out.erasedJSON == (erasedJSON{}) {
+	} else if !known && out.erasedMessagesJSON == (erasedMessagesJSON{}) {
 		fmt.Fprintf(c.Stderr, "No user and no message of %s is stored. Check it for a typo, unless it was erased before.\n", safe.Line(found.fullName()))
 	}
 	if others := c.countMessagesWithTimeout(ctx, ofOthers...); others.Messages > 0 {
@@ -289,14 +289,14 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	if err := c.propose(ctx, fsm.ForgetPerson{Who: out.Identity, By: c.Who}, found.shortName()); err != nil {
 		return err
 	}
-	return c.showErasureResult(&out, &out.erasedJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.formatCount()))
+	return c.showErasureResult(&out, &out.erasedMessagesJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.formatCount()))
 }
 
 // roomDeletedJSON is the output of `room delete`.
 type roomDeletedJSON struct {
 	Room    string `json:"room"`
 	Members int    `json:"members"` // number of members removed from the room
-	erasedJSON
+	erasedMessagesJSON
 }
 
 func (c *call) roomDeleteCommand() *cobra.Command {
@@ -341,7 +341,7 @@ func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error
 		q.Before = r.Made
 	}
 	if !closed || !open || !r.Made.IsZero() { // with --closed, there is nothing to count if the open room predates the archive
-		out.erasedJSON = c.countMessagesWithTimeout(ctx, q)
+		out.erasedMessagesJSON = c.countMessagesWithTimeout(ctx, q)
 	}
 	var what string
 	switch none := !hasRows && !out.AtLeast; {
@@ -363,5 +363,5 @@ func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error
 	if err := c.propose(ctx, command, "closed room "+name); err != nil {
 		return err
 	}
-	return c.showErasureResult(&out, &out.erasedJSON, "Erased: "+what+".")
+	return c.showErasureResult(&out, &out.erasedMessagesJSON, "Erased: "+what+".")
 }

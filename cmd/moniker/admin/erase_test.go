@@ -53,7 +53,7 @@ func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 	f.runAndExpectArchiveRows("audit", 0, "person forget dave", 0)
 }
 
-func TestYesFlagCannotEraseUserByReleasedNick(t *testing.T) {
+func TestErasingUserByReleasedNickIsRefusedDespiteYesFlag(t *testing.T) {
 	f := newClusterWithMessages(t)
 	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
 	f.runAndExpectArchiveRows("person forget dave --yes", 1, "person forget "+string(mallory), 26)
@@ -87,7 +87,7 @@ func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {
 	f.runAndExpectArchiveRows("message delete dave", 0, "Closed rooms still have 1 message of theirs", 1)
 }
 
-func TestExportAndDeletionIncludeMessagesPostedBeforeKeyWasAddedToUser(t *testing.T) {
+func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		f, u := newClusterWithUsers(t, level)
 		for _, user := range u {

@@ -38,8 +38,8 @@ type eventJSON struct {
 	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event; set since feature level 4
 }
 
-// skippedJSON is printed in place of events that the watch missed.
-type skippedJSON struct {
+// skippedEventsJSON is printed in place of events that the watch missed.
+type skippedEventsJSON struct {
 	Event  string `json:"event"`  // always "skipped"
 	Events *int   `json:"events"` // number of missed events; null if unknown
 }

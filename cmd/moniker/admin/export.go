@@ -98,7 +98,7 @@ func (c *call) runPersonExport(cmd *cobra.Command, arg string, x export.Export) 
 // isExportSubjectUnknown reports whether the cluster stores nothing about the exported room or user. allTimeQuery
 // selects the subject's messages regardless of --since and --until.
 func (c *call) isExportSubjectUnknown(ctx context.Context, result export.Result, allTimeQuery archival.Query) bool {
-	return !result.Known && result.Messages == 0 && c.countMessagesWithTimeout(ctx, allTimeQuery) == erasedJSON{}
+	return !result.Known && result.Messages == 0 && c.countMessagesWithTimeout(ctx, allTimeQuery) == erasedMessagesJSON{}
 }
 
 // reportExportResult prints a summary of a successful export, or converts err into an error for the operator.

@@ -114,7 +114,7 @@ func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
 	}
 }
 
-func TestPersonExportBeginsWithAccountData(t *testing.T) {
+func TestUserExportBeginsWithAccountData(t *testing.T) {
 	f, u := newClusterWithUsers(t, 2)
 	u[0].join("#ops")
 	u[0].apply(fsm.SetOwn{Name: profile.Bio, Value: "keeps the disks"}.By)

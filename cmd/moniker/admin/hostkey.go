@@ -34,7 +34,7 @@ type hostKeysJSON struct {
 
 	// LockedOut lists the login keys whose clients have not learned the new host key. It is set only in the output of
 	// --finish, because `hostkey pending` can no longer list those keys after the rotation.
-	LockedOut []pendingKeyJSON `json:"locked_out,omitempty"`
+	LockedOut []outdatedClientJSON `json:"locked_out,omitempty"`
 }
 
 func (c *call) hostKeyCommand() *cobra.Command {
@@ -98,7 +98,7 @@ func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	l := hostKeyAdoption{pending: []pendingKeyJSON{}}
+	l := hostKeyAdoption{pending: []outdatedClientJSON{}}
 	if keys.Next == "" {
 		fmt.Fprintln(c.Stderr, "There is no next host key.")
 	} else {

@@ -110,7 +110,7 @@ func TestFinishingHostKeyRotationListsLockedOutUsers(t *testing.T) {
 	}
 }
 
-func TestHostKeyAdoptionIsUntrackedBelowLevel3(t *testing.T) {
+func TestHostKeyAdoptionIsNotTrackedBelowFeatureLevel3(t *testing.T) {
 	f, _ := newClusterMidRotation(t, 2)
 	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, any may lack")
 	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":null`)

@@ -17,8 +17,8 @@ import (
 // recentDays is how many days a user counts as recently active after the user's last session.
 const recentDays = 30
 
-// pendingKeyJSON is a login key whose client has not learned the next host key.
-type pendingKeyJSON struct {
+// outdatedClientJSON is a login key whose client has not learned the next host key.
+type outdatedClientJSON struct {
 	Nick     nullString     `json:"nick"` // the user's latest nickname
 	Identity id.Identity    `json:"identity"`
 	Key      id.Fingerprint `json:"key"`
@@ -32,15 +32,15 @@ type pendingKeyJSON struct {
 type hostKeyAdoption struct {
 	tracked      bool // the cluster records which clients have learned the host key; if false, no recent user is assumed to have learned it
 	recentUsers  int
-	pendingUsers int              // number of users with at least one client that has not learned the host key
-	pending      []pendingKeyJSON // sorted by nickname
+	pendingUsers int                  // number of users with at least one client that has not learned the host key
+	pending      []outdatedClientJSON // sorted by nickname
 	now          timestamp
 }
 
 // measureHostKeyAdoption finds the recent users who have not learned hostKey. It reads the users in groups, so that
 // it does not lock the state for long.
 func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
-	l := hostKeyAdoption{pending: []pendingKeyJSON{}}
+	l := hostKeyAdoption{pending: []outdatedClientJSON{}}
 	pending := l.pending
 	for group := range lease.Groups {
 		node.View(func(s *fsm.State) {
@@ -52,7 +52,9 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 		pending, l.pending = append(pending, l.pending...), nil // move the results out after each group, so that no append copies a long list while the state is locked
 	}
 	l.pending = pending
-	slices.SortFunc(l.pending, func(a, b pendingKeyJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(l.pending, func(a, b outdatedClientJSON) int {
+		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key))
+	})
 	return l
 }
 
@@ -77,7 +79,7 @@ func (h *hostKeyAdoption) addUser(s *fsm.State, p people.Person, hostKey id.Fing
 			seen = p.Wall
 		}
 		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
-			h.pending = append(h.pending, pendingKeyJSON{nullString(p.Nick), p.ID, k.Print, online, timestamp(seen), bot})
+			h.pending = append(h.pending, outdatedClientJSON{nullString(p.Nick), p.ID, k.Print, online, timestamp(seen), bot})
 		}
 	}
 	h.recentUsers++
@@ -119,16 +121,16 @@ func (h hostKeyAdoption) summaryWithHint() string {
 	return h.capitalizedSummary() + "\n  " + pendingListHint + "\n"
 }
 
-func (h hostKeyAdoption) columns() []column[pendingKeyJSON] {
-	return []column[pendingKeyJSON]{
-		{title: "NAME", cell: func(p pendingKeyJSON) string { return p.Nick.orDash() }},
-		{title: "KEY", cell: func(p pendingKeyJSON) string { return shortKey(p.Key) }},
-		{title: "LAST SEEN", cell: func(p pendingKeyJSON) string {
+func (h hostKeyAdoption) columns() []column[outdatedClientJSON] {
+	return []column[outdatedClientJSON]{
+		{title: "NAME", cell: func(p outdatedClientJSON) string { return p.Nick.orDash() }},
+		{title: "KEY", cell: func(p outdatedClientJSON) string { return shortKey(p.Key) }},
+		{title: "LAST SEEN", cell: func(p outdatedClientJSON) string {
 			if p.Online {
 				return "online"
 			}
 			return p.LastSeen.format(h.now)
 		}},
-		{title: "BOT", cell: func(p pendingKeyJSON) string { return yesNo(p.Bot) }},
+		{title: "BOT", cell: func(p outdatedClientJSON) string { return yesNo(p.Bot) }},
 	}
 }

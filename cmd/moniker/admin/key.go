@@ -33,7 +33,7 @@ type changedKeyJSON struct {
 const userArgHelp = "\n\nNAME is a name or a key of the person. A name that is not in use means its last owner."
 
 func (c *call) keyCommand() *cobra.Command {
-	add := markGrantsAccess(withOperand(Keys, cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.runKeyAdd)))
+	add := markAsAccessGranting(withOperand(Keys, cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.runKeyAdd)))
 	add.Long = "Add a key to a person. Whoever logs in with it is that person, with the same names, rooms,\n" +
 		"private messages and settings. If the key has been used before, the user that it was is\n" +
 		"gone, with their name and rooms. The key of a person on the allowlist is listed too.\nTo lock out a lost key, remove it afterwards." + userArgHelp + "\n" + keyFormatsHelp
@@ -163,7 +163,7 @@ func (c *call) changeKey(
 
 // keyWarnings returns the warnings for a user whose keys have changed.
 func keyWarnings(s *fsm.State, who id.Identity) []string {
-	warnings := teamWarning(s, who)
+	warnings := teamFileReminder(s, who)
 	if s.Unlisted(who) {
 		warnings = append(warnings, userLabel(s, who)+" cannot log in, because none of their keys is on the allowlist. To add one: moniker admin allow add KEY")
 	}

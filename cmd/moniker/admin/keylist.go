@@ -164,7 +164,7 @@ func countChanges(changes []changeJSON, change string) (n int) {
 // addKeysCommand returns the command that adds keys to a list. The command calls afterAdd on success.
 func (c *call) addKeysCommand(l keyList, short string, afterAdd func()) *cobra.Command {
 	var note string
-	cmd := markGrantsAccess(withOperand(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
+	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
 		keys, err := c.parseKeyOperand(cmd, args)
 		if err != nil {
 			return err

@@ -84,7 +84,7 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 	}
 }
 
-func TestChangeOfOneKeyIsShownAtATerminal(t *testing.T) {
+func TestSingleKeyChangeIsPrintedOnlyOnTerminal(t *testing.T) {
 	f, a := newAuditedCluster(t), generateKey("ann")
 	expectOutputContains(t, f.run(80, "operator add "+a.fingerprint), 0, "added", a.fingerprint)
 	expectExactOutput(t, f.run(0, "operator remove "+a.fingerprint), 0, "", "")
@@ -189,7 +189,7 @@ func TestCommandPrintsNoticeWhileWaitingForStdin(t *testing.T) {
 	})
 }
 
-func TestMotdSetPreservesIndentAndStripsColors(t *testing.T) {
+func TestSettingMotdPreservesIndentAndStripsColors(t *testing.T) {
 	const art = "\ufeff\r\n   \x1b[91m/\\\x1b[0m\r\n  /__\\ \r\n\r\n"
 	for _, run := range []func(*fakeCluster) callResult{
 		func(f *fakeCluster) callResult { return f.runWithStdin("motd set", art) },
@@ -256,7 +256,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	}
 }
 
-func TestAllowlistSyncCreatesOneEntryPerUserAtLevel3(t *testing.T) {
+func TestAllowlistSyncCreatesOneEntryPerUserAtFeatureLevel3(t *testing.T) {
 	f, phone, laptop := newAuditedClusterAtLevel(t, 3), generateKey("phone"), generateKey("laptop")
 	f.runArgs("allow", "add", phone.line, string(alice)) // list the phone key before it is assigned to mallory
 	f.runArgs("key", "add", "mallory", phone.line)

@@ -125,7 +125,7 @@ type registrationJSON struct {
 }
 
 func (c *call) nickReserveCommand() *cobra.Command {
-	cmd := markGrantsAccess(withOperand(Keys, cli.Command("reserve NAME KEY", "register a name for the owner of KEY", c.runNickReserve)))
+	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("reserve NAME KEY", "register a name for the owner of KEY", c.runNickReserve)))
 	cmd.Long = "Register a name for the owner of a key, who need not have logged in before.\n\n" + keyFormatsHelp
 	return cmd
 }

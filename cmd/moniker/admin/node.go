@@ -195,7 +195,7 @@ func nodeRemovalWarning(s cluster.Status, node id.Node, name string) *cli.Error 
 // awaitRemoval waits until Raft no longer counts the vote of a removed node, and then prints that the node can be
 // switched off.
 func (c *call) awaitRemoval(ctx context.Context, node id.Node, name string) error {
-	err := c.awaitNoVote(ctx, node, name)
+	err := c.awaitVoterRemoval(ctx, node, name)
 	if err == nil {
 		fmt.Fprintf(c.Stderr, "%s is removed. You may switch it off and delete its folder.\n", name)
 	}
@@ -214,11 +214,11 @@ func (c *call) runNodeDemote(cmd *cobra.Command, args []string) error {
 	if err := c.propose(ctx, fsm.SetRole{Node: node, Role: member.NonVoter}, name); err != nil {
 		return err
 	}
-	return c.awaitNoVote(ctx, node, name)
+	return c.awaitVoterRemoval(ctx, node, name)
 }
 
-// awaitNoVote waits until Raft no longer counts the node's vote.
-func (c *call) awaitNoVote(ctx context.Context, node id.Node, name string) error {
+// awaitVoterRemoval waits until Raft no longer counts the node's vote.
+func (c *call) awaitVoterRemoval(ctx context.Context, node id.Node, name string) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if c.cluster.AwaitNoVote(timeoutCtx, node) == nil {

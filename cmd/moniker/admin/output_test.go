@@ -142,7 +142,7 @@ func TestNickListOutput(t *testing.T) {
 			`{"nick":"mallory","owner":"SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw","state":"grace","registered":false,"token":"1","expires_in_ms":548800,"sessions":[]}]`+"\n", "")
 }
 
-func TestNickShowOutput(t *testing.T) {
+func TestNickDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "nick show ALICE"), 0, ""+
 		"alice     held, token 2; 8.8 s left, then 10 min of grace\n"+
@@ -222,7 +222,7 @@ func TestSettingListOutput(t *testing.T) {
 		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines a minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 }
 
-func TestRoomShowOutput(t *testing.T) {
+func TestRoomDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "room show lobby"), 0, ""+
 		"#lobby    2 members, 1 connected\n"+
@@ -267,7 +267,7 @@ func createModeratedRoom(f *fakeCluster) {
 	}
 }
 
-func TestRoomShowCommandReportsReadOnlyMode(t *testing.T) {
+func TestRoomDetailsIncludeReadOnlyMode(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
@@ -279,7 +279,7 @@ func TestRoomShowCommandReportsReadOnlyMode(t *testing.T) {
 	}
 }
 
-func TestRoomShowCommandIncludesModerationDetails(t *testing.T) {
+func TestRoomDetailsIncludeModerationState(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	expectExactOutput(t, f.run(80, "room list"), 0, ""+

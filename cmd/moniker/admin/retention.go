@@ -20,8 +20,8 @@ import (
 // erase all messages.
 const minRetentionBytes = 1_000_000
 
-func (c *call) roomKeepCommand() *cobra.Command {
-	cmd := cli.Command("keep ROOM AGE", "set how long a room keeps its messages", c.runRoomKeep)
+func (c *call) roomRetentionCommand() *cobra.Command {
+	cmd := cli.Command("keep ROOM AGE", "set how long a room keeps its messages", c.runRoomRetention)
 	cmd.Long = "Set how long a room keeps its messages, as /keep does. AGE is a span such as 30d, and not longer than\n" +
 		"the setting retention.age. With 'nothing', messages are only delivered to those who are connected.\n" +
 		"With 'default', the room has no age of its own. A room that has one loses all its messages when its\n" +
@@ -29,7 +29,7 @@ func (c *call) roomKeepCommand() *cobra.Command {
 	return c.withYesFlag(cmd)
 }
 
-func (c *call) runRoomKeep(cmd *cobra.Command, args []string) error {
+func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 	name, err := chat.Room(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)

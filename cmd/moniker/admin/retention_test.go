@@ -72,7 +72,7 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 	}
 }
 
-func TestRoomShowCommandIncludesRetentionPeriodAndArchiveSize(t *testing.T) {
+func TestRoomDetailsIncludeRetentionPeriodAndArchiveSize(t *testing.T) {
 	f := newClusterWithOldMessages(t)
 	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
 	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
@@ -105,7 +105,7 @@ func TestRetentionChangeReportsNumberOfErasedMessages(t *testing.T) {
 	}
 }
 
-func TestChangingHistoryLimitReportsErasedMessagesIfClusterHasNoArchive(t *testing.T) {
+func TestLoweringHistoryLimitWithoutArchiveWarnsOfErasure(t *testing.T) {
 	for level, want := range map[uint64]string{2: "limit.history.messages is 20. The cluster has no archive yet, so that erases about 5 messages.\n", 3: ""} {
 		f, u := newClusterWithUsers(t, level)
 		u[0].join("#ops")
@@ -116,7 +116,7 @@ func TestChangingHistoryLimitReportsErasedMessagesIfClusterHasNoArchive(t *testi
 	}
 }
 
-func TestUpgradeWarnsOfInheritedSizeLimit(t *testing.T) {
+func TestUpgradeWarnsThatOldDefaultSizeLimitRemains(t *testing.T) {
 	f := newClusterWithOldMessages(t)
 	if r := f.run(0, "upgrade"); !strings.HasPrefix(r.err, "This cluster keeps its limit of 4") {
 		t.Errorf("got %+v", r)
@@ -138,7 +138,7 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 	}
 }
 
-func TestErasingUserCountsOtherUsersMessagesThatAreAlsoErased(t *testing.T) {
+func TestErasingUserReportsHowManyMessagesOtherUsersLose(t *testing.T) {
 	f, u := newClusterWithUsers(t, 3)
 	u[1].apply(fsm.Post{To: "alice", Text: "hello"}.By)
 	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {

@@ -27,7 +27,7 @@ type retentionImpact struct {
 func (r retentionImpact) String() string {
 	switch {
 	case r.messages > 0:
-		return "erases " + erasedJSON{Messages: r.messages, AtLeast: r.countErr != nil}.formatCount() + " now" + r.detail
+		return "erases " + erasedMessagesJSON{Messages: r.messages, AtLeast: r.countErr != nil}.formatCount() + " now" + r.detail
 	case errors.Is(r.countErr, context.DeadlineExceeded):
 		return "may erase messages now, which could not be counted within " + render.Ago(countTimeout)
 	case r.countErr != nil:

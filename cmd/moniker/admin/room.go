@@ -82,7 +82,7 @@ func (c *call) roomCommand() *cobra.Command {
 	list.Flags().BoolVar(&closed, "closed", false, "list the closed rooms, whose messages only the archive has")
 	return cli.Group("room", "chat rooms",
 		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.runRoomShow),
-		c.roomKeepCommand(), c.roomExportCommand(), c.roomDeleteCommand())
+		c.roomRetentionCommand(), c.roomExportCommand(), c.roomDeleteCommand())
 }
 
 func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {

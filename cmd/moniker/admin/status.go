@@ -157,8 +157,8 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
 		return c.showJSON(statusToJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+bottleneckLine(s)+clockSkewLines(s)+erasedBySizeLine(s)+diskLines(s)+
-		overdueErasureLines(s)+c.gapLines(ctx, s.Nodes...)+archiveLines(s)+c.acceptedLossLine(ctx, localArchiveFromStatus(s))+clusterLines(s)+featureLevelLine(s))
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
+		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx, localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
@@ -344,9 +344,9 @@ func statusTable(s cluster.Status) render.Table {
 	})
 }
 
-// electionLines returns the status lines that explain why there is no leader and which nodes do not stand for
+// formatElectionStatus returns the status lines that explain why there is no leader and which nodes do not stand for
 // election.
-func electionLines(s cluster.Status) (lines string) {
+func formatElectionStatus(s cluster.Status) (lines string) {
 	if s.Waits != "" {
 		lines = fmt.Sprintf("%s waits for a leader: %s.\n", s.Self, s.Waits)
 	}
@@ -358,16 +358,16 @@ func electionLines(s cluster.Status) (lines string) {
 	return lines
 }
 
-// bottleneckLine returns a status line that explains why the cluster is slow, or "" if it is not.
-func bottleneckLine(s cluster.Status) string {
+// formatBottleneck returns a status line that explains why the cluster is slow, or "" if it is not.
+func formatBottleneck(s cluster.Status) string {
 	if s.Slow == nil {
 		return ""
 	}
 	return fmt.Sprintf("Lines take long to be accepted, because %s.\n", s.Slow)
 }
 
-// clockSkewLines returns a line for each node whose clock is far from the others'.
-func clockSkewLines(s cluster.Status) (lines string) {
+// formatClockSkewWarnings returns a line for each node whose clock is far from the others'.
+func formatClockSkewWarnings(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ClockIsWrong() {
 			direction := "ahead of"
@@ -380,9 +380,9 @@ func clockSkewLines(s cluster.Status) (lines string) {
 	return lines
 }
 
-// overdueErasureLines returns a line for each node that has missed the deadline for removing erased text from its
+// formatOverdueErasures returns a line for each node that has missed the deadline for removing erased text from its
 // disk.
-func overdueErasureLines(s cluster.Status) (lines string) {
+func formatOverdueErasures(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ErasedOverdue {
 			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 2006 15:04 UTC"))
@@ -394,8 +394,9 @@ func overdueErasureLines(s cluster.Status) (lines string) {
 // unindexedWarningThreshold is the number of unindexed rows at which searches become noticeably slower.
 const unindexedWarningThreshold = 100_000
 
-// archiveLines returns a line for each unhealthy archive, followed by a line with the size of the largest archive.
-func archiveLines(s cluster.Status) (lines string) {
+// formatArchiveStatus returns a line for each unhealthy archive, followed by a line with the size of the largest
+// archive.
+func formatArchiveStatus(s cluster.Status) (lines string) {
 	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil })
 	if len(nodes) == 0 {
 		return ""
@@ -406,7 +407,7 @@ func archiveLines(s cluster.Status) (lines string) {
 		switch a, of := n.Archive, "The archive of "+n.Name; {
 		case a.Trouble != "":
 			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
-		case a.Filling(): // print nothing here, because gapLines describes an archive that is backfilling
+		case a.Filling(): // print nothing here, because formatArchiveGaps describes an archive that is backfilling
 		case a.Queued >= 50:
 			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
 		case a.Unindexed >= unindexedWarningThreshold:
@@ -416,8 +417,8 @@ func archiveLines(s cluster.Status) (lines string) {
 	return lines + fmt.Sprintf("archive %s, %s\n", render.Plural(int(messages), "message"), archivetext.FormatSize(bytes))
 }
 
-// clusterLines returns warnings about contact with other clusters, followed by this cluster's ID.
-func clusterLines(s cluster.Status) (lines string) {
+// formatClusterWarningsAndID returns warnings about contact with other clusters, followed by this cluster's ID.
+func formatClusterWarningsAndID(s cluster.Status) (lines string) {
 	for _, w := range s.Others.Warnings(s.Self) {
 		lines += "Warning: " + w.What + ".\n  " + strings.ReplaceAll(w.Do, "\n", "\n  ") + "\n"
 	}

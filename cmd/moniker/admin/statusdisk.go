@@ -34,8 +34,8 @@ func describeLowDisk(s store.Space) string {
 	return "almost full"
 }
 
-// diskLines returns a line for each node that is low on disk space, followed by advice.
-func diskLines(s cluster.Status) (lines string) {
+// formatLowDiskWarnings returns a line for each node that is low on disk space, followed by advice.
+func formatLowDiskWarnings(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if d := n.Disk; d.IsLow() {
 			lines += fmt.Sprintf("The disk of %s is %s: %s are free, and its reserve is %s.\n", n.Name, describeLowDisk(d), archivetext.FormatSize(d.Free), archivetext.FormatSize(d.Reserve()))

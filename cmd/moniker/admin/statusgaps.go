@@ -13,9 +13,9 @@ import (
 
 const archiveStatusHint = "To see the state of all archives: moniker admin status"
 
-// gapLines returns status lines that describe the gaps (missing log ranges) and holes (damaged messages) in the given
-// nodes' archives. If no cluster member has the missing messages, it appends the recovery options.
-func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines string) {
+// formatArchiveGaps returns status lines that describe the gaps (missing log ranges) and holes (damaged messages) in
+// the given nodes' archives. If no cluster member has the missing messages, it appends the recovery options.
+func (c *call) formatArchiveGaps(ctx context.Context, nodes ...cluster.NodeStatus) (lines string) {
 	recoveryOptions := ""
 	for _, n := range nodes {
 		a, of := n.Archive, "The archive of "+n.Name
@@ -52,27 +52,27 @@ func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines
 	return lines + recoveryOptions
 }
 
-// acceptedLossLine returns a status line about the archived messages that were accepted as permanently lost, or "" if
-// there are none.
-func (c *call) acceptedLossLine(ctx context.Context, a cluster.ArchiveReport) string {
+// formatAcceptedDataLoss returns a status line about the archived messages that were accepted as permanently lost, or
+// "" if there are none.
+func (c *call) formatAcceptedDataLoss(ctx context.Context, a cluster.ArchiveReport) string {
 	if len(a.Lost) == 0 {
 		return ""
 	}
 	return "Messages " + c.describeTimeRanges(ctx, a.Lost) + " may be missing, and erased text may be back, because a loss was accepted.\n"
 }
 
-// missingMessageLines returns lines that describe the gaps, holes and accepted losses in this node's archive.
-func (c *call) missingMessageLines(ctx context.Context, own cluster.ArchiveReport) string {
+// describeMissingMessages returns lines that describe the gaps, holes and accepted losses in this node's archive.
+func (c *call) describeMissingMessages(ctx context.Context, own cluster.ArchiveReport) string {
 	if !own.Kept {
 		return ""
 	}
-	return c.gapLines(ctx, cluster.NodeStatus{Name: c.config.Self, Archive: &own}) + c.acceptedLossLine(ctx, own)
+	return c.formatArchiveGaps(ctx, cluster.NodeStatus{Name: c.config.Self, Archive: &own}) + c.formatAcceptedDataLoss(ctx, own)
 }
 
 // warnIfMessagesMissing warns that the output may be incomplete if this node's archive is missing messages.
 // outputKind is "export" or "backup".
 func (c *call) warnIfMessagesMissing(ctx context.Context, outputKind string) {
-	if lines := c.missingMessageLines(ctx, c.localArchiveReport(ctx)); lines != "" {
+	if lines := c.describeMissingMessages(ctx, c.localArchiveReport(ctx)); lines != "" {
 		fmt.Fprintf(c.Stderr, "This %s may lack messages.\n%s", outputKind, lines)
 	}
 }

@@ -96,7 +96,7 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) er
 		}
 		return c.showTeamSyncResult(users, plan.Changes(), true)
 	}
-	if len(plan.Changes()) == 0 && len(c.unlistedSessions()) == 0 {
+	if len(plan.Changes()) == 0 && len(c.findSessionsNotOnAllowlist()) == 0 {
 		return c.showTeamSyncResult(users, nil, false)
 	}
 	c.audit.input = summarizeTeamChanges(plan.Changes())
@@ -163,12 +163,12 @@ func (c *call) applyTeamPlan(ctx context.Context, plan team.Plan) ([]team.Change
 	_, err = proposeInBatches(ctx, func(session id.Session) error {
 		_, err := c.submit(ctx, fsm.Kick{Session: session, By: c.Who}) // a rejection means that the session has already ended
 		return err
-	}, c.unlistedSessions())
+	}, c.findSessionsNotOnAllowlist())
 	return made, err
 }
 
-// unlistedSessions returns the open sessions whose keys the allowlist does not admit.
-func (c *call) unlistedSessions() (all []id.Session) {
+// findSessionsNotOnAllowlist returns the open sessions whose keys the allowlist does not admit.
+func (c *call) findSessionsNotOnAllowlist() (all []id.Session) {
 	for group := range lease.Groups {
 		c.node.View(func(s *fsm.State) {
 			for _, session := range s.Lease().SessionsIn(group) {
@@ -234,9 +234,9 @@ func (c *call) showTeamChanges(j teamSyncJSON) error {
 	})
 }
 
-// teamWarning returns a reminder to update the team file if the user is a team member. It is for commands other than
-// `team sync` that change a user's keys.
-func teamWarning(s *fsm.State, who id.Identity) []string {
+// teamFileReminder returns a reminder to update the team file if the user is a team member. It is for commands other
+// than `team sync` that change a user's keys.
+func teamFileReminder(s *fsm.State, who id.Identity) []string {
 	name, ofTeam := s.TeamName(who)
 	if !ofTeam {
 		return nil

@@ -208,7 +208,7 @@ func TestTeamSyncWithYesFlagPrintsSkippedQuestions(t *testing.T) {
 	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
 }
 
-func TestTeamSyncRejectsNickThatIsAnotherUsersSecondNick(t *testing.T) {
+func TestTeamSyncRejectsSecondaryNickOfAnotherUser(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
 	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
@@ -284,7 +284,7 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 
 // The Request.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
 // condition, because `admin watch` also returns nil when the operator who runs it loses access.
-func TestChangedCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
+func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 	for line, want := range map[string]bool{"team sync -": true, "nick release nobody": false, "allow list": false} {
 		got := false
 		newAuditedCluster(t).runRequest(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})

@@ -19,7 +19,7 @@ func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
 	return f
 }
 
-func TestUpgradeRaisesToLevelSupportedByAllNodes(t *testing.T) {
+func TestUpgradeSelectsFeatureLevelSupportedByAllNodes(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 2, Release: "v1.5.0"})
 	expectExactOutput(t, f.run(80, "upgrade"), 0, "The cluster is at feature level 2 now. It was at level 1.\n", "")
 	expectExactOutput(t, f.run(80, "upgrade --json"), 0, `{"was_feature_level":1,"feature_level":2}`+"\n", "")

@@ -207,7 +207,7 @@ func (w *watcher) write(text string) {
 // reportSkipped warns that the watch missed n events. In JSON mode it also prints a placeholder object. The number is
 // unknown if the events were missed because the node installed a snapshot.
 func (w *watcher) reportSkipped(n int, snapshot bool) {
-	lost := skippedJSON{Event: "skipped"}
+	lost := skippedEventsJSON{Event: "skipped"}
 	if snapshot {
 		fmt.Fprintf(w.Stderr, "%s received a snapshot: earlier events are missing here\n", w.config.Self)
 	} else {

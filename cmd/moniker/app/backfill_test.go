@@ -55,7 +55,7 @@ func writeTempFile(t *testing.T, data string) string {
 	return path
 }
 
-func TestNewMemberFillsArchiveGapFromBackupOfPredecessorCluster(t *testing.T) {
+func TestRestoredClusterBackfillsNewNodeFromOriginalBackup(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	fullBackup := mustRunAdmin(t, first, "backup")

@@ -226,7 +226,7 @@ func TestRecoveryFromCopiedDataDirChangesClusterIDButNotHostKeys(t *testing.T) {
 	}
 }
 
-func TestErrorForCorruptNodeRecordSuggestsRejoining(t *testing.T) {
+func TestErrorForCorruptNodeConfigSuggestsRejoining(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, folder.RecordFile), nil, 0o600); err != nil {
 		t.Fatal(err)

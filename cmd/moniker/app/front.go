@@ -26,7 +26,7 @@ import (
 
 // newSSHServer returns the SSH server of a node.
 func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
-	balancers, err := config.ParseProxyFrom(p.record.ProxyFrom)
+	balancers, err := config.ParseProxyNetworks(p.record.ProxyFrom)
 	if err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ func joinCluster(ctx context.Context, c config.Config, r folder.Record, keys fol
 	defer stop()
 	var failures []*cli.Error
 	for _, addr := range c.JoinTargets(r) {
-		j, err := cluster.Join(ctx, network, addr, token, keys.Node, newApplicant(r, answers))
+		j, err := cluster.Join(ctx, network, addr, token, keys.Node, newJoinRequest(r, answers))
 		switch {
 		case err == nil:
 			return applyJoinResponse(addr, j, r, keys)
@@ -126,7 +126,7 @@ func joinCluster(ctx context.Context, c config.Config, r folder.Record, keys fol
 	return r, keys, combineJoinErrors(failures)
 }
 
-func newApplicant(r folder.Record, answers bool) cluster.Applicant {
+func newJoinRequest(r folder.Record, answers bool) cluster.Applicant {
 	return cluster.Applicant{Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
 }
 

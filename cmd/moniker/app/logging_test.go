@@ -121,7 +121,7 @@ func TestLogFormatEnvVarAppliesToEarlyErrors(t *testing.T) {
 	}
 }
 
-func TestLogLevelPersistsAndDoesNotSuppressAnnouncements(t *testing.T) {
+func TestLogLevelPersistsAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	c := newBootstrapConfig(t, "n1")
 	for _, run := range []struct {

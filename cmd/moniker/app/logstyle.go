@@ -18,7 +18,7 @@ func logStyleFromConfig(c config.Config) nodelog.Style {
 	if c.Dir != "" {
 		prev, _, _ = folder.ReadRecord(c.Dir) // a read error is reported later, when the node starts
 	}
-	return nodelog.StyleFromRecord(c.EffectiveRecord(prev))
+	return nodelog.StyleFromOptions(c.EffectiveNodeSettings(prev))
 }
 
 // logStyleFromArgs extracts the log style from the arguments of `moniker serve`, ignoring parse errors.

@@ -54,7 +54,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
-		Space:     func() store.Space { return diskspace.MeasureNode(dir, diskspace.Measure) },
+		Space:     func() store.Space { return diskspace.MeasureDataDirDisk(dir, diskspace.Measure) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})
 	if err != nil {

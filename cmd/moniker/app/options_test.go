@@ -265,7 +265,7 @@ func TestUnexpandedPlaceholderIsRejectedBeforeCreatingFiles(t *testing.T) {
 	}
 }
 
-func TestInvalidProxyFromFlagIsRefused(t *testing.T) {
+func TestInvalidTrustedProxyListIsRefused(t *testing.T) {
 	for typed, wantText := range map[string]string{
 		"lb.example.org": "without names and ports", "10.0.0.9:2222": "without names and ports", "10.0.0.0/33": "invalid address",
 		"fe80::1%eth0": "invalid address", "10.0.0.9,off": "invalid address", ",": "has no address", "10.0.0.9/24": "Write 10.0.0.9 or 10.0.0.0/24.",

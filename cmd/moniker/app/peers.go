@@ -26,7 +26,7 @@ func (e enroller) newDiscoverer(r folder.Record, key transport.NodeKey) peers.Di
 	return peers.Discoverer{
 		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret.Token, Name: r.Name, Peers: config.PeerList(r), Peer: config.OwnPeerEntry(r),
 		Resolver: net.DefaultResolver, Confirmed: e.config.Init, QuietPeriod: e.config.InitWait, OnWait: e.standby.setWaitReason, FormatError: cli.Reason,
-		Applicant: func(peer string) cluster.Applicant { return newApplicant(withPeerAddress(r, peer), true) },
+		Applicant: func(peer string) cluster.Applicant { return newJoinRequest(withPeerAddress(r, peer), true) },
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRetentionPeriodsAreClearedByRestoreAndByRecoveryFromCopy(t *testing.T) {
+func TestRestoringBackupOrRecoveringCopyClearsRetentionPeriods(t *testing.T) {
 	t.Parallel()
 	first := newBootstrapConfig(t, "n1")
 	_, stop := startAndWait(t, first)

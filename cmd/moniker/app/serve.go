@@ -197,7 +197,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	backups := nodebackup.New(node, nodebackup.Config{DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
 	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
 	commands := admin.New(node, node, admin.Config{
-		Archive: node.Archive(), Stored: node.Archive().Stored(),
+		Archive: node.Archive(), Stored: node.Archive().GapTolerantReader(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,

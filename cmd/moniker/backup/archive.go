@@ -62,7 +62,7 @@ func writeArchive(w io.Writer, source Source) (*fsm.Image, error) {
 	items.Blob(nil)
 	add(&coverage)
 	if len(coverage.Holes) > 0 {
-		add(holesItem{&coverage})
+		add(damagedRangesItem{&coverage})
 	}
 	if err := flush(); err != nil {
 		return nil, err
@@ -70,8 +70,8 @@ func writeArchive(w io.Writer, source Source) (*fsm.Image, error) {
 	return image, z.Close()
 }
 
-// putError wraps an error from the put callback, to distinguish it from errors in reading the file.
-type putError struct{ error }
+// putCallbackError wraps an error from the put callback, to distinguish it from errors in reading the file.
+type putCallbackError struct{ error }
 
 // readArchive decodes the archive section from r and passes its batches to put, which may be nil. It sets c.Coverage
 // and c.Messages.
@@ -99,25 +99,25 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 		}
 		if put != nil {
 			if err := put(b); err != nil {
-				return putError{err}
+				return putCallbackError{err}
 			}
 		}
 	}
 	if found, err := in.next(&c.Coverage); err != nil || !found {
 		return errors.Join(errors.New("its archive has no coverage"), err)
 	}
-	if _, err := in.next(holesItem{&c.Coverage}); err != io.EOF {
+	if _, err := in.next(damagedRangesItem{&c.Coverage}); err != io.EOF {
 		return err
 	}
 	return nil
 }
 
-// holesItem encodes and decodes the optional last item of the archive section. The item lists the holes, which are
-// the ranges of messages that are missing because of damage and have not been accepted as lost.
-type holesItem struct{ coverage *archival.Coverage }
+// damagedRangesItem encodes and decodes the optional last item of the archive section. The item lists the holes,
+// which are the ranges of messages that are missing because of damage and have not been accepted as lost.
+type damagedRangesItem struct{ coverage *archival.Coverage }
 
 // Code implements wire.Coded.
-func (h holesItem) Code(x *wire.Coder) { h.coverage.CodeHoles(x) }
+func (h damagedRangesItem) Code(x *wire.Coder) { h.coverage.CodeHoles(x) }
 
 type itemReader struct {
 	in   *bufio.Reader

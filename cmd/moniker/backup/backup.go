@@ -110,7 +110,7 @@ func writeVerified(w io.Writer, write func(io.Writer) error) error {
 		io.Copy(io.Discard, back) // drain the pipe so that the writer does not block
 		unreadable <- err
 	}()
-	out := &checksumWithholder{to: w}
+	out := &checksumDelayingWriter{to: w}
 	err := write(io.MultiWriter(out, copied))
 	copied.Close()
 	if readErr := <-unreadable; err == nil && readErr != nil {
@@ -122,15 +122,15 @@ func writeVerified(w io.Writer, write func(io.Writer) error) error {
 	return err
 }
 
-// checksumWithholder is a writer that forwards everything except the last sha256.Size bytes, which are the backup's
+// checksumDelayingWriter is a writer that forwards everything except the last sha256.Size bytes, which are the backup's
 // checksum.
-type checksumWithholder struct {
+type checksumDelayingWriter struct {
 	to   io.Writer
 	last []byte
 }
 
 // Write implements io.Writer.
-func (w *checksumWithholder) Write(p []byte) (int, error) {
+func (w *checksumDelayingWriter) Write(p []byte) (int, error) {
 	w.last = append(w.last, p...)
 	n := max(0, len(w.last)-sha256.Size)
 	_, err := w.to.Write(w.last[:n])
@@ -193,7 +193,7 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 		return Contents{}, err
 	}
 	defer done()
-	var notice noticeFinder
+	var notice secrecyWarningDetector
 	in := &sectionReader{in: bufio.NewReaderSize(io.TeeReader(file, &notice), maxPiece), sum: sha256.New()}
 	prefix, err := in.in.Peek(len(magic) + 1)
 	switch n := len(prefix); {
@@ -215,7 +215,7 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 		if err == nil {
 			err = c.readArchive(in, put)
 		}
-		if failed, is := err.(putError); is {
+		if failed, is := err.(putCallbackError); is {
 			return Contents{}, failed.error
 		}
 		in.nextSection()

@@ -89,7 +89,7 @@ func TestTruncatedOrCorruptBackupIsRejected(t *testing.T) {
 }
 
 // The backup contains a state at a feature level that this release does not support.
-func TestErrorNamesReleaseThatWroteNewerBackup(t *testing.T) {
+func TestErrorForTooNewBackupIncludesItsReleaseVersion(t *testing.T) {
 	state := []byte("moniker snapshot\x02\x63") // snapshot version 2, feature level 99
 	sum := sha256.Sum256(state)
 	state = append(state, sum[:]...)
@@ -220,7 +220,7 @@ func TestTruncatedOrCorruptBackupWithArchiveIsRejected(t *testing.T) {
 	}
 }
 
-func TestWriteAllWritesNothingIfSourceFailsImmediately(t *testing.T) {
+func TestBackupWritesNothingIfSourceFailsImmediately(t *testing.T) {
 	var file bytes.Buffer
 	err := WriteAll(&file, sampleHeader(), func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 		return nil, archival.Coverage{}, archival.ErrIncomplete

@@ -127,15 +127,15 @@ func trailingDataError(extra []byte) error {
 // Notice is the warning that `admin backup` writes to standard error.
 const Notice = "Keep this backup secret: it has the SSH host key and all private messages."
 
-// noticeFinder is a writer that searches its input for Notice. If the user redirected with 2>&1, ssh may have written
-// the notice into the middle of the backup.
-type noticeFinder struct {
+// secrecyWarningDetector is a writer that searches its input for Notice. If the user redirected with 2>&1, ssh may
+// have written the notice into the middle of the backup.
+type secrecyWarningDetector struct {
 	last  []byte // tail of the input so far, to find a Notice that spans two writes
 	found bool
 }
 
 // Write implements io.Writer.
-func (f *noticeFinder) Write(p []byte) (int, error) {
+func (f *secrecyWarningDetector) Write(p []byte) (int, error) {
 	f.last = append(f.last, p...)
 	f.found = f.found || bytes.Contains(f.last, []byte(Notice))
 	f.last = slices.Delete(f.last, 0, max(0, len(f.last)-len(Notice)))
@@ -144,7 +144,7 @@ func (f *noticeFinder) Write(p []byte) (int, error) {
 
 // refineError replaces ErrDamaged or ErrCutShort with a more specific error if Notice was found in the file.
 // Otherwise it returns its argument unchanged.
-func (f *noticeFinder) refineError(damage error) error {
+func (f *secrecyWarningDetector) refineError(damage error) error {
 	if f.found && (damage == ErrDamaged || damage == ErrCutShort) {
 		return formatError{ErrDamaged, "it is damaged: messages of standard error are mixed into it, as by 2>&1. Make backups without that"}
 	}

@@ -16,10 +16,10 @@ type requester interface {
 	All(context.Context, client.Request) (client.Event, error)
 }
 
-// registerName registers the bot's nickname. It returns an error instead if the bot's key may already own the maximum
-// number of nicknames. Registering the last allowed nickname would leave the key unable to claim another, so the
-// webhook could not be restarted under a new nickname.
-func registerName(ctx context.Context, c requester, hello client.Event) error {
+// registerBotNick registers the bot's nickname. It returns an error instead if the bot's key may already own the
+// maximum number of nicknames. Registering the last allowed nickname would leave the key unable to claim another, so
+// the webhook could not be restarted under a new nickname.
+func registerBotNick(ctx context.Context, c requester, hello client.Event) error {
 	tooOld := &client.Error{Text: "The node runs release 0.3.0 or older. Restart the webhook after the upgrade."}
 	if !slices.Contains(hello.Requests, "whois") {
 		return tooOld

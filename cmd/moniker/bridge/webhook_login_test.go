@@ -40,7 +40,7 @@ func TestBotRegistrationRespectsNicknameLimitAndRetriesAfterFailover(t *testing.
 			}
 			return client.Event{}, c.answers[commands-1]
 		})
-		err := registerName(t.Context(), cluster, client.Event{Requests: []string{"whois"}})
+		err := registerBotNick(t.Context(), cluster, client.Event{Requests: []string{"whois"}})
 		if !strings.Contains(fmt.Sprint(err), c.want) || commands != len(c.answers) {
 			t.Errorf("%s: got %v after %d commands, want %s after %d", name, err, commands, c.want, len(c.answers))
 		}

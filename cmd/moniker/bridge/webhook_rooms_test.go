@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-func TestFailedOperatorPromotionIsRetriedAtLimitedRateAndLoggedOnce(t *testing.T) {
+func TestRetriesOfRoomOperatorPromotionAreRateLimited(t *testing.T) {
 	for name, c := range map[string]struct {
 		during client.Event // the event that arrives during each check
 		want   int

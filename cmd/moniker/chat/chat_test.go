@@ -9,7 +9,7 @@ import (
 	"moniker/sshfront/resume"
 )
 
-func TestFullNodeIsNotReportedAsUnreachable(t *testing.T) {
+func TestNodeAtCapacityIsNotReportedAsUnreachable(t *testing.T) {
 	err := toCLIError(lang.English, &resume.NodeError{Node: "n1", Err: resume.DisconnectError("full")}, "")
 	var e *cli.Error
 	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "No node lets you in." || e.Do != "n1: full" {

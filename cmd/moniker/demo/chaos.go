@@ -74,7 +74,7 @@ func nextChaosStep(r *rand.Rand, n int, faulty map[int]fault) chaosStep {
 func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed uint32) {
 	for _, n := range c.currentView().nodes {
 		if n.removed {
-			c.printf("chaos requires all nodes of the demo, but %s\n", removedMessage(n.name))
+			c.printf("chaos requires all nodes of the demo, but %s\n", nodeRemovedMessage(n.name))
 			return
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func newStubController(nodes int) *controller {
 	d := &demo{plan: newTestPlan(nodes, 1000, 6000)}
 	for _, n := range d.plan.Nodes {
-		p := removedProcess(n.Name)
+		p := newRemovedNodePlaceholder(n.Name)
 		p.nodeFlags = nodeFlags{}
 		d.nodes = append(d.nodes, p)
 	}

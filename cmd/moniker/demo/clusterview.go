@@ -10,7 +10,7 @@ import (
 // that the nodes report.
 type clusterView struct {
 	nodes  []nodeView // indexed like plan.Nodes
-	cuts   cutSet
+	cuts   cutLinkSet
 	leader int // index of the leader, or -1 if unknown
 }
 
@@ -38,13 +38,13 @@ func (v nodeView) isRunning() bool { return v.state == up || v.state == unreacha
 // link identifies the connection between two nodes by their indexes, the lower index first.
 type link struct{ a, b int }
 
-// cutSet is the set of links that are cut.
-type cutSet map[link]bool
+// cutLinkSet is the set of links that are cut.
+type cutLinkSet map[link]bool
 
 func newLink(a, b int) link { return link{min(a, b), max(a, b)} }
 
-// cutPeers returns the nodes that node i is cut off from. n is the number of nodes.
-func (c cutSet) cutPeers(i, n int) []int {
+// unreachablePeers returns the nodes that node i is cut off from. n is the number of nodes.
+func (c cutLinkSet) unreachablePeers(i, n int) []int {
 	var all []int
 	for j := range n {
 		if c[newLink(i, j)] {
@@ -148,7 +148,7 @@ func (v clusterView) prompt() string {
 		}
 		items = append(items, item)
 	}
-	for _, c := range v.partialCuts() {
+	for _, c := range v.partialPartitionLinks() {
 		items = append(items, v.nodes[c.a].name+"-"+v.nodes[c.b].name+" cut")
 	}
 	line := strings.Join(items, ", ")
@@ -158,8 +158,8 @@ func (v clusterView) prompt() string {
 	return line + "> "
 }
 
-// partialCuts returns the cut links, excluding the links of fully isolated or removed nodes.
-func (v clusterView) partialCuts() []link {
+// partialPartitionLinks returns the cut links, excluding the links of fully isolated or removed nodes.
+func (v clusterView) partialPartitionLinks() []link {
 	var all []link
 	for c := range v.cuts {
 		if !v.isIsolated(c.a) && !v.isIsolated(c.b) && !v.nodes[c.a].removed && !v.nodes[c.b].removed {

@@ -8,7 +8,7 @@ import (
 
 // healthyView returns a cluster view in which every node is a running voter.
 func healthyView(nodes, leader int) clusterView {
-	p := clusterView{leader: leader, cuts: cutSet{}}
+	p := clusterView{leader: leader, cuts: cutLinkSet{}}
 	for i := range nodes {
 		p.nodes = append(p.nodes, nodeView{name: fmt.Sprintf("n%d", i+1), voter: true})
 	}
@@ -87,11 +87,11 @@ func TestLinkCommandListsPartitionedPeers(t *testing.T) {
 	p := plan{Nodes: []nodeSpec{{"n1", 2201, 7201}, {"n2", 2202, 7202}, {"n3", 2203, 7203}}}
 	c := healthyView(3, 0).withLinksCut(2, 0).withLinksCut(1, 0).cuts
 	for i, want := range []string{"cut 127.0.0.1:7202 127.0.0.1:7203", "cut 127.0.0.1:7201", "cut 127.0.0.1:7201"} {
-		if got := c.linkCommand(p, i); got != want {
+		if got := c.buildPartitionCommand(p, i); got != want {
 			t.Errorf("n%d: %q, want %q", i+1, got, want)
 		}
 	}
-	if got := (cutSet{}).linkCommand(p, 0); got != "heal" {
+	if got := (cutLinkSet{}).buildPartitionCommand(p, 0); got != "heal" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -32,7 +32,7 @@ type controller struct {
 	color   bool
 
 	mu       sync.Mutex // guards the fields below, and also demo.nodes and the flags of each node
-	cuts     cutSet
+	cuts     cutLinkSet
 	pollSeq  uint64 // number of status polls started
 	lastPoll pollResult
 	voters   map[string]bool // names of the voters, as last reported by a node with a quorum; nil means that all nodes are voters
@@ -42,7 +42,7 @@ type controller struct {
 
 func newController(d *demo, width func() int, color bool) *controller {
 	return &controller{
-		demo: d, changed: make(chan struct{}, 1), pollNow: make(chan struct{}, 1), width: width, color: color, cuts: cutSet{},
+		demo: d, changed: make(chan struct{}, 1), pollNow: make(chan struct{}, 1), width: width, color: color, cuts: cutLinkSet{},
 	}
 }
 
@@ -68,7 +68,7 @@ func (c *controller) execute(ctx context.Context, line string) {
 	}
 	for _, i := range o.nodes {
 		if p, s, _ := c.process(i); s.removed {
-			c.printf("%s\n", removedMessage(p.name))
+			c.printf("%s\n", nodeRemovedMessage(p.name))
 			return
 		}
 	}
@@ -201,7 +201,7 @@ func (c *controller) reportStart(i int, took time.Duration) {
 // If the node cannot reach a quorum, restartProcess only waits until the admin socket accepts connections.
 func (c *controller) restartProcess(ctx context.Context, i int) error {
 	c.mu.Lock()
-	command := c.cuts.linkCommand(c.plan, i)
+	command := c.cuts.buildPartitionCommand(c.plan, i)
 	c.mu.Unlock()
 	p, err := c.launch(i, nil, command)
 	if err != nil {
@@ -272,6 +272,6 @@ func (c *controller) printStatus(ctx context.Context) {
 
 // currentView returns the demo's current view of the cluster.
 func (c *controller) currentView() clusterView {
-	p, _ := c.viewAndSeq()
+	p, _ := c.viewWithPollNumber()
 	return p
 }

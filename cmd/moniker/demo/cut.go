@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// linkCommand returns the command that makes node i cut its links that are in the set and restore all its other
-// links.
-func (c cutSet) linkCommand(p plan, i int) string {
-	nodes := c.cutPeers(i, len(p.Nodes))
+// buildPartitionCommand returns the command that makes node i cut its links that are in the set and restore all its
+// other links.
+func (c cutLinkSet) buildPartitionCommand(p plan, i int) string {
+	nodes := c.unreachablePeers(i, len(p.Nodes))
 	if len(nodes) == 0 {
 		return "heal"
 	}
@@ -103,12 +103,12 @@ func (c *controller) setLinksCut(links []link, cut bool) {
 	send := map[*process]string{}
 	for i, p := range c.nodes {
 		if !p.hasExited() {
-			send[p] = c.cuts.linkCommand(c.plan, i)
+			send[p] = c.cuts.buildPartitionCommand(c.plan, i)
 		}
 	}
 	c.mu.Unlock()
 	for p, command := range send {
-		p.sendLinkCommand(command)
+		p.sendPartitionCommand(command)
 	}
 	c.notifyChanged()
 }

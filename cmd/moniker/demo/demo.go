@@ -119,7 +119,7 @@ func (d *demo) startWithProgress(ctx context.Context) error {
 		screen string
 		err    error
 	}
-	done, names := make(chan outcome, 1), d.planWithoutRemoved().names()
+	done, names := make(chan outcome, 1), d.planWithoutRemovedNodes().names()
 	go func() {
 		screen, err := d.start(timeoutCtx)
 		done <- outcome{screen, err}

@@ -135,7 +135,7 @@ func (c *controller) waitForView(ctx context.Context, timeout time.Duration, con
 		for waiting := true; waiting; {
 			select {
 			case <-answered:
-				if p, seq := c.viewAndSeq(); seq > old && ctx.Err() == nil && cond(p) {
+				if p, seq := c.viewWithPollNumber(); seq > old && ctx.Err() == nil && cond(p) {
 					return true
 				}
 			case <-ticker.C:
@@ -147,11 +147,11 @@ func (c *controller) waitForView(ctx context.Context, timeout time.Duration, con
 	}
 }
 
-// viewAndSeq returns the current cluster view and the sequence number of the poll that it is based on.
-func (c *controller) viewAndSeq() (clusterView, uint64) {
+// viewWithPollNumber returns the current cluster view and the sequence number of the poll that it is based on.
+func (c *controller) viewWithPollNumber() (clusterView, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := clusterView{leader: -1, cuts: cutSet{}}
+	p := clusterView{leader: -1, cuts: cutLinkSet{}}
 	for k := range c.cuts {
 		p.cuts[k] = true
 	}

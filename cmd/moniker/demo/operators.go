@@ -40,7 +40,7 @@ func (d *demo) addOperators(ctx context.Context, viaNode int) (bool, error) {
 		if known[k.fingerprint] {
 			continue
 		}
-		if _, err := d.runStartupAdmin(ctx, viaNode, "operator", "add", "--note="+k.note, k.fingerprint); err != nil {
+		if _, err := d.runAdminDuringStartup(ctx, viaNode, "operator", "add", "--note="+k.note, k.fingerprint); err != nil {
 			return false, err
 		}
 	}

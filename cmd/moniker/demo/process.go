@@ -43,8 +43,8 @@ type nodeFlags struct {
 }
 
 // startProcess starts program in its own process group, so that Ctrl-C reaches only the demo, which then stops all
-// nodes. Standard error goes to errPath. linkCommand is the initial cut or heal command, or "" to disable link
-// control.
+// nodes. Standard error goes to errPath. buildPartitionCommand is the initial cut or heal command, or "" to disable
+// link control.
 func startProcess(name, program string, args, env []string, errPath, logPath, linkCommand string) (*process, error) {
 	errs, err := os.OpenFile(errPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -66,7 +66,7 @@ func startProcess(name, program string, args, env []string, errPath, logPath, li
 	p.cmd.ExtraFiles = []*os.File{read} // file descriptor 3 in the child
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if linkCommand != "" {
-		commands, err := p.addLinkPipe(linkCommand)
+		commands, err := p.createPartitionControlPipe(linkCommand)
 		if err != nil {
 			write.Close()
 			return nil, err
@@ -84,21 +84,22 @@ func startProcess(name, program string, args, env []string, errPath, logPath, li
 	return p, nil
 }
 
-// addLinkPipe creates the pipe for link commands, writes the first command to it, and returns the read end for the
-// node to inherit.
-func (p *process) addLinkPipe(first string) (*os.File, error) {
+// createPartitionControlPipe creates the pipe for link commands, writes the first command to it, and returns the read
+// end for the node to inherit.
+func (p *process) createPartitionControlPipe(first string) (*os.File, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	p.linkPipe = write
 	p.cmd.ExtraFiles = append(p.cmd.ExtraFiles, read) // file descriptor 4 in the child
-	p.sendLinkCommand(first)
+	p.sendPartitionCommand(first)
 	return read, nil
 }
 
-// sendLinkCommand sends the node a command that cuts or heals links. A paused node reads the command when it resumes.
-func (p *process) sendLinkCommand(command string) {
+// sendPartitionCommand sends the node a command that cuts or heals links. A paused node reads the command when it
+// resumes.
+func (p *process) sendPartitionCommand(command string) {
 	if p.linkPipe != nil {
 		p.linkPipe.SetWriteDeadline(time.Now().Add(linkCommandTimeout)) // the deadline keeps the write from blocking forever if the pipe is full
 		p.linkPipe.WriteString(command + "\n")

@@ -10,12 +10,13 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func removedMessage(name string) string {
+func nodeRemovedMessage(name string) string {
 	return name + " was removed from the cluster and is not started again."
 }
 
-// removedProcess returns a placeholder process, marked as exited, for a node that was removed from the cluster.
-func removedProcess(name string) *process {
+// newRemovedNodePlaceholder returns a placeholder process, marked as exited, for a node that was removed from the
+// cluster.
+func newRemovedNodePlaceholder(name string) *process {
 	p := &process{name: name, done: make(chan struct{}), nodeFlags: nodeFlags{exitReported: true, removed: true}}
 	close(p.done)
 	return p
@@ -36,7 +37,7 @@ func (p *process) wasRemoved() bool {
 // exitMessage returns the message for a node that exited without being stopped by the demo.
 func (p *process) exitMessage() string {
 	if p.wasRemoved() {
-		return removedMessage(p.name)
+		return nodeRemovedMessage(p.name)
 	}
 	return p.name + " " + p.exitDescription() + "."
 }
@@ -49,13 +50,13 @@ func (d *demo) markRemovedNodes() (found bool) {
 			continue
 		}
 		p.closePipes()
-		d.nodes[i] = removedProcess(p.name)
+		d.nodes[i] = newRemovedNodePlaceholder(p.name)
 		found = true
 	}
 	return found
 }
 
-func (d *demo) planWithoutRemoved() plan {
+func (d *demo) planWithoutRemovedNodes() plan {
 	p := d.plan
 	p.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodeSpec) bool { return hasRemovedMarker(d.path(n.Name)) })
 	return p
@@ -66,7 +67,7 @@ func (d *demo) removalNotices() string {
 	var out strings.Builder
 	for _, p := range d.nodes {
 		if p != nil && p.removed {
-			fmt.Fprintln(&out, removedMessage(p.name))
+			fmt.Fprintln(&out, nodeRemovedMessage(p.name))
 		}
 	}
 	return out.String()
@@ -82,11 +83,11 @@ func (c *controller) markIfRemoved(i int, p *process) bool {
 	c.mu.Lock()
 	before := c.nodes[i].removed
 	if !before {
-		c.nodes[i] = removedProcess(p.name)
+		c.nodes[i] = newRemovedNodePlaceholder(p.name)
 	}
 	c.mu.Unlock()
 	if !before {
-		c.printf("%s\n", removedMessage(p.name))
+		c.printf("%s\n", nodeRemovedMessage(p.name))
 	}
 	c.notifyChanged()
 	return true

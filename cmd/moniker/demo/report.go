@@ -11,14 +11,14 @@ import (
 // is the cluster view from before the fault. usersText is a sentence that gives the node's user count (see
 // userCountText).
 func (c *controller) reportFault(ctx context.Context, action string, before clusterView, began time.Time, usersText string) {
-	if text := c.awaitLeaderMessage(ctx, before, began); text != "" { // text is empty if the demo is stopping
+	if text := c.awaitAndDescribeLeader(ctx, before, began); text != "" { // text is empty if the demo is stopping
 		c.printf("%s %s%s\n", action, text, usersText)
 	}
 }
 
-// awaitLeaderMessage waits for an election if one is needed, and returns a sentence that names the leader or says
+// awaitAndDescribeLeader waits for an election if one is needed, and returns a sentence that names the leader or says
 // that there is none. It returns "" if ctx is done.
-func (c *controller) awaitLeaderMessage(ctx context.Context, before clusterView, began time.Time) string {
+func (c *controller) awaitAndDescribeLeader(ctx context.Context, before clusterView, began time.Time) string {
 	now := c.currentView()
 	if !now.hasMajority() {
 		return "There is " + now.noMajorityReason() + "."

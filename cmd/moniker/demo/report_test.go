@@ -43,7 +43,7 @@ func TestFailoverTimeIsMeasuredWithReads(t *testing.T) {
 	t.Cleanup(serving.Wait)
 	serving.Go(func() { _ = socket.Server{Run: run, Ready: ready}.Serve(t.Context(), l) })
 
-	text := newController(d, nil, false).awaitLeaderMessage(t.Context(), clusterView{leader: -1}, time.Now())
+	text := newController(d, nil, false).awaitAndDescribeLeader(t.Context(), clusterView{leader: -1}, time.Now())
 	var seconds float64
 	if _, err := fmt.Sscanf(text, "n1 is the new leader after %f s.", &seconds); err != nil {
 		t.Errorf("%q after %d reads", text, reads.Load())

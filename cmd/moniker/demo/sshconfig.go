@@ -85,7 +85,7 @@ func (d *demo) writeSSHConfig(host ssh.PublicKey) error {
 	if err := d.dataDir.Write(hostsFile, []byte(known)); err != nil {
 		return err
 	}
-	return d.dataDir.Write(configFile, []byte(sshConfig(dir, d.planWithoutRemoved())))
+	return d.dataDir.Write(configFile, []byte(sshConfig(dir, d.planWithoutRemovedNodes())))
 }
 
 // sshConfig returns the content of ssh_config. OpenSSH uses the first value that it finds for an option, so the

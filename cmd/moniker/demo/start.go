@@ -30,7 +30,7 @@ func (d *demo) start(ctx context.Context) (string, error) {
 	var old, fresh []int
 	for i, n := range d.plan.Nodes {
 		if hasRemovedMarker(d.path(n.Name)) {
-			d.nodes[i] = removedProcess(n.Name)
+			d.nodes[i] = newRemovedNodePlaceholder(n.Name)
 			continue
 		}
 		r, _, err := folder.ReadRecord(d.path(n.Name))
@@ -87,7 +87,7 @@ func (d *demo) startNodes(ctx context.Context, indexes []int, options func(i int
 		}
 		linkCommand := ""
 		if d.tty != nil {
-			linkCommand = cutSet{}.linkCommand(d.plan, i)
+			linkCommand = cutLinkSet{}.buildPartitionCommand(d.plan, i)
 		}
 		if d.nodes[i], err = d.launch(i, extraArgs, linkCommand); err != nil {
 			return err
@@ -115,8 +115,8 @@ func (d *demo) awaitReadyOrRemoved(ctx context.Context, i int) error {
 	return nil
 }
 
-// launch starts node i with additional command-line arguments. linkCommand is the initial cut or heal command, or ""
-// to disable link control.
+// launch starts node i with additional command-line arguments. buildPartitionCommand is the initial cut or heal
+// command, or "" to disable link control.
 func (d *demo) launch(i int, extraArgs []string, linkCommand string) (*process, error) {
 	n, config := d.plan.Nodes[i], "off" // users with a key of their own need no ssh_config
 	if len(findUserKeys(d.Home, d.Agent)) == 0 {
@@ -129,7 +129,7 @@ func (d *demo) launch(i int, extraArgs []string, linkCommand string) (*process, 
 	if linkCommand != "" {
 		args = append(args, "--switch-fd", "4")
 	}
-	if others := d.planWithoutRemoved().Nodes; len(extraArgs) == 0 && len(others) > 1 {
+	if others := d.planWithoutRemovedNodes().Nodes; len(extraArgs) == 0 && len(others) > 1 {
 		other := others[0]
 		if other.Name == n.Name {
 			other = others[1]
@@ -207,7 +207,7 @@ func (d *demo) startError(ctx context.Context, watched []*process, timeoutMsg st
 
 // prepareJoin creates a join token for node i and returns the command-line arguments that make the node join with it.
 func (d *demo) prepareJoin(ctx context.Context, viaNode, i int) ([]string, error) {
-	token, err := d.runStartupAdmin(ctx, viaNode, "token", "create", "--ttl", "10m")
+	token, err := d.runAdminDuringStartup(ctx, viaNode, "token", "create", "--ttl", "10m")
 	if err != nil {
 		return nil, err
 	}
@@ -219,9 +219,9 @@ func (d *demo) prepareJoin(ctx context.Context, viaNode, i int) ([]string, error
 	return []string{"--join", d.plan.Nodes[viaNode].peerAddr(), "--token", "@" + path}, nil
 }
 
-// runStartupAdmin runs an admin command on a node while the demo is starting. If the node is not running, the
+// runAdminDuringStartup runs an admin command on a node while the demo is starting. If the node is not running, the
 // returned error explains why startup failed.
-func (d *demo) runStartupAdmin(ctx context.Context, node int, args ...string) ([]byte, error) {
+func (d *demo) runAdminDuringStartup(ctx context.Context, node int, args ...string) ([]byte, error) {
 	out, err := d.runAdmin(ctx, node, args...)
 	if errors.Is(err, errNoAnswer) {
 		return nil, d.startError(ctx, d.nodes, d.plan.Nodes[node].Name+" does not answer")
@@ -230,7 +230,7 @@ func (d *demo) runStartupAdmin(ctx context.Context, node int, args ...string) ([
 }
 
 func (d *demo) runStartupAdminJSON(ctx context.Context, node int, into any, args ...string) error {
-	data, err := d.runStartupAdmin(ctx, node, append(args, "--json")...)
+	data, err := d.runAdminDuringStartup(ctx, node, append(args, "--json")...)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func openTempDataDir(t *testing.T) *Folder {
 	return f
 }
 
-func TestInUseErrorSaysWhetherNodeOrDemoHoldsLock(t *testing.T) {
+func TestDataDirLockErrorSaysWhetherHolderIsNodeOrDemo(t *testing.T) {
 	for _, c := range []struct {
 		file         string
 		made, wanted Kind
@@ -107,7 +107,7 @@ func newKeys(t *testing.T) Keys {
 	return Keys{Node: key, Cert: cert, CA: authority.Cert(), Authority: authority}
 }
 
-func TestRecordAndKeysRoundTrip(t *testing.T) {
+func TestNodeConfigAndKeysRoundTrip(t *testing.T) {
 	f := openTempDataDir(t)
 	r := Record{Name: "n2", SSH: "127.0.0.1:2202", Peer: "127.0.0.1:7202", Cluster: "c1", Node: "SHA256:x", Initialised: true}
 	r.AdvertiseSSH = "chat.example:22"
@@ -131,7 +131,7 @@ func TestRecordAndKeysRoundTrip(t *testing.T) {
 	}
 }
 
-func TestEmptyDataDirHasNoRecordOrKeys(t *testing.T) {
+func TestEmptyDataDirHasNoNodeConfigOrKeys(t *testing.T) {
 	f := openTempDataDir(t)
 	if _, ok, err := ReadRecord(f.Dir()); ok || err != nil {
 		t.Errorf("record: %v, %v", ok, err)
@@ -198,7 +198,7 @@ func TestUnsupportedDataDirFormatIsRejected(t *testing.T) {
 }
 
 // Release 0.1.0 reads only format 3 and rejects unknown fields.
-func TestRecordStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T) {
+func TestNodeConfigStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T) {
 	f := openTempDataDir(t)
 	r := Record{Name: "n1", SSH: "a:1", Peer: "a:2", Options: Options{AdvertiseSSH: "a:3"}}
 	for level, want := range map[uint64]string{0: `"format": 3`, fsm.Newest: `"format": 4`} {
@@ -308,7 +308,7 @@ func TestOpenRestrictsPermissionsOfExistingDir(t *testing.T) {
 }
 
 // Release 0.1.0 rejects a record that contains an unknown field.
-func TestRecordAtLevel1HasOnlyFieldsKnownToFirstRelease(t *testing.T) {
+func TestNodeConfigAtFeatureLevel1IsReadableByFirstRelease(t *testing.T) {
 	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
 	f := openTempDataDir(t)
 	for _, level := range []uint64{0, 1} {
@@ -322,7 +322,7 @@ func TestRecordAtLevel1HasOnlyFieldsKnownToFirstRelease(t *testing.T) {
 	}
 }
 
-func TestReadRecordAcceptsBOMAndCRLF(t *testing.T) {
+func TestNodeConfigFileMayHaveBOMAndCRLF(t *testing.T) {
 	dir := t.TempDir()
 	text := "\ufeff{\r\n\"format\": 3, \"name\": \"n1\", \"ssh\": \"a:1\", \"peer\": \"a:2\"\r\n}\r\n"
 	if err := os.WriteFile(filepath.Join(dir, RecordFile), []byte(text), 0o600); err != nil {

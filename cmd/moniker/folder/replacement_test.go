@@ -36,7 +36,7 @@ func readNodeFiles(t *testing.T, dir string) string {
 	return string(text)
 }
 
-func TestReplaceInstallsAllNodeFiles(t *testing.T) {
+func TestDataDirReplacementInstallsAllNodeFiles(t *testing.T) {
 	f := openTempDataDir(t)
 	writeNodeFiles(t, f, "old")
 	if err := os.WriteFile(f.Path(RemovedFile), nil, 0o600); err != nil {
@@ -106,7 +106,7 @@ func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 	}
 }
 
-func TestCheckEmptyRejectsDirWithNodeFiles(t *testing.T) {
+func TestDirWithNodeFilesDoesNotCountAsEmpty(t *testing.T) {
 	f := openTempDataDir(t)
 	if _, err := f.Replacement(); err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestCheckEmptyRejectsDirWithNodeFiles(t *testing.T) {
 	}
 }
 
-func TestCheckEmptyIgnoresFilesOfNodeThatNeverJoined(t *testing.T) {
+func TestDirOfNodeThatNeverJoinedCountsAsEmpty(t *testing.T) {
 	f := openTempDataDir(t)
 	for _, name := range []string{LogFile, SocketFile, nodeKeyFile, nodeCertFile} {
 		if err := f.Write(name, nil); err != nil {

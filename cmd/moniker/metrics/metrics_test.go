@@ -158,7 +158,7 @@ func (w blockedResponseWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestConcurrentRenderLimitDoesNotCountSlowReaders(t *testing.T) {
+func TestSlowClientsDoNotBlockOtherScrapes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var renders atomic.Int64
 		work, read := make(chan struct{}), make(chan struct{})

@@ -31,7 +31,7 @@ type Streams struct {
 // status. It closes conn.
 func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err error) {
 	if call.Ask != nil {
-		if conn, err = offerTerminal(ctx, conn); err != nil {
+		if conn, err = announcePromptSupport(ctx, conn); err != nil {
 			return 0, err
 		}
 	}
@@ -103,10 +103,10 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 	}
 }
 
-// offerTerminal announces to the node that the client can prompt its user, and returns the connection to use for the
-// call. A node that runs release 0.2.0 does not support prompts and closes conn. In that case offerTerminal opens a
-// new connection.
-func offerTerminal(ctx context.Context, conn net.Conn) (net.Conn, error) {
+// announcePromptSupport announces to the node that the client can prompt its user, and returns the connection to use
+// for the call. A node that runs release 0.2.0 does not support prompts and closes conn. In that case
+// announcePromptSupport opens a new connection.
+func announcePromptSupport(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if transport.WriteFrame(conn, kindTerminal, nil) == nil {
 		if kind, _, err := transport.ReadFrame(conn, 0, nil); err == nil && kind == kindTerminal {

@@ -361,7 +361,7 @@ func asCLIError(err error, into **cli.Error) bool {
 	return ok
 }
 
-func TestAnyFunctionConnectsToRunningDemoNode(t *testing.T) {
+func TestDialingDemoDirFindsRunningNode(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n10", "notes"} {
 		sub := filepath.Join(dir, n)

@@ -184,7 +184,7 @@ func TestPeerSeesCloseOnlyAfterLinkHeals(t *testing.T) {
 	})
 }
 
-func TestFollowAppliesCommandsInOrder(t *testing.T) {
+func TestCutAndHealCommandsAreAppliedInOrder(t *testing.T) {
 	board := New(memnet.New().Host("a"))
 	cut := func(addr string) bool { is, _ := board.linkState(addr); return is }
 	var got []string

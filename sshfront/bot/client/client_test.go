@@ -102,7 +102,7 @@ func TestSlashCommandIsNotResent(t *testing.T) {
 	})
 }
 
-func TestRequestNeedingConsentIsNotSentToNodeThatCannotPrompt(t *testing.T) {
+func TestRequestNeedingConfirmationFailsIfNodeCannotPrompt(t *testing.T) {
 	runClientTest(t, Config{Person: true}, func(s *clientFixture) {
 		result := make(chan error, 1)
 		leave := func() {
@@ -372,7 +372,7 @@ func TestClientCanBeCancelledWhileEventQueueIsFull(t *testing.T) {
 	})
 }
 
-func TestCallingDoFromEventHandlerDoesNotDeadlock(t *testing.T) {
+func TestSendingRequestFromEventHandlerDoesNotDeadlock(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.login().flood(3 * maxEvents)
 		ctx, cancel := context.WithTimeout(s.Context(), time.Hour)

@@ -92,7 +92,7 @@ func TestConnectionIsClosedIfOpeningSubsystemFails(t *testing.T) {
 	}
 }
 
-func TestOpenSSHTakesAListOfHosts(t *testing.T) {
+func TestOpenSSHDialerAcceptsCommaSeparatedHosts(t *testing.T) {
 	for _, list := range []string{"echo@a,b", "a,b", "echo@example.org@a,b"} {
 		if got := OpenSSH("-p", "2222", list).Nodes(); !slices.Equal(got, []string{"a", "b"}) {
 			t.Errorf("%s has the nodes %q", list, got)

@@ -46,7 +46,7 @@ func (c *Client) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began, nodes := time.Now(), slices.Clone(c.config.Nodes())
 		if t.admitted {
-			nodes = reconnect.Order(nodes, last)
+			nodes = reconnect.ShuffleNodes(nodes, last)
 		}
 		var failed []error
 		for _, node := range nodes {

@@ -36,15 +36,15 @@ func (c *fakeClient) sendBytes(n int) {
 	}
 }
 
-// idleThreePeriods lets checkPeriod elapse three times, and sends one small packet each time.
-func (c *fakeClient) idleThreePeriods() {
+// idleForThreeCheckPeriods lets checkPeriod elapse three times, and sends one small packet each time.
+func (c *fakeClient) idleForThreeCheckPeriods() {
 	for range 3 {
 		time.Sleep(checkPeriod)
 		c.sendBytes(1)
 	}
 }
 
-func TestLargestAccountIsEvicted(t *testing.T) {
+func TestConnectionUsingMostMemoryIsEvicted(t *testing.T) {
 	n := NewNode(10 * mib)
 	var light []*fakeClient
 	for range 10_000 {
@@ -79,7 +79,7 @@ func TestLargestAccountIsEvicted(t *testing.T) {
 	}
 }
 
-func TestAccountIsEvictedWhenItExceedsPerConnectionLimit(t *testing.T) {
+func TestConnectionIsEvictedWhenItExceedsItsMemoryLimit(t *testing.T) {
 	c := newFakeClient(NewNode(1 << 40))
 	c.Charge(MaxConnection)
 	if len(c.evicted) > 0 {
@@ -91,19 +91,19 @@ func TestAccountIsEvictedWhenItExceedsPerConnectionLimit(t *testing.T) {
 	}
 }
 
-func TestMemoryForLargePacketStaysChargedToAccount(t *testing.T) {
+func TestMemoryForLargePacketStaysChargedToConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNode(1 << 40)
 		c := newFakeClient(n)
 		_, _ = c.WrapConn(c).Read(make([]byte, 256<<10))
-		c.idleThreePeriods()
+		c.idleForThreeCheckPeriods()
 		if n.Used() < 4*mib {
 			t.Errorf("%d bytes", n.Used())
 		}
 	})
 }
 
-func TestReadsWaitWhileEvictedAccountsHoldTooMuch(t *testing.T) {
+func TestReadsBlockUntilEvictedConnectionsFreeMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNode(10 * mib)
 		evicted, heavy, light := newFakeClient(n), newFakeClient(n), newFakeClient(n)
@@ -149,7 +149,7 @@ func TestPacketOverheadStaysChargedUntilAllQueuesAreEmpty(t *testing.T) {
 			if n.Used() < 5*mib {
 				t.Errorf("%s: only %d bytes count, although a reader may be about to wake", name, n.Used())
 			}
-			cl.idleThreePeriods()
+			cl.idleForThreeCheckPeriods()
 			if (n.Used() > 0) != (c.unread || c.stuck) {
 				t.Errorf("%s: %d bytes count", name, n.Used())
 			}

@@ -29,7 +29,7 @@ func TestJSONOutputReportsIncompleteArchive(t *testing.T) {
 	})
 }
 
-func TestEmptyHistoryOfNewPlaceIsNotReportedAsExpired(t *testing.T) {
+func TestNewRoomOrConversationIsNotReportedAsExpired(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.Must(p.Cluster.Log.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: p.Carol, Through: p.Carol}}}, archival.Coverage{}))
 		p.PressKeys("/join #new\n")
@@ -65,7 +65,7 @@ func TestNextPageOfMentionsRepeatsNoMention(t *testing.T) {
 	}, "terminal")
 }
 
-func TestChatClientReportsGapAfterReconnectWhenRoomRetainsNothing(t *testing.T) {
+func TestReconnectReportsMissedMessagesInRoomWithoutHistory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("moniker chat"))
@@ -73,10 +73,10 @@ func TestChatClientReportsGapAfterReconnectWhenRoomRetainsNothing(t *testing.T) 
 		alice := fronttest.StartChatClient(t, "alice", fronttest.StartServer(t, s.Cluster.N1, nil))
 		alice.Type("/join #ops\r")
 		alice.WaitForText("#ops alice> ")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		alice.WaitForText("reconnecting: ")
 		s.Post("bob", "ops", "meanwhile")
-		alice.Revive("n1")
+		alice.MakeNodeReachable("n1")
 		alice.WaitForText("messages may be missing")
 	})
 }
@@ -106,7 +106,7 @@ func TestQuoteOfEvictedMessageIsReadFromArchive(t *testing.T) {
 		s.PostNumberedLines(10)
 		s.RunCommand("tail -n 11 ops").AssertShown("the second .*carol: which disk")
 		s.Open(s.Interface, s.MustDial(), "ops").AssertShown("which disk")
-		s.Expire(asked)
+		s.ExpireArchivedMessages(asked)
 		s.RunCommand("tail -n 11 ops").AssertShown(`the second .*\(not kept\)`)
 	})
 }
@@ -214,12 +214,12 @@ func TestChatClientCatchesUpFromArchiveAfterReconnect(t *testing.T) {
 		alice.WaitForText("#ops alice> ")
 		s.Post("bob", "ops", "seen before")
 		alice.WaitForText("seen before")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		alice.WaitForText("reconnecting: ")
 		s.Post("carol", "ops", "alice: the disk")
 		s.PostNumberedLines(60)
 		s.Cluster.Events.Lose()
-		alice.Revive("n1")
+		alice.MakeNodeReachable("n1")
 		alice.WaitForText("line 59.")
 		s.Post("bob", "ops", "line 60.")
 		v := &fronttest.Client{Fixture: s, Interface: s.Interface}

@@ -130,10 +130,10 @@ func (c *Cursor) Position() id.Event {
 // Time returns the time of the last message that the cursor has scanned. It is valid until the cursor is done.
 func (c *Cursor) Time() id.Wall { return c.time }
 
-// Reached returns the cursor's progress as an event ID. Every retained message up to and including that event has
-// been returned. The ID does not advance past messages that were unavailable. It is valid only if the state had
+// ProgressEventID returns the cursor's progress as an event ID. Every retained message up to and including that event
+// has been returned. The ID does not advance past messages that were unavailable. It is valid only if the state had
 // applied all events before Query.Before.
-func (c *Cursor) Reached() id.Event { return c.reached }
+func (c *Cursor) ProgressEventID() id.Event { return c.reached }
 
 // currentBound returns the event ID at which the cursor's next read starts.
 func (c *Cursor) currentBound() id.Event {
@@ -169,9 +169,9 @@ type batch struct {
 	full        bool
 }
 
-// estimateRejected estimates how many rows and bytes the filter will reject before the batch is full. The estimate is
-// used to size the next page, so pages grow as long as the filter rejects every row.
-func (c *Cursor) estimateRejected(got *batch) (rows, bytes int) {
+// estimateFilteredRows estimates how many rows and bytes the filter will reject before the batch is full. The
+// estimate is used to size the next page, so pages grow as long as the filter rejects every row.
+func (c *Cursor) estimateFilteredRows(got *batch) (rows, bytes int) {
 	pages := 3.0 // expected number of further pages like the last one
 	if c.accepted.rows > 0 {
 		pages = min(pages, float64(got.Rows-len(got.rows))/float64(c.accepted.rows))
@@ -184,7 +184,7 @@ func (c *Cursor) estimateRejected(got *batch) (rows, bytes int) {
 
 // nextPageQuery returns the query for the next page.
 func (c *Cursor) nextPageQuery(got *batch) archival.Query {
-	extraRows, extraBytes := c.estimateRejected(got)
+	extraRows, extraBytes := c.estimateFilteredRows(got)
 	q := &c.remaining
 	query := archival.Query{
 		Spans: q.Places, Everywhere: q.Everywhere, For: c.who, IDs: q.ids,

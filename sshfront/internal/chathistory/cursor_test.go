@@ -34,7 +34,7 @@ func TestCursorCallsFilterOncePerRowRegardlessOfBudget(t *testing.T) {
 			}
 			for c := k.reader().Open(q); !c.Done(); {
 				rows, missing := c.Next(b)
-				if len(rows) > b.Rows || missing.Any() {
+				if len(rows) > b.Rows || missing.MayBeIncomplete() {
 					t.Fatalf("%+v: %d rows, %+v", b, len(rows), missing)
 				}
 				got = append(got, idsOf(rows)...)
@@ -49,21 +49,21 @@ func TestCursorCallsFilterOncePerRowRegardlessOfBudget(t *testing.T) {
 	}
 }
 
-func TestCursorReportsNoProgressPastUnavailableMessages(t *testing.T) {
+func TestCursorPositionStopsBeforeUnavailableMessages(t *testing.T) {
 	k := newHistoryFixture(t)
-	c := k.reader().Open(chathistory.Query{Places: chathistory.SpansOf("#ops"), Forward: true})
+	c := k.reader().Open(chathistory.Query{Places: chathistory.FullHistorySpans("#ops"), Forward: true})
 	c.Next(chathistory.Budget{Rows: 5})
 	k.log.Archive.Fail(archival.ErrIncomplete)
 	rows, missing := c.Next(chathistory.Budget{Rows: 99})
-	if len(rows) != 20 || missing.Unavailable == nil || missing.Expired() || !c.Done() || c.Reached() != k.posted[4] {
-		t.Errorf("%d rows, %+v, reached %v", len(rows), missing, c.Reached())
+	if len(rows) != 20 || missing.Unavailable == nil || missing.Expired() || !c.Done() || c.ProgressEventID() != k.posted[4] {
+		t.Errorf("%d rows, %+v, reached %v", len(rows), missing, c.ProgressEventID())
 	}
 }
 
-func TestGetDoesNotRetryFailedArchive(t *testing.T) {
+func TestLookupByIDDoesNotRetryFailedArchive(t *testing.T) {
 	k := newHistoryFixture(t)
 	refs := []chathistory.Ref{{Place: "#ops", ID: k.posted[3]}, {ID: k.posted[1]}, {Place: "#ops", ID: k.posted[30]}, {Place: "#other", ID: k.posted[31]}}
-	if rows, missing := k.reader().Get(refs...); !slices.Equal(idsOf(rows), []id.Event{k.posted[3], k.posted[1], k.posted[30]}) || missing.Any() {
+	if rows, missing := k.reader().Get(refs...); !slices.Equal(idsOf(rows), []id.Event{k.posted[3], k.posted[1], k.posted[30]}) || missing.MayBeIncomplete() {
 		t.Errorf("%v, %+v", idsOf(rows), missing)
 	}
 	k.selects = 0
@@ -88,12 +88,12 @@ func TestMessageVersionsAreReadFromArchive(t *testing.T) {
 	}
 }
 
-func TestGetBatchesRefsIntoOneArchiveQuery(t *testing.T) {
+func TestLookupOfSeveralMessagesUsesOneArchiveQuery(t *testing.T) {
 	k := newHistoryFixture(t)
 	r := k.reader()
 	r.Versions = true
 	refs := []chathistory.Ref{{Place: "#ops", ID: k.posted[30]}, {Place: "#ops", ID: k.posted[2]}, {Place: "#ops", ID: k.posted[39]}}
-	if rows, missing := r.Get(refs...); len(rows) != 3 || rows[1].ID != k.posted[2] || missing.Any() || k.selects != 1 {
+	if rows, missing := r.Get(refs...); len(rows) != 3 || rows[1].ID != k.posted[2] || missing.MayBeIncomplete() || k.selects != 1 {
 		t.Errorf("%v, %+v, after %d pages", idsOf(rows), missing, k.selects)
 	}
 }
@@ -106,7 +106,7 @@ func TestSlowInMemoryScanStopsAtTimeLimit(t *testing.T) {
 			return true
 		}
 		var got []id.Event
-		for c := k.reader().Open(chathistory.Query{Places: chathistory.SpansOf("#ops"), After: k.posted[24], Forward: true, Match: slow, Terms: []string{""}}); !c.Done(); {
+		for c := k.reader().Open(chathistory.Query{Places: chathistory.FullHistorySpans("#ops"), After: k.posted[24], Forward: true, Match: slow, Terms: []string{""}}); !c.Done(); {
 			began := time.Now()
 			rows, _ := c.Next(chathistory.Budget{Rows: 99})
 			if took := time.Since(began); took > 5*time.Second {

@@ -81,15 +81,15 @@ func (f *gapFilter) firstMessageInPeriod(places, period Query) id.Event {
 	return row.ID
 }
 
-// FirstAfter returns the oldest retained message after a gap. Only ID and Wall are set, and both are zero if there is
-// no such message.
-func (r Reader) FirstAfter(g Gap) history.Message {
+// FirstMessageAfterGap returns the oldest retained message after a gap. Only ID and Wall are set, and both are zero
+// if there is no such message.
+func (r Reader) FirstMessageAfterGap(g Gap) history.Message {
 	if g.Place == "" && !g.Lost() {
 		oldest, _ := r.historyStart(g.Through.Previous(), 0)
 		return oldest
 	}
 	r.Ignored = true
-	row, _ := r.First(Query{Places: SpansOf(g.Place), Everywhere: g.Place == "", After: g.Through, Forward: true})
+	row, _ := r.First(Query{Places: FullHistorySpans(g.Place), Everywhere: g.Place == "", After: g.Through, Forward: true})
 	return history.Message{ID: row.ID, Wall: row.Wall}
 }
 

@@ -59,8 +59,8 @@ type page struct {
 	err error
 }
 
-// SpansOf returns spans that cover the entire history of the given places.
-func SpansOf(places ...string) []archival.Span {
+// FullHistorySpans returns spans that cover the entire history of the given places.
+func FullHistorySpans(places ...string) []archival.Span {
 	spans := make([]archival.Span, len(places))
 	for i, place := range places {
 		spans[i].Place = place

@@ -46,7 +46,7 @@ func newHistoryFixture(t *testing.T) *historyFixture {
 	for _, who := range []id.Identity{bob, alice} {
 		name := string(who[len(who)-1:])
 		k.tokens[who] = k.apply(1, fsm.Attach{Session: sessionOf(who), Identity: who, Nick: lease.Nick{Key: name, Display: name, Skeletons: [2]string{name, name}}}).Token
-		k.applyAs(who, joinOps())
+		k.applyAs(who, newJoinOpsRoomCommand())
 	}
 	for n := range 40 {
 		k.posted = append(k.posted, k.applyAs(bob, fsm.Post{Room: "#ops", Text: fmt.Sprint(n)}))
@@ -54,7 +54,9 @@ func newHistoryFixture(t *testing.T) *historyFixture {
 	return k
 }
 
-func joinOps() fsm.Join { return fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}} }
+func newJoinOpsRoomCommand() fsm.Join {
+	return fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}
+}
 
 func (h *historyFixture) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	h.t.Helper()
@@ -96,9 +98,9 @@ func TestArchiveIsQueriedOnlyWhenMemoryMayBeIncomplete(t *testing.T) {
 		{chathistory.Query{Forward: true, After: k.posted[18]}, 99, 21, true},
 		{chathistory.Query{Before: k.posted[30]}, 99, 30, true},
 	} {
-		k.selects, c.q.Places = 0, chathistory.SpansOf("#ops")
+		k.selects, c.q.Places = 0, chathistory.FullHistorySpans("#ops")
 		rows, missing := k.reader().Open(c.q).Next(chathistory.Budget{Rows: c.limit})
-		if len(rows) != c.rows || k.selects > 0 != c.archived || missing.Any() || missing.NoArchive {
+		if len(rows) != c.rows || k.selects > 0 != c.archived || missing.MayBeIncomplete() || missing.NoArchive {
 			t.Errorf("%+v: %d rows after %d pages of the archive, %+v", c.q, len(rows), k.selects, missing)
 		}
 	}
@@ -124,8 +126,8 @@ func TestExpensiveSearchQueriesArchiveFirst(t *testing.T) {
 	for _, failure := range []error{nil, archival.ErrIncomplete} {
 		k.lastSelectFor = ""
 		k.log.Archive.Fail(failure)
-		rows, missing := k.reader().Open(chathistory.Query{Places: chathistory.SpansOf("#ops"), Terms: []string{"long"}}).Next(chathistory.Budget{Rows: 3})
-		if len(rows) != 3 || missing.Any() || k.lastSelectFor != alice {
+		rows, missing := k.reader().Open(chathistory.Query{Places: chathistory.FullHistorySpans("#ops"), Terms: []string{"long"}}).Next(chathistory.Budget{Rows: 3})
+		if len(rows) != 3 || missing.MayBeIncomplete() || k.lastSelectFor != alice {
 			t.Errorf("with the error %v: %d rows, %v, asked for %q", failure, len(rows), missing, k.lastSelectFor)
 		}
 	}
@@ -138,12 +140,12 @@ func TestPermissionsAreRecheckedAfterRead(t *testing.T) {
 		"another room of that name": func(k *historyFixture) {
 			k.applyAs(alice, fsm.Part{Room: "#ops"})
 			k.applyAs(bob, fsm.Part{Room: "#ops"})
-			k.applyAs(alice, joinOps())
+			k.applyAs(alice, newJoinOpsRoomCommand())
 		},
 	} {
 		k := newHistoryFixture(t)
 		k.afterSelect = func() { change(k) }
-		if rows, _ := k.reader().Open(chathistory.Query{Places: chathistory.SpansOf("#ops")}).Next(chathistory.Budget{Rows: 99, Pages: 1}); len(rows) > 0 || k.selects != 1 {
+		if rows, _ := k.reader().Open(chathistory.Query{Places: chathistory.FullHistorySpans("#ops")}).Next(chathistory.Budget{Rows: 99, Pages: 1}); len(rows) > 0 || k.selects != 1 {
 			t.Errorf("%s: %d rows after %d pages", name, len(rows), k.selects)
 		}
 	}

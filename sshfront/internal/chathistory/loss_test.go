@@ -21,7 +21,7 @@ func loseMessagesBetween(s *fronttest.Fixture, after, until id.Event) {
 	s.Cluster.Lost = s.Cluster.Lost.With(archival.Range{After: after.Index, Through: through.Index})
 }
 
-func TestCommandsReportEachLostRangeAtItsPosition(t *testing.T) {
+func TestCommandOutputMarksWhereMessagesWereLost(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		posted := s.PostNumberedLines(70)
 		loseMessagesBetween(s, posted[9], posted[15])
@@ -39,7 +39,7 @@ func TestCommandsReportEachLostRangeAtItsPosition(t *testing.T) {
 		for _, bounds := range []string{"-n 35", "--before " + at(9), "--after " + at(15) + " --before " + at(29), "--until 2020-01-01"} {
 			s.RunCommand("history ops "+bounds).AssertNotShown("missing", "kept")
 		}
-		s.Expire(posted[20])
+		s.ExpireArchivedMessages(posted[20])
 		s.AssertEqual("the notices after one has expired", strings.Count(s.RunCommand("history ops --json").Text(), `"skipped"`), 1)
 	})
 }

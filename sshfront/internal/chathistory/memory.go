@@ -51,11 +51,11 @@ func (r Reader) newMemoryView(q archival.Query) *memoryView {
 			v.query.Match = func(row *archival.Row) bool { return !prefs.Ignoring(row.From) && (q.Match == nil || q.Match(row)) }
 		}
 		if q.Everywhere {
-			asked = SpansOf(st.Rooms().Of(r.Who)...)
+			asked = FullHistorySpans(st.Rooms().Of(r.Who)...)
 		}
 		if q.Everywhere || q.Partner != "" {
 			private := slices.DeleteFunc(st.Rooms().Reads(r.Who), func(place string) bool { return !archival.IsPartner(r.Who, place) })
-			asked, v.query.Partner = append(SpansOf(private...), asked...), r.Who
+			asked, v.query.Partner = append(FullHistorySpans(private...), asked...), r.Who
 			v.markIncomplete(st, q.After) // the state may have dropped an entire conversation
 		}
 	})

@@ -40,8 +40,8 @@ func (m *Missing) Add(other Missing) {
 	m.NoArchive = m.NoArchive || other.NoArchive
 }
 
-// Any reports whether messages may be missing, for whatever reason.
-func (m Missing) Any() bool { return len(m.Gaps) > 0 || m.Unavailable != nil }
+// MayBeIncomplete reports whether messages may be missing, for whatever reason.
+func (m Missing) MayBeIncomplete() bool { return len(m.Gaps) > 0 || m.Unavailable != nil }
 
 // Expired reports whether messages may be missing permanently.
 func (m Missing) Expired() bool { return len(m.Gaps) > 0 && m.Unavailable == nil }
@@ -113,17 +113,17 @@ func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
 	return lang.New("Older messages of %s are no longer kept.", names(places))
 }
 
-// ExplainUnread returns a sentence that says that unread messages in the given places have expired or were lost. It
-// assumes that m.Expired is true.
-func (m Missing) ExplainUnread(places string) *lang.Phrase {
+// ExplainMissingUnread returns a sentence that says that unread messages in the given places have expired or were
+// lost. It assumes that m.Expired is true.
+func (m Missing) ExplainMissingUnread(places string) *lang.Phrase {
 	if slices.ContainsFunc(m.Gaps, Gap.Lost) {
 		return lang.New("Unread messages of %s may be missing, because a part of the archive was lost.", places)
 	}
 	return lang.New("Older unread messages of %s are no longer kept.", places)
 }
 
-// Marker returns the text that a terminal shows in place of expired or lost messages.
-func (m Missing) Marker() *lang.Phrase {
+// PlaceholderText returns the text that a terminal shows in place of expired or lost messages.
+func (m Missing) PlaceholderText() *lang.Phrase {
 	if slices.ContainsFunc(m.Gaps, Gap.Lost) {
 		return lang.New("messages may be missing: a part of the archive was lost")
 	}

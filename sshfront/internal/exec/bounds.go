@@ -18,14 +18,14 @@ var monthOrID = regexp.MustCompile(`^20[2-9]\d-1[0-2]$`)
 // 2026-10.
 func (c command) parseEventID(into *record.ID, typed string) error {
 	if monthOrID.MatchString(typed) {
-		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s is read as the ID of an event. %s", typed, c.timeHint()))
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s is read as the ID of an event. %s", typed, c.timeFilterHint()))
 	}
 	err := into.UnmarshalText([]byte(typed))
 	if err == nil {
 		return nil
 	}
 	if _, notTime := when.Parse(typed, c.Host.Now().UTC()); notTime == nil {
-		return lang.New("%.40s is a time, and not the ID of an event. %s", typed, c.timeHint())
+		return lang.New("%.40s is a time, and not the ID of an event. %s", typed, c.timeFilterHint())
 	}
 	return lang.New("%v.", err)
 }
@@ -40,7 +40,7 @@ func (c command) referenceTime(typed string) time.Time {
 	return c.Client.Now()
 }
 
-func (c command) timeHint() *lang.Phrase {
+func (c command) timeFilterHint() *lang.Phrase {
 	switch c.spec.name {
 	case "search":
 		return lang.New("For a time, use before: or after:.")

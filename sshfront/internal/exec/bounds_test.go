@@ -25,7 +25,7 @@ func TestCommandsAcceptUnquotedTimes(t *testing.T) {
 	})
 }
 
-func TestMonthPassedAsEventIDPrintsHint(t *testing.T) {
+func TestEventIDThatLooksLikeDatePrintsHint(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.PostNumberedLines(3)
 		for month, status := range map[int]int{1: 2, 9: 2, 10: 0, 12: 0} { // 2026-10 is a valid ID
@@ -38,7 +38,7 @@ func TestMonthPassedAsEventIDPrintsHint(t *testing.T) {
 	})
 }
 
-func TestWhoCommandPrintsOnlyTimeOfDayForOldSession(t *testing.T) {
+func TestUserListShowsLoginTimeWithoutDate(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Cluster.Advance(id.Day)
 		s.RunCommand("who").AssertExited(0, "bob 10:30:")

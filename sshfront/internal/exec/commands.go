@@ -35,11 +35,11 @@ A room that is open to you is joined at the first message.`,
 		},
 		{
 			name: "tail", args: "[-f] [-n N] ROOM", summary: "the last messages, and with -f all that follow",
-			help: readHelp, run: command.tail,
+			help: readHelp, run: command.runTail,
 		},
 		{
 			name: "history", args: "[-n N] ROOM", summary: "all messages that are kept",
-			help: readHelp, run: command.history,
+			help: readHelp, run: command.runHistory,
 		},
 		{
 			name: "search", args: "[-n N] QUERY", summary: "the last messages that match", rawText: true,
@@ -47,7 +47,7 @@ A room that is open to you is joined at the first message.`,
 		},
 		{
 			name: "mentions", args: "[-f] [--json]", summary: "unread messages for you, and with -f all that follow",
-			help: mentionsHelp, run: command.mentions,
+			help: mentionsHelp, run: command.printMentions,
 		},
 		{name: "join", args: "ROOM", summary: "join a room, to read there", run: command.join},
 		{name: "part", args: "ROOM", summary: "leave a room", run: command.part},
@@ -58,7 +58,7 @@ A room that is open to you is joined at the first message.`,
 		},
 		{name: "whois", args: "[--json] NAME", summary: "who has a name", run: command.whois},
 		{name: "export", summary: "all that is stored about you, as JSON lines", help: exportHelp, run: command.export},
-		{name: "admin", args: "...", summary: "for operators", prose: true, run: command.admin},
+		{name: "admin", args: "...", summary: "for operators", prose: true, run: command.runAdmin},
 		{name: "help", args: "[COMMAND]", summary: "explains a command", run: command.help},
 	}
 }

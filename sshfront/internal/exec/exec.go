@@ -190,8 +190,8 @@ func (c command) usageError(format string, args ...any) int {
 	return exitUsage
 }
 
-// admin runs an admin command. It refuses if the user is not an operator.
-func (c command) admin() int {
+// runAdmin runs an admin command. It refuses if the user is not an operator.
+func (c command) runAdmin() int {
 	who, operator := c.Client.Identity(), false
 	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(who) })
 	if !operator {

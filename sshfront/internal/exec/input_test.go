@@ -146,7 +146,7 @@ func TestDifferentTextIsSentEvenIfIdempotencyKeyIsReused(t *testing.T) {
 	}
 }
 
-func TestRetriedSendSkipsAlreadySentTextOnlyIfUnchanged(t *testing.T) {
+func TestRetriedSendResumesOnlyIfEarlierTextIsUnchanged(t *testing.T) {
 	long.SkipIfShort(t, "it sends long texts")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -249,7 +249,7 @@ func TestSplitPasteIsPostedOnceAcrossNodeFailure(t *testing.T) {
 	w.PauseCommits()
 	alice.Type("\r")
 	fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() > 0 })
-	alice.Kill("n1")
+	alice.MakeNodeUnreachable("n1")
 	w.ResumeCommits()
 	alice.WaitForText("reconnected to n2")
 	alice.Type("last\r")

@@ -149,7 +149,7 @@ func (c command) whois() int {
 		}
 		return c.exitStatusAfterWrite(c.writeJSON(p))
 	}
-	owned, err := actor.OwnerOrSimilar(width.Fold.String(args[0]))
+	owned, err := actor.FindNickOrLookAlike(width.Fold.String(args[0]))
 	if err != nil {
 		return c.refuse("%v", err)
 	}

@@ -17,8 +17,8 @@ const mentionsHelp = `Shows the unread private messages and mentions of all your
 those after ID, read or not. A line has the ID, the time in UTC, the room or "private", the author and the text.
 It does not make you look connected.`
 
-// mentions prints the direct messages and mentions that are addressed to the user, across all places.
-func (c command) mentions() int {
+// printMentions prints the direct messages and mentions that are addressed to the user, across all places.
+func (c command) printMentions() int {
 	return (&readCommand{c: c, mentions: true}).run(host.AllMessages, true)
 }
 

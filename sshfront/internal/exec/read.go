@@ -72,9 +72,9 @@ const (
 	eventServing = "serving"
 )
 
-func (c command) history() int { return (&readCommand{c: c}).run(host.AllMessages, false) }
+func (c command) runHistory() int { return (&readCommand{c: c}).run(host.AllMessages, false) }
 
-func (c command) tail() int { return (&readCommand{c: c}).run(defaultTailCount, true) }
+func (c command) runTail() int { return (&readCommand{c: c}).run(defaultTailCount, true) }
 
 // run parses the options and prints the messages. Its first argument is the default for -n.
 func (r *readCommand) run(last int, mayFollow bool) int {
@@ -283,7 +283,7 @@ func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 		return err
 	}
 	select { // an empty page writes nothing, so the client cannot slow the scan down; pause here instead
-	case <-time.After(time.Until(r.c.Host.Scheduler.NextScan())):
+	case <-time.After(time.Until(r.c.Host.Scheduler.ReserveScanStep())):
 		return nil
 	case <-r.c.ctx.Done():
 		return context.Cause(r.c.ctx)
@@ -294,7 +294,7 @@ func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
 	skipped := notice{Event: record.Skipped, After: record.ID(p.After)}
 	for _, gap := range p.Missing.Gaps {
-		skipped.Until = record.ID(r.c.Client.Past().FirstAfter(gap).ID)
+		skipped.Until = record.ID(r.c.Client.Past().FirstMessageAfterGap(gap).ID)
 		n := skipped
 		n.phrase = chathistory.ExplainHistoryGap(gap, r.placeTitle(), n.After, n.Until)
 		if r.mentions {

@@ -172,7 +172,7 @@ func TestHelpExplainsEachCommand(t *testing.T) {
 
 // A client stops reading the output of tail -f. As long as it answers keepalives, it stays connected and receives the
 // remaining output later.
-func TestTailFollowSurvivesStalledReader(t *testing.T) {
+func TestTailFollowSurvivesClientThatStopsReading(t *testing.T) {
 	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	w.Set(setting.KeepaliveInterval, int64(id.Second))

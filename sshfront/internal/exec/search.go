@@ -106,10 +106,10 @@ func (s *searchCommand) findHits(q search.Query) (search.Page, error) {
 // texts one page at a time, because a client can take hours to read the output.
 func (s *searchCommand) printHits(q search.Query, page search.Page) error {
 	clock := func(at id.Wall) string { return fsmtime.ToTime(at).UTC().Format(time.DateTime) }
-	reader := search.User{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
+	reader := search.User{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.PlaceTitle}
 	reported := false
 	report := func(m chathistory.Missing) error {
-		if reason := reader.ExplainMissing(m); reason != nil && !reported {
+		if reason := reader.ExplainMissingMessages(m); reason != nil && !reported {
 			reported = m.Unavailable != nil
 			return s.printNotice(notice{Event: record.Skipped, Incomplete: m.Flags().Incomplete, phrase: reason})
 		}

@@ -75,7 +75,7 @@ func TestRefusedSendPrintsReason(t *testing.T) {
 
 // A script runs the send command several times. Other users see only one announcement that its user has joined the
 // room, and that user's own terminals are unaffected.
-func TestSendDoesNotAnnounceLoginOrLogout(t *testing.T) {
+func TestSendCommandDoesNotAnnounceLoginOrLogout(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	bob := h.LogInToLobby("bob")

@@ -54,7 +54,7 @@ func (v *Client) ExpandTemplate(template, arg string) string {
 
 // Request makes a request and waits until all goroutines are blocked. It does not wait for pending timers to fire.
 func (v *Client) Request(a Ability, arg string) {
-	if text := v.ExpandTemplate(v.Interface.Requests[a], arg); v.Interface.Has(StaysOpen) {
+	if text := v.ExpandTemplate(v.Interface.Requests[a], arg); v.Interface.HasAbilities(StaysOpen) {
 		v.Input(text + "\n")
 	} else {
 		v.OpenChannel(v.MustDial(), execRequest(text))
@@ -64,7 +64,7 @@ func (v *Client) Request(a Ability, arg string) {
 
 // Do makes a request if the interface supports it, and waits until the server is idle.
 func (v *Client) Do(a Ability, arg string) {
-	if v.Interface.Has(a) {
+	if v.Interface.HasAbilities(a) {
 		v.Request(a, arg)
 		v.WaitIdle()
 	}
@@ -118,7 +118,7 @@ func (v *Client) OpenChannel(c *ssh.Client, requests ...ChannelRequest) {
 	v.Input = func(text string) { _, _ = io.WriteString(ch, text) } // the error is ignored, because the server may have closed the channel
 }
 
-func (v *Client) connectPlain(c *ssh.Client) { v.OpenChannel(c, ChannelRequest{Kind: "shell"}) }
+func (v *Client) connectWithoutPTY(c *ssh.Client) { v.OpenChannel(c, ChannelRequest{Kind: "shell"}) }
 
 // ConnectBot opens moniker-json, and checks the lines in both directions against the schema.
 func (v *Client) ConnectBot(c *ssh.Client) {
@@ -201,7 +201,7 @@ func (v *Client) AssertShown(patterns ...string) {
 // that shows only mentions.
 func (v *Client) AssertDenialShown(pattern string) {
 	v.Helper()
-	if !v.Interface.Has(OnlyMentions) {
+	if !v.Interface.HasAbilities(OnlyMentions) {
 		v.AssertShown(pattern)
 	}
 }

@@ -151,7 +151,7 @@ func (f *Fixture) ApplyAsUser(name string, c interface {
 
 // AddMentionIfNeeded appends a mention of alice to a post or edit if the interface under test shows only mentions.
 func (f *Fixture) AddMentionIfNeeded(c fsm.Command) fsm.Command {
-	if !f.Interface.Has(OnlyMentions) {
+	if !f.Interface.HasAbilities(OnlyMentions) {
 		return c
 	}
 	switch c := c.(type) {
@@ -185,8 +185,8 @@ func (f *Fixture) Sessions() (all []lease.Session) {
 	return slices.DeleteFunc(all, func(l lease.Session) bool { return l.ID.Incarnation != f.Cluster.N1.Inc })
 }
 
-// AlicePosts returns the texts of alice's messages in a room.
-func (f *Fixture) AlicePosts(room string) (texts []string) {
+// TextsPostedByAlice returns the texts of alice's messages in a room.
+func (f *Fixture) TextsPostedByAlice(room string) (texts []string) {
 	events, _, _ := f.Cluster.Events.Next(0, 1<<20)
 	for _, e := range events {
 		if shown, is := record.OfEvent(&e, testkey.ID("alice")); is && shown.Event == record.Message && e.Place == "#"+room && shown.Nick == "alice" {
@@ -262,7 +262,7 @@ func (f *Fixture) TryOpen(place string) *Client {
 // PrepareClient returns a client that is ready for requests. For a one-shot interface, it does not connect until the
 // first request.
 func (f *Fixture) PrepareClient(w Interface, place string) *Client {
-	if !w.Has(StaysOpen) {
+	if !w.HasAbilities(StaysOpen) {
 		return &Client{Fixture: f, Interface: w, place: place}
 	}
 	v := f.Start(w, f.MustDial(), place)
@@ -274,13 +274,13 @@ func (f *Fixture) PrepareClient(w Interface, place string) *Client {
 // for operators, alice is made an operator just while the client starts.
 func (f *Fixture) Open(w Interface, c *ssh.Client, place string) *Client {
 	f.Helper()
-	if w.Has(ForOperators) {
+	if w.HasAbilities(ForOperators) {
 		f.ApplyAdmin(fsm.AddOperator{Identity: testkey.ID("alice")})
 		defer f.ApplyAdmin(fsm.RemoveOperator{Identity: testkey.ID("alice")})
 	}
 	v := f.Start(w, c, place)
 	f.WaitIdle()
-	if w.Has(StaysOpen) {
+	if w.HasAbilities(StaysOpen) {
 		v.AssertRunning()
 	} else {
 		v.AssertExited(0, "")
@@ -297,8 +297,8 @@ func (f *Fixture) PostNumberedLines(n int) (all []id.Event) {
 	return all
 }
 
-// Expire erases the archived messages of #ops up to and including the given event.
-func (f *Fixture) Expire(through id.Event) {
+// ExpireArchivedMessages erases the archived messages of #ops up to and including the given event.
+func (f *Fixture) ExpireArchivedMessages(through id.Event) {
 	f.Must(f.Cluster.Log.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: through, Place: "#ops", Through: through}}}, archival.Coverage{}))
 }
 
@@ -369,9 +369,9 @@ func (f *Fixture) InMemoryMessages(room string) []history.Message {
 	return fsm.Query(f.Cluster.N1.View, func(st *fsm.State) []history.Message { return st.History().Last("#"+room, 100) })
 }
 
-// AssertOpsHistory checks the message texts in #ops, joined by " | ". A reply is suffixed with ^ and the number of
+// AssertOpsRoomHistory checks the message texts in #ops, joined by " | ". A reply is suffixed with ^ and the number of
 // the message that it replies to.
-func (f *Fixture) AssertOpsHistory(want string) {
+func (f *Fixture) AssertOpsRoomHistory(want string) {
 	f.Helper()
 	var got []string
 	number := map[id.Event]int{}

@@ -51,9 +51,9 @@ func (n *FakeHealthNode) SetHealth(s session.Standing, since time.Duration) {
 	}
 }
 
-// PartitionAndType makes the node read-only and detaches the user's seat. It then types the lines and waits until
+// PartitionAndSendInput makes the node read-only and detaches the user's seat. It then types the lines and waits until
 // each is shown as unsent.
-func (n *FakeHealthNode) PartitionAndType(p *User, lines ...string) {
+func (n *FakeHealthNode) PartitionAndSendInput(p *User, lines ...string) {
 	n.Seat().ForceDetach(nil)
 	n.SetHealth(session.ReadOnly, 12*time.Second)
 	p.WaitForText("Read-only.")

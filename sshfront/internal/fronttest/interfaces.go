@@ -29,7 +29,7 @@ const (
 	HasSession                       // holds a session while it runs
 	IsTerminal                       // is an interactive terminal, not a pipe, command or bot
 	FollowsKey                       // the session switches to another user if its SSH key is reassigned to that user
-	HasPrompt                        // can prompt for a nickname or a key code
+	HasPrompt                        // can prompt for a nickname or a pairing code
 	FailsOver                        // moves to another node automatically, and shows an outage only in its status row
 	ForOperators                     // is available only to operators
 	ShowsHistory                     // shows earlier messages when it opens
@@ -73,8 +73,9 @@ var botRequests = map[Ability]string{
 
 const botHello = `{"do":"hello","version":1}`
 
-// slashRequests converts slash commands, one per line, to bot request templates that run them in the place.
-func slashRequests(lines string) string {
+// slashCommandsToBotRequests converts slash commands, one per line, to bot request templates that run them in the
+// place.
+func slashCommandsToBotRequests(lines string) string {
 	var all []string
 	for line := range strings.SplitSeq(lines, "\n") {
 		all = append(all, `{"do":"command","id":"{id}",{to},"text":"`+line+`"}`)
@@ -83,9 +84,9 @@ func slashRequests(lines string) string {
 }
 
 var commandRequests = map[Ability]string{
-	CanPost: slashRequests("/me {arg}"), CanAct: slashRequests("{typed}"), CanQuit: slashRequests("/quit"),
-	CanRead: slashRequests(terminalRequests[CanRead]), CanList: slashRequests(terminalRequests[CanList]),
-	CanSearch: slashRequests(terminalRequests[CanSearch]),
+	CanPost: slashCommandsToBotRequests("/me {arg}"), CanAct: slashCommandsToBotRequests("{typed}"), CanQuit: slashCommandsToBotRequests("/quit"),
+	CanRead: slashCommandsToBotRequests(terminalRequests[CanRead]), CanList: slashCommandsToBotRequests(terminalRequests[CanList]),
+	CanSearch: slashCommandsToBotRequests(terminalRequests[CanSearch]),
 	CanJoin:   `{"do":"command","text":"/join #{arg}"}`, CanPart: `{"do":"command","text":"/part #{arg}"}`,
 }
 
@@ -98,7 +99,7 @@ var ircRequests = map[Ability]string{
 // Interfaces lists the interfaces on which TestEveryInterfaceEnforcesEveryRule checks each rule.
 var Interfaces = []Interface{
 	{"terminal", terminalTraits | HasHuman | HasPrompt, (*Client).connectTerminal, "{enter}", terminalRequests},
-	{"ssh -T", terminalTraits &^ IsTerminal, (*Client).connectPlain, "{enter}", terminalRequests},
+	{"ssh -T", terminalTraits &^ IsTerminal, (*Client).connectWithoutPTY, "{enter}", terminalRequests},
 	{"moniker chat", terminalTraits | HasHuman | HasPrompt | FailsOver, (*Client).connectChat, "{enter}", terminalRequests},
 	{"bot", followerTraits, (*Client).ConnectBot, botHello, botRequests},
 	{"bot with after", followerTraits | ShowsHistory | Resumes, (*Client).ConnectBot, `{"do":"hello","version":1,"after":"{old}"}`, botRequests},
@@ -125,25 +126,25 @@ var Interfaces = []Interface{
 	{"mentions -f", followerTraits | ShowsHistory | OnlyMentions, nil, "mentions -f", nil},
 	{"mentions -f --after", followerTraits | ShowsHistory | Resumes | OnlyMentions, nil, "mentions -f --json --after {old}", nil},
 	{"admin", StaysOpen | ForOperators, nil, "admin watch", nil},
-	CommandInterface("send", HasSession, CanPost, "send {place} {arg}"),
-	CommandInterface("join", HasSession, CanJoin, "join {arg}"),
-	CommandInterface("part", HasSession, CanPart, "part {arg}"),
-	CommandInterface("tail", ShowsHistory, CanRead, "tail -n 100 {place}"),
-	CommandInterface("tail --after", ShowsHistory|Resumes, CanRead, "tail --after {old} {place}"),
-	CommandInterface("history", ShowsHistory, CanRead, "history {place}"),
-	CommandInterface("history --after", ShowsHistory|Resumes, CanRead, "history --json --after {old} {place}"),
-	CommandInterface("search", ShowsHistory, CanRead, "search -n 100 in:{named}"),
-	CommandInterface("mentions", ShowsHistory|OnlyMentions, CanRead, "mentions --json"),
-	CommandInterface("mentions --after", ShowsHistory|Resumes|OnlyMentions, CanRead, "mentions --after {old}"),
-	CommandInterface("who", 0, CanList, "who --json"),
-	CommandInterface("whois", 0, CanList, "whois --json bob"),
-	CommandInterface("rooms", 0, CanList, "rooms"),
-	CommandInterface("export", 0, CanList, "export"),
+	ExecCommandInterface("send", HasSession, CanPost, "send {place} {arg}"),
+	ExecCommandInterface("join", HasSession, CanJoin, "join {arg}"),
+	ExecCommandInterface("part", HasSession, CanPart, "part {arg}"),
+	ExecCommandInterface("tail", ShowsHistory, CanRead, "tail -n 100 {place}"),
+	ExecCommandInterface("tail --after", ShowsHistory|Resumes, CanRead, "tail --after {old} {place}"),
+	ExecCommandInterface("history", ShowsHistory, CanRead, "history {place}"),
+	ExecCommandInterface("history --after", ShowsHistory|Resumes, CanRead, "history --json --after {old} {place}"),
+	ExecCommandInterface("search", ShowsHistory, CanRead, "search -n 100 in:{named}"),
+	ExecCommandInterface("mentions", ShowsHistory|OnlyMentions, CanRead, "mentions --json"),
+	ExecCommandInterface("mentions --after", ShowsHistory|Resumes|OnlyMentions, CanRead, "mentions --after {old}"),
+	ExecCommandInterface("who", 0, CanList, "who --json"),
+	ExecCommandInterface("whois", 0, CanList, "whois --json bob"),
+	ExecCommandInterface("rooms", 0, CanList, "rooms"),
+	ExecCommandInterface("export", 0, CanList, "export"),
 	{Name: "help", First: "help"},
 }
 
-// CommandInterface returns the Interface for an exec command that makes one request and exits.
-func CommandInterface(name string, traits, request Ability, command string) Interface {
+// ExecCommandInterface returns the Interface for an exec command that makes one request and exits.
+func ExecCommandInterface(name string, traits, request Ability, command string) Interface {
 	return Interface{Name: name, traits: traits, First: command, Requests: map[Ability]string{request: command}}
 }
 
@@ -166,5 +167,5 @@ func (w Interface) Abilities() Ability {
 	return all
 }
 
-// Has reports whether the interface has all abilities in a.
-func (w Interface) Has(a Ability) bool { return w.Abilities()&a == a }
+// HasAbilities reports whether the interface has all abilities in a.
+func (w Interface) HasAbilities(a Ability) bool { return w.Abilities()&a == a }

@@ -143,8 +143,8 @@ func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 	return ssh.NewClient(conn, chans, reqs), nil
 }
 
-// Kill closes the connection to a node and makes the node unreachable until Revive.
-func (c *ChatClient) Kill(node string) {
+// MakeNodeUnreachable closes the connection to a node and makes the node unreachable until Revive.
+func (c *ChatClient) MakeNodeUnreachable(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.down[node] = true
@@ -153,8 +153,8 @@ func (c *ChatClient) Kill(node string) {
 	}
 }
 
-// Revive makes a node reachable again.
-func (c *ChatClient) Revive(node string) {
+// MakeNodeReachable makes a node reachable again.
+func (c *ChatClient) MakeNodeReachable(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.down[node] = false

@@ -35,7 +35,7 @@ type Access struct {
 func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	v := c.checkAdmission(st)
 	_, exists := st.Lease().Session(session)
-	a.Live = exists && v.canStay() && v.who == c.who
+	a.Live = exists && v.canStayConnected() && v.who == c.who
 	a.cursor = c.host.Cluster.Feed().Head()
 	a.who = c.who
 	a.profile = st.Profiles().Of(c.who)

@@ -42,8 +42,9 @@ type serializedArchive struct {
 	who  id.Identity
 }
 
-// archiveOf returns an Archive that runs the given user's queries one at a time, or nil if the node has no archive.
-func (h *Host) archiveOf(who id.Identity) Archive {
+// serializedArchiveForUser returns an Archive that runs the given user's queries one at a time, or nil if the node
+// has no archive.
+func (h *Host) serializedArchiveForUser(who id.Identity) Archive {
 	if h.Archive == nil {
 		return nil
 	}

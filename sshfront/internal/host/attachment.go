@@ -58,8 +58,8 @@ func (c *Client) NewAttachment(way Way, onSeat, onEvents func()) *Attachment {
 	return a
 }
 
-// programSeat is implemented by seats that can be marked as belonging to a bot or a pipe.
-type programSeat interface {
+// botOrPipeSeat is implemented by seats that can be marked as belonging to a bot or a pipe.
+type botOrPipeSeat interface {
 	ForBot()
 	ForPipe()
 }
@@ -75,7 +75,7 @@ func (a *Attachment) Reopen() {
 	if from, ok := gate.AddressOf(c.addr); ok {
 		seat.From(from.String())
 	}
-	switch s, knows := seat.(programSeat); {
+	switch s, knows := seat.(botOrPipeSeat); {
 	case a.way == Command:
 		seat.ForCommand()
 	case a.way == Bot && knows:
@@ -240,7 +240,7 @@ func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done f
 			a.client.host.counts.linesPosted.Add(1)
 		}
 		if message && DeclineReason(err) != nil {
-			if earlier, found := a.earlierAnswer(idempotencyKey); found {
+			if earlier, found := a.findAnswerByIdempotencyKey(idempotencyKey); found {
 				answer, err = earlier, nil
 			}
 		}
@@ -332,7 +332,7 @@ func (a *Attachment) WhyEnded() *End {
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
 	case v.who != c.who:
 		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
-	case !v.canStay():
+	case !v.canStayConnected():
 		return &End{Cause: Excluded, Text: c.accessRevokedText(v), ByNode: open, logReason: v.rejectionReason()}
 	case why == turn.ByOperator && v.unlisted: // the user cannot connect again
 		return &End{Cause: Excluded, Text: c.loginDeniedText(v), logReason: v.rejectionReason()}

@@ -43,7 +43,7 @@ type Page struct {
 // buildQuery converts a selection into a history query that stops at the end event. openEnded is true if the
 // selection has no lower bound, in which case expired messages do not count as missing.
 func (c *Client) buildQuery(s Selection, end id.Event) (q chathistory.Query, openEnded bool) {
-	q = chathistory.Query{Places: chathistory.SpansOf(s.Place), Everywhere: s.Place == ""}
+	q = chathistory.Query{Places: chathistory.FullHistorySpans(s.Place), Everywhere: s.Place == ""}
 	if s.Mentions {
 		q = c.mentionsQuery(s)
 	}
@@ -67,7 +67,7 @@ func (c *Client) authorizedPage(place string, rows []archival.Row, missing chath
 	allowed := false
 	c.host.View(func(st *fsm.State) {
 		v := c.checkAdmission(st)
-		allowed = v.canStay() && v.who == c.who && (place == "" || c.Reads(st, place))
+		allowed = v.canStayConnected() && v.who == c.who && (place == "" || c.Reads(st, place))
 	})
 	if !allowed {
 		return Page{}, ErrAccessDenied

@@ -65,12 +65,12 @@ func (c *Client) Identity() id.Identity { return c.who }
 
 // Actor returns an ops.Actor for the client's user, with no nickname or place set.
 func (c *Client) Actor() ops.Actor {
-	return ops.Actor{View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Node: c.host.NodeName, Who: c.who, Key: c.key, Lang: c.Lang()}
+	return ops.Actor{View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName, Who: c.who, Key: c.key, Lang: c.Lang()}
 }
 
 // Past returns a reader for the message history that the user may see.
 func (c *Client) Past() chathistory.Reader {
-	return chathistory.Reader{View: c.host.View, Archive: c.host.archiveOf(c.who), Who: c.who}
+	return chathistory.Reader{View: c.host.View, Archive: c.host.serializedArchiveForUser(c.who), Who: c.who}
 }
 
 // Now returns the time in the zone that the user has set, or else in UTC.
@@ -104,8 +104,8 @@ type admissionResult struct {
 	unlisted, unregistered, noGuests bool
 }
 
-// canStay reports whether an open session may stay connected.
-func (r *admissionResult) canStay() bool { return !r.removed && !r.banned && !r.delisted }
+// canStayConnected reports whether an open session may stay connected.
+func (r *admissionResult) canStayConnected() bool { return !r.removed && !r.banned && !r.delisted }
 
 // rejectionReason describes, for the log, which rule rejects the client.
 func (r *admissionResult) rejectionReason() string {
@@ -166,7 +166,7 @@ func (c *Client) NotAdmitted() string {
 func (c *Client) loginDeniedText(v admissionResult) string {
 	u := texts.User{Key: c.key, Lang: c.Lang()}
 	switch {
-	case !v.canStay():
+	case !v.canStayConnected():
 		return c.accessRevokedText(v)
 	case v.unlisted:
 		return u.NotListed()

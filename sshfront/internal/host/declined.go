@@ -27,10 +27,10 @@ func DeclineReason(err error) error {
 	return nil
 }
 
-// earlierAnswer returns the answer for a message that the cluster has already accepted under the idempotency key. A
-// node that declines a retry of that message returns this answer instead of an error. After an error, the author
-// would send the message a second time.
-func (a *Attachment) earlierAnswer(idempotencyKey string) (answer fsm.Answer, found bool) {
+// findAnswerByIdempotencyKey returns the answer for a message that the cluster has already accepted under the
+// idempotency key. A node that declines a retry of that message returns this answer instead of an error. After an
+// error, the author would send the message a second time.
+func (a *Attachment) findAnswerByIdempotencyKey(idempotencyKey string) (answer fsm.Answer, found bool) {
 	answer.Code = fsm.OK
 	a.client.host.View(func(st *fsm.State) { answer.Event, found = st.People().Said(a.client.who, idempotencyKey) })
 	return answer, found && idempotencyKey != ""

@@ -59,8 +59,8 @@ func (*Attachment) Yield() {}
 
 // ScanTurn returns the time at which a long history scan may take its next step.
 //
-// Deprecated: Use Scheduler.NextScan.
-func (h *Host) ScanTurn() time.Time { return h.Scheduler.NextScan() }
+// Deprecated: Use Scheduler.ReserveScanStep.
+func (h *Host) ScanTurn() time.Time { return h.Scheduler.ReserveScanStep() }
 
 // NewSender logs the client in and returns a Sender. On error there is nothing to close. The optional idempotency key
 // covers all messages of the command, so that a retried command sends no message twice.

@@ -41,7 +41,7 @@ func (r *Reader) FollowAfter(after id.Event) *Follower {
 	return f
 }
 
-// catchUp opens a backlog and moves the reader to the position where the backlog ends.
+// catchUp opens a backlog of missed messages, and positions the reader of live events just after that backlog.
 func (f *Follower) catchUp(after id.Event, last int) {
 	f.selection.After = after
 	f.backlog = f.reader.user.client.OpenBacklog(f.selection, last)

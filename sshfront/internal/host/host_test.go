@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/gate"
 )
 
-func TestCountsMethodReportsEveryCounter(t *testing.T) {
+func TestHostStatisticsIncludeEveryCounter(t *testing.T) {
 	h := New(Config{})
 	c := &h.counts
 	for i, a := range []interface{ Store(int64) }{

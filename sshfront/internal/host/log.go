@@ -23,10 +23,10 @@ const (
 // logLimiter rate-limits log lines, so that a flood of client requests cannot fill the log.
 type logLimiter struct {
 	mu       sync.Mutex
-	messages map[string]*messageLimit
+	messages map[string]*logMessageRateLimit
 }
 
-type messageLimit struct {
+type logMessageRateLimit struct {
 	all        *rate.Limiter
 	sources    map[gate.Source]*rate.Limiter
 	suppressed int
@@ -65,9 +65,9 @@ func (l *logLimiter) allow(message string, from gate.Source, now time.Time) (sup
 	m := l.messages[message]
 	if m == nil {
 		if l.messages == nil {
-			l.messages = map[string]*messageLimit{}
+			l.messages = map[string]*logMessageRateLimit{}
 		}
-		m = &messageLimit{all: rate.NewLimiter(rate.Every(totalInterval), totalBurst), sources: map[gate.Source]*rate.Limiter{}}
+		m = &logMessageRateLimit{all: rate.NewLimiter(rate.Every(totalInterval), totalBurst), sources: map[gate.Source]*rate.Limiter{}}
 		l.messages[message] = m
 	}
 	own := m.sources[from]

@@ -16,7 +16,7 @@ func (c *Client) mentionRule() mention.Rule {
 	name := c.DefaultName().Display
 	r := fsm.Query(c.host.View, func(st *fsm.State) mention.Rule { return mention.NewRule(c.host.View, st, c.who, name) })
 	if !c.IsHuman {
-		r.IgnoreOwn()
+		r.IgnoreOwnMessages()
 	}
 	return r
 }
@@ -29,7 +29,7 @@ func (c *Client) mentionsQuery(s Selection) (q chathistory.Query) {
 		if s.After.IsZero() {
 			q = rule.UnreadQuery(mention.UnreadPlaces(st, c.who, s.Read))
 		} else {
-			q = rule.Query(mention.PlacesSince(st, c.who, s.After, nil))
+			q = rule.Query(mention.PlacesWithMessagesAfter(st, c.who, s.After, nil))
 			q.Conversations = true // include conversations that are no longer in the state
 		}
 	})

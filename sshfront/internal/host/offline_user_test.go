@@ -11,7 +11,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestDirectMessageWaitsForOfflineAutoRegisteredUser(t *testing.T) {
+func TestOfflineAutoRegisteredUserGetsDirectMessageAtNextLogin(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.RegistrationAuto, 1)

@@ -116,7 +116,7 @@ func TestChatClientRestoresReadPositionsAfterReconnect(t *testing.T) {
 		alice.WaitForText("news")
 		alice.Type("/join #spare\r")
 		alice.WaitForText("#spare alice> ")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		alice.WaitForText("reconnected to n2")
 		checkMarkedRead(s, message, false)
 		s.Wait(confirmTime)

@@ -133,8 +133,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	return b, true
 }
 
-// firstPageLen returns how many of the leading events fit in one batch. Batches are kept small, because a program can
-// take hours to read a batch and would see no edits or deletions to it in the meantime.
+// firstPageLen returns how many of the leading events fit in one batch. Batches are kept small, because a script or
+// bot can take hours to read a batch, and would not see that its messages were edited or deleted meanwhile.
 func firstPageLen(events []turn.Event) (n int) {
 	for size := 0; n < len(events) && size < pageBytes; n++ {
 		size += len(events[n].Text)

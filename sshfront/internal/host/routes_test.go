@@ -58,7 +58,7 @@ func TestBotsAndCommandsAreWokenForEveryDeliverableEvent(t *testing.T) {
 	}
 }
 
-func TestEventRouteIsComputedOnceAndSharedByReaders(t *testing.T) {
+func TestEventRouteIsComputedOnceAndCached(t *testing.T) {
 	views := 0
 	r := &routeCache{view: func(f func(*fsm.State)) { views++; viewEmptyState(f) }}
 	e := &turn.Event{Kind: turn.Freed, Why: turn.GraceOver, Identity: "carol"}

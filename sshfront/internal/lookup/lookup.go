@@ -19,7 +19,7 @@ import (
 // Owner returns the status of nickname n if it has an owner, and otherwise the status of an owned nickname that looks
 // like n.
 func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
-	if owned, found := OwnerFast(st, n); found {
+	if owned, found := OwnerWithoutLegacyLookAlikes(st, n); found {
 		return owned, true
 	}
 	for variant := range nick.Variants(nick.Name(n)) {
@@ -30,9 +30,9 @@ func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	return lease.Status{}, false
 }
 
-// OwnerFast returns the status of nickname n or of an owned look-alike. Unlike Owner, it skips look-alikes that were
-// stored by earlier releases, which makes it fast enough to call for each word of a message.
-func OwnerFast(st *fsm.State, n lease.Nick) (lease.Status, bool) {
+// OwnerWithoutLegacyLookAlikes returns the status of nickname n or of an owned look-alike. Unlike Owner, it skips
+// look-alikes that were stored by earlier releases, which makes it fast enough to call for each word of a message.
+func OwnerWithoutLegacyLookAlikes(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	if owned := st.Lease().Name(n.Key); owned.State != lease.Free {
 		return owned, true
 	}

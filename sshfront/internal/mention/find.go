@@ -60,14 +60,15 @@ func UnreadPlaces(st *fsm.State, who id.Identity, shown func(place string) id.Ev
 	var all []Place
 	for _, name := range st.Rooms().Reads(who) {
 		if _, may := st.Readable(who, name); may {
-			all = append(all, UnreadIn(st, who, name, shown))
+			all = append(all, PlaceWithUnreadMessages(st, who, name, shown))
 		}
 	}
 	return all
 }
 
-// UnreadIn returns one place with its unread in-memory messages. The user must be allowed to read the place.
-func UnreadIn(st *fsm.State, who id.Identity, name string, shown func(place string) id.Event) Place {
+// PlaceWithUnreadMessages returns one place with its unread in-memory messages. The user must be allowed to read the
+// place.
+func PlaceWithUnreadMessages(st *fsm.State, who id.Identity, name string, shown func(place string) id.Event) Place {
 	read := st.Rooms().ReadAt(room.Participant{Place: name, Who: who})
 	if shown != nil && shown(name).After(read) {
 		read = shown(name)
@@ -75,9 +76,9 @@ func UnreadIn(st *fsm.State, who id.Identity, name string, shown func(place stri
 	return Place{Name: name, Read: read}.WithMessagesAfter(st, read)
 }
 
-// PlacesSince returns each of a user's places with its in-memory messages after the given event, whether read or not.
-// It omits messages from before the user joined a room.
-func PlacesSince(st *fsm.State, who id.Identity, after id.Event, shown func(place string) id.Event) []Place {
+// PlacesWithMessagesAfter returns each of a user's places with its in-memory messages after the given event, whether
+// read or not. It omits messages from before the user joined a room.
+func PlacesWithMessagesAfter(st *fsm.State, who id.Identity, after id.Event, shown func(place string) id.Event) []Place {
 	all := UnreadPlaces(st, who, shown)
 	for i, p := range all {
 		m, _ := st.Rooms().Member(room.Participant{Place: p.Name, Who: who})
@@ -156,9 +157,9 @@ func (r *Rule) NotificationsEnabled(place string) bool {
 	return r.prefs.Notify(place) != profile.NotifyNothing
 }
 
-// MissingUnread returns the ranges of unread messages that are no longer retained. It ignores places with
+// UnretainedUnreadRanges returns the ranges of unread messages that are no longer retained. It ignores places with
 // notifications disabled.
-func (r *Rule) MissingUnread(places ...Place) (missing chathistory.Missing) {
+func (r *Rule) UnretainedUnreadRanges(places ...Place) (missing chathistory.Missing) {
 	for _, p := range places {
 		if r.NotificationsEnabled(p.Name) {
 			missing.Add(p.Missing.RestrictTo(archival.Span{Place: p.Name, After: p.Read}))

@@ -38,7 +38,7 @@ func TestMentionsCommandListsUnreadMentionsOfAllPlaces(t *testing.T) {
 	})
 }
 
-func TestFollowingMentionsPrintsEachNewMentionOnce(t *testing.T) {
+func TestMentionsCommandInFollowModePrintsEachMentionOnce(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.Post("bob", "ops", "alice: before")
 		v := s.RunCommand("mentions -f -n 0")

@@ -99,7 +99,7 @@ func TestEditThatAddsMentionRingsBellOnce(t *testing.T) {
 	})
 }
 
-func TestAtHereAlertsOnlyConnectedMembers(t *testing.T) {
+func TestRoomWideMentionAlertsOnlyConnectedMembers(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, w *fakecluster.Cluster, h *fronttest.Server, alice, bob *fronttest.User) {
 		carol := h.LogInToLobby("carol")
 		typeLines(carol, "/join #ops", "/join #lobby", "/quit")
@@ -121,7 +121,7 @@ func TestAtHereAlertsOnlyConnectedMembers(t *testing.T) {
 	})
 }
 
-func TestUnreadAtHereMentionSurvivesLogout(t *testing.T) {
+func TestUnreadRoomWideMentionSurvivesLogout(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, _ *fakecluster.Cluster, h *fronttest.Server, alice, bob *fronttest.User) {
 		typeLines(alice, "not shown, so the rest stays unread", "@here lunch")
 		typeLines(bob, "/quit")
@@ -132,7 +132,7 @@ func TestUnreadAtHereMentionSurvivesLogout(t *testing.T) {
 	})
 }
 
-func TestScriptCanAlertItsOwnUserByMention(t *testing.T) {
+func TestUserIsAlertedByMentionFromTheirOwnScript(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("/set keywords backup\n")
 		for _, text := range []string{"alice is fine", "backup: fine", "alice2: fine", "@here fine", "alice: failed", "@Alice broken", "alice：坏了"} {
@@ -145,7 +145,7 @@ func TestScriptCanAlertItsOwnUserByMention(t *testing.T) {
 	})
 }
 
-func TestUserNamedHereOverridesRoomWideHereMention(t *testing.T) {
+func TestAtHereMentionIsNotBroadcastIfHereIsSomeonesNickname(t *testing.T) {
 	runNotifyTest(t, func(t *testing.T, _ *fakecluster.Cluster, h *fronttest.Server, alice, bob *fronttest.User) {
 		here := h.LogInToLobby("here")
 		typeLines(here, "/join #ops")
@@ -209,14 +209,14 @@ func TestWindowTitleIsSavedAndRestoredOnceDespiteNodeSwitch(t *testing.T) {
 				carol.Type("/set title on\r")
 				carol.WaitForText(line.SaveTitle)
 				typeLines(alice, "/msg carol one")
-				carol.Kill("n1")
+				carol.MakeNodeUnreachable("n1")
 				carol.WaitForText("reconnected to n2")
 				typeLines(alice, "/msg carol two")
 				carol.WaitForText("(2) moniker")
 				if end == "at a node" {
 					carol.Type("/quit\r")
 				} else {
-					carol.Kill("n2")
+					carol.MakeNodeUnreachable("n2")
 					carol.WaitForText("Ctrl-C leaves")
 					carol.Type("\x03")
 				}

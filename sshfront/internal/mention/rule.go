@@ -62,9 +62,9 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
-// IgnoreOwn makes the rule classify all of the user's own messages as Silent, so that a program which answers
+// IgnoreOwnMessages makes the rule classify all of the user's own messages as Silent, so that a program which answers
 // mentions never answers itself.
-func (r *Rule) IgnoreOwn() { r.names = nil }
+func (r *Rule) IgnoreOwnMessages() { r.names = nil }
 
 // Classify returns the priority of a message in a place.
 func (r *Rule) Classify(place string, m *history.Message) Priority {
@@ -74,7 +74,7 @@ func (r *Rule) Classify(place string, m *history.Message) Priority {
 // ClassifyWithMention returns the priority of a message when the caller already knows whether it mentions the user.
 func (r *Rule) ClassifyWithMention(place string, m *history.Message, mentions bool) Priority {
 	switch level := r.prefs.Notify(place); {
-	case !r.CanBeUnread(m), level == profile.NotifyNothing:
+	case !r.CanCountAsUnread(m), level == profile.NotifyNothing:
 		return Silent
 	case m.To != "" || mentions:
 		return ForUser
@@ -84,9 +84,9 @@ func (r *Rule) ClassifyWithMention(place string, m *history.Message, mentions bo
 	return Counted
 }
 
-// CanBeUnread reports whether a message can count as unread. The user's own messages count only if they are
+// CanCountAsUnread reports whether a message can count as unread. The user's own messages count only if they are
 // self-addressed. Other messages count unless they are deleted or their author is ignored.
-func (r *Rule) CanBeUnread(m *history.Message) bool {
+func (r *Rule) CanCountAsUnread(m *history.Message) bool {
 	if m.From == r.who {
 		return r.isSelfAddressed(m)
 	}
@@ -160,6 +160,6 @@ func ownerOf(st *fsm.State, name string) (id.Identity, bool) {
 	if err != nil {
 		return "", false
 	}
-	has, found := lookup.OwnerFast(st, lease.Nick(n))
+	has, found := lookup.OwnerWithoutLegacyLookAlikes(st, lease.Nick(n))
 	return has.Owner, found
 }

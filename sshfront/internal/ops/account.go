@@ -38,7 +38,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 			result = lang.New("%s is not registered. It stays yours for %s after you leave.", n.Display, grace)
 		}
 	})
-	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.staticNote("%s", result)}
+	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.fixedNoteFunc("%s", result)}
 	if n.Registered == on {
 		change.NoOpReason = result
 	}
@@ -69,7 +69,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	case n.State == lease.Held:
 		return Change{}, newRefusal(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
 	}
-	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.staticNote("%s is free now.", n.Display)}, nil
+	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.fixedNoteFunc("%s is free now.", n.Display)}, nil
 }
 
 // Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.
@@ -80,7 +80,7 @@ func (a Actor) Ignore(name string) (Change, error) {
 	}
 	change := Change{
 		Command: fsm.SetIgnored{Who: owned.Owner, On: true}.By,
-		Note:    a.staticNote("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
+		Note:    a.fixedNoteFunc("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
 	}
 	limit := int(fsm.QuerySetting(a.View, setting.LimitIgnored))
 	switch own := a.Profile(); {
@@ -96,7 +96,7 @@ func (a Actor) Ignore(name string) (Change, error) {
 
 // Unignore removes a user from the actor's ignore list.
 func (a Actor) Unignore(who User) (Change, error) {
-	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.staticNote("You no longer ignore %s.", who.Name)}, nil
+	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.fixedNoteFunc("You no longer ignore %s.", who.Name)}, nil
 }
 
 // EraseAccount erases the actor's account. The code argument must match the confirmation code that EraseAccountPrompt

@@ -102,8 +102,8 @@ func AsRefusal(err error) *Refusal {
 	return newRefusal(fsm.BadName, "%s", err)
 }
 
-// staticNote returns a Change.Note function that produces a fixed text.
-func (a Actor) staticNote(format string, args ...any) func() string {
+// fixedNoteFunc returns a Change.Note function that produces a fixed text.
+func (a Actor) fixedNoteFunc(format string, args ...any) func() string {
 	return func() string { return a.Lang.Text(format, args...) }
 }
 

@@ -17,24 +17,24 @@ func (a Actor) SetAway(reason string) (Change, error) {
 	if n := utf8.RuneCountInString(reason); n > presence.MaxText {
 		return Change{}, &Refusal{Code: fsm.TooLong, Phrase: texts.ExplainTooLong(lang.New("A reason"), n, presence.MaxText)}
 	}
-	change := Change{Command: fsm.SetAway{Away: true, Text: reason}.By, Note: a.staticNote("You are away. /back ends it.")}
+	change := Change{Command: fsm.SetAway{Away: true, Text: reason}.By, Note: a.fixedNoteFunc("You are away. /back ends it.")}
 	if reason != "" {
-		change.Note = a.staticNote("You are away: %s. /back ends it.", reason)
+		change.Note = a.fixedNoteFunc("You are away: %s. /back ends it.", reason)
 	}
 	if now, is := a.CurrentAbsence(a.Who); is && now.Marked && now.Text == reason {
-		change.NoOpReason = lang.New("You are %s. /back ends it.", now.Full())
+		change.NoOpReason = lang.New("You are %s. /back ends it.", now.TextWithReason())
 	}
 	return change, a.CheckNoKeyCodeLeak(reason)
 }
 
 // ClearAway clears the actor's away status.
 func (a Actor) ClearAway() (Change, error) {
-	change := Change{Command: fsm.SetAway{}.By, Note: a.staticNote("You are back.")}
+	change := Change{Command: fsm.SetAway{}.By, Note: a.fixedNoteFunc("You are back.")}
 	switch was, is := a.CurrentAbsence(a.Who); {
 	case !is || !was.Marked:
 		change.NoOpReason = lang.New("You are not away.")
 	case was.Duration >= id.Second:
-		change.Note = a.staticNote("You are back after %s.", texts.RoundedDuration(was.Duration))
+		change.Note = a.fixedNoteFunc("You are back after %s.", texts.RoundedDuration(was.Duration))
 	}
 	return change, nil
 }
@@ -66,18 +66,18 @@ type Absence struct {
 	Duration id.Duration
 }
 
-// Brief returns "away 9 min", or only "away" in the first minute.
-func (away Absence) Brief() *lang.Phrase {
+// ShortText returns "away 9 min", or only "away" in the first minute.
+func (away Absence) ShortText() *lang.Phrase {
 	if away.Duration < id.Minute {
 		return lang.New("away")
 	}
 	return lang.New("away %s", texts.RoundedDuration(away.Duration))
 }
 
-// Full returns a text such as "away 9 min: lunch", which includes the user's reason if they gave one.
-func (away Absence) Full() *lang.Phrase {
+// TextWithReason returns a text such as "away 9 min: lunch", which includes the user's reason if they gave one.
+func (away Absence) TextWithReason() *lang.Phrase {
 	if away.Text == "" {
-		return away.Brief()
+		return away.ShortText()
 	}
-	return lang.New("%s: %s", away.Brief(), away.Text)
+	return lang.New("%s: %s", away.ShortText(), away.Text)
 }

@@ -163,7 +163,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	if len(emptied) > 0 {
 		text += "\n" + a.Lang.Text("You are the last member of %s, so the messages of others there are erased, too.", strings.Join(emptied, ", "))
 	}
-	if n, exact := a.countCollateralErasures(all); n > 0 {
+	if n, exact := a.countOtherUsersMessagesToErase(all); n > 0 {
 		text += "\n" + a.Lang.Text("That also erases %s of other users.", formatMessageCount(n, exact))
 	}
 	if ofTeam {
@@ -188,7 +188,7 @@ func formatMessageCount(n int, exact bool) *lang.Phrase {
 
 // mayHaveMessages reports whether a place has any messages. It also returns true if the archive cannot be read.
 func (a Actor) mayHaveMessages(place string) bool {
-	return a.mayHaveMatch(chathistory.Query{Places: chathistory.SpansOf(place)})
+	return a.mayHaveMatch(chathistory.Query{Places: chathistory.FullHistorySpans(place)})
 }
 
 // mayHaveMatch reports whether any message matches q. It also returns true if the search could not be completed.

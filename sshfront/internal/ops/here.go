@@ -36,9 +36,9 @@ func (a Actor) findRoomWideMention(text string, form fsm.Form) string {
 	return ""
 }
 
-// atHereWarning returns a warning if the @here or similar word in a message that was just sent alerted no one. The
-// warning gives the reason. The result is "" if members were alerted or if word is empty.
-func (a Actor) atHereWarning(word, text string) (note string) {
+// ineffectiveGroupMentionWarning returns a warning if the @here or similar word in a message that was just sent
+// alerted no one. The warning gives the reason. The result is "" if members were alerted or if word is empty.
+func (a Actor) ineffectiveGroupMentionWarning(word, text string) (note string) {
 	if word == "" {
 		return ""
 	}

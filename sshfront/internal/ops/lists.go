@@ -63,8 +63,8 @@ func (a Actor) Whois(typed string) (p record.Person, err error) {
 	return p, err
 }
 
-// WhoisOwner returns the details that the actor may see about an identity, under its current nickname.
-func (a Actor) WhoisOwner(who id.Identity) (p record.Person, err error) {
+// WhoisByIdentity returns the details that the actor may see about an identity, under its current nickname.
+func (a Actor) WhoisByIdentity(who id.Identity) (p record.Person, err error) {
 	a.View(func(st *fsm.State) {
 		last, _ := st.People().Get(who)
 		if name, has := ReachableNick(st, who, last.Nick); has {
@@ -106,17 +106,17 @@ func (a Actor) Rooms() []ListedRoom {
 			names = append(names, r.Name)
 		}
 	})
-	return a.RoomsNamed(names)
+	return a.RoomsByName(names)
 }
 
-// RoomsNamed returns the rooms with the given names, omitting rooms that do not exist or that the actor cannot see.
-func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
+// RoomsByName returns the rooms with the given names, omitting rooms that do not exist or that the actor cannot see.
+func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
 	connected := online.CountByRoom(a.View)
 	ViewInChunks(a.View, names, func(st *fsm.State, some []string) {
 		for _, name := range some {
 			listed, sees := record.OfRoom(st, name, a.Who)
 			_, invited := InvitedBy(st, name, a.Who)
-			hidden := listed.Private && !invited && isOnlyInvited(st, name, a.Who)
+			hidden := listed.Private && !invited && isInvitedNonMember(st, name, a.Who)
 			if !sees || hidden {
 				continue
 			}
@@ -128,10 +128,10 @@ func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
 	return all
 }
 
-// CoOperatorCandidate suggests a second operator for a room in which the given user is the only operator who can log
+// SuggestSecondOperator suggests a second operator for a room in which the given user is the only operator who can log
 // in. The candidate is the longest-standing other member who has a key, can log in, and is neither muted nor a bot.
 // The result is empty if there is no such member, or if the user is not the room's only operator.
-func CoOperatorCandidate(st *fsm.State, name string, operator id.Identity) id.Identity {
+func SuggestSecondOperator(st *fsm.State, name string, operator id.Identity) id.Identity {
 	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
 	operators := st.Rooms().Operators(name)
 	if !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
@@ -145,8 +145,8 @@ func CoOperatorCandidate(st *fsm.State, name string, operator id.Identity) id.Id
 	return heir
 }
 
-// isOnlyInvited reports whether a user is invited to a room but is neither a member nor an operator.
-func isOnlyInvited(st *fsm.State, name string, who id.Identity) bool {
+// isInvitedNonMember reports whether a user is invited to a room but is neither a member nor an operator.
+func isInvitedNonMember(st *fsm.State, name string, who id.Identity) bool {
 	_, invited := st.Rooms().Invitation(room.Participant{Place: name, Who: who})
 	return invited && !IsMemberOrOperator(st, name, who)
 }

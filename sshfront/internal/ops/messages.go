@@ -76,7 +76,7 @@ func (a Actor) postToRoom(m Message) Change {
 		if !m.ReplyTo.IsZero() {
 			posted.Answers = a.recentMessage(m.ReplyTo).From
 		}
-		return strings.TrimSpace(a.atHereWarning(word, m.Text) + "\n" + a.absentMentionNotes(posted, history.Message{}))
+		return strings.TrimSpace(a.ineffectiveGroupMentionWarning(word, m.Text) + "\n" + a.absentMentionNotes(posted, history.Message{}))
 	}}
 }
 
@@ -97,7 +97,7 @@ func (a Actor) SendDirectMessage(to lease.Status, m Message) (Change, error) {
 // CallBot sends a slash command to the bot that offers it. The bot may answer in the actor's place.
 func (a Actor) CallBot(bot User, command, args string) (Change, error) {
 	call := fsm.CallBot{Place: a.Place, Bot: bot.ID, Name: command, Args: args}
-	return Change{Command: call.By, Note: a.staticNote("Sent to the bot %s.", bot.Name)}, a.checkStillPrivate()
+	return Change{Command: call.By, Note: a.fixedNoteFunc("Sent to the bot %s.", bot.Name)}, a.checkStillPrivate()
 }
 
 // Edit replaces the text of a message in the actor's place.

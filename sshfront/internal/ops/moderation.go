@@ -47,7 +47,7 @@ func (a Actor) Kick(who User, reason string) (Change, error) {
 	change := Change{Command: fsm.RoomKick{Room: a.Place, Who: who.ID, Reason: reason}.By}
 	switch in, invited := a.membershipStatus(who); {
 	case invited:
-		change.Note = a.staticNote("%s is no longer invited to %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer invited to %s.", who.Name, a.Place)
 	case !in:
 		change.PredictedErr = a.notMemberError(who)
 	}
@@ -75,12 +75,12 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	a.View(func(st *fsm.State) { _, everywhere = st.Barred("", ban.Mute, who.ID) })
 	switch {
 	case kind == ban.Out:
-		change.Note = a.staticNote("%s is no longer banned from %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer banned from %s.", who.Name, a.Place)
 	case everywhere:
-		change.Note = a.staticNote("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
+		change.Note = a.fixedNoteFunc("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
 			who.Name, a.Place, who.Name)
 	default:
-		change.Note = a.staticNote("%s is no longer muted in %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer muted in %s.", who.Name, a.Place)
 	}
 	return change, nil
 }

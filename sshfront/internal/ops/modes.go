@@ -31,7 +31,7 @@ func (a Actor) SetTopic(text string) (Change, error) {
 // SetPrivate makes the actor's room private, which hides it from non-members, or makes it public.
 func (a Actor) SetPrivate(on bool) (Change, error) {
 	change := Change{Command: fsm.SetPrivate{Room: a.Place, On: on}.By, PredictedErr: a.CheckOperator()}
-	switch is := a.RoomRow().Private; {
+	switch is := a.RoomProperties().Private; {
 	case a.Place == room.Lobby:
 		return change, newRefusal(fsm.NotAllowed, "%s is open to everybody and cannot be private.", a.Place)
 	case on && is:
@@ -60,7 +60,7 @@ func (a Actor) SetRegisteredOnly(on bool) (Change, error) {
 // SetReadOnly sets whether only room operators may post in the actor's room.
 func (a Actor) SetReadOnly(on bool) (Change, error) {
 	change := Change{Command: fsm.SetReadOnly{Room: a.Place, On: on}.By, PredictedErr: a.CheckOperator()}
-	switch is := a.RoomRow().ReadOnly; {
+	switch is := a.RoomProperties().ReadOnly; {
 	case on && is:
 		change.NoOpReason = lang.New("%s is already read-only.", a.Place)
 	case !on && !is:
@@ -72,7 +72,7 @@ func (a Actor) SetReadOnly(on bool) (Change, error) {
 // SetSlowMode sets how long each user has to wait between two messages in the actor's room.
 func (a Actor) SetSlowMode(d id.Duration) (Change, error) {
 	change := Change{Command: fsm.SetSlow{Room: a.Place, Span: d}.By, PredictedErr: a.CheckOperator()}
-	switch now := a.RoomRow().Slow; {
+	switch now := a.RoomProperties().Slow; {
 	case d == now && d == 0:
 		change.NoOpReason = lang.New("%s is not in slow mode.", a.Place)
 	case d == now:

@@ -89,7 +89,7 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
 		}
 		for _, n := range addressed {
-			if has, found := lookup.OwnerFast(st, n); found {
+			if has, found := lookup.OwnerWithoutLegacyLookAlikes(st, n); found {
 				all = append(all, mentionCandidate{User{has.Owner, has.Display}, true})
 			} else if was, ok := lastOwner(st, n.Key); ok && hasLeftUnderNick(st, was) {
 				if shares, _ := a.sharedRoom(st, was.ID); shares {
@@ -182,7 +182,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
 			away.Text = ""
 		}
-		return a.Lang.Text("%s is %s", r.Name, away.Full()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
+		return a.Lang.Text("%s is %s", r.Name, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
 	}
 	return "", nil
 }

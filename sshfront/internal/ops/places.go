@@ -56,15 +56,16 @@ func (a Actor) ResolveConversation(name string) (Actor, error) {
 // ResolveReadablePlace resolves a typed room name or @NAME for an operation that posts no message, and returns a copy
 // of the actor with that place set. A nickname without an owner resolves to the conversation with its last owner.
 func (a Actor) ResolveReadablePlace(typed string) (Actor, error) {
-	if place, is := a.FormerConversation(typed); is {
+	if place, is := a.ConversationWithFormerOwner(typed); is {
 		return a.WithPlace(place), nil
 	}
 	a.Screen = Screen{} // no text is sent, so skip the audience checks
 	return a.ResolveDestination(typed)
 }
 
-// FormerConversation returns the actor's conversation with the last owner of @NAME, if that nickname is now free.
-func (a Actor) FormerConversation(typed string) (place string, is bool) {
+// ConversationWithFormerOwner returns the actor's conversation with the last owner of @NAME, if that nickname is now
+// free.
+func (a Actor) ConversationWithFormerOwner(typed string) (place string, is bool) {
 	n, err := ParseUser(typed)
 	if err != nil || !strings.HasPrefix(typed, "@") {
 		return "", false
@@ -91,15 +92,15 @@ func (a Actor) PlaceTitle() string {
 	return a.Place
 }
 
-// RoomRow returns the properties of the actor's room as stored in the state. The result is zero if there is no such
-// room.
-func (a Actor) RoomRow() (r room.Room) {
+// RoomProperties returns the properties of the actor's room as stored in the state. The result is zero if there is no
+// such room.
+func (a Actor) RoomProperties() (r room.Room) {
 	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(a.Place) })
 	return r
 }
 
-// CheckInRoom returns an error if the actor's place is a direct conversation rather than a room.
-func (a Actor) CheckInRoom() error {
+// CheckPlaceIsRoom returns an error if the actor's place is a direct conversation rather than a room.
+func (a Actor) CheckPlaceIsRoom() error {
 	if a.PartnerNick == "" {
 		return nil
 	}
@@ -109,7 +110,7 @@ func (a Actor) CheckInRoom() error {
 // CheckOperator returns an error unless the actor is an operator of their current room.
 func (a Actor) CheckOperator() error {
 	operator := fsm.Query(a.View, func(st *fsm.State) bool { return st.Runs(a.Place, a.Who) })
-	if err := a.CheckInRoom(); err != nil || operator {
+	if err := a.CheckPlaceIsRoom(); err != nil || operator {
 		return err
 	}
 	return newRefusal(fsm.NotOperator, "Only operators can do that. %s", a.DescribeOperators())

@@ -26,10 +26,10 @@ func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error)
 	question := fmt.Sprint("/keep ", a.Place, " ", retention)
 	var refusal error
 	if retention == room.KeepsNothing {
-		change.Note = a.staticNote("Keeping nothing erases %s now.", messages)
+		change.Note = a.fixedNoteFunc("Keeping nothing erases %s now.", messages)
 		refusal = confirmationError(question, "This erases all messages of %s for good: %s. To do that, type again: /keep %s", a.Place, messages, typed)
 	} else {
-		change.Note = a.staticNote("An age of %s erases %s now.", texts.DurationAsTyped(retention), messages)
+		change.Note = a.fixedNoteFunc("An age of %s erases %s now.", texts.DurationAsTyped(retention), messages)
 		refusal = confirmationError(question, "This erases the messages of %s that are older than %s for good: %s now. To do that, type again: /keep %s",
 			a.Place, texts.DurationAsTyped(retention), messages, typed)
 	}
@@ -56,8 +56,9 @@ func (a Actor) countRoomMessages(until id.Wall, name string) (n int, exact bool)
 	return a.historyReader().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
 }
 
-// countCollateralErasures counts the messages of other users that would be erased together with the given identities.
-func (a Actor) countCollateralErasures(identities []id.Identity) (n int, exact bool) {
+// countOtherUsersMessagesToErase counts the messages of other users that would be erased together with the given
+// identities.
+func (a Actor) countOtherUsersMessagesToErase(identities []id.Identity) (n int, exact bool) {
 	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return CollateralErasureQueries(st, identities) })
 	for _, q := range queries {
 		more, exact := a.historyReader().Count(q)

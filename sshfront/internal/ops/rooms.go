@@ -17,7 +17,7 @@ import (
 // Join joins a room, and creates it if it does not exist. The name must come from ParseRoom.
 func (a Actor) Join(name string) (Change, error) {
 	join := JoinOrCreateCommand(a.View, name)
-	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.nonMemberAuditFunc(name, "join")}
+	change := Change{Command: join.By, Note: a.roomCreatedNoteFunc(name), Audit: a.nonMemberAuditFunc(name, "join")}
 	a.View(func(st *fsm.State) { change.PredictedErr = a.checkCanJoin(st, join) })
 	return change, a.CheckNoKeyCodeLeak(strings.TrimPrefix(name, "#"))
 }
@@ -30,19 +30,19 @@ func (a Actor) CreatePrivate(name string) (Change, error) {
 	created := join.Note
 	join.Note = nil
 	join.NextStep = func() (Change, error) {
-		if created() == "" && !a.IsAlone() {
+		if created() == "" && !a.IsOnlyMember() {
 			return Change{}, newRefusal(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
 		}
 		hide, err := a.SetPrivate(true)
 		hide.SkippedStepsText = a.Lang.Text("%s was created, but is not private.", name)
-		hide.NextStep = func() (Change, error) { return Change{Note: created}, a.checkAlone() }
+		hide.NextStep = func() (Change, error) { return Change{Note: created}, a.checkIsOnlyMember() }
 		return hide, err
 	}
 	return join, err
 }
 
-// IsAlone reports whether the actor is the only member of their room and there are no pending invitations.
-func (a Actor) IsAlone() (alone bool) {
+// IsOnlyMember reports whether the actor is the only member of their room and there are no pending invitations.
+func (a Actor) IsOnlyMember() (alone bool) {
 	a.View(func(st *fsm.State) {
 		rooms := st.Rooms()
 		alone = rooms.In(a.Place, a.Who) && rooms.Size(a.Place) == 1 && len(rooms.Invited(a.Place)) == 0
@@ -50,8 +50,8 @@ func (a Actor) IsAlone() (alone bool) {
 	return alone
 }
 
-func (a Actor) checkAlone() error {
-	if a.IsAlone() {
+func (a Actor) checkIsOnlyMember() error {
+	if a.IsOnlyMember() {
 		return nil
 	}
 	return newRefusal(fsm.InUse, "%s is private now, but another user has entered it before that. To see who: /join %[1]s", a.Place)
@@ -86,7 +86,7 @@ func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 		return nil
 	}
 	return func() string {
-		if !a.WithPlace(name).RoomRow().Private {
+		if !a.WithPlace(name).RoomProperties().Private {
 			return ""
 		}
 		return fmt.Sprintf("%s %s (private room)", action, name)
@@ -124,11 +124,11 @@ func (a Actor) Leave(name string) (Change, error) {
 func (a Actor) Invite(who User) (Change, error) {
 	change := Change{
 		Command: fsm.Invite{Room: a.Place, Who: who.ID}.By,
-		Note:    a.staticNote("%s is invited to %s.", who.Name, a.Place),
+		Note:    a.fixedNoteFunc("%s is invited to %s.", who.Name, a.Place),
 		Audit:   a.nonMemberAuditFunc(a.Place, fmt.Sprint("invite ", who.ID, " to")),
 	}
 	in, invited := a.membershipStatus(who)
-	switch private := a.RoomRow().Private; {
+	switch private := a.RoomProperties().Private; {
 	case private && a.CheckOperator() != nil:
 		change.PredictedErr = newRefusal(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.DescribeOperators())
 	case in:
@@ -136,9 +136,9 @@ func (a Actor) Invite(who User) (Change, error) {
 	case invited:
 		change.PredictedErr = newRefusal(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
 	case a.NoAccessNote(who) != "":
-		change.Note = a.staticNote("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
 	case private && a.IsHuman && a.mayHaveMessages(a.Place):
-		change.Note = a.staticNote("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
 	}
 	return change, nil
 }
@@ -217,8 +217,8 @@ func JoinOrCreateCommand(view func(func(*fsm.State)), name string) fsm.Join {
 	return join
 }
 
-// newRoomNote returns a Change.Note function that notifies the user if their join has created the room.
-func (a Actor) newRoomNote(name string) func() string {
+// roomCreatedNoteFunc returns a Change.Note function that notifies the user if their join has created the room.
+func (a Actor) roomCreatedNoteFunc(name string) func() string {
 	var existed, was bool
 	a.View(func(st *fsm.State) {
 		_, existed = st.Rooms().Room(name)

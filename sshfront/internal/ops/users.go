@@ -29,9 +29,9 @@ type User struct {
 	Name string
 }
 
-// OwnerOrSimilar looks up a typed nickname, with or without @. If it has no owner, an owned look-alike is returned
+// FindNickOrLookAlike looks up a typed nickname, with or without @. If it has no owner, an owned look-alike is returned
 // instead. The result must be used only for display.
-func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
+func (a Actor) FindNickOrLookAlike(typed string) (owned lease.Status, err error) {
 	n, err := ParseUser(typed)
 	if err != nil {
 		return owned, err
@@ -50,7 +50,7 @@ func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
 // ResolveOwner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
 // nothing reaches the wrong user.
 func (a Actor) ResolveOwner(typed string) (lease.Status, error) {
-	owned, err := a.OwnerOrSimilar(typed)
+	owned, err := a.FindNickOrLookAlike(typed)
 	n, _ := ParseUser(typed)
 	if err != nil || owned.Key == n.Key {
 		return owned, err

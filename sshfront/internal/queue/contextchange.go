@@ -21,7 +21,7 @@ func (q *Queue) RecordContextChange() {
 		q.blindReply = false
 	}
 	q.pinRestoredLineIfSeen()
-	q.contextChange.openUntilReceived()
+	q.contextChange.openUntilOutputAcked()
 }
 
 // TypedBeforeContextChange reports whether the current line was started before the client received the latest output
@@ -35,17 +35,17 @@ func (q *Queue) RecordReplyExpansion() {
 	}
 }
 
-// holdBackReply puts an entered /reply back into the prompt, unsent, if the user cannot have seen who would receive
-// it. It reports whether the line was held back.
-func (q *Queue) holdBackReply(l chat.Line) bool {
+// holdReplyIfRecipientUnseen puts an entered /reply back into the prompt, unsent, if the user cannot have seen who
+// would receive it. It reports whether the line was held back.
+func (q *Queue) holdReplyIfRecipientUnseen(l chat.Line) bool {
 	_, bare := chat.CutReply(l.Typed)
 	addressed := q.blindReply && l.Private()
 	if !bare && !addressed {
 		return false
 	}
-	if s := q.screen; q.ReturnOrRefuse(l.Typed) {
+	if s := q.screen; q.TryReturnToPrompt(l.Typed) {
 		s.ShowRefusal(s.Text("Not sent, because you may not have seen who wrote to you last. Check the name. Enter sends it, Ctrl-C drops it."))
 	}
-	q.contextChange.openUntilReceived()
+	q.contextChange.openUntilOutputAcked()
 	return true
 }

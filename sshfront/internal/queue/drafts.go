@@ -32,11 +32,11 @@ func (d Draft) size() (n int) {
 	return n
 }
 
-// ParkedDrafts returns the drafts stored for other places, oldest first. The caller must not modify them.
-func (q *Queue) ParkedDrafts() []Draft { return q.parked }
+// StashedDrafts returns the drafts stored for other places, oldest first. The caller must not modify them.
+func (q *Queue) StashedDrafts() []Draft { return q.parked }
 
-// CanPark reports whether d can be stored without evicting another draft.
-func (q *Queue) CanPark(d Draft) bool {
+// HasSpaceForDraft reports whether d can be stored without evicting another draft.
+func (q *Queue) HasSpaceForDraft(d Draft) bool {
 	n, places := d.size(), 1
 	for _, other := range q.parked {
 		n += other.size()
@@ -47,24 +47,24 @@ func (q *Queue) CanPark(d Draft) bool {
 	return n <= maxDraftBytes && places <= MaxDrafts
 }
 
-// ParkDraft stores d for its place, appending it to any draft already stored there. If the limits are exceeded, it
+// StashDraft stores d for its place, appending it to any draft already stored there. If the limits are exceeded, it
 // evicts the oldest drafts and returns them. If d alone is too large, it returns d instead of storing it.
-func (q *Queue) ParkDraft(d Draft) (evicted []Draft) {
-	for _, existing := range q.UnparkDrafts(func(other Draft) bool { return other.Place == d.Place && other.Joined == d.Joined }) {
+func (q *Queue) StashDraft(d Draft) (evicted []Draft) {
+	for _, existing := range q.TakeStashedDrafts(func(other Draft) bool { return other.Place == d.Place && other.Joined == d.Joined }) {
 		d.Lines = slices.Concat(existing.Lines, d.Lines)
 	}
 	if d.size() > maxDraftBytes {
 		return []Draft{d}
 	}
-	for !q.CanPark(d) {
+	for !q.HasSpaceForDraft(d) {
 		evicted, q.parked = append(evicted, q.parked[0]), slices.Delete(q.parked, 0, 1)
 	}
 	q.parked = append(q.parked, d)
 	return evicted
 }
 
-// UnparkDrafts removes and returns the stored drafts for which match returns true.
-func (q *Queue) UnparkDrafts(match func(Draft) bool) (taken []Draft) {
+// TakeStashedDrafts removes and returns the stored drafts for which match returns true.
+func (q *Queue) TakeStashedDrafts(match func(Draft) bool) (taken []Draft) {
 	q.parked = slices.DeleteFunc(q.parked, func(d Draft) bool {
 		if !match(d) {
 			return false
@@ -75,9 +75,9 @@ func (q *Queue) UnparkDrafts(match func(Draft) bool) (taken []Draft) {
 	return taken
 }
 
-// TakeReturned removes the unsent lines that are waiting to go back into the prompt, and returns them. It is called
-// when the user leaves their place.
-func (q *Queue) TakeReturned() (lines []string) {
+// TakeLinesToRestore removes the unsent lines that are waiting to go back into the prompt, and returns them. It is
+// called when the user leaves their place.
+func (q *Queue) TakeLinesToRestore() (lines []string) {
 	lines, q.returned = q.returned, nil
 	return lines
 }
@@ -106,9 +106,9 @@ func (q *Queue) Drafts(currentPlace string) []Draft {
 	return slices.DeleteFunc(append(slices.Clone(q.parked), later, own), func(d Draft) bool { return len(d.Lines) == 0 })
 }
 
-// PushSwitchKey queues a keyboard shortcut that switches places. The draft is moved from the prompt into the queued
-// line, because the following keystrokes are for the new place.
-func (q *Queue) PushSwitchKey(key string) {
+// PushPlaceSwitchShortcut queues a keyboard shortcut that switches places. The draft is moved from the prompt into
+// the queued line, because the following keystrokes are for the new place.
+func (q *Queue) PushPlaceSwitchShortcut(key string) {
 	ed := q.screen.Editor
 	l, _ := chat.ParseKey(key, ed.Typed())
 	ed.SetDraft("")
@@ -116,12 +116,12 @@ func (q *Queue) PushSwitchKey(key string) {
 		l.Draft = ""
 	}
 	q.Push(l)
-	q.recordExplicitMove()
+	q.recordRequestedPlaceSwitch()
 }
 
-// returnDraft takes the draft that was saved with a queued place-switching shortcut, and makes it the next line to go
-// back into the prompt.
-func (q *Queue) returnDraft(l chat.Line) {
+// returnDraftToPrompt takes the draft that was saved with a queued place-switching shortcut, and makes it the next
+// line to go back into the prompt.
+func (q *Queue) returnDraftToPrompt(l chat.Line) {
 	if l.Draft != "" {
 		q.returned = slices.Insert(q.returned, 0, l.Draft)
 	}

@@ -33,7 +33,7 @@ func (q *Queue) DetectPaste(l chat.Line, more, afterTyped bool) {
 	case l.Private():
 		p.address = l.Address()
 		p.isText, p.reported = afterTyped, false
-		p.window.openUntilRead()
+		p.window.openUntilUserHasReadOutput()
 	}
 }
 
@@ -61,28 +61,28 @@ func (q *Queue) holdBackPastedLine(l chat.Line) bool {
 		return false
 	}
 	if isText {
-		q.returnPastedText(text)
+		q.returnPastedTextToPrompt(text)
 	} else {
-		q.ReturnOrRefuse(text)
+		q.TryReturnToPrompt(text)
 	}
 	if afterPause := time.Now().After(p.window.until); afterPause || !p.reported {
 		s.ShowRefusal(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
 	}
 	p.isText, p.reported = true, true
-	p.window.openUntilRead()
+	p.window.openUntilUserHasReadOutput()
 	return true
 }
 
-// returnPastedText appends a pasted line to the direct message that is being returned to the prompt, or starts a new
-// such message.
-func (q *Queue) returnPastedText(text string) {
+// returnPastedTextToPrompt appends a pasted line to the direct message that is being returned to the prompt, or
+// starts a new such message.
+func (q *Queue) returnPastedTextToPrompt(text string) {
 	p, ed := &q.paste, q.screen.Editor
 	last := len(q.returned) - 1
 	continues := p.reported && last >= 0 && strings.HasPrefix(q.returned[last], p.address)
 	if continues && len(q.returned[last])+len(text) < line.DefaultLimit {
 		q.returned[last] += "\n" + text
 	} else {
-		q.ReturnOrRefuse(p.address + text)
+		q.TryReturnToPrompt(p.address + text)
 	}
 	if history := ed.History(); len(history) > 0 {
 		history[len(history)-1] = p.address + text // The Up key must not recall the line as a message for the room.

@@ -36,10 +36,10 @@ func (g *placeGuard) finishLine() bool {
 	return inDoubt
 }
 
-// isResetBy reports whether the line l is a command that makes clear which place the following lines are for. A /part
-// normally does not qualify, because where it takes the user depends on the current place. A /part that repeats a
-// failed /part does qualify.
-func (g *placeGuard) isResetBy(l chat.Line) bool {
+// isResetByCommand reports whether the line l is a command that makes clear which place the following lines are for.
+// A /part normally does not qualify, because where it takes the user depends on the current place. A /part that
+// repeats a failed /part does qualify.
+func (g *placeGuard) isResetByCommand(l chat.Line) bool {
 	if l.Parts() {
 		return g.reason == reasonPartFailed
 	}
@@ -52,7 +52,7 @@ func actsOnPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 // HoldAfterFailedMove holds back new lines until the user can have seen that their attempt to switch places failed.
 func (q *Queue) HoldAfterFailedMove() {
 	q.placeGuard.reason = reasonMoveFailed
-	q.placeGuard.window.openUntilRead()
+	q.placeGuard.window.openUntilUserHasReadOutput()
 	q.placeGuard.window.trackDraft(q.screen.Editor.Typed())
 }
 
@@ -60,7 +60,7 @@ func (q *Queue) HoldAfterFailedMove() {
 // not expect.
 func (q *Queue) HoldAfterUnexpectedMove() {
 	q.placeGuard.reason = reasonUnexpectedMove
-	q.placeGuard.window.openUntilRead()
+	q.placeGuard.window.openUntilUserHasReadOutput()
 }
 
 // HoldAfterRoomOpened holds back new lines until the client has received the notice that the current room is no
@@ -73,19 +73,19 @@ func (q *Queue) HoldAfterRoomOpened() {
 		q.placeGuard.reason = reasonRoomOpened
 	}
 	q.pinRestoredLineIfSeen()
-	q.HoldUntilReceipt()
+	q.HoldLinesUntilPromptAcked()
 }
 
-// HoldUntilReceipt holds back new lines until the client has acknowledged the current prompt.
-func (q *Queue) HoldUntilReceipt() { q.placeGuard.window.openUntilReceived() }
+// HoldLinesUntilPromptAcked holds back new lines until the client has acknowledged the current prompt.
+func (q *Queue) HoldLinesUntilPromptAcked() { q.placeGuard.window.openUntilOutputAcked() }
 
-// ReturnTypeAhead is called after the user has moved to a place that they could not predict. Lines that were already
-// typed and would act on the new place go back into the prompt. ReturnTypeAhead stops at the next queued command that
-// switches places, and reports whether there is such a command.
-func (q *Queue) ReturnTypeAhead(title string) (hasNextMove bool) {
+// ReturnTypeAheadToPrompt is called after the user has moved to a place that they could not predict. Lines that were
+// already typed and would act on the new place go back into the prompt. ReturnTypeAheadToPrompt stops at the next
+// queued command that switches places, and reports whether there is such a command.
+func (q *Queue) ReturnTypeAheadToPrompt(title string) (hasNextMove bool) {
 	q.placeGuard.reason = reasonUnexpectedMove
 	all, before := q.waiting, len(q.returned)
-	n := slices.IndexFunc(all, q.placeGuard.isResetBy)
+	n := slices.IndexFunc(all, q.placeGuard.isResetByCommand)
 	if n < 0 {
 		n = len(all)
 	}
@@ -98,8 +98,8 @@ func (q *Queue) ReturnTypeAhead(title string) (hasNextMove bool) {
 			harmless = append(harmless, l)
 		}
 	}
-	q.ReturnWaiting()
-	q.placeGuard.reason = reasonUnexpectedMove // ReturnWaiting changes the reason if it drops a /part.
+	q.ReturnQueuedMessagesToPrompt()
+	q.placeGuard.reason = reasonUnexpectedMove // ReturnQueuedMessagesToPrompt changes the reason if it drops a /part.
 	q.waiting = append(harmless, all[n:]...)
 	if len(q.returned) > before {
 		q.showHoldReason(title)

@@ -41,7 +41,7 @@ func TestDraftsFromTwoTerminalsAreEachRestoredInTheirOwnPlace(t *testing.T) {
 	})
 }
 
-func TestDraftTypedAfterPendingSwitchIsNotSavedForOldPlace(t *testing.T) {
+func TestDraftTypedDuringPlaceSwitchIsNotSavedForOldPlace(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
 		o.PauseCommits()
@@ -78,13 +78,13 @@ func TestDraftIsNotRestoredInRecreatedRoom(t *testing.T) {
 			alice.WaitForText("#lobby alice> ")
 			o.Press(alice, "\x1b3", "secret", "\x1b1")
 			if away {
-				alice.Kill("n2")
-				alice.Kill("n1")
+				alice.MakeNodeUnreachable("n2")
+				alice.MakeNodeUnreachable("n1")
 			}
 			o.Press(o.Bob, "/kick alice\r/part\r/join #ops\r")
 			script := o.H2.NewSession(o.H2.Dial("alice", "alice"))
 			o.H2.Must(script.Session.Run("join ops"))
-			alice.Revive("n2")
+			alice.MakeNodeReachable("n2")
 			alice.WaitForText("What you typed for #ops was not sent. To get it back, press Up.")
 			o.Press(alice, "", "\x1b3")
 			o.AssertPrompt(&alice.Out, "#ops alice>")

@@ -48,7 +48,7 @@ type Queue struct {
 	parked   []Draft      // drafts of other places, oldest first
 
 	interrupted   interruptedLine
-	lostPlace     lostPlace
+	lostPlace     lostPlaceAccess
 	placeGuard    placeGuard
 	paste         pasteGuard
 	contextChange typeAheadWindow // open until the client has received output that changes the meaning of a command
@@ -84,7 +84,7 @@ func (q *Queue) Waiting() []chat.Line { return q.waiting }
 // Pop removes the oldest waiting line. If the line is a shortcut that switches places, the draft saved with it
 // becomes a returned line.
 func (q *Queue) Pop() {
-	q.returnDraft(q.waiting[0])
+	q.returnDraftToPrompt(q.waiting[0])
 	q.waiting[0] = chat.Line{}
 	q.waiting = q.waiting[1:]
 	if len(q.waiting) == 0 {
@@ -132,8 +132,8 @@ func (q *Queue) IsRequestSlow() bool { return q.request.slow }
 
 // NextDeadline returns when Tick must be called next, or the zero time if nothing is scheduled.
 func (q *Queue) NextDeadline() (at time.Time) {
-	at = q.slowAt()
-	for _, w := range q.windows() {
+	at = q.slowRequestDeadline()
+	for _, w := range q.typeAheadWindows() {
 		if t := w.lateAt; !t.IsZero() && (at.IsZero() || t.Before(at)) {
 			at = t
 		}
@@ -141,9 +141,9 @@ func (q *Queue) NextDeadline() (at time.Time) {
 	return at
 }
 
-// slowAt returns when the request in flight will count as slow. It returns the zero time if the request is already
-// slow or no request is in flight.
-func (q *Queue) slowAt() time.Time {
+// slowRequestDeadline returns when the request in flight will count as slow. It returns the zero time if the request
+// is already slow or no request is in flight.
+func (q *Queue) slowRequestDeadline() time.Time {
 	if !q.request.active || q.request.slow {
 		return time.Time{}
 	}
@@ -152,10 +152,10 @@ func (q *Queue) slowAt() time.Time {
 
 // Tick marks overdue receipts as late and a long-running request as slow.
 func (q *Queue) Tick(now time.Time) {
-	for _, w := range q.windows() {
+	for _, w := range q.typeAheadWindows() {
 		w.tick(now)
 	}
-	if at := q.slowAt(); !at.IsZero() && !now.Before(at) {
+	if at := q.slowRequestDeadline(); !at.IsZero() && !now.Before(at) {
 		q.request.slow = true
 	}
 }

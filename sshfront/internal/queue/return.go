@@ -16,15 +16,16 @@ type restoredLine struct {
 	at   time.Time
 }
 
-// ReturnedLines returns the unsent lines that the user has yet to resend or discard. The caller must not modify them.
-func (q *Queue) ReturnedLines() []string { return q.returned }
+// LinesReturnedToPrompt returns the unsent lines that the user has yet to resend or discard. The caller must not
+// modify them.
+func (q *Queue) LinesReturnedToPrompt() []string { return q.returned }
 
 // ReturnToPrompt queues unsent lines to go back into the prompt, one at a time.
 func (q *Queue) ReturnToPrompt(lines ...string) { q.returned = append(q.returned, lines...) }
 
-// ReturnOrRefuse queues a line that was just entered to go back into the prompt, and reports whether the line fit.
+// TryReturnToPrompt queues a line that was just entered to go back into the prompt, and reports whether the line fit.
 // One slot stays free, so that the user can still enter a command. A line that does not fit is printed as "Not sent".
-func (q *Queue) ReturnOrRefuse(text string) bool {
+func (q *Queue) TryReturnToPrompt(text string) bool {
 	if q.FreeSlots() <= 1 {
 		q.screen.ShowRefusal(q.screen.Text("Not sent: %s", text))
 		return false
@@ -33,10 +34,11 @@ func (q *Queue) ReturnOrRefuse(text string) bool {
 	return true
 }
 
-// ReturnWaiting removes all waiting lines from the queue. Messages go back to the prompt, and commands are refused.
-func (q *Queue) ReturnWaiting() {
+// ReturnQueuedMessagesToPrompt removes all waiting lines from the queue. Messages go back to the prompt, and commands
+// are refused.
+func (q *Queue) ReturnQueuedMessagesToPrompt() {
 	for _, l := range q.waiting {
-		q.returnDraft(l)
+		q.returnDraftToPrompt(l)
 		if l.Says() {
 			q.ReturnToPrompt(l.Typed)
 		} else {
@@ -47,11 +49,11 @@ func (q *Queue) ReturnWaiting() {
 	q.waiting = nil
 }
 
-// ReturnAfterOutage removes the lines that were queued while the node was cut off, and notifies the user. Messages go
-// back to the prompt. Commands are refused, because they may be out of date. Text typed after a shortcut that
-// switches places is saved in the prompt history under otherTitle, so that it is not mistaken for text for the
+// ReturnToPromptAfterOutage removes the lines that were queued while the node was cut off, and notifies the user.
+// Messages go back to the prompt. Commands are refused, because they may be out of date. Text typed after a shortcut
+// that switches places is saved in the prompt history under otherTitle, so that it is not mistaken for text for the
 // current place.
-func (q *Queue) ReturnAfterOutage(node, otherTitle string) {
+func (q *Queue) ReturnToPromptAfterOutage(node, otherTitle string) {
 	var later []string
 	moved := false
 	for _, l := range q.waiting {
@@ -63,7 +65,7 @@ func (q *Queue) ReturnAfterOutage(node, otherTitle string) {
 			later, l.Draft = append(later, l.Draft), ""
 		}
 		moved = moved || l.Key != ""
-		q.returnDraft(l)
+		q.returnDraftToPrompt(l)
 		switch {
 		case !l.Says() || q.screen.IsPipe():
 			q.screen.ShowRefusal(q.screen.Text("Not sent: %s", l.Typed))
@@ -88,9 +90,9 @@ func (q *Queue) RestoreDraft(text string) {
 	q.restored.text = q.screen.Editor.Draft()
 }
 
-// RestoreNextReturned puts the oldest returned line into the prompt. It does nothing if the prompt is not empty, or
+// RestoreNextUnsentLine puts the oldest returned line into the prompt. It does nothing if the prompt is not empty, or
 // if the user may still be typing for a place that they have lost.
-func (q *Queue) RestoreNextReturned() {
+func (q *Queue) RestoreNextUnsentLine() {
 	if len(q.returned) > 0 && q.lostPlace.title == "" && q.interrupted.title == "" && q.screen.Editor.Typed() == "" {
 		q.RestoreDraft(q.returned[0])
 		q.restored.at = time.Now()
@@ -98,16 +100,16 @@ func (q *Queue) RestoreNextReturned() {
 	}
 }
 
-// mayBeUnseen reports whether the user may not know yet that a line is back in the prompt.
-func (q *Queue) mayBeUnseen(r restoredLine, now time.Time) bool {
-	return !r.at.IsZero() && (now.Sub(r.at) < q.reactionTime || slices.ContainsFunc(q.windows(), (*typeAheadWindow).isOpen))
+// isRestoredLinePossiblyUnseen reports whether the user may not know yet that a line is back in the prompt.
+func (q *Queue) isRestoredLinePossiblyUnseen(r restoredLine, now time.Time) bool {
+	return !r.at.IsZero() && (now.Sub(r.at) < q.reactionTime || slices.ContainsFunc(q.typeAheadWindows(), (*typeAheadWindow).isOpen))
 }
 
 // pinRestoredLineIfSeen prevents a line that was put back into the prompt from being withdrawn again, provided that
 // the user has already seen the line. It is called before another user's action opens a type-ahead window, because a
 // restored line counts as unseen while such a window is open.
 func (q *Queue) pinRestoredLineIfSeen() {
-	if !q.mayBeUnseen(q.restored, time.Now()) {
+	if !q.isRestoredLinePossiblyUnseen(q.restored, time.Now()) {
 		q.restored.at = time.Time{}
 	}
 }
@@ -120,7 +122,7 @@ func (q *Queue) withdrawRestoredLine(p []byte, now time.Time) {
 	q.restored = restoredLine{}
 	typed, pasted := bytes.CutPrefix(p, []byte(bracketedPasteStart))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
-	unseen := text && q.mayBeUnseen(r, now)
+	unseen := text && q.isRestoredLinePossiblyUnseen(r, now)
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)

@@ -24,15 +24,15 @@ type interruptedLine struct {
 	lastTyped time.Time // time of the last keystroke
 }
 
-// lostPlace is a place that the user lost access to while their client was disconnected or suspended. Input typed
+// lostPlaceAccess is a place that the user lost access to while their client was disconnected or suspended. Input typed
 // during that time arrives late, and is still intended for the lost place.
-type lostPlace struct {
+type lostPlaceAccess struct {
 	title string    // title of the place; empty if no place was lost
 	until time.Time // when the user is assumed to have seen the notice; zero until the client has received it
 }
 
 // isUnnoticed reports whether a place was lost and the user cannot have seen the notice yet.
-func (p lostPlace) isUnnoticed(now time.Time) bool {
+func (p lostPlaceAccess) isUnnoticed(now time.Time) bool {
 	return p.title != "" && (p.until.IsZero() || now.Before(p.until))
 }
 
@@ -62,7 +62,7 @@ func (q *Queue) MoveUnsentToHistory(title string) {
 // clearDraft empties the prompt, so that the next keys begin a line.
 func (q *Queue) clearDraft() {
 	q.screen.Editor.SetDraft("")
-	for _, w := range q.windows() {
+	for _, w := range q.typeAheadWindows() {
 		w.trackDraft("")
 	}
 }
@@ -73,7 +73,7 @@ func (q *Queue) clearDraft() {
 func (q *Queue) MoveUnsentToHistoryAfterResume(title string) {
 	q.MoveUnsentToHistory(title)
 	if !q.screen.IsPipe() {
-		q.lostPlace = lostPlace{title: title}
+		q.lostPlace = lostPlaceAccess{title: title}
 		q.placeGuard.window.close() // Close the type-ahead window, because lines typed ahead go into the prompt history instead of being held back.
 	}
 }
@@ -90,10 +90,10 @@ func (q *Queue) SaveToHistory(title string, lines ...string) {
 	}
 }
 
-// HandleFailedMove removes the waiting lines from the queue after a command to switch places has failed. If the
-// client is a program, its lines are instead refused one by one until MarkMoveSucceeded is called. title is the title
-// of the place where the user still is.
-func (q *Queue) HandleFailedMove(command chat.Line, title string) {
+// HandleFailedPlaceSwitch removes the waiting lines from the queue after a command to switch places has failed. If
+// the client is a program, its lines are instead refused one by one until MarkPlaceSwitchSucceeded is called. title
+// is the title of the place where the user still is.
+func (q *Queue) HandleFailedPlaceSwitch(command chat.Line, title string) {
 	q.wrongPlace = q.screen.IsPipe()
 	if q.wrongPlace {
 		return
@@ -111,7 +111,7 @@ func (q *Queue) HandleFailedMove(command chat.Line, title string) {
 	if command.Parts() && knowsPlace {
 		q.placeGuard.reason = reasonPartFailed
 	}
-	q.ReturnWaiting()
+	q.ReturnQueuedMessagesToPrompt()
 	if hasText {
 		q.showHoldReason(title)
 	}
@@ -126,25 +126,25 @@ func (q *Queue) recordDroppedCommand(command chat.Line) {
 	}
 }
 
-// TakeMoveFailed reports whether a terminal user's command to switch places was refused or dropped, and clears the
-// flag. Until the user has seen the failure, their input is intended for the new place.
-func (q *Queue) TakeMoveFailed() bool {
+// TakePlaceSwitchFailure reports whether a terminal user's command to switch places was refused or dropped, and
+// clears the flag. Until the user has seen the failure, their input is intended for the new place.
+func (q *Queue) TakePlaceSwitchFailure() bool {
 	missed := q.moveFailed
 	q.moveFailed = false
 	return missed
 }
 
-// MarkMoveSucceeded records that the user has switched to the place that they asked for.
-func (q *Queue) MarkMoveSucceeded() { q.wrongPlace, q.moveFailed = false, false }
+// MarkPlaceSwitchSucceeded records that the user has switched to the place that they asked for.
+func (q *Queue) MarkPlaceSwitchSucceeded() { q.wrongPlace, q.moveFailed = false, false }
 
 // IsInWrongPlace reports whether the client is a program and is not in the place that its messages are intended for.
 func (q *Queue) IsInWrongPlace() bool { return q.wrongPlace }
 
-// ClearForQuestion clears the prompt before the user is asked for a nickname. The cleared text returns to the prompt
+// ClearForNickPrompt clears the prompt before the user is asked for a nickname. The cleared text returns to the prompt
 // once the user has a nickname.
-func (q *Queue) ClearForQuestion() {
+func (q *Queue) ClearForNickPrompt() {
 	kept, ed := len(q.returned), q.screen.Editor
-	q.ReturnWaiting()
+	q.ReturnQueuedMessagesToPrompt()
 	if draft := ed.Typed(); draft != "" {
 		q.clearDraft()
 		q.interrupted = interruptedLine{prefix: draft, lastTyped: time.Now()}
@@ -171,7 +171,7 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 		q.placeGuard.holdNextLine = false
 	}
 	if u := q.lostPlace; !u.isUnnoticed(now) || (up && !u.until.IsZero()) {
-		q.lostPlace = lostPlace{}
+		q.lostPlace = lostPlaceAccess{}
 	}
 }
 
@@ -179,7 +179,7 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 // typed for a place that the user has lost.
 func (q *Queue) AfterTyping() {
 	if q.lostPlace.title != "" {
-		here := q.TakeReturned() // the draft of the place that the user was moved to
+		here := q.TakeLinesToRestore() // the draft of the place that the user was moved to
 		q.MoveUnsentToHistory(q.lostPlace.title)
 		q.returned = here
 	}

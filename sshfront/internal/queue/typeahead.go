@@ -15,36 +15,37 @@ import (
 func (q *Queue) HoldBackIfAmbiguous(l chat.Line, title string) bool {
 	inDoubt, beforeChange := q.placeGuard.finishLine(), q.contextChange.finishLine()
 	switch {
-	case q.holdBackPastedLine(l), beforeChange && q.holdBackReply(l):
+	case q.holdBackPastedLine(l), beforeChange && q.holdReplyIfRecipientUnseen(l):
 		return true
-	case q.placeGuard.isResetBy(l):
-		q.recordExplicitMove()
+	case q.placeGuard.isResetByCommand(l):
+		q.recordRequestedPlaceSwitch()
 	case inDoubt && actsOnPlace(l):
-		if q.ReturnOrRefuse(l.Typed) {
+		if q.TryReturnToPrompt(l.Typed) {
 			q.showHoldReason(title)
 		}
-		q.placeGuard.window.openUntilRead()
+		q.placeGuard.window.openUntilUserHasReadOutput()
 		return true
 	}
 	return false
 }
 
-// recordExplicitMove records that the user has asked to switch places, so that the following lines are not held back.
-func (q *Queue) recordExplicitMove() {
+// recordRequestedPlaceSwitch records that the user has asked to switch places, so that the following lines are not
+// held back.
+func (q *Queue) recordRequestedPlaceSwitch() {
 	q.placeGuard.reset()
 	q.paste.reset()
 }
 
-func (q *Queue) windows() []*typeAheadWindow {
+func (q *Queue) typeAheadWindows() []*typeAheadWindow {
 	return []*typeAheadWindow{&q.placeGuard.window, &q.paste.window, &q.contextChange}
 }
 
-// RequestReceipts asks the client to acknowledge the output so far, if any type-ahead window is waiting for a
+// RequestOutputAcks asks the client to acknowledge the output so far, if any type-ahead window is waiting for a
 // receipt. whenReceived must call its argument once the client has received that output.
-func (q *Queue) RequestReceipts(whenReceived func(func())) {
+func (q *Queue) RequestOutputAcks(whenReceived func(func())) {
 	var asking []*typeAheadWindow
-	for _, w := range q.windows() {
-		if w.beginReceiptRequest() {
+	for _, w := range q.typeAheadWindows() {
+		if w.beginOutputAckRequest() {
 			asking = append(asking, w)
 		}
 	}
@@ -53,7 +54,7 @@ func (q *Queue) RequestReceipts(whenReceived func(func())) {
 	}
 	whenReceived(func() { // The type-ahead windows share one receipt request, because a connection allows only one such request in flight.
 		for _, w := range asking {
-			w.onReceipt()
+			w.onOutputAck()
 		}
 	})
 }
@@ -61,7 +62,7 @@ func (q *Queue) RequestReceipts(whenReceived func(func())) {
 // IsInputPaused reports whether reading input must wait until the client has acknowledged its output. The pause ends
 // by NextDeadline at the latest.
 func (q *Queue) IsInputPaused() bool {
-	return slices.ContainsFunc(q.windows(), (*typeAheadWindow).pausesInput)
+	return slices.ContainsFunc(q.typeAheadWindows(), (*typeAheadWindow).pausesInput)
 }
 
 // TypeAheadState returns the state that decides which lines are held back, so that the "moniker chat" client can

@@ -18,7 +18,7 @@ import (
 // A line that was typed for one place, or under one identity, is never sent to another place
 // or under another identity.
 
-func TestWaitingLinesAreNotSentToAnotherRoom(t *testing.T) {
+func TestQueuedMessagesAreNotSentToAnotherRoom(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	alice.Type("/query bob\r")
@@ -87,10 +87,10 @@ func TestDraftIsNotSentAfterKeyMovesToAnotherIdentity(t *testing.T) {
 	dave.AssertNotShown("#lobby alice> the")
 }
 
-func TestDraftDoesNotAnswerNicknamePrompt(t *testing.T) {
+func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.PartitionAndType(alice, "one")
+	m.PartitionAndSendInput(alice, "one")
 	alice.Type("draft")
 	alice.WaitForText("#lobby alice> draft")
 	m.Cluster.Events.Mute(true) // Alice's node learns of the following changes late.

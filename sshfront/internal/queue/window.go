@@ -30,18 +30,18 @@ type typeAheadWindow struct {
 
 func (w *typeAheadWindow) isOpen() bool { return w.awaitingReceipt || time.Now().Before(w.until) }
 
-// openUntilReceived opens the window until the client has acknowledged all output so far.
-func (w *typeAheadWindow) openUntilReceived() {
+// openUntilOutputAcked opens the window until the client has acknowledged all output so far.
+func (w *typeAheadWindow) openUntilOutputAcked() {
 	if !w.awaitingReceipt {
 		w.lateAt = time.Now().Add(w.lag)
 	}
 	w.awaitingReceipt, w.needsRequest = true, true
 }
 
-// openUntilRead opens the window until the client has acknowledged all output so far and the user has had time to
-// notice it.
-func (w *typeAheadWindow) openUntilRead() {
-	w.openUntilReceived()
+// openUntilUserHasReadOutput opens the window until the client has acknowledged all output so far and the user has
+// had time to notice it.
+func (w *typeAheadWindow) openUntilUserHasReadOutput() {
+	w.openUntilOutputAcked()
 	w.until = time.Now().Add(w.reactionTime)
 }
 
@@ -64,9 +64,9 @@ func (w *typeAheadWindow) finishLine() bool {
 	return inside
 }
 
-// beginReceiptRequest reports whether the caller must request a receipt. If it returns true, the caller must call
-// onReceipt when the receipt arrives.
-func (w *typeAheadWindow) beginReceiptRequest() bool {
+// beginOutputAckRequest reports whether the caller must request a receipt. If it returns true, the caller must call
+// onOutputAck when the receipt arrives.
+func (w *typeAheadWindow) beginOutputAckRequest() bool {
 	if !w.needsRequest || w.requestInFlight {
 		return false
 	}
@@ -74,7 +74,7 @@ func (w *typeAheadWindow) beginReceiptRequest() bool {
 	return true
 }
 
-func (w *typeAheadWindow) onReceipt() {
+func (w *typeAheadWindow) onOutputAck() {
 	w.requestInFlight = false
 	if !w.awaitingReceipt || w.needsRequest { // the receipt is for older output
 		return
@@ -104,6 +104,6 @@ func (w *typeAheadWindow) state() resume.Window {
 func (w *typeAheadWindow) restore(saved resume.Window) {
 	w.draftStarted = saved.Begun
 	if saved.Open {
-		w.openUntilRead()
+		w.openUntilUserHasReadOutput()
 	}
 }

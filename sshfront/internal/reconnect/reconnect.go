@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Order returns a shuffled copy of nodes, so that the clients of a dead node spread over the other nodes. The node
-// that the client has just lost comes last.
-func Order(nodes []string, lost string) []string {
+// ShuffleNodes returns a shuffled copy of nodes, so that the clients of a dead node spread over the other nodes. The
+// node that the client has just lost comes last.
+func ShuffleNodes(nodes []string, lost string) []string {
 	nodes = slices.Clone(nodes)
 	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	if i := slices.Index(nodes, lost); i >= 0 {

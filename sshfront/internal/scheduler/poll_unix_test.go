@@ -10,7 +10,7 @@ import (
 
 // A pipe simulates a Raft connection, and each of many logins writes one byte to it. The reader must get to run
 // between rounds.
-func TestNetworkIsPolledBetweenRounds(t *testing.T) {
+func TestNetworkIsPolledBetweenSchedulerPasses(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const crowd = 1000
 	r, w, err := os.Pipe()

@@ -9,7 +9,7 @@ const (
 	scanBurst = 10
 )
 
-// NextScan reserves the next step of a long history scan and returns the time at which the step may start. Scans have
-// their own rate limit, because one step lasts many scheduler rounds. With only a per-round quota, the steps of many
-// users would overlap and occupy all cores.
-func (s *Scheduler) NextScan() time.Time { return time.Now().Add(s.scans.Reserve().Delay()) }
+// ReserveScanStep reserves the next step of a long history scan and returns the time at which the step may start.
+// Scans have their own rate limit, because one step lasts many scheduler rounds. With only a per-round quota, the
+// steps of many users would overlap and occupy all cores.
+func (s *Scheduler) ReserveScanStep() time.Time { return time.Now().Add(s.scans.Reserve().Delay()) }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestEachClassHasItsQuotaInEveryRound(t *testing.T) {
+func TestSchedulerPassWakesFullQuotaOfEachWorkClass(t *testing.T) {
 	const cores = 3
 	s := &Scheduler{running: true} // the test runs the rounds itself
 	var woken [numClasses]int
@@ -111,12 +111,12 @@ func TestNoWakeUpIsLostAcrossSchedulerRestarts(t *testing.T) {
 	})
 }
 
-func TestScansAreRateLimitedAfterBurst(t *testing.T) {
+func TestHistoryScansAreRateLimitedAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New()
 		for step := 1; step <= 2*scanBurst; step++ {
 			want := time.Duration(max(step-scanBurst, 0)) * time.Second / scanRate
-			if got := time.Until(s.NextScan()); got != want {
+			if got := time.Until(s.ReserveScanStep()); got != want {
 				t.Errorf("step %d is due in %v, and not in %v", step, got, want)
 			}
 		}

@@ -11,9 +11,9 @@ type Mark struct {
 // Marks is a list of read positions, with one Mark per place.
 type Marks []Mark
 
-// With returns the list with the mark of a place advanced to the given event. A newer existing mark is left
+// WithReadPosition returns the list with the mark of a place advanced to the given event. A newer existing mark is left
 // unchanged.
-func (list Marks) With(place string, at id.Event) Marks {
+func (list Marks) WithReadPosition(place string, at id.Event) Marks {
 	for i := range list {
 		if list[i].Place == place {
 			if at.After(list[i].At) {
@@ -27,7 +27,7 @@ func (list Marks) With(place string, at id.Event) Marks {
 
 func (list Marks) merge(more Marks) Marks {
 	for _, m := range more {
-		list = list.With(m.Place, m.At)
+		list = list.WithReadPosition(m.Place, m.At)
 	}
 	return list
 }

@@ -22,7 +22,7 @@ type Outbox struct {
 	mu         sync.Mutex
 	waiting    [2][]byte     // pending bytes for stdout and stderr
 	marks      Marks         // read positions that apply once the pending bytes are written
-	written    Marks         // read positions whose output has been written since the last TakeWrittenMarks
+	written    Marks         // read positions whose output has been written since the last TakeWrittenReadMarks
 	busy       bool          // a goroutine is acting as the writer
 	wakeWanted bool          // the session must be woken when the writer takes the pending bytes
 	drainedCh  chan struct{} // closed when the writer finishes; nil if there is no waiter
@@ -55,9 +55,10 @@ func (o *Outbox) put(out, err []byte, marks Marks) {
 	o.marks = o.marks.merge(marks)
 }
 
-// Exceeds reports whether more than limit bytes are pending. If it returns true, the session is woken when the writer
-// has taken those bytes. The session is not woken otherwise, because a wake-up costs as much as delivering a line.
-func (o *Outbox) Exceeds(limit int) bool {
+// IsPendingOverLimit reports whether more than limit bytes are pending. If it returns true, the session is woken when
+// the writer has taken those bytes. The session is not woken otherwise, because a wake-up costs as much as delivering
+// a line.
+func (o *Outbox) IsPendingOverLimit(limit int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	over := len(o.waiting[0])+len(o.waiting[1]) > limit
@@ -65,16 +66,16 @@ func (o *Outbox) Exceeds(limit int) bool {
 	return over
 }
 
-// HasWrittenMarks reports whether TakeWrittenMarks would return a mark.
-func (o *Outbox) HasWrittenMarks() bool {
+// HasWrittenReadMarks reports whether TakeWrittenReadMarks would return a mark.
+func (o *Outbox) HasWrittenReadMarks() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.written) > 0
 }
 
-// AddMarks adds marks that have no output of their own. They count as written once all currently pending output has
+// AddReadMarks adds marks that have no output of their own. They count as written once all currently pending output has
 // been written.
-func (o *Outbox) AddMarks(marks Marks) {
+func (o *Outbox) AddReadMarks(marks Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
@@ -86,8 +87,8 @@ func (o *Outbox) AddMarks(marks Marks) {
 	}
 }
 
-// dropMarks discards all read marks, whether or not their output has been written.
-func (o *Outbox) dropMarks() {
+// dropReadMarks discards all read marks, whether or not their output has been written.
+func (o *Outbox) dropReadMarks() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.marks = nil
@@ -95,8 +96,8 @@ func (o *Outbox) dropMarks() {
 	o.written = nil
 }
 
-// TakeWrittenMarks returns the marks that have been written since it was last called.
-func (o *Outbox) TakeWrittenMarks() Marks {
+// TakeWrittenReadMarks returns the marks that have been written since it was last called.
+func (o *Outbox) TakeWrittenReadMarks() Marks {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	m := o.written
@@ -185,7 +186,7 @@ func (o *Outbox) nextBatch(b *batch) bool {
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
 	b.marks, o.marks = o.marks, b.marks[:0] // Swap the two slices to reuse their memory.
 	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
-	if !o.busy { // Marks added by AddMarks have no bytes to wait for.
+	if !o.busy { // Marks added by AddReadMarks have no bytes to wait for.
 		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
 	}
 	if !o.busy && o.drainedCh != nil {

@@ -26,7 +26,7 @@ func TestWritingToOutboxDoesNotAllocate(t *testing.T) {
 	n := id.Index(0)
 	line := func() {
 		n++
-		marks = marks.With("#lobby", id.Event{Index: n})
+		marks = marks.WithReadPosition("#lobby", id.Event{Index: n})
 		o.put(append(shared.buffers.get(), "10:33      bob  hello\r\n"...), nil, marks)
 		marks = marks[:0]
 		for o.nextBatch(&b) {
@@ -40,7 +40,7 @@ func TestWritingToOutboxDoesNotAllocate(t *testing.T) {
 	if got := testing.AllocsPerRun(1000, line); got > 0.1 { // A garbage collection empties the pools, so a few allocations are allowed.
 		t.Errorf("%v allocations", got)
 	}
-	if got, want := o.TakeWrittenMarks(), (Marks{{"#lobby", id.Event{Index: n}}}); !slices.Equal(got, want) {
+	if got, want := o.TakeWrittenReadMarks(), (Marks{{"#lobby", id.Event{Index: n}}}); !slices.Equal(got, want) {
 		t.Errorf("written up to %v, want %v", got, want)
 	}
 }
@@ -54,19 +54,19 @@ func TestReadMarksTakeEffectAfterOutputIsWritten(t *testing.T) {
 	o.put([]byte("one"), nil, Marks{first})
 	o.nextBatch(&b)
 	o.put([]byte("two"), nil, Marks{second}) // The first batch is still being written.
-	if got := o.TakeWrittenMarks(); len(got) != 0 {
+	if got := o.TakeWrittenReadMarks(); len(got) != 0 {
 		t.Errorf("%v is written while it is being", got)
 	}
 	if !o.nextBatch(&b) || string(b.bufs[0]) != "two" {
 		t.Errorf("%q is what comes next", b.bufs[0])
 	}
-	if got := o.TakeWrittenMarks(); !slices.Equal(got, Marks{first}) {
+	if got := o.TakeWrittenReadMarks(); !slices.Equal(got, Marks{first}) {
 		t.Errorf("%v is written, and only the first is", got)
 	}
 	if o.nextBatch(&b) {
 		t.Error("there is more")
 	}
-	if got := o.TakeWrittenMarks(); !slices.Equal(got, Marks{second}) {
+	if got := o.TakeWrittenReadMarks(); !slices.Equal(got, Marks{second}) {
 		t.Errorf("%v is written, and both are", got)
 	}
 }
@@ -113,10 +113,10 @@ func TestOutboxPreservesOrderAndIsBounded(t *testing.T) {
 	mark1, mark2 := Mark{"#a", id.Event{Index: 1}}, Mark{"#a", id.Event{Index: 2}}
 	o.put([]byte("one "), []byte("err"), Marks{mark1})
 	o.put([]byte("two"), nil, Marks{mark2})
-	if o.Exceeds(10) || !o.Exceeds(9) {
+	if o.IsPendingOverLimit(10) || !o.IsPendingOverLimit(9) {
 		t.Error("10 bytes wait, and it is not so told")
 	}
-	if got := o.TakeWrittenMarks(); len(got) != 0 {
+	if got := o.TakeWrittenReadMarks(); len(got) != 0 {
 		t.Errorf("%v is written before it is", got)
 	}
 	o.close()
@@ -126,7 +126,7 @@ func TestOutboxPreservesOrderAndIsBounded(t *testing.T) {
 	if poked != 1 {
 		t.Errorf("told %d times that they have been taken", poked)
 	}
-	if got := o.TakeWrittenMarks(); len(got) != 1 || got[0] != mark2 {
+	if got := o.TakeWrittenReadMarks(); len(got) != 1 || got[0] != mark2 {
 		t.Errorf("written up to %v", got)
 	}
 }

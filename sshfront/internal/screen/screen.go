@@ -206,12 +206,12 @@ func (s *Screen) RingBell(addressed bool) {
 }
 
 // MarkRead records that a place is read up to the given event once the buffered lines have been written.
-func (s *Screen) MarkRead(place string, at id.Event) { s.marks = s.marks.With(place, at) }
+func (s *Screen) MarkRead(place string, at id.Event) { s.marks = s.marks.WithReadPosition(place, at) }
 
-// DropMarks discards the read positions that the client has not acknowledged yet.
-func (s *Screen) DropMarks() {
+// DropReadMarks discards the read positions that the client has not acknowledged yet.
+func (s *Screen) DropReadMarks() {
 	s.marks = nil
-	s.Out.dropMarks()
+	s.Out.dropReadMarks()
 }
 
 // PendingBytes returns the size of the finished lines that have not been flushed yet.
@@ -241,7 +241,7 @@ func (s *Screen) Flush() {
 	}
 	if len(buf)+len(s.stderrLines) == 0 {
 		buffers.put(buf)
-		s.Out.AddMarks(s.marks) // A keystroke can mark messages as read without producing output.
+		s.Out.AddReadMarks(s.marks) // A keystroke can mark messages as read without producing output.
 		s.marks = s.marks[:0]
 		return
 	}

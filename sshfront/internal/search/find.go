@@ -52,7 +52,7 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	}
 	q := &queries[0]
 	if q.Places != nil {
-		page.Missing = page.Missing.RestrictTo(chathistory.SpansOf(q.Places...)...)
+		page.Missing = page.Missing.RestrictTo(chathistory.FullHistorySpans(q.Places...)...)
 	}
 	if page.More() {
 		page.Missing = page.Missing.WithoutExpired()
@@ -83,7 +83,7 @@ func (f Finder) historyQuery(q Query) chathistory.Query {
 
 // unfilteredQuery returns a history query for all messages in q.Places.
 func (q *Query) unfilteredQuery() chathistory.Query {
-	return chathistory.Query{Places: chathistory.SpansOf(q.Places...), Everywhere: q.Places == nil}
+	return chathistory.Query{Places: chathistory.FullHistorySpans(q.Places...), Everywhere: q.Places == nil}
 }
 
 // oldestMessageTime returns the time of the oldest message in the places of a query, or zero if there is none.
@@ -132,15 +132,15 @@ func (f Finder) ReadBatch(q Query, hits []chathistory.Ref) (all []chathistory.Sa
 	return chathistory.MessagesWithPlaces(rows), done, chathistory.Missing{Unavailable: missing.Unavailable}
 }
 
-// Around returns the given message and up to n messages on each side of it, oldest first. It returns nothing if the
-// given message is deleted, expired or hidden from the user. The Missing result explains why there are fewer than n
-// earlier messages, or reports lost messages in the range.
-func (f Finder) Around(at id.Event, n int) (all []chathistory.Said, missing chathistory.Missing) {
+// SurroundingMessages returns the given message and up to n messages on each side of it, oldest first. It returns
+// nothing if the given message is deleted, expired or hidden from the user. The Missing result explains why there are
+// fewer than n earlier messages, or reports lost messages in the range.
+func (f Finder) SurroundingMessages(at id.Event, n int) (all []chathistory.Said, missing chathistory.Missing) {
 	hit, missing := f.Read([]chathistory.Ref{{ID: at}})
 	if len(hit) == 0 {
 		return nil, missing
 	}
-	place := chathistory.SpansOf(hit[0].Place)
+	place := chathistory.FullHistorySpans(hit[0].Place)
 	earlier, before := f.Open(chathistory.Query{Places: place, Before: at, Match: chathistory.IsNotDeleted}).Next(chathistory.Budget{Rows: n})
 	later, after := f.Open(chathistory.Query{Places: place, After: at.Previous(), Match: chathistory.IsNotDeleted, Forward: true}).Next(chathistory.Budget{Rows: n + 1})
 	if len(later) == 0 || later[0].ID != at { // the message disappeared since the first read
@@ -154,8 +154,8 @@ func (f Finder) Around(at id.Event, n int) (all []chathistory.Said, missing chat
 	return chathistory.MessagesWithPlaces(append(earlier, later...)), before.RestrictTo(place...)
 }
 
-// Title returns the display name of a place, such as "#ops" or "@bob".
-func (f Finder) Title(place string) string {
+// PlaceTitle returns the display name of a place, such as "#ops" or "@bob".
+func (f Finder) PlaceTitle(place string) string {
 	one, other, private := room.Partners(place)
 	if !private {
 		return place

@@ -39,7 +39,7 @@ func TestFinderEnforcesReadPermissions(t *testing.T) {
 	k := searchFixture{st: fsm.New()}
 	place, f := k.postDirectMessage("bob", "carol", "classified"), k.finder()
 	page := f.Find([]search.Query{{Places: []string{place}}}, id.Event{}, search.PageHits)
-	around, _ := f.Around(k.last, 1)
+	around, _ := f.SurroundingMessages(k.last, 1)
 	if read, _ := f.Read([]chathistory.Ref{{Place: place, ID: k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
 		t.Errorf("%+v, %+v, %+v", page, read, around)
 	}

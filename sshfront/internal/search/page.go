@@ -29,7 +29,7 @@ type Page struct {
 	Next  id.Event          // the next page is older than this event; zero if this is the last page
 	Reach id.Wall           // how far back the search went; zero if the places have no messages
 
-	Missing chathistory.Missing // gaps from expired messages are reported only on the last page
+	Missing chathistory.Missing // history that could not be searched; expired messages are reported only on the last page
 }
 
 // More reports whether there is a next page. That page may have no hits, because the work of a page is
@@ -72,8 +72,10 @@ func (u User) DescribeSearchedRange(q Query, p Page) string {
 	return u.Lang.Text("Searched %s back to %s.", u.formatPlaces(q.Places), reach)
 }
 
-// ExplainMissing returns a sentence that describes the missing messages, or nil if none are missing.
-func (u User) ExplainMissing(m chathistory.Missing) *lang.Phrase { return m.Explain(u.formatPlaces) }
+// ExplainMissingMessages returns a sentence that describes the missing messages, or nil if none are missing.
+func (u User) ExplainMissingMessages(m chathistory.Missing) *lang.Phrase {
+	return m.Explain(u.formatPlaces)
+}
 
 // Recall is an immutable cursor into the results of a terminal's last search. It contains no message text and grants
 // no access, so a client may safely carry it over from another node.

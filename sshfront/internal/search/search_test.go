@@ -101,7 +101,7 @@ func TestMessagesOmittedFromListingStayUnread(t *testing.T) {
 	}
 }
 
-func TestSearchContinuesOnAnotherNode(t *testing.T) {
+func TestSearchPaginationSurvivesFailover(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.RateBurst, 100)
@@ -117,7 +117,7 @@ func TestSearchContinuesOnAnotherNode(t *testing.T) {
 	alice.WaitForText("#lobby alice> ")
 	alice.Type("/search line from:bob\r")
 	alice.WaitForText("line 50. [50]")
-	alice.Kill("n1")
+	alice.MakeNodeUnreachable("n1")
 	alice.WaitForText("reconnected to n2")
 	alice.Type("/search\r")
 	alice.WaitForText("line 52. [52]")
@@ -189,14 +189,14 @@ func TestSearchCommandReadsSeveralPagesOfTheArchive(t *testing.T) {
 			s.Post("bob", "ops", fmt.Sprint("line ", n, "."))
 		}
 		s.Post("bob", "spare", "line of another room")
-		v := s.PrepareClient(fronttest.CommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
+		v := s.PrepareClient(fronttest.ExecCommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
 		v.Do(fronttest.CanRead, "")
 		v.AssertExited(0, `"text":"line 0."`)
 		if n := strings.Count(v.Text(), `"event":"message"`); n != 1011 || strings.Contains(v.Text(), "skipped") {
 			t.Errorf("%d messages are shown", n)
 		}
 		s.Cluster.Log.Archive.Fail(archival.ErrIncomplete)
-		v = s.PrepareClient(fronttest.CommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
+		v = s.PrepareClient(fronttest.ExecCommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
 		v.Do(fronttest.CanRead, "")
 		v.AssertExited(0, `"event":"skipped","incomplete":true,"text":"Older messages may be missing for now`)
 		if n := strings.Count(v.Text(), `"event":"message"`); n != 1001 {

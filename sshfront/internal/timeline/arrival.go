@@ -83,7 +83,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		for _, n := range st.News(who) {
 			t.bannedRooms[n.Place] = n.Barred // Remember the ban, so that the user is notified when it is lifted.
 		}
-		t.terminals.recordProgramSessions(st, who)
+		t.terminals.recordScriptAndBotSessions(st, who)
 		for _, sid := range texts.TerminalSessions(st, st.Lease().Name(t.user.Name().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
 				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), row.Wall, chat.Silence(st, sid)})
@@ -207,7 +207,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 		away = render.Ago(absence)
 		left = fsmtime.FromTime(t.screen.Now().Add(-absence))
 	}
-	t.reading.viewed = t.reading.viewed.With(t.Place, t.LastShownEvent())
+	t.reading.viewed = t.reading.viewed.WithReadPosition(t.Place, t.LastShownEvent())
 	_, r := t.prepareArrival(kind, left)
 	for i := range r.lines[:r.old] { // These are the user's own messages, sent from another terminal.
 		t.showMessage(&r.lines[i])
@@ -235,7 +235,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave f
 	}
 	onLeave()
 	t.catchUp(a.at.Cursor) // Show the remaining events of the old place first.
-	t.reading.viewed = t.reading.viewed.With(t.Place, t.LastShownEvent())
+	t.reading.viewed = t.reading.viewed.WithReadPosition(t.Place, t.LastShownEvent())
 	t.reading.unlisted.drop(t.Place, place)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)

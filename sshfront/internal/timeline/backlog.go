@@ -31,7 +31,7 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 	if kind == arrivalAfterAbsence { // Use the state's read positions, because they record what the client acknowledged before it stopped responding.
 		read = nil
 	}
-	here := mention.UnreadIn(st, t.identity(), place, read)
+	here := mention.PlaceWithUnreadMessages(st, t.identity(), place, read)
 	if here.Read.IsZero() { // The user has never visited this place.
 		here = mention.Place{Name: place}
 	}
@@ -63,7 +63,7 @@ func (b *backlog) extendFromArchive(r chathistory.Reader, end id.Event) {
 	if b.kind.isResume() {
 		b.missing.Add(mention.LoadOlder(r, b.newMessages))
 		if b.noRetention {
-			b.newMessages[0].Missing = findUnretainedGap(r, place, b.resumeAfter)
+			b.newMessages[0].Missing = findGapInRoomWithoutHistory(r, place, b.resumeAfter)
 		}
 		return
 	}
@@ -72,7 +72,7 @@ func (b *backlog) extendFromArchive(r chathistory.Reader, end id.Event) {
 	if n > maxPrinted {
 		return
 	}
-	q := chathistory.Query{Places: chathistory.SpansOf(place), Before: end.Next(), Filter: chathistory.CollapseTombstones()}
+	q := chathistory.Query{Places: chathistory.FullHistorySpans(place), Before: end.Next(), Filter: chathistory.CollapseTombstones()}
 	if n > 0 {
 		q.Before = b.newMessages[0].Messages[0].ID
 	}

@@ -19,9 +19,9 @@ type departure struct {
 	kicked bool // the user was kicked, and has already been shown who did it
 }
 
-// joinKey identifies a join so that it is shown only once. A single log entry can produce one event for the login and
-// another for the room.
-type joinKey struct {
+// joinDedupKey identifies a join so that it is shown only once. A single log entry can produce one event for the
+// login and another for the room.
+type joinDedupKey struct {
 	index id.Index
 	who   id.Identity
 }
@@ -81,7 +81,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 	e := events[i]
 	mine := e.Identity == t.identity()
 	if mine && (e.Kind == turn.Attached || e.Kind == turn.Granted) {
-		t.host.View(func(st *fsm.State) { t.terminals.recordProgramSessions(st, e.Identity) })
+		t.host.View(func(st *fsm.State) { t.terminals.recordScriptAndBotSessions(st, e.Identity) })
 	}
 	if mine && (e.Kind == turn.RoomJoined || e.Kind == turn.RoomParted) {
 		t.unread.applyMembershipChange(e, t.Place)
@@ -113,7 +113,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		switch {
 		case e.Why == turn.ForCommand, t.terminals.programs[e.Session]:
 		case mine && e.Session != session:
-			t.screen.ShowSystem(t.terminals.terminalBackNotice(t.screen.Prefs.Lang, e), false)
+			t.screen.ShowSystem(t.terminals.terminalReconnectedNotice(t.screen.Prefs.Lang, e), false)
 		case !isPartOfRename(events[i:], e):
 			t.showPresence(e, screen.Joined)
 		}
@@ -156,7 +156,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 
 func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
 	if m == screen.Joined {
-		now := joinKey{e.ID.Index, e.Identity}
+		now := joinDedupKey{e.ID.Index, e.Identity}
 		if t.lastJoin == now {
 			return
 		}

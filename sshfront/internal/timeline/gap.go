@@ -20,7 +20,7 @@ type feedGap struct {
 
 func (g *feedGap) findMessages(st *fsm.State) {
 	t := g.t
-	for _, p := range mention.PlacesSince(st, t.identity(), g.after, nil) {
+	for _, p := range mention.PlacesWithMessagesAfter(st, t.identity(), g.after, nil) {
 		if p.Name != t.Place && (t.Focus || !p.IsDirect()) {
 			continue
 		}
@@ -43,7 +43,7 @@ func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 	open := false
 	var missing chathistory.Missing
 	if g.noRetention {
-		missing = findUnretainedGap(history, t.Place, g.after)
+		missing = findGapInRoomWithoutHistory(history, t.Place, g.after)
 	}
 	for _, p := range g.places {
 		open = open || (p.HasMore() && searched)
@@ -61,12 +61,13 @@ func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 	if missed > 0 {
 		t.screen.ShowMarker(t.screen.Text("%s skipped, /history", count))
 	} else if missing.Expired() {
-		t.screen.ShowMarker(missing.Marker().In(t.screen.Prefs.Lang))
+		t.screen.ShowMarker(missing.PlaceholderText().In(t.screen.Prefs.Lang))
 	}
 }
 
-// findUnretainedGap returns a gap if messages were posted after the given event in a room that retains no messages.
-func findUnretainedGap(r chathistory.Reader, name string, after id.Event) chathistory.Missing {
-	_, missing := r.Open(chathistory.Query{Places: chathistory.SpansOf(name), After: after, Forward: true}).Next(chathistory.Budget{Rows: 1, Pages: 1})
+// findGapInRoomWithoutHistory returns a gap if messages were posted after the given event in a room that retains no
+// messages.
+func findGapInRoomWithoutHistory(r chathistory.Reader, name string, after id.Event) chathistory.Missing {
+	_, missing := r.Open(chathistory.Query{Places: chathistory.FullHistorySpans(name), After: after, Forward: true}).Next(chathistory.Budget{Rows: 1, Pages: 1})
 	return chathistory.Missing{Gaps: missing.Gaps}
 }

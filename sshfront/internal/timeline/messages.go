@@ -98,7 +98,7 @@ func (t *Timeline) ShowResults(out chat.Outcome) {
 	if len(all) > 0 && t.live {
 		t.markSeen(all)
 		t.markCurrentPlaceRead(id.Event{})
-		t.preserveLoginRoom()
+		t.keepCurrentRoomForNextLogin()
 	}
 	if out.ListUnread {
 		t.startMentionSearch()

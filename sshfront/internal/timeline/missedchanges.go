@@ -45,7 +45,7 @@ func (t *Timeline) SetFocus(on bool) {
 	c := t.findChanges(t.user.Client().Past(), changeQuery{knownUpTo: t.otherPlacesToCatchUp(id.Event{})}, t.lastConsumedEvent())
 	t.showChanges(&c, UserRequested)
 	t.markChangesRead()
-	t.preserveLoginRoom()
+	t.keepCurrentRoomForNextLogin()
 }
 
 // findRecapChanges returns the missed changes to messages that the recap does not print itself.
@@ -65,7 +65,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 		}
 	} else {
 		here := cmp.Or(t.reading.viewed.LastShown(t.Place), t.Read.LastShown(t.Place), r.unread[0].Read)
-		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).With(t.Place, here)
+		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).WithReadPosition(t.Place, here)
 	}
 	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
 	if topic := t.takeChangedTopic(); r.kind.isResume() { // Only a resumed terminal needs a topic notice. After a login or a switch, the place's heading shows the topic.
@@ -76,7 +76,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 
 // showChangesInGap shows the changes that the feed reader missed in the gap that follows the given event.
 func (t *Timeline) showChangesInGap(reader chathistory.Reader, after id.Event) {
-	c := t.findChanges(reader, changeQuery{knownUpTo: t.otherPlacesToCatchUp(after).With(t.Place, after)}, t.gapEnd)
+	c := t.findChanges(reader, changeQuery{knownUpTo: t.otherPlacesToCatchUp(after).WithReadPosition(t.Place, after)}, t.gapEnd)
 	c.topic = t.takeChangedTopic()
 	t.showChanges(&c, Unsolicited)
 }
@@ -85,13 +85,13 @@ func (t *Timeline) showChangesInGap(reader chathistory.Reader, after id.Event) {
 // message has ever changed, but only the archive records when. If the archive cannot supply the time, every changed
 // message is included.
 func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.Event) (c missedChanges) {
-	end = end.Previous() // Stop one event early, so that preserveLoginRoom can still give the current room a newer read position than any other place.
+	end = end.Previous() // Stop one event early, so that keepCurrentRoomForNextLogin can still give the current room a newer read position than any other place.
 	var here, elsewhere []chathistory.Ref
 	for _, f := range q.knownUpTo {
 		for _, m := range t.changedMessageIDs(f.Place, t.changeCandidates(reader, f), q.login) {
 			switch ref := (chathistory.Ref{Place: f.Place, ID: m}); {
 			case m.After(f.At) || q.printing[m]:
-				c.shownUpTo = c.shownUpTo.With(f.Place, end)
+				c.shownUpTo = c.shownUpTo.WithReadPosition(f.Place, end)
 			case f.Place == t.Place:
 				here = append(here, ref)
 			default:
@@ -110,7 +110,7 @@ func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.
 		if unsure || row.Version.After(q.knownUpTo.LastShown(row.Place)) {
 			c.rows = append(c.rows, row)
 			c.timeUnknown = c.timeUnknown || unsure
-			c.shownUpTo = c.shownUpTo.With(row.Place, end)
+			c.shownUpTo = c.shownUpTo.WithReadPosition(row.Place, end)
 		}
 	}
 	return c
@@ -132,7 +132,7 @@ func (t *Timeline) changeCandidates(reader chathistory.Reader, known screen.Mark
 		return last
 	}
 	// The newer messages may have evicted the older ones from memory.
-	rows, _ := reader.Open(chathistory.Query{Places: chathistory.SpansOf(known.Place), Before: known.At.Next()}).Next(chathistory.Budget{Rows: maxPrinted})
+	rows, _ := reader.Open(chathistory.Query{Places: chathistory.FullHistorySpans(known.Place), Before: known.At.Next()}).Next(chathistory.Budget{Rows: maxPrinted})
 	slices.Reverse(rows)
 	return append(chathistory.Messages(rows), last[len(last)-newer:]...)
 }
@@ -157,7 +157,7 @@ func (t *Timeline) changedMessageIDs(place string, last []history.Message, login
 // showChanges prints missed changes. They count as read only after markChangesRead is called.
 func (t *Timeline) showChanges(c *missedChanges, cause PrintCause) {
 	for _, m := range c.shownUpTo {
-		t.reading.changes = t.reading.changes.With(m.Place, m.At)
+		t.reading.changes = t.reading.changes.WithReadPosition(m.Place, m.At)
 	}
 	switch {
 	case c.timeUnknown:

@@ -60,10 +60,10 @@ func checkPrintedAtLogin(o fronttest.TwoNodeFixture, times int, texts ...string)
 // failoverStep returns a step that disconnects alice, has bob type the keys, and reconnects her to n2.
 func failoverStep(o fronttest.TwoNodeFixture, alice *fronttest.ChatClient, keys ...string) func() {
 	return func() {
-		alice.Kill("n2")
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n2")
+		alice.MakeNodeUnreachable("n1")
 		o.Press(o.Bob, keys...)
-		alice.Revive("n2")
+		alice.MakeNodeReachable("n2")
 		sleepOneMinute()
 	}
 }
@@ -171,7 +171,7 @@ func TestManyMissedDeletionsAreSummarized(t *testing.T) {
 	})
 }
 
-func TestNodeWithoutArchiveShowsMissedEditsOnRoomSwitchButNotAtLogin(t *testing.T) {
+func TestMissedEditsAreNotShownAtLoginIfNodeHasNoArchive(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		o.Log.Archive.Fail(archival.ErrNone)
 		alice := o.H1.LogInToLobby("alice")
@@ -184,7 +184,7 @@ func TestNodeWithoutArchiveShowsMissedEditsOnRoomSwitchButNotAtLogin(t *testing.
 	})
 }
 
-func TestAmbiguousCommandTargetStaysAmbiguousAfterMissedEditIsShown(t *testing.T) {
+func TestShowingMissedEditDoesNotMakeItTheReactionTarget(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
 		alice.WaitForText("#lobby alice> ")

@@ -49,7 +49,7 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby alice> hm`)
 }
 
-func TestJoinLineIsFinalizedAfterCoalescePeriod(t *testing.T) {
+func TestJoinAnnouncementStopsUpdatingAfterCoalescingPeriod(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Gather = time.Millisecond })
 	alice := h.LogInToLobby("alice")
 	h.LogInToLobby("bob")
@@ -145,7 +145,7 @@ func TestLoginAfterQuitIsAnnouncedAsJoin(t *testing.T) {
 	}
 }
 
-func TestPartnerRenameIsShownWhenDirectMessagesAreRestricted(t *testing.T) {
+func TestRecipientRenameIsShownEvenIfDirectMessagesAreRestricted(t *testing.T) {
 	w := fakecluster.New(t)
 	w.MustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	h := fronttest.StartServer(t, w.N1, nil)

@@ -55,7 +55,7 @@ func (t *Timeline) recordChangeVisibility(e *turn.Event) bool {
 		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, e.ID.Previous())
 		return false
 	}
-	t.reading.changes = t.reading.changes.With(e.Place, e.ID)
+	t.reading.changes = t.reading.changes.WithReadPosition(e.Place, e.ID)
 	return true
 }
 

@@ -44,7 +44,7 @@ func (t *Timeline) lastPrintedEvent(place string) id.Event {
 func (t *Timeline) markRead(place string, at id.Event) {
 	if at.After(t.Read.LastShown(place)) {
 		t.screen.MarkRead(place, at)
-		t.Read = t.Read.With(place, at)
+		t.Read = t.Read.WithReadPosition(place, at)
 	}
 }
 
@@ -52,7 +52,7 @@ func (t *Timeline) markRead(place string, at id.Event) {
 // zero. The read position advances too, but stops before any message addressed to the user that they may not have
 // seen.
 func (t *Timeline) markCurrentPlaceRead(upTo id.Event) {
-	t.reading.viewed = t.reading.viewed.With(t.Place, upTo)
+	t.reading.viewed = t.reading.viewed.WithReadPosition(t.Place, upTo)
 	t.markRead(t.Place, t.reading.maxReadPosition(t.Place))
 }
 
@@ -61,11 +61,11 @@ func (t *Timeline) markCurrentPlaceRead(upTo id.Event) {
 // stop the position if it is not addressed to the user and arrived while the user was viewing the place.
 func (t *Timeline) markOtherPlaceRead(place string, upTo id.Event, seen map[id.Event]bool) {
 	rule := t.mentionRule()
-	unread := messageRange{place, t.readPosition(place), t.reading.clampBeforeUnseen(place, upTo)}
+	unread := messageRange{place, t.readPosition(place), t.reading.limitReadPositionToSeenMessages(place, upTo)}
 	looked := t.reading.viewed.LastShown(place)
 	passed := false // The read position is updated only if it passes a message. Otherwise the update would merely change the room in which the next login starts.
 	at := t.lastEventBeforeMatch(unread, func(m *history.Message) bool {
-		passes := seen[m.ID] || !rule.CanBeUnread(m) || (!m.ID.After(looked) && rule.Classify(place, m) != mention.ForUser)
+		passes := seen[m.ID] || !rule.CanCountAsUnread(m) || (!m.ID.After(looked) && rule.Classify(place, m) != mention.ForUser)
 		passed = passed || passes
 		return !passes
 	})
@@ -125,13 +125,13 @@ func (t *Timeline) advancePastSeenMessages(wanted func(place string) bool) {
 	var newest, read screen.Marks
 	for _, m := range t.reading.seenAhead {
 		seen[m.ID] = true
-		newest = newest.With(m.Place, m.ID)
+		newest = newest.WithReadPosition(m.Place, m.ID)
 	}
 	for _, m := range newest {
 		if m.Place != t.Place && wanted(m.Place) {
 			t.markOtherPlaceRead(m.Place, m.At, seen)
 		}
-		read = read.With(m.Place, t.readPosition(m.Place))
+		read = read.WithReadPosition(m.Place, t.readPosition(m.Place))
 	}
 	unread := slices.DeleteFunc(t.reading.seenAhead, func(m chathistory.Ref) bool { return !m.ID.After(read.LastShown(m.Place)) })
 	t.reading.seenAhead = append([]chathistory.Ref(nil), unread[max(0, len(unread)-maxPrinted):]...)
@@ -148,7 +148,7 @@ func (t *Timeline) KeyPressed() {
 	if t.reading.isAwaitingKeypress() {
 		t.markPendingMessagesRead()
 		t.markChangesRead()
-		t.preserveLoginRoom()
+		t.keepCurrentRoomForNextLogin()
 	}
 }
 
@@ -166,7 +166,7 @@ func (t *Timeline) markPendingMessagesRead() {
 			scrolled = append(scrolled, u)
 		}
 	}
-	t.markSeen(append(seen, t.reprintScrolledOff(scrolled)...))
+	t.markSeen(append(seen, t.reprintOffscreenMessages(scrolled)...))
 	if t.reading.overflowed {
 		t.reading.overflowed = false
 		t.showMoreMentionsHint()
@@ -189,9 +189,9 @@ func (t *Timeline) markChangesRead() {
 	t.reading.changes = nil
 }
 
-// reprintScrolledOff prints the current text of the oldest messages that scrolled off the screen unseen, and returns
-// the messages that it printed. Afterwards none of the given messages is waiting for a keypress.
-func (t *Timeline) reprintScrolledOff(scrolled []unseenMessage) (listed []displayMessage) {
+// reprintOffscreenMessages prints the current text of the oldest messages that scrolled off the screen unseen, and
+// returns the messages that it printed. Afterwards none of the given messages is waiting for a keypress.
+func (t *Timeline) reprintOffscreenMessages(scrolled []unseenMessage) (listed []displayMessage) {
 	if len(scrolled) == 0 {
 		return nil
 	}
@@ -233,10 +233,11 @@ func (t *Timeline) prunePendingReads() {
 	})
 }
 
-// preserveLoginRoom makes sure that the next login starts in the current room, even if the user has just read a
-// mention from another room. A login starts in the room with the newest read position, so preserveLoginRoom advances
-// the current room's position. It does nothing if the current room has unread messages.
-func (t *Timeline) preserveLoginRoom() {
+// keepCurrentRoomForNextLogin makes sure that the next login starts in the current room, even if the user has just
+// read a mention from another room. A login starts in the room with the newest read position, so
+// keepCurrentRoomForNextLogin advances the current room's position. It does nothing if the current room has unread
+// messages.
+func (t *Timeline) keepCurrentRoomForNextLogin() {
 	own := t.Read.LastShown(t.Room)
 	overtaken := func(m screen.Mark) bool { return !isConversation(m.Place) && m.At.After(own) }
 	if slices.ContainsFunc(t.Read, overtaken) {

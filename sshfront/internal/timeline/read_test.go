@@ -146,7 +146,7 @@ func TestSlashNextGoesToMentionEvenIfTypingMarkedItRead(t *testing.T) {
 	})
 }
 
-func TestReadingMentionDoesNotChangeWhereNextLoginStarts(t *testing.T) {
+func TestReadingMentionDoesNotChangeInitialRoomOfNextLogin(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("spare", 1)
 		d.press("/quit\r")
@@ -206,11 +206,11 @@ func TestKeysTypedDuringOutageDoNotMarkMessagesRead(t *testing.T) {
 		alice := fronttest.StartChatClient(s.T, "alice", fronttest.StartServer(s.T, s.Cluster.N1, nil))
 		s.WaitIdle()
 		d.sendToAlice("", 1)
-		alice.Kill("n1")
+		alice.MakeNodeUnreachable("n1")
 		s.WaitIdle()
 		alice.Type("x")
 		d.sendToAlice("", 1)
-		alice.Revive("n1")
+		alice.MakeNodeReachable("n1")
 		alice.WaitForText("m002")
 		d.checkUnread("2 from m001")
 		alice.Type("y")
@@ -218,7 +218,7 @@ func TestKeysTypedDuringOutageDoNotMarkMessagesRead(t *testing.T) {
 	})
 }
 
-func TestAmbiguousCommandTargetStaysAmbiguousAfterMentionIsReprinted(t *testing.T) {
+func TestReprintingMentionDoesNotMakeItTheReactionTarget(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("ops", 1)
 		d.postFiller("ops", 30)
@@ -238,11 +238,11 @@ func TestReadPositionsAreDiscardedWhenKeyChangesOwner(t *testing.T) {
 				phone := fronttest.StartChatClient(d.T, "phone", d.server)
 				phone.WaitForText("#lobby phone> ")
 				if outage {
-					phone.Kill("n1")
+					phone.MakeNodeUnreachable("n1")
 					d.WaitIdle()
 				}
 				d.ApplyAdmin(fsm.AssignKey{Who: testkey.ID("alice"), Key: testkey.ID("phone").First()})
-				phone.Revive("n1")
+				phone.MakeNodeReachable("n1")
 				d.Wait(time.Minute)
 				d.checkUnread("1 from m001")
 			})
@@ -250,7 +250,7 @@ func TestReadPositionsAreDiscardedWhenKeyChangesOwner(t *testing.T) {
 	}
 }
 
-func TestMentionListPutsQuietPlacesLastAndIsNotRepeated(t *testing.T) {
+func TestMentionsFromBusyRoomDoNotPushDirectMessageOffScreen(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.press("/quit\r")
 		d.sendToAlice("", 1)

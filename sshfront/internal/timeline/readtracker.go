@@ -18,7 +18,7 @@ type readTracker struct {
 	changes    screen.Marks    // for each place, the last change shown since the last keypress
 	unseen     []unseenMessage // messages waiting for a keypress, at most maxUnseen
 	overflowed bool            // maxUnseen was exceeded since the last keypress
-	unlisted   unlistedRanges
+	unlisted   unprintedMentionRanges
 	seenAhead  []chathistory.Ref // seen messages in other places that are still beyond the read position
 }
 
@@ -50,9 +50,9 @@ func (r *readTracker) isAwaitingKeypress() bool {
 	return len(r.unseen)+len(r.changes) > 0 || r.overflowed
 }
 
-// clampBeforeUnseen returns the given event, moved back if necessary so that it precedes every unseen message of the
-// place.
-func (r *readTracker) clampBeforeUnseen(place string, at id.Event) id.Event {
+// limitReadPositionToSeenMessages returns the given event, moved back if necessary so that it precedes every unseen
+// message of the place.
+func (r *readTracker) limitReadPositionToSeenMessages(place string, at id.Event) id.Event {
 	for i := range r.unseen {
 		if u := &r.unseen[i]; !u.id.After(at) && u.place == place {
 			at = u.id.Previous()
@@ -63,7 +63,7 @@ func (r *readTracker) clampBeforeUnseen(place string, at id.Event) id.Event {
 
 // maxReadPosition returns how far the read position of the current place may advance.
 func (r *readTracker) maxReadPosition(place string) id.Event {
-	at := r.clampBeforeUnseen(place, r.viewed.LastShown(place))
+	at := r.limitReadPositionToSeenMessages(place, r.viewed.LastShown(place))
 	if s := r.unlisted.find(place); s != nil && at.After(s.after) {
 		return s.after
 	}

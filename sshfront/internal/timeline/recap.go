@@ -47,7 +47,7 @@ func (r *recap) countPhrase() *lang.Phrase {
 
 // missedNothing reports whether it is certain that the user has missed nothing.
 func (r *recap) missedNothing() bool {
-	unsure := func(p mention.Place) bool { return p.HasMore() || p.Missing.Any() }
+	unsure := func(p mention.Place) bool { return p.HasMore() || p.Missing.MayBeIncomplete() }
 	return r.missed+len(r.forUser) == 0 && !r.changed.hasChanges() && !slices.ContainsFunc(r.newMessages, unsure)
 }
 
@@ -77,7 +77,7 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 	}
 	r.old = len(r.lines)
 	r.lines = append(r.lines, news...)
-	for r.old < len(r.lines) && !rule.CanBeUnread(&r.lines[r.old].Message) { // Messages that never count as unread, such as the user's own, go above the marker.
+	for r.old < len(r.lines) && !rule.CanCountAsUnread(&r.lines[r.old].Message) { // Messages that never count as unread, such as the user's own, go above the marker.
 		r.old++
 	}
 	r.changed = t.findRecapChanges(&r)
@@ -115,7 +115,7 @@ func (t *Timeline) missedInOtherPlaces(r *recap) (all []displayMessage) {
 func (t *Timeline) countUnreadCandidates(all []displayMessage) (n int) {
 	rule := t.mentionRule()
 	for i := range all {
-		if rule.CanBeUnread(&all[i].Message) {
+		if rule.CanCountAsUnread(&all[i].Message) {
 			n++
 		}
 	}
@@ -127,7 +127,7 @@ func (t *Timeline) countUnreadCandidates(all []displayMessage) (n int) {
 func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause PrintCause) {
 	here := r.newMessages[0]
 	if here.Missing.Expired() && r.missed == 0 {
-		t.screen.ShowMarker(here.Missing.Marker().In(t.screen.Prefs.Lang))
+		t.screen.ShowMarker(here.Missing.PlaceholderText().In(t.screen.Prefs.Lang))
 	}
 	if r.skipped > 0 {
 		label = lang.New("%s, here the last %d", label, maxPrinted)
@@ -155,7 +155,7 @@ func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause
 	if cause == UserRequested {
 		t.markChangesRead()
 	}
-	t.preserveLoginRoom()
+	t.keepCurrentRoomForNextLogin()
 }
 
 // showRecapMentions lists the messages addressed to the user below a recap, and returns the messages that it printed.
@@ -248,16 +248,16 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 		case i == 0 && p.Missing.Expired() && r.missed > 0:
 			expired = append(expired, t.Title())
 			missing.Add(p.Missing)
-		case i > 0 && rule.MissingUnread(p).Expired():
+		case i > 0 && rule.UnretainedUnreadRanges(p).Expired():
 			expired = append(expired, t.placeTitle(p.Name))
-			missing.Add(rule.MissingUnread(p))
+			missing.Add(rule.UnretainedUnreadRanges(p))
 		}
 		if r.unread[i].HasMore() && !p.IsDirect() && rule.NotificationsEnabled(p.Name) {
 			open = append(open, p.Name)
 		}
 	}
 	if len(expired) > 0 {
-		all = append(all, missing.ExplainUnread(formatPlaceList(expired)))
+		all = append(all, missing.ExplainMissingUnread(formatPlaceList(expired)))
 	}
 	if note := r.missing.ExplainUnavailable(); note != nil {
 		all = append(all, note)
@@ -271,7 +271,7 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 
 // placeTitle returns the display name of a place, such as "#ops" or "@bob".
 func (t *Timeline) placeTitle(place string) string {
-	return search.Finder{Reader: t.user.Client().Past()}.Title(place)
+	return search.Finder{Reader: t.user.Client().Past()}.PlaceTitle(place)
 }
 
 // formatPlaceList joins the names of the first few places, and appends "..." if there are more.

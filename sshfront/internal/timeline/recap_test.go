@@ -8,7 +8,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestLoginShowsMentionsLastWhenItRestoresDirectMessageDraft(t *testing.T) {
+func TestLoginPrintsMentionsBelowRestoredDirectConversation(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")

@@ -32,9 +32,9 @@ type terminalTracker struct {
 	programs map[id.Session]bool // the user's exec commands and bots, whose loss is not shown
 }
 
-// recordProgramSessions remembers which of the user's sessions belong to programs, because the state drops an ended
-// session before its event is read.
-func (t *terminalTracker) recordProgramSessions(st *fsm.State, who id.Identity) {
+// recordScriptAndBotSessions remembers which of the user's sessions belong to programs, because the state drops an
+// ended session before its event is read.
+func (t *terminalTracker) recordScriptAndBotSessions(st *fsm.State, who id.Identity) {
 	all := st.Lease().Of(who)
 	terminals := texts.TerminalSessions(st, all)
 	for _, sid := range all {
@@ -93,9 +93,9 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 	return l.Text("Your terminal on %s is gone: nothing is heard of %s.", node, node)
 }
 
-// terminalBackNotice returns a notice that the user's other terminal is back, if the event attaches a session on a
-// node that was reported as lost. Such a node was only partitioned. For other events it returns "".
-func (t *terminalTracker) terminalBackNotice(l lang.Lang, e *turn.Event) string {
+// terminalReconnectedNotice returns a notice that the user's other terminal is back, if the event attaches a session
+// on a node that was reported as lost. Such a node was only partitioned. For other events it returns "".
+func (t *terminalTracker) terminalReconnectedNotice(l lang.Lang, e *turn.Event) string {
 	var at id.Node
 	node := ""
 	t.host.View(func(st *fsm.State) {

@@ -101,7 +101,7 @@ type Timeline struct {
 	changes        Changes
 	gapEnd         id.Event        // the last event that the feed reader skipped in a gap
 	lastDeparture  departure       // the room that the user left most recently
-	lastJoin       joinKey         // the join that was shown most recently
+	lastJoin       joinDedupKey    // the join that was shown most recently
 	bannedRooms    map[string]bool // rooms that the user knows they are banned from
 }
 
@@ -145,7 +145,7 @@ func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
 // Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {
 	t.live = false
-	t.reading.unlisted = unlistedRanges{} // The next login or resume finds these messages again.
+	t.reading.unlisted = unprintedMentionRanges{} // The next login or resume finds these messages again.
 }
 
 // ResetReadPositions discards this terminal's read positions, so that they are not applied to a different user.
@@ -153,7 +153,7 @@ func (t *Timeline) ResetReadPositions() {
 	t.Read = nil
 	t.EventAtLastKey = id.Event{}
 	t.reading = readTracker{}
-	t.screen.DropMarks()
+	t.screen.DropReadMarks()
 }
 
 // TakeChanges returns what has changed since it was last called.
@@ -200,7 +200,7 @@ func (t *Timeline) LoadPrefs() {
 // ShowPendingEvents shows new events and reports whether more remain. It does nothing while the outbox has pending
 // output, so that a slow client later gets more events in a single redraw.
 func (t *Timeline) ShowPendingEvents() (more bool) {
-	if !t.live || t.screen.Out.Exceeds(0) {
+	if !t.live || t.screen.Out.IsPendingOverLimit(0) {
 		return false
 	}
 	for t.screen.PendingBytes() < maxRedraw {

@@ -20,17 +20,17 @@ type messageRange struct {
 	after, through id.Event
 }
 
-// unlistedRanges holds ranges that may contain mentions or direct messages that the terminal has not printed, because
-// there were too many or the archive was unavailable. A background search lists them, oldest first, while the user
-// chats.
-type unlistedRanges struct {
+// unprintedMentionRanges holds ranges that may contain mentions or direct messages that the terminal has not printed,
+// because there were too many or the archive was unavailable. A background search lists them, oldest first, while the
+// user chats.
+type unprintedMentionRanges struct {
 	ranges []messageRange // at most one range per place
 	due    time.Time      // time of the next search step; zero if none is scheduled
 	quota  int            // how many more messages the search may list
 }
 
 // find returns the range of a place, or nil.
-func (u *unlistedRanges) find(place string) *messageRange {
+func (u *unprintedMentionRanges) find(place string) *messageRange {
 	for i := range u.ranges {
 		if u.ranges[i].place == place {
 			return &u.ranges[i]
@@ -40,7 +40,7 @@ func (u *unlistedRanges) find(place string) *messageRange {
 }
 
 // add adds a range, or widens the existing range of the same place.
-func (u *unlistedRanges) add(s messageRange) {
+func (u *unprintedMentionRanges) add(s messageRange) {
 	existing := u.find(s.place)
 	if existing == nil {
 		u.ranges = append(u.ranges, s)
@@ -53,7 +53,7 @@ func (u *unlistedRanges) add(s messageRange) {
 }
 
 // drop removes the ranges of the given places, and all empty ranges.
-func (u *unlistedRanges) drop(places ...string) {
+func (u *unprintedMentionRanges) drop(places ...string) {
 	u.ranges = slices.DeleteFunc(u.ranges, func(s messageRange) bool { return !s.through.After(s.after) || slices.Contains(places, s.place) })
 }
 
@@ -83,7 +83,7 @@ func (t *Timeline) scheduleMentionSearch(places []mention.Place, after id.Event)
 func (t *Timeline) startMentionSearch() {
 	t.reading.unlisted.quota = maxPrinted
 	if len(t.reading.unlisted.ranges) > 0 && t.reading.unlisted.due.IsZero() {
-		t.reading.unlisted.due = t.host.Scheduler.NextScan()
+		t.reading.unlisted.due = t.host.Scheduler.ReserveScanStep()
 	}
 }
 
@@ -92,16 +92,16 @@ func (t *Timeline) stepMentionSearch() {
 	u := &t.reading.unlisted
 	u.due = time.Time{}
 	t.prunePendingReads()
-	cursor := t.user.Client().Past().Open(t.unlistedQuery())
+	cursor := t.user.Client().Past().Open(t.unprintedMentionsQuery())
 	rows, missing := cursor.Next(chathistory.Budget{Rows: u.quota})
 	var found []displayMessage
 	for _, row := range rows {
-		if !row.ID.After(cursor.Reached()) {
+		if !row.ID.After(cursor.ProgressEventID()) {
 			found = append(found, displayMessage{place: row.Place, Message: row.Message, missed: true})
 		}
 	}
 	for i := range u.ranges {
-		u.ranges[i].after = u.ranges[i].after.Max(cursor.Reached())
+		u.ranges[i].after = u.ranges[i].after.Max(cursor.ProgressEventID())
 	}
 	u.drop()
 	u.quota -= len(found)
@@ -113,14 +113,14 @@ func (t *Timeline) stepMentionSearch() {
 	case u.quota == 0 || t.reading.overflowed:
 		t.showMoreMentionsHint()
 	case missing.Unavailable != nil:
-		u.due = t.host.Scheduler.NextScan().Add(searchRetryDelay)
+		u.due = t.host.Scheduler.ReserveScanStep().Add(searchRetryDelay)
 	default:
-		u.due = t.host.Scheduler.NextScan()
+		u.due = t.host.Scheduler.ReserveScanStep()
 	}
 }
 
-// unlistedQuery returns the query for unread messages addressed to the user within the unlisted ranges.
-func (t *Timeline) unlistedQuery() chathistory.Query {
+// unprintedMentionsQuery returns the query for unread messages addressed to the user within the unlisted ranges.
+func (t *Timeline) unprintedMentionsQuery() chathistory.Query {
 	var places []mention.Place
 	var end id.Event
 	through := map[string]id.Event{}
@@ -157,14 +157,14 @@ func (t *Timeline) trimSeenFromRange(seen map[id.Event]bool) {
 // it finds no match, it returns the last event that it reached.
 func (t *Timeline) lastEventBeforeMatch(s messageRange, match func(*history.Message) bool) id.Event {
 	cursor := t.user.Client().Past().Open(chathistory.Query{
-		Places: chathistory.SpansOf(s.place), After: s.after, Before: s.through.Next(), Forward: true,
+		Places: chathistory.FullHistorySpans(s.place), After: s.after, Before: s.through.Next(), Forward: true,
 		Filter: func(row *archival.Row) bool { return match(&row.Message) },
 	})
 	rows, _ := cursor.Next(chathistory.Budget{Rows: 1})
-	if len(rows) > 0 && !rows[0].ID.After(cursor.Reached()) {
+	if len(rows) > 0 && !rows[0].ID.After(cursor.ProgressEventID()) {
 		return rows[0].ID.Previous()
 	}
-	return cursor.Reached()
+	return cursor.ProgressEventID()
 }
 
 func (t *Timeline) showMoreMentionsHint() {

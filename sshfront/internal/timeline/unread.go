@@ -92,9 +92,9 @@ func isUnreadAndEvicted(m id.Event, loaded mention.Place) bool {
 	return m.After(loaded.Read) && loaded.Cursor.After(m)
 }
 
-// carryOverEvicted copies from the previous count what is known about unread messages that are no longer in memory,
-// so that a recount does not need the archive.
-func (p *unreadPlace) carryOverEvicted(prev unreadPlace, loaded mention.Place) {
+// copyEvictedMessageCounts copies from the previous count what is known about unread messages that are no longer in
+// memory, so that a recount does not need the archive.
+func (p *unreadPlace) copyEvictedMessageCounts(prev unreadPlace, loaded mention.Place) {
 	p.truncated = prev.truncated && prev.read == loaded.Read
 	if !isUnreadAndEvicted(prev.first, loaded) {
 		return
@@ -136,7 +136,7 @@ func (u *unreadCounts) recountPlaces(places []mention.Place, rule *mention.Rule,
 				p.add(m, rule.ClassifyWithMention(loaded.Name, m, false))
 			}
 		}
-		p.carryOverEvicted(prev, loaded)
+		p.copyEvictedMessageCounts(prev, loaded)
 		u.places[loaded.Name] = p
 		if p.n == 0 && isConversation(loaded.Name) {
 			delete(u.places, loaded.Name)
@@ -257,14 +257,14 @@ func (t *Timeline) RefreshUnread() {
 			if !t.user.Client().Reads(st, place) {
 				continue
 			}
-			if now := mention.UnreadIn(st, t.identity(), place, t.localReadPosition); p.stale || now.Read != p.read {
+			if now := mention.PlaceWithUnreadMessages(st, t.identity(), place, t.localReadPosition); p.stale || now.Read != p.read {
 				moved = append(moved, now)
 			}
 		}
 	})
 	if len(moved) > 0 {
 		rule := t.mentionRule()
-		t.revalidateEvicted(moved, &rule)
+		t.recheckEvictedUnreadMessages(moved, &rule)
 		t.unread.recountPlaces(moved, &rule, t.lastConsumedEvent())
 	}
 }
@@ -276,10 +276,10 @@ func (t *Timeline) RefreshUnreadAfterLocalReads() {
 	}
 }
 
-// revalidateEvicted checks the unread messages that a stale count refers to and that are no longer in memory. If one
-// of them no longer counts as unread, the place's previous count is discarded and its messages are loaded from the
-// archive.
-func (t *Timeline) revalidateEvicted(places []mention.Place, rule *mention.Rule) {
+// recheckEvictedUnreadMessages checks the unread messages that a stale count refers to and that are no longer in
+// memory. If one of them no longer counts as unread, the place's previous count is discarded and its messages are
+// loaded from the archive.
+func (t *Timeline) recheckEvictedUnreadMessages(places []mention.Place, rule *mention.Rule) {
 	reader := t.user.Client().Past()
 	for i, loaded := range places {
 		prev := t.unread.places[loaded.Name]
@@ -314,7 +314,7 @@ func (t *Timeline) recountUnread(upTo id.Event) {
 		t.unread.places[p.Name] = old
 	}
 	rule := t.mentionRule()
-	t.revalidateEvicted(all, &rule)
+	t.recheckEvictedUnreadMessages(all, &rule)
 	t.unread.recountPlaces(all, &rule, upTo)
 }
 

@@ -32,7 +32,7 @@ func TestSplitHandlesQuotesEscapesAndApostrophes(t *testing.T) {
 	}
 }
 
-func TestCutReturnsRawWordOnUnclosedQuote(t *testing.T) {
+func TestWordWithUnclosedQuoteIsReturnedVerbatimWithError(t *testing.T) {
 	if word, rest, err := Cut(` :'( so sad`); word != ":'(" || rest != "so sad" || !errors.Is(err, ErrQuote) {
 		t.Errorf("%q %q %v", word, rest, err)
 	}

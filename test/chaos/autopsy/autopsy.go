@@ -23,10 +23,10 @@ import (
 
 // NodeState is the state of a stopped node.
 type NodeState struct {
-	Applied         uint64        `json:"applied"`
-	Digest          string        `json:"digest"`
-	BrokenInvariant string        `json:"unsound,omitempty"` // the first invariant that the state breaks
-	History         []record.Line `json:"final"`             // the history of every room, in order
+	Applied         uint64                 `json:"applied"`
+	Digest          string                 `json:"digest"`
+	BrokenInvariant string                 `json:"unsound,omitempty"` // the first invariant that the state breaks
+	History         []record.ScreenMessage `json:"final"`             // the history of every room, in order
 
 	Configurations []record.Configuration `json:"configurations"`
 }
@@ -122,11 +122,11 @@ func loadNewestSnapshot(dir string, index uint64) (*fsm.State, error) {
 	return fsm.New(), nil
 }
 
-func historyOfAllRooms(state *fsm.State) []record.Line {
-	lines := []record.Line{}
+func historyOfAllRooms(state *fsm.State) []record.ScreenMessage {
+	lines := []record.ScreenMessage{}
 	for _, room := range state.Rooms().Rooms() {
 		for _, m := range state.History().Last(room.Name, math.MaxInt) {
-			lines = append(lines, record.Line{Place: room.Name, From: m.Nick, Text: m.Text, IsHistory: true})
+			lines = append(lines, record.ScreenMessage{Place: room.Name, From: m.Nick, Text: m.Text, IsHistory: true})
 		}
 	}
 	return lines

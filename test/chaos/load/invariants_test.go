@@ -33,7 +33,7 @@ func TestInvariantsHoldWhenNodeIsKilled(t *testing.T) {
 		program = rig.BuildForTest(t, rig.Moniker)
 	}
 	port := ports.Free(t)
-	demo := startProgram(t, program, dir, "demo", "--dir", filepath.Join(dir, "d"), "--ssh-port", strconv.Itoa(port))
+	demo := startProcess(t, program, dir, "demo", "--dir", filepath.Join(dir, "d"), "--ssh-port", strconv.Itoa(port))
 	if err := demo.AwaitOutput("Check  ", time.Minute); err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestInvariantsHoldWhenNodeIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	collectSamples(t, run, generator, step)
-	startProgram(t, program, dir, "serve", "--dir", filepath.Join(dir, "d", "n2"))
+	startProcess(t, program, dir, "serve", "--dir", filepath.Join(dir, "d", "n2"))
 	f.To = time.Since(run.Began)
 	run.Faults = append(run.Faults, f)
 	collectSamples(t, run, generator, step)
@@ -145,8 +145,8 @@ func readNodePID(t *testing.T, dir string) int {
 	return pid
 }
 
-// startProgram runs the program until the test ends, with a home directory inside dir.
-func startProgram(t *testing.T, program, dir string, args ...string) *rig.Process {
+// startProcess runs the program until the test ends, with a home directory inside dir.
+func startProcess(t *testing.T, program, dir string, args ...string) *rig.Process {
 	cmd := exec.Command(program, args...)
 	cmd.Env = append(os.Environ(), "HOME="+filepath.Join(dir, "home"), "SSH_AUTH_SOCK=")
 	cmd.Stderr = os.Stderr

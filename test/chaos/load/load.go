@@ -227,7 +227,7 @@ func (c *Generator) scheduleClose(after time.Duration, end func()) {
 }
 
 // Stop ends all sessions, waits for them and returns the record. It must be called only once.
-func (c *Generator) Stop() ([]record.Op, []record.Line, []record.SkipNotice) {
+func (c *Generator) Stop() ([]record.Op, []record.ScreenMessage, []record.SkipNotice) {
 	c.cancel()
 	c.wg.Wait()
 	if c.ArchiveWorkload != nil {
@@ -253,7 +253,7 @@ func (c *Generator) removeKeys() {
 }
 
 // Recorded returns the operations, messages and skip notices recorded so far.
-func (c *Generator) Recorded() ([]record.Op, []record.Line, []record.SkipNotice) {
+func (c *Generator) Recorded() ([]record.Op, []record.ScreenMessage, []record.SkipNotice) {
 	return c.recorder.snapshot()
 }
 

@@ -166,7 +166,7 @@ func (c *Generator) pollNameOwners(ctx context.Context) {
 		if rng.IntN(8) == 0 {
 			d.close() // the next read uses another node
 		}
-		name := c.recorder.takeRecentName()
+		name := c.recorder.popRecentlyChangedNick()
 		if name == "" {
 			name = c.randomName(rng)
 			if rng.IntN(2) == 0 {

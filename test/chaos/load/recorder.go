@@ -23,7 +23,7 @@ type recorder struct {
 
 	mu          sync.Mutex
 	ops         []*record.Op
-	lines       []record.Line
+	lines       []record.ScreenMessage
 	skips       []record.SkipNotice
 	texts       map[string]*record.Op // posts by text
 	interned    map[string]string     // deduplicates strings to save memory
@@ -102,8 +102,8 @@ func (r *recorder) countFailure(op *record.Op) {
 	}
 }
 
-// takeRecentName removes and returns a nickname whose owner changed recently, or "" if there is none.
-func (r *recorder) takeRecentName() string {
+// popRecentlyChangedNick removes and returns a nickname whose owner changed recently, or "" if there is none.
+func (r *recorder) popRecentlyChangedNick() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.recentNames) == 0 {
@@ -114,8 +114,8 @@ func (r *recorder) takeRecentName() string {
 	return name
 }
 
-// addLine records that a message appeared on a client's screen.
-func (r *recorder) addLine(l record.Line) {
+// addScreenMessage records that a message appeared on a client's screen.
+func (r *recorder) addScreenMessage(l record.ScreenMessage) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if op := r.texts[l.Text]; op != nil {
@@ -136,7 +136,7 @@ func (r *recorder) intern(s string) string {
 	return w
 }
 
-func (r *recorder) addSkip(s record.SkipNotice) {
+func (r *recorder) addSkipNotice(s record.SkipNotice) {
 	r.mu.Lock()
 	r.skips = append(r.skips, s)
 	r.mu.Unlock()
@@ -159,7 +159,7 @@ func (r *recorder) sample() record.Sample {
 }
 
 // snapshot returns everything recorded so far.
-func (r *recorder) snapshot() ([]record.Op, []record.Line, []record.SkipNotice) {
+func (r *recorder) snapshot() ([]record.Op, []record.ScreenMessage, []record.SkipNotice) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ops := make([]record.Op, 0, len(r.ops))

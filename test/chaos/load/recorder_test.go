@@ -33,7 +33,7 @@ func TestRecorderIsBoundedAndReservesSpaceForEndOfRun(t *testing.T) {
 	for _, lasts := range []time.Duration{time.Hour, 30 * time.Minute, time.Minute} {
 		b := newRecorder(time.Now().Add(-30*time.Minute), lasts)
 		for n := 0; b.hasSpace(); n++ {
-			b.addLine(record.Line{Client: 1, Session: 1, Place: "#lobby", From: "alice", Text: fmt.Sprint(n % 1000)})
+			b.addScreenMessage(record.ScreenMessage{Client: 1, Session: 1, Place: "#lobby", From: "alice", Text: fmt.Sprint(n % 1000)})
 		}
 		if n, half := len(b.lines), lasts == time.Hour; n > linesMax+linesAtStart || half == (n > linesAtStart+linesMax*2/3) {
 			t.Errorf("the first half hour of %[2]s has space for %[1]d lines", n, lasts)

@@ -144,7 +144,7 @@ func (s *session) handleStdoutEvent(e screenEvent) {
 	case messageShown:
 		s.mu.Lock()
 		place, name, pending := s.place, s.name, s.pending
-		l := record.Line{
+		l := record.ScreenMessage{
 			Client: s.c.number, Session: s.number, At: b.now(), Place: place, From: e.from, Text: e.text,
 			IsHistory: e.isHistory, BelowMarker: e.belowMarker, InMentionList: e.inMentionList, RoomEntries: s.roomEntries,
 		}
@@ -155,7 +155,7 @@ func (s *session) handleStdoutEvent(e screenEvent) {
 		if e.own {
 			l.From = name
 		}
-		b.addLine(l)
+		b.addScreenMessage(l)
 		if pending != nil && pending.Text == e.text {
 			s.shell.lastAcked.Store(int64(pending.Call))
 			s.completePending(record.OK, nil)
@@ -171,7 +171,7 @@ func (s *session) handleStdoutEvent(e screenEvent) {
 			s.completePending(record.OK, nil)
 		}
 	case messagesSkipped:
-		b.addSkip(record.SkipNotice{Client: s.c.number, Session: s.number, At: b.now(), Count: e.count})
+		b.addSkipNotice(record.SkipNotice{Client: s.c.number, Session: s.number, At: b.now(), Count: e.count})
 	}
 }
 
@@ -216,7 +216,7 @@ func (s *session) handleStderrLine(row string) {
 			if strings.HasPrefix(row, "Not sent: ") && s.hasNoRefusal() {
 				return // The session is ending, so the outcome of the pending command remains unknown.
 			}
-			s.handleMarkerError()
+			s.handleBarrierMarkerError()
 		}
 	case pending == nil:
 	case pending.Kind == record.Claim:
@@ -239,9 +239,9 @@ func isOpenSSHDiagnostic(row string) bool {
 	}, func(start string) bool { return strings.HasPrefix(row, start) })
 }
 
-// handleMarkerError completes the pending operation when the server rejects the marker. The marker is a deliberately
-// invalid command, and its rejection proves that the server has processed all earlier commands.
-func (s *session) handleMarkerError() {
+// handleBarrierMarkerError completes the pending operation when the server rejects the marker. The marker is a
+// deliberately invalid command, and its rejection proves that the server has processed all earlier commands.
+func (s *session) handleBarrierMarkerError() {
 	var refusal string
 	var op *record.Op
 	s.update(func() {
@@ -399,7 +399,7 @@ func (s *session) rename(ctx context.Context, to string) bool {
 	s.mu.Lock()
 	left := s.name
 	s.mu.Unlock()
-	op := s.startOp(record.Op{Kind: record.Claim, Name: to, PreviousName: left}, "/nick "+to+"\n"+s.newMarker())
+	op := s.startOp(record.Op{Kind: record.Claim, Name: to, PreviousName: left}, "/nick "+to+"\n"+s.newBarrierMarker())
 	return s.awaitAnswer(ctx) && s.c.generator.recorder.outcome(op) != record.Unknown
 }
 
@@ -407,13 +407,13 @@ func (s *session) rename(ctx context.Context, to string) bool {
 // session stays in its current room.
 func (s *session) changeRoom(ctx context.Context, command string) bool {
 	s.update(func() { s.changingRoom = true })
-	s.send(command + "\n" + s.newMarker())
+	s.send(command + "\n" + s.newBarrierMarker())
 	return s.awaitAnswer(ctx)
 }
 
-// newMarker returns a unique, invalid command for use as a barrier. When the server rejects that command, the session
-// knows that all earlier commands have been processed.
-func (s *session) newMarker() string {
+// newBarrierMarker returns a unique, invalid command for use as a barrier. When the server rejects that command, the
+// session knows that all earlier commands have been processed.
+func (s *session) newBarrierMarker() string {
 	word := fmt.Sprintf("/zz%dq", s.c.messages.Add(1))
 	s.update(func() { s.marker, s.refusal = word, "" })
 	return word

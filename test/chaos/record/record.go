@@ -65,8 +65,8 @@ const (
 	Ended  = "ended"  // The server or the network ended the connection. Op.Call is when data last arrived, or zero if none did. Op.Return is when the client noticed.
 )
 
-// Line is a message on a client's screen.
-type Line struct {
+// ScreenMessage is a message on a client's screen.
+type ScreenMessage struct {
 	Client    int           `json:"client"`
 	Session   int           `json:"session"`
 	At        time.Duration `json:"at"`
@@ -96,7 +96,7 @@ type Fault struct {
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
 
-	Effect Effect       `json:"effect,omitempty"` // whether the harness confirmed the fault's effect; empty if the effect must be inferred from client operations
+	Effect FaultEffect  `json:"effect,omitempty"` // whether the harness confirmed the fault's effect; empty if the effect must be inferred from client operations
 	Impact CrowdImpact  `json:"harm,omitzero"`    // set only for the faults of the "crowd" family
 	Steady SteadyPeriod `json:"steady,omitzero"`
 }
@@ -115,14 +115,14 @@ type CrowdImpact struct {
 	ReadOnly  []string `json:"read_only"` // the nodes that became read-only
 }
 
-// Effect records whether the harness observed the intended effect of a fault, for example that a joining node became
-// a voter.
-type Effect string
+// FaultEffect records whether the harness observed the intended effect of a fault, for example that a joining node
+// became a voter.
+type FaultEffect string
 
 // Values of Effect.
 const (
-	Confirmed Effect = "confirmed"
-	NoEffect  Effect = "none"
+	Confirmed FaultEffect = "confirmed"
+	NoEffect  FaultEffect = "none"
 )
 
 // ProgressMax is how long each node in a connected majority may take to accept a command. It is long enough for an
@@ -210,7 +210,7 @@ type Sample struct {
 type FinalState struct {
 	Applied map[string]uint64 `json:"applied"`
 	Digest  map[string]string `json:"digest"`
-	History []Line            `json:"final"` // the history of every room, in order
+	History []ScreenMessage   `json:"final"` // the history of every room, in order
 	Logs    []string          `json:"logs"`  // log lines that report a panic, a data race or an unexpected exit
 
 	Sessions     map[string]int `json:"sessions,omitempty"` // sessions that each node still had after all clients were gone
@@ -242,7 +242,7 @@ type Run struct {
 	Unavailable      []string          `json:"cannot,omitempty"` // faults that this machine cannot inject, and why
 	KeepaliveTimeout time.Duration     `json:"silence"`          // a client that sends nothing for this long is disconnected
 	Ops              []Op              `json:"ops"`
-	Lines            []Line            `json:"lines"`
+	Lines            []ScreenMessage   `json:"lines"`
 	Skips            []SkipNotice      `json:"skips"`
 	Faults           []Fault           `json:"faults"`
 	Nodes            int               `json:"nodes,omitempty"` // size of the cluster, excluding temporary spare nodes

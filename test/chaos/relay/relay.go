@@ -46,8 +46,8 @@ func (r HoldRequest) Publish(path string) error {
 	return os.Rename(path+".new", path)
 }
 
-// Holder returns the name of the node that has claimed the hold request, or "" if the request is unclaimed.
-func Holder(path string) string {
+// HoldingNodeName returns the name of the node that has claimed the hold request, or "" if the request is unclaimed.
+func HoldingNodeName(path string) string {
 	found, _ := filepath.Glob(path + claimedSuffix + "*")
 	if len(found) == 0 {
 		return ""
@@ -59,7 +59,7 @@ func Holder(path string) string {
 // claimed the request, or "" if the request was unclaimed.
 func Release(path string) (holder string) {
 	_ = os.Remove(path) // the file no longer exists if a node has claimed the request
-	holder = Holder(path)
+	holder = HoldingNodeName(path)
 	if holder != "" {
 		_ = os.Remove(path + claimedSuffix + holder)
 	}
@@ -109,7 +109,7 @@ func (r *Relay) tryClaimRequest(o *HoldRequest, size int) bool {
 }
 
 func (r *Relay) awaitRelease() {
-	for Holder(r.path) == r.node {
+	for HoldingNodeName(r.path) == r.node {
 		<-time.After(pollInterval)
 	}
 }

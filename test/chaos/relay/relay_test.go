@@ -62,7 +62,7 @@ func newRelayWithRequest(t *testing.T, o HoldRequest) (r *Relay, path string) {
 	return r, path
 }
 
-func TestHoldRequestDelaysOnlyOneConnection(t *testing.T) {
+func TestRelayDelaysOnlyFirstMatchingConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, path := newRelayWithRequest(t, HoldRequest{To: "n2", Bytes: 4, Skip: 1})
 		late, second, elsewhere := dial(t, r, "n2"), dial(t, r, "n2"), dial(t, r, "n3")
@@ -93,7 +93,7 @@ func TestRelayCanHoldBackSecondHalfOfBurst(t *testing.T) {
 	})
 }
 
-func TestWithdrawnHoldRequestDelaysNoData(t *testing.T) {
+func TestRelayDelaysNoDataAfterDelayRequestIsWithdrawn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, path := newRelayWithRequest(t, HoldRequest{To: "n2"})
 		if got := Release(path); got != "" {

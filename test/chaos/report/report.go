@@ -93,14 +93,14 @@ func summaryStatistics(run *record.Run) []Statistic {
 		{"refused", number(byOutcome[record.Refused])},
 		{"outcome unknown", number(byOutcome[record.Unknown])},
 		{"messages on screens", number(len(run.Lines))},
-		{"longest without an accepted post", fmt.Sprintf("%.0f s", longestGap(run.Samples).Seconds())},
+		{"longest without an accepted post", fmt.Sprintf("%.0f s", longestTimeWithoutPost(run.Samples).Seconds())},
 		{"lease TTL", run.TTL.String()},
 		{"grace period", run.Grace.String()},
 	}
 }
 
-// longestGap returns the longest time without an accepted post, as far as the samples show.
-func longestGap(samples []record.Sample) time.Duration {
+// longestTimeWithoutPost returns the longest time without an accepted post, as far as the samples show.
+func longestTimeWithoutPost(samples []record.Sample) time.Duration {
 	var last, longest time.Duration
 	for i, s := range samples {
 		if i > 0 {

@@ -92,7 +92,7 @@ func TestPlotIsValidXML(t *testing.T) {
 }
 
 func TestLongestGapMeasuresTimeWithoutAcceptedPosts(t *testing.T) {
-	if got, want := longestGap(exampleRun().Samples), 6*time.Second; got != want { // no post is accepted between 8 s and 14 s
+	if got, want := longestTimeWithoutPost(exampleRun().Samples), 6*time.Second; got != want { // no post is accepted between 8 s and 14 s
 		t.Errorf("%s, not %s", got, want)
 	}
 }

@@ -34,7 +34,7 @@ func TestRecoveryErrorIdentifiesNodeThatDidNotRecover(t *testing.T) {
 	}
 }
 
-func TestPollingReturnsErrorFromLastUninterruptedCheck(t *testing.T) {
+func TestCanceledPollingReturnsErrorOfLastCompletedCheck(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	calls := 0

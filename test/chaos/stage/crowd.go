@@ -31,8 +31,8 @@ const (
 
 func crowdFaults() []FaultKind {
 	return []FaultKind{
-		newCrowdKind("crowd-rush", "300 newcomers log in to the leader as fast as it takes them, and quit at once", (*clientCrowd).loginAndQuitAll),
-		newCrowdKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together", (*clientCrowd).loginAndDisconnectHalf),
+		newCrowdFaultKind("crowd-rush", "300 newcomers log in to the leader as fast as it takes them, and quit at once", (*clientCrowd).loginAndQuitAll),
+		newCrowdFaultKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together", (*clientCrowd).loginAndDisconnectHalf),
 	}
 }
 
@@ -45,10 +45,10 @@ type clientCrowd struct {
 	inputs   [crowdSize]io.Writer
 }
 
-// newCrowdKind returns a scenario whose only fault is a large crowd of clients. The scenario records how many
+// newCrowdFaultKind returns a scenario whose only fault is a large crowd of clients. The scenario records how many
 // elections took place and which nodes became read-only.
-func newCrowdKind(name, summary string, run func(*clientCrowd, context.Context, *node) error) FaultKind {
-	k := newScenarioKind(name, summary, nil, func(s *scenario, ctx context.Context) error {
+func newCrowdFaultKind(name, summary string, run func(*clientCrowd, context.Context, *node) error) FaultKind {
+	k := newScenarioFaultKind(name, summary, nil, func(s *scenario, ctx context.Context) error {
 		s.fault.Nodes = nil // mark this as a client fault, so that no invariant is relaxed for it
 		leader, _, err := s.leaderAndFollowers(ctx)
 		if err != nil {

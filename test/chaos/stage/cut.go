@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-func cutFaults() []FaultKind {
+func partitionFaults() []FaultKind {
 	return []FaultKind{
 		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: partitionIntoHalves},
 		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: isolateLeader},
 		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", MinDuration: 2 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: partitionOneWay},
-		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, unavailable: firewallUnavailable, inject: blockInboundConnections},
+		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, unavailable: firewallUnavailableReason, inject: blockInboundConnections},
 		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other", MinDuration: 2 * time.Second, MaxDuration: 12 * time.Second, unavailable: requireNodes(3), inject: partitionIntoRing},
 		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: isolateNodeRepeatedly},
 		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateNodeFromClients},

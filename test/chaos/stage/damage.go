@@ -17,7 +17,7 @@ func damageFaults() []FaultKind {
 		{Name: "damage-torn", Summary: "one node is killed and restarts with a log that is truncated or partly zeroed", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(truncateLog)},
 		{Name: "damage-log", Summary: "one node is killed and restarts with a log that has corrupted bytes", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptLog)},
 		{Name: "damage-snapshot", Summary: "one node is killed and restarts with its newest snapshot truncated or corrupted", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSnapshot)},
-		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSmallFile)},
+		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptConfigOrKeyFile)},
 	}
 }
 
@@ -50,7 +50,7 @@ func damageNode(damageFiles func(*node, *faultRand) (string, error)) func(contex
 			}
 			n.expectExit()
 			n.latestProcess().Wait(2 * time.Second)
-			b.Description += s.describeSurvival(n)
+			b.Description += s.describeWhetherNodeSurvived(n)
 			s.scheduleRepair(n, "damage", n.name+" is brought back, with its data or as a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
 			return nil
 		}
@@ -210,7 +210,7 @@ func corruptSnapshot(n *node, d *faultRand) (string, error) {
 	return corruptFile(newest, d)
 }
 
-func corruptSmallFile(n *node, d *faultRand) (string, error) {
+func corruptConfigOrKeyFile(n *node, d *faultRand) (string, error) {
 	files := []string{"node.json", "node.crt", "node.key", "ca.crt", "ssh_host_key"}
 	path := filepath.Join(n.dir, files[d.IntN(len(files))])
 	if d.IntN(4) == 0 {

@@ -19,7 +19,7 @@ const (
 func delayFaults() []FaultKind {
 	return []FaultKind{
 		{Name: "late-connection", Summary: "the data of one connection between two nodes arrives late, while all others flow", MinDuration: minConnDelay, MaxDuration: maxConnDelay, unavailable: requireNodes(2), inject: delayConnection},
-		newScenarioKind("late-snapshot", "a follower misses snapshots and a join, and the first snapshot that is sent to it arrives late", requireNodes(3), (*scenario).delaySnapshot),
+		newScenarioFaultKind("late-snapshot", "a follower misses snapshots and a join, and the first snapshot that is sent to it arrives late", requireNodes(3), (*scenario).delaySnapshot),
 	}
 }
 
@@ -57,7 +57,10 @@ func (s *scenario) holdSnapshot(ctx context.Context, to *node, halfway bool) (se
 	if err := s.restart(to); err != nil {
 		return nil, err
 	}
-	if !awaitStep(ctx, func(context.Context) bool { sender = s.member(relay.Holder(s.holdRequestFile())); return sender != nil }) {
+	if !awaitStep(ctx, func(context.Context) bool {
+		sender = s.member(relay.HoldingNodeName(s.holdRequestFile()))
+		return sender != nil
+	}) {
 		return nil, errors.New("no snapshot was sent to " + to.name)
 	}
 	return sender, nil

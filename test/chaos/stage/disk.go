@@ -20,13 +20,13 @@ func diskFaults() []FaultKind {
 				}
 				return ""
 			}},
-		{Name: "disk-error", Summary: "fsync fails on one node", MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: straceUnavailable,
+		{Name: "disk-error", Summary: "fsync fails on one node", MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("error=EIO", "fsync fails on %s")},
-		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailable,
+		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("delay_enter=", "each fsync on %s takes ")},
-		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailable,
+		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector(fsyncTailLatencySpec(), "fsync on %s is slow now and then")},
-		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second, MaxDuration: 12 * time.Second, unavailable: straceUnavailable,
+		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second, MaxDuration: 12 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("delay_enter=60000000", "fsync hangs on %s")},
 	}
 }
@@ -48,7 +48,7 @@ func fillNodeDisk(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, erro
 	}
 	b := &ActiveFault{Description: "the disk of " + n.name + " is full", Nodes: nodeNames(nodes), locked: nodes}
 	b.repair = func(context.Context) error {
-		b.Description += s.describeSurvival(n)
+		b.Description += s.describeWhetherNodeSurvived(n)
 		if err := os.Remove(path); err != nil {
 			return err
 		}
@@ -57,8 +57,8 @@ func fillNodeDisk(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, erro
 	return b, nil
 }
 
-// describeSurvival describes whether the node kept running during a fault.
-func (s *Stage) describeSurvival(n *node) string {
+// describeWhetherNodeSurvived describes whether the node kept running during a fault.
+func (s *Stage) describeWhetherNodeSurvived(n *node) string {
 	n.mu.Lock()
 	p := n.current
 	n.mu.Unlock()
@@ -69,7 +69,7 @@ func (s *Stage) describeSurvival(n *node) string {
 	return "; the node exited: " + firstLine
 }
 
-func straceUnavailable(s *Stage) string {
+func straceUnavailableReason(s *Stage) string {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"
 	}
@@ -99,7 +99,7 @@ func fsyncFaultInjector(inject, what string) func(context.Context, *Stage, *faul
 		}
 		b := &ActiveFault{Description: description, Nodes: nodeNames(nodes), locked: nodes}
 		b.repair = func(context.Context) error {
-			b.Description += s.describeSurvival(n)
+			b.Description += s.describeWhetherNodeSurvived(n)
 			stop()
 			return n.start()
 		}

@@ -13,20 +13,20 @@ import (
 
 func dnsFaults() []FaultKind {
 	return []FaultKind{
-		newDNSKind("dns-late", "host names resolve after seconds, and a node restarts", (*Stage).delayedZone),
-		newDNSKind("dns-wrong", "each host name resolves to another node, and a node restarts", (*Stage).wrongZone),
-		newDNSKind("dns-down", "no host name resolves, and a node restarts", (*Stage).emptyZone),
+		newDNSFaultKind("dns-late", "host names resolve after seconds, and a node restarts", (*Stage).delayedZone),
+		newDNSFaultKind("dns-wrong", "each host name resolves to another node, and a node restarts", (*Stage).wrongZone),
+		newDNSFaultKind("dns-down", "no host name resolves, and a node restarts", (*Stage).emptyZone),
 	}
 }
 
 // faultyZoneFunc returns the zone of a faulty name server and a description of the fault.
 type faultyZoneFunc func(*Stage, *faultRand) (resolver.Zone, string)
 
-// newDNSKind returns a name server fault. The fault also restarts a node, because only new connections resolve host
-// names.
-func newDNSKind(name, summary string, faulty faultyZoneFunc) FaultKind {
+// newDNSFaultKind returns a name server fault. The fault also restarts a node, because only new connections resolve
+// host names.
+func newDNSFaultKind(name, summary string, faulty faultyZoneFunc) FaultKind {
 	return FaultKind{
-		Name: name, Summary: summary, MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: namespacesUnavailable,
+		Name: name, Summary: summary, MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: namespacesUnavailableReason,
 		inject: func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 			nodes, err := s.lockNodes(d, name, 1, nil)
 			if err != nil {

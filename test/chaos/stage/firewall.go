@@ -10,11 +10,11 @@ import (
 	"moniker/test/chaos/record"
 )
 
-func firewallUnavailable(s *Stage) string {
+func firewallUnavailableReason(s *Stage) string {
 	if _, err := exec.LookPath("nft"); err != nil {
 		return "nft is not installed"
 	}
-	return namespacesUnavailable(s)
+	return namespacesUnavailableReason(s)
 }
 
 func blockInboundConnections(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {

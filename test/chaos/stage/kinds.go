@@ -27,8 +27,8 @@ type FaultKind struct {
 
 // FaultKinds returns all faults.
 func FaultKinds() []FaultKind {
-	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
-		dnsFaults(), snapshotFaults(), delayFaults(), lastingFaults(), crowdFaults())
+	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), partitionFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
+		dnsFaults(), snapshotFaults(), delayFaults(), longLastingFaults(), crowdFaults())
 }
 
 // UnavailableReason returns why the fault cannot be injected on this stage, or "" if it can.
@@ -61,7 +61,7 @@ type ActiveFault struct {
 	from   time.Duration
 	locked []*node
 	repair func(context.Context) error // nil if there is nothing to repair
-	effect record.Effect               // whether the fault had its intended effect; may change until the repair has finished
+	effect record.FaultEffect          // whether the fault had its intended effect; may change until the repair has finished
 	impact record.CrowdImpact
 	steady record.SteadyPeriod
 	id     int

@@ -9,26 +9,26 @@ import (
 	"time"
 )
 
-// lastingFaults returns the faults of the "lasting" family. Each leaves a majority of the nodes connected, and stays
-// in effect until those nodes have accepted commands.
-func lastingFaults() []FaultKind {
+// longLastingFaults returns the faults of the "lasting" family. Each leaves a majority of the nodes connected, and
+// stays in effect until those nodes have accepted commands.
+func longLastingFaults() []FaultKind {
 	needs := func(more func(*Stage) string) func(*Stage) string {
 		return func(s *Stage) string { return cmp.Or(requireNodes(3)(s), more(s)) }
 	}
 	return []FaultKind{
-		newScenarioKind("lasting-minority", "the largest minority, with the leader, stays dead or suspended", requireNodes(3), (*scenario).killOrSuspendMinority),
-		newScenarioKind("lasting-stream", "the leader is suspended halfway through sending a snapshot, and stays so", requireNodes(3), (*scenario).stallSnapshot),
-		newScenarioKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk", needs(straceUnavailable), (*scenario).killLeaderWithSlowFollower),
-		newScenarioKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailable), (*scenario).slowDownLeaderDisk),
-		newScenarioKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(namespacesUnavailable), (*scenario).moveAllAndRestart),
-		newScenarioKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(namespacesUnavailable), (*scenario).moveNodeAndMoveBack),
-		newScenarioKind("lasting-replacement", "the leader dies, and the majority needs a voter that has missed the replacement of a node", requireNodes(3), (*scenario).replaceMemberWhileVoterIsDown),
-		newScenarioKind("lasting-inbound", "the leader can dial the other nodes, and they cannot dial it", needs(firewallUnavailable), (*scenario).blockLeaderInbound),
-		newScenarioKind("lasting-uneven-disks", "the disks of a bare majority are slow now and then", needs(straceUnavailable), (*scenario).addDiskTailLatency),
-		newScenarioKind("lasting-uneven-links", "the links of a bare majority stall now and then", requireNodes(3), (*scenario).addLinkTailLatency),
-		newScenarioKind("lasting-dns", "the leader dies while host names resolve late, wrongly or not at all", needs(namespacesUnavailable), (*scenario).breakDNSAndKillLeader),
-		newScenarioKind("lasting-burst-faults", "kills, pauses, cuts and handovers come 0 to 700 ms apart, and then the leader stays dead", requireNodes(3), (*scenario).runBurstAndKillLeader),
-		newScenarioKind("lasting-burst-roles", "kills, pauses, cuts, handovers, demotions and promotions come 0 to 700 ms apart", requireNodes(3), (*scenario).runRoleChangeBurst),
+		newScenarioFaultKind("lasting-minority", "the largest minority, with the leader, stays dead or suspended", requireNodes(3), (*scenario).killOrSuspendMinority),
+		newScenarioFaultKind("lasting-stream", "the leader is suspended halfway through sending a snapshot, and stays so", requireNodes(3), (*scenario).stallSnapshot),
+		newScenarioFaultKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk", needs(straceUnavailableReason), (*scenario).killLeaderWithSlowFollower),
+		newScenarioFaultKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailableReason), (*scenario).slowDownLeaderDisk),
+		newScenarioFaultKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(namespacesUnavailableReason), (*scenario).moveAllAndRestart),
+		newScenarioFaultKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(namespacesUnavailableReason), (*scenario).moveNodeAndMoveBack),
+		newScenarioFaultKind("lasting-replacement", "the leader dies, and the majority needs a voter that has missed the replacement of a node", requireNodes(3), (*scenario).replaceMemberWhileVoterIsDown),
+		newScenarioFaultKind("lasting-inbound", "the leader can dial the other nodes, and they cannot dial it", needs(firewallUnavailableReason), (*scenario).blockLeaderInbound),
+		newScenarioFaultKind("lasting-uneven-disks", "the disks of a bare majority are slow now and then", needs(straceUnavailableReason), (*scenario).addDiskTailLatency),
+		newScenarioFaultKind("lasting-uneven-links", "the links of a bare majority stall now and then", requireNodes(3), (*scenario).addLinkTailLatency),
+		newScenarioFaultKind("lasting-dns", "the leader dies while host names resolve late, wrongly or not at all", needs(namespacesUnavailableReason), (*scenario).breakDNSAndKillLeader),
+		newScenarioFaultKind("lasting-burst-faults", "kills, pauses, cuts and handovers come 0 to 700 ms apart, and then the leader stays dead", requireNodes(3), (*scenario).runBurstAndKillLeader),
+		newScenarioFaultKind("lasting-burst-roles", "kills, pauses, cuts, handovers, demotions and promotions come 0 to 700 ms apart", requireNodes(3), (*scenario).runRoleChangeBurst),
 	}
 }
 
@@ -105,8 +105,8 @@ func (s *scenario) slowDownLeaderDisk(ctx context.Context) error {
 	return s.checkProgress(ctx)
 }
 
-// moveNode restarts a node at another address, and waits until the cluster has registered the new address.
-func (s *scenario) moveNode(ctx context.Context, n *node, portOffset int) error {
+// changeNodeAddress restarts a node at another address, and waits until the cluster has registered the new address.
+func (s *scenario) changeNodeAddress(ctx context.Context, n *node, portOffset int) error {
 	if err := n.restartOnOtherPort(portOffset); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (s *scenario) moveAllAndRestart(ctx context.Context) error {
 	}
 	all := slices.Clone(s.fault.locked) // the locked nodes are in random order
 	for _, n := range all {
-		if err := s.moveNode(ctx, n, 1); err != nil {
+		if err := s.changeNodeAddress(ctx, n, 1); err != nil {
 			return err
 		}
 	}
@@ -145,15 +145,15 @@ func (s *scenario) moveNodeAndMoveBack(ctx context.Context) error {
 		return err
 	}
 	mover, absent := followers[0], followers[1]
-	if err := s.moveNode(ctx, mover, 1); err != nil {
+	if err := s.changeNodeAddress(ctx, mover, 1); err != nil {
 		return err
 	}
 	reconnect := s.links.add(partition([]*node{absent}, s.otherMembers(absent)))
 	s.down = append(s.down, absent)
 	s.logStep("%s is cut off", absent.name)
-	err = s.moveNode(ctx, mover, -1)
+	err = s.changeNodeAddress(ctx, mover, -1)
 	reconnect()
-	s.markUp(absent)
+	s.markNodeAsUp(absent)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func maintenanceFaults() []FaultKind {
 	return []FaultKind{
 		{Name: "roll", Summary: "the nodes are restarted gracefully, one after the other", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second, inject: rollingRestart},
 		{Name: "join", Summary: "a new node joins, serves clients and is removed", MinDuration: 5 * time.Second, MaxDuration: 12 * time.Second, inject: joinNode},
-		{Name: "move", Summary: "nodes are started again at other addresses", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second, unavailable: namespacesUnavailable, inject: moveNodes},
+		{Name: "move", Summary: "nodes are started again at other addresses", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second, unavailable: namespacesUnavailableReason, inject: changeNodeAddresses},
 		{Name: "replace", Summary: "a node is killed and removed, and a new one takes its name and address", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: replaceNode},
 		{Name: "rotate", Summary: "the CA is rotated, again and again", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, inject: rotateCA},
 		{Name: "lead", Summary: "leadership is transferred between nodes, again and again", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, inject: transferLeadership},
@@ -57,8 +57,8 @@ func rollingRestart(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, er
 	return b, nil
 }
 
-func namespacesUnavailable(s *Stage) string {
-	if _, ok := s.nodes[0].machine.(movableMachine); !ok {
+func namespacesUnavailableReason(s *Stage) string {
+	if _, ok := s.nodes[0].machine.(readdressableMachine); !ok {
 		return "this fault requires network namespaces"
 	}
 	return ""
@@ -68,7 +68,7 @@ func namespacesUnavailable(s *Stage) string {
 func (n *node) restartOnOtherPort(portOffset int) error {
 	n.expectKill()
 	n.kill()
-	n.machine.(movableMachine).shiftPeerPort(portOffset)
+	n.machine.(readdressableMachine).shiftPeerPort(portOffset)
 	return n.start()
 }
 
@@ -77,8 +77,8 @@ func (s *Stage) isAddressRegistered(ctx context.Context, n *node) bool {
 	return s.statusRowFromLeader(ctx, n).Peer == n.advertisedAddr()
 }
 
-// moveNodes repeatedly restarts a random node at a new address or at its previous address.
-func moveNodes(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
+// changeNodeAddresses repeatedly restarts a random node at a new address or at its previous address.
+func changeNodeAddresses(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	var times atomic.Int64
 	var registered atomic.Bool // whether the cluster has registered at least one new address
 	away := map[*node]bool{}   // whether a node's last move was to a new address
@@ -115,7 +115,7 @@ func moveNodes(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) 
 	return b, nil
 }
 
-func observedEffect(seen bool) record.Effect {
+func observedEffect(seen bool) record.FaultEffect {
 	if seen {
 		return record.Confirmed
 	}
@@ -127,22 +127,22 @@ func joinNode(ctx context.Context, s *Stage, _ *faultRand) (*ActiveFault, error)
 	if leader == nil {
 		return nil, ErrBusy
 	}
-	n, err := s.inviteSpare(ctx, leader)
+	n, err := s.startSpareNodeWithJoinToken(ctx, leader)
 	if err != nil {
 		return nil, err
 	}
 	b := &ActiveFault{Description: n.name + " joins through " + leader.name, Nodes: []string{n.name}, locked: []*node{n}}
 	b.repair = func(ctx context.Context) error {
 		b.effect = observedEffect(s.awaitJoin(ctx, n))
-		b.Description += " and is removed" + strings.Replace(s.describeSurvival(n), "; the node kept running", "", 1)
+		b.Description += " and is removed" + strings.Replace(s.describeWhetherNodeSurvived(n), "; the node kept running", "", 1)
 		s.scheduleRemoval(n)
 		return nil
 	}
 	return b, nil
 }
 
-// inviteSpare reserves a spare node for the current fault and starts the node with a join token.
-func (s *Stage) inviteSpare(ctx context.Context, leader *node) (*node, error) {
+// startSpareNodeWithJoinToken reserves a spare node for the current fault and starts the node with a join token.
+func (s *Stage) startSpareNodeWithJoinToken(ctx context.Context, leader *node) (*node, error) {
 	var n *node
 	for _, x := range s.nodes {
 		x.mu.Lock()

@@ -12,8 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mountSmall mounts a small file system on dir, so that a fault can fill it.
-func mountSmall(dir string) error { return unix.Mount("tmpfs", dir, "tmpfs", 0, "size=192m,mode=0700") }
+// mountSmallFilesystem mounts a small file system on dir, so that a fault can fill it.
+func mountSmallFilesystem(dir string) error {
+	return unix.Mount("tmpfs", dir, "tmpfs", 0, "size=192m,mode=0700")
+}
 
 const diskSize = 256 << 20
 

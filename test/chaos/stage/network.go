@@ -12,7 +12,7 @@ const clientMachineName = "people"
 // These are the ports that a node listens on when it has its own network namespace.
 const (
 	sshPort  = "2022"
-	peerPort = 7201 // the initial peer port, which a movableMachine can change
+	peerPort = 7201 // the initial peer port, which a readdressableMachine can change
 )
 
 // network connects the machines of the nodes.
@@ -24,8 +24,8 @@ type network interface {
 	close()
 }
 
-// movableMachine is a machine whose peer address can be changed.
-type movableMachine interface {
+// readdressableMachine is a machine whose peer address can be changed.
+type readdressableMachine interface {
 	shiftPeerPort(offset int) // takes effect when the node next starts
 }
 

@@ -28,9 +28,9 @@ type scenario struct {
 	fault *ActiveFault
 }
 
-// newScenarioKind returns a kind of fault that runs a scenario. The scenario's faults stay active for a moment after
-// its last step.
-func newScenarioKind(name, summary string, unavailable func(*Stage) string, run func(*scenario, context.Context) error) FaultKind {
+// newScenarioFaultKind returns a kind of fault that runs a scenario. The scenario's faults stay active for a moment
+// after its last step.
+func newScenarioFaultKind(name, summary string, unavailable func(*Stage) string, run func(*scenario, context.Context) error) FaultKind {
 	return FaultKind{
 		Name: name, Summary: summary, MinDuration: time.Second, MaxDuration: 3 * time.Second, Exclusive: true, unavailable: unavailable,
 		inject: func(ctx context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
@@ -115,12 +115,12 @@ func (s *scenario) killUntilBareMajority(keep ...*node) {
 
 // restart starts a node that was killed.
 func (s *scenario) restart(n *node, args ...string) error {
-	s.markUp(n)
+	s.markNodeAsUp(n)
 	s.logStep("%s starts", n.name)
 	return n.start(args...)
 }
 
-func (s *scenario) markUp(n *node) {
+func (s *scenario) markNodeAsUp(n *node) {
 	s.down = slices.DeleteFunc(s.down, func(x *node) bool { return x == n })
 }
 
@@ -147,7 +147,7 @@ func (s *scenario) joinSpareNode(ctx context.Context) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.inviteSpare(ctx, leader)
+	n, err := s.startSpareNodeWithJoinToken(ctx, leader)
 	if err != nil {
 		return nil, err
 	}

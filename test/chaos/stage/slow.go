@@ -22,9 +22,9 @@ func slowLinkFaults() []FaultKind {
 	}
 }
 
-// nodeLinkLayer returns a map that assigns the link state l to every link between node n and its peers. If n is nil,
-// the map covers the links between all nodes.
-func (s *Stage) nodeLinkLayer(n *node, l linkState) map[directedLink]linkState {
+// linkFaultsForNode returns a map that assigns the link state l to every link between node n and its peers. If n is
+// nil, the map covers the links between all nodes.
+func (s *Stage) linkFaultsForNode(n *node, l linkState) map[directedLink]linkState {
 	layer := map[directedLink]linkState{}
 	for _, a := range s.members() {
 		for _, b := range s.members() {
@@ -49,7 +49,7 @@ func injectHighLatency(_ context.Context, s *Stage, d *faultRand) (*ActiveFault,
 	n, who, nodes := s.selectOneOrAllNodes(d)
 	l := linkState{delay: d.durationBetween(5*time.Millisecond, 120*time.Millisecond), jitter: d.durationBetween(time.Millisecond, 60*time.Millisecond)}
 	what := fmt.Sprintf("the links of %s have a latency of %d to %d ms each way", who, l.delay.Milliseconds(), (l.delay + l.jitter).Milliseconds())
-	return s.injectLinkFault(what, nodes, s.nodeLinkLayer(n, l)), nil
+	return s.injectLinkFault(what, nodes, s.linkFaultsForNode(n, l)), nil
 }
 
 func injectClientLatency(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
@@ -64,7 +64,7 @@ func injectClientLatency(_ context.Context, s *Stage, d *faultRand) (*ActiveFaul
 func injectLowBandwidth(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n := s.randomNode(d)
 	l := linkState{rate: 1 << (13 + d.IntN(5))} // 8 to 128 KiB/s
-	layer := s.nodeLinkLayer(n, l)
+	layer := s.linkFaultsForNode(n, l)
 	setBothDirections(layer, n.name, clientMachineName, l)
 	return s.injectLinkFault(fmt.Sprintf("every link of %[2]s carries %[1]d KiB/s each way", l.rate>>10, n.name), []*node{n}, layer), nil
 }
@@ -72,5 +72,5 @@ func injectLowBandwidth(_ context.Context, s *Stage, d *faultRand) (*ActiveFault
 func injectPacketLoss(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n, who, nodes := s.selectOneOrAllNodes(d)
 	l := linkState{loss: 1 + d.IntN(25)}
-	return s.injectLinkFault(fmt.Sprintf("the links of %[2]s lose %[1]d%% of the packets", l.loss, who), nodes, s.nodeLinkLayer(n, l)), nil
+	return s.injectLinkFault(fmt.Sprintf("the links of %[2]s lose %[1]d%% of the packets", l.loss, who), nodes, s.linkFaultsForNode(n, l)), nil
 }

@@ -157,7 +157,7 @@ func (s *Stage) mountDataDir(n *node) error {
 		s.powerUnavailable = fmt.Errorf("a disk for simulated power failures cannot be created: %w", s.powerUnavailable)
 	}
 	if s.cfg.SmallDisks {
-		if err := mountSmall(n.dir); err != nil {
+		if err := mountSmallFilesystem(n.dir); err != nil {
 			return fmt.Errorf("mount a small file system on %s: %w", n.dir, err)
 		}
 	}

@@ -188,8 +188,8 @@ func (s *Stage) leaderName() (name string) {
 // leader returns the node that leads, or nil if none is known.
 func (s *Stage) leader() *node { return s.member(s.leaderName()) }
 
-// recentViews returns the applied index and voters of each node that reported its status recently.
-func (s *Stage) recentViews() map[string]record.NodeView {
+// recentNodeViews returns the applied index and voters of each node that reported its status recently.
+func (s *Stage) recentNodeViews() map[string]record.NodeView {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := map[string]record.NodeView{}

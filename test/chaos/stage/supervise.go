@@ -128,7 +128,7 @@ func (s *Stage) pendingRepairs() []*node {
 
 // Sample returns the current leader, the views and indexes of the nodes, and the resources that they use.
 func (s *Stage) Sample() record.Sample {
-	sample := record.Sample{Leader: s.leaderName(), Views: s.recentViews(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
+	sample := record.Sample{Leader: s.leaderName(), Views: s.recentNodeViews(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
 	sample.Indexes = map[string]record.RaftIndexes{}
 	for _, n := range s.members() {
 		if at, ok := n.raftIndexes(); ok {

@@ -25,7 +25,7 @@ func injectTailLatency(_ context.Context, s *Stage, d *faultRand) (*ActiveFault,
 	n, who, nodes := s.selectOneOrAllNodes(d)
 	l := linkState{tailLatency: d.durationBetween(tailDelay/2, 2*tailDelay)}
 	what := fmt.Sprintf("one packet in %d on the links of %s is %d ms late", tailPackets, who, l.tailLatency.Milliseconds())
-	return s.injectLinkFault(what, nodes, s.nodeLinkLayer(n, l)), nil
+	return s.injectLinkFault(what, nodes, s.linkFaultsForNode(n, l)), nil
 }
 
 func (s *scenario) addDiskTailLatency(ctx context.Context) error {
@@ -44,7 +44,7 @@ func (s *scenario) addDiskTailLatency(ctx context.Context) error {
 
 func (s *scenario) addLinkTailLatency(ctx context.Context) error {
 	return s.runDegradedMajority(ctx, func() error {
-		s.addUndo(s.links.add(s.nodeLinkLayer(nil, linkState{tailLatency: tailDelay})))
+		s.addUndo(s.links.add(s.linkFaultsForNode(nil, linkState{tailLatency: tailDelay})))
 		s.logStep("one packet in %d between nodes is %s late", tailPackets, tailDelay)
 		return nil
 	})

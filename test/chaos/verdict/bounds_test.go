@@ -7,9 +7,9 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// TestClusterTimeStopsWhileCommitsAreSlow checks that the checker extends deadlines when commits are slow during a
-// fault. Slow posts outside a fault must not extend deadlines.
-func TestClusterTimeStopsWhileCommitsAreSlow(t *testing.T) {
+// TestSlowCommitsDuringFaultExtendExpiryDeadlines checks that the checker extends deadlines when commits are slow
+// during a fault. Slow posts outside a fault must not extend deadlines.
+func TestSlowCommitsDuringFaultExtendExpiryDeadlines(t *testing.T) {
 	post := func(call, ret float64) record.Op {
 		return record.Op{Kind: record.Post, Outcome: record.OK, Call: secs(call), Return: secs(ret)}
 	}

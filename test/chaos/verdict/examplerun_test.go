@@ -122,7 +122,7 @@ func exampleRun() *record.Run {
 		if text == "b2" {
 			place = "@nova"
 		}
-		r.Lines = append(r.Lines, record.Line{
+		r.Lines = append(r.Lines, record.ScreenMessage{
 			Client: client, Session: session, At: secs(seconds), Place: place, From: from, Text: text, IsHistory: old, BelowMarker: below, RoomEntries: 1,
 		})
 	}
@@ -158,7 +158,7 @@ func exampleRun() *record.Run {
 		line(2, 5, when, t, false, false)
 	}
 	for _, t := range []string{"a1", "b1", "b3", "b4", "a2", "a3", "b5"} {
-		r.End.History = append(r.End.History, record.Line{Place: "#lobby", Text: t})
+		r.End.History = append(r.End.History, record.ScreenMessage{Place: "#lobby", Text: t})
 	}
 	r.Archives = exampleArchives()
 	r.Faults = []record.Fault{
@@ -199,8 +199,8 @@ func voterConfiguration(from, to uint64, voters ...string) record.Configuration 
 	return c
 }
 
-// changeViews modifies a node's view in each sample in the range [from, to). There is one sample per second.
-func changeViews(r *record.Run, node string, from, to int, change func(*record.NodeView)) {
+// modifyNodeViews modifies a node's view in each sample in the range [from, to). There is one sample per second.
+func modifyNodeViews(r *record.Run, node string, from, to int, change func(*record.NodeView)) {
 	for _, s := range r.Samples[from:to] {
 		v := s.Views[node]
 		change(&v)
@@ -215,8 +215,8 @@ func shortenLog(r *record.Run, samples ...int) {
 	}
 }
 
-// misleadingStatusRound returns a probe round in which the status of n1 passes although n2 accepts no message.
-func misleadingStatusRound() record.ProbeRound {
+// probeRoundWithWrongStatus returns a probe round in which the status of n1 passes although n2 accepts no message.
+func probeRoundWithWrongStatus() record.ProbeRound {
 	return record.ProbeRound{Passed: []string{"n1"}, Refused: []string{"n2"}}
 }
 
@@ -239,9 +239,9 @@ func findPost(r *record.Run, text string) *record.Op {
 	return &r.Ops[slices.IndexFunc(r.Ops, func(o record.Op) bool { return o.Text == text })]
 }
 
-// findLineIndex returns the index of the first line with that text in a session.
-func findLineIndex(r *record.Run, client, session int, text string) int {
-	return slices.IndexFunc(r.Lines, func(l record.Line) bool {
+// findScreenMessageIndex returns the index of the first line with that text in a session.
+func findScreenMessageIndex(r *record.Run, client, session int, text string) int {
+	return slices.IndexFunc(r.Lines, func(l record.ScreenMessage) bool {
 		return l.Client == client && l.Session == session && l.Text == text
 	})
 }

@@ -16,7 +16,7 @@ func checkFencing(w *messageIndex) Finding {
 	f := passingFinding("Fenced", "no message was posted for a session that had ended, or under a name that another user owned by then")
 	run, c := w.run, w.clock
 	ends := map[sessionID]time.Duration{} // when the session had certainly ended
-	for _, list := range holdsByName(run, c) {
+	for _, list := range holdIntervalsByNick(run, c) {
 		for _, s := range list {
 			end := s.endLatest
 			if s.end.Kind == record.Quit && s.end.Outcome == record.OK {
@@ -114,7 +114,7 @@ func (w *messageIndex) findPostsByNonOwners() []string {
 			sentAt[t] = last
 		}
 	}
-	seen := map[string]record.Line{} // for each text, its first appearance on another client's screen
+	seen := map[string]record.ScreenMessage{} // for each text, its first appearance on another client's screen
 	for _, l := range w.run.Lines {
 		op := w.posts[l.Text]
 		if s, ok := seen[l.Text]; op != nil && op.Client != l.Client && (!ok || l.At < s.At) {

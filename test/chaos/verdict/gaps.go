@@ -29,7 +29,7 @@ func checkNoGapsOrRepeats(w *messageIndex) Finding {
 // session was shown too little history on entering the lobby.
 func (w *messageIndex) findGaps(s roomVisit) []string {
 	var all []string
-	var last *record.Line
+	var last *record.ScreenMessage
 	old := 0
 	for i := range s.lines {
 		l := &s.lines[i]
@@ -104,7 +104,7 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 			firstLogin[op.Identity] = op.Return
 		}
 	}
-	missed := func(l record.Line, identity string) bool {
+	missed := func(l record.ScreenMessage, identity string) bool {
 		op, at := w.posts[l.Text], firstLogin[identity]
 		return op != nil && op.Identity != identity && at > 0 && op.Call > at && l.Place == "#lobby"
 	}
@@ -143,6 +143,6 @@ func (w *messageIndex) findUnseenMarkedRead() []string {
 // does not repeat such messages when the session returns to the room.
 func (w *messageIndex) wasShownEarlier(s roomVisit, text string) bool {
 	return slices.ContainsFunc(w.visits, func(v roomVisit) bool {
-		return v.session == s.session && v.roomEntries < s.roomEntries && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })
+		return v.session == s.session && v.roomEntries < s.roomEntries && slices.ContainsFunc(v.lines, func(l record.ScreenMessage) bool { return l.Text == text })
 	})
 }

@@ -22,7 +22,7 @@ type nameHold struct {
 	posts     []time.Duration // start and end times of the session's accepted posts, alternating and in order
 	end       record.Op       // the operation that ended the hold; zero if there is none
 	// The session loses the nickname between endEarliest and endLatest. It may lose the nickname earlier if its node
-	// is partitioned (see earliestLoss).
+	// is partitioned (see earliestNickLossTime).
 	endEarliest, endLatest time.Duration
 	freeLatest             time.Duration   // the latest time at which the nickname's grace period can end
 	minLife                time.Duration   // minimum time that the session survives after it was last known to be alive
@@ -35,8 +35,8 @@ type livenessProof struct{ knownBy, at time.Duration }
 
 type sessionID struct{ client, session int }
 
-// holdsByName returns, for each nickname in the record, the intervals in which sessions held it.
-func holdsByName(run *record.Run, c clusterClock) map[string][]*nameHold {
+// holdIntervalsByNick returns, for each nickname in the record, the intervals in which sessions held it.
+func holdIntervalsByNick(run *record.Run, c clusterClock) map[string][]*nameHold {
 	all := map[string][]*nameHold{}
 	openHolds := map[sessionID][]*nameHold{} // the nicknames that each session currently holds; a session has two holds while a /nick is unanswered
 	n := 0
@@ -169,9 +169,9 @@ func (h *nameHold) precompute(run *record.Run, c clusterClock) {
 	}
 }
 
-// earliestLoss returns the earliest time at which the session may have lost the nickname, either because the session
-// ended or because its node lost its lease. It uses only the liveness proofs known before the given time.
-func (h *nameHold) earliestLoss(before, life time.Duration) time.Duration {
+// earliestNickLossTime returns the earliest time at which the session may have lost the nickname, either because the
+// session ended or because its node lost its lease. It uses only the liveness proofs known before the given time.
+func (h *nameHold) earliestNickLossTime(before, life time.Duration) time.Duration {
 	proof := h.claim.Call
 	if i, _ := slices.BinarySearchFunc(h.livenessProofs, before, func(p livenessProof, t time.Duration) int { return cmp.Compare(p.knownBy, t) }); i > 0 {
 		proof = h.livenessProofs[i-1].at

@@ -136,7 +136,7 @@ func minSessionLifetime(s *nameHold) time.Duration { return max(s.minLife-clockT
 
 // mayHaveEnded reports whether session s may have lost its nickname by the time operation t ended.
 func (m nameModel) mayHaveEnded(s *nameHold, t *step) bool {
-	return t.end >= s.earliestLoss(t.start, minSessionLifetime(s))
+	return t.end >= s.earliestNickLossTime(t.start, minSessionLifetime(s))
 }
 
 // mustHaveEnded reports whether the session must have lost the nickname before the step began.
@@ -146,7 +146,7 @@ func (m nameModel) mustHaveEnded(s *nameHold, t *step) bool {
 
 func (m nameModel) mayBeFree(h nameState, t *step) bool {
 	return !slices.ContainsFunc(h.holds, func(s *nameHold) bool {
-		return t.end < s.earliestLoss(t.start, minSessionLifetime(s))+m.minGracePeriod()
+		return t.end < s.earliestNickLossTime(t.start, minSessionLifetime(s))+m.minGracePeriod()
 	})
 }
 

@@ -22,7 +22,7 @@ func violatingMutations() []runMutation {
 			r.Faults[0].Steady = record.SteadyPeriod{From: secs(31), To: secs(35), Elections: 3}
 		}},
 		{"Status is true", "the status passes twice while a voter accepts no line", func(r *record.Run) {
-			r.Probes[0] = record.StatusProbe{First: misleadingStatusRound(), Second: misleadingStatusRound()}
+			r.Probes[0] = record.StatusProbe{First: probeRoundWithWrongStatus(), Second: probeRoundWithWrongStatus()}
 		}},
 		{"One owner", "a second owner while the first talks", func(r *record.Run) {
 			findOp(r, 2, record.Claim, "nova", record.Refused).Outcome = record.OK
@@ -146,7 +146,7 @@ func violatingMutations() []runMutation {
 			o.Session, o.Call, o.Return, o.Text, o.Outcome = 2, secs(20.4), 0, "a7", record.Unknown
 			r.Ops = append(r.Ops, o)
 			for _, session := range []int{2, 5} {
-				r.Lines = append(r.Lines, record.Line{Client: 2, Session: session, At: secs(62), Place: "#lobby", From: "alice", Text: "a7", RoomEntries: 1})
+				r.Lines = append(r.Lines, record.ScreenMessage{Client: 2, Session: session, At: secs(62), Place: "#lobby", From: "alice", Text: "a7", RoomEntries: 1})
 			}
 		}},
 		{"Fenced", "a ghost that speaks for a name that is another's", func(r *record.Run) { addDelayedPost(r, 1) }},
@@ -168,28 +168,28 @@ func violatingMutations() []runMutation {
 			}
 		}},
 		{"One order", "two lines swapped on one screen", func(r *record.Run) {
-			i, j := findLineIndex(r, 2, 5, "b4"), findLineIndex(r, 2, 5, "a2")
+			i, j := findScreenMessageIndex(r, 2, 5, "b4"), findScreenMessageIndex(r, 2, 5, "a2")
 			r.Lines[i].Text, r.Lines[j].Text = "a2", "b4"
 		}},
 		{"One order", "two lines swapped in the final history", func(r *record.Run) {
 			r.End.History[1], r.End.History[2] = r.End.History[2], r.End.History[1]
 		}},
 		{"No gap, no repeat", "a line lost on one screen", func(r *record.Run) {
-			i := findLineIndex(r, 2, 5, "a2")
+			i := findScreenMessageIndex(r, 2, 5, "a2")
 			r.Lines = slices.Delete(r.Lines, i, i+1)
 		}},
 		{"No gap, no repeat", "a line doubled on one screen", func(r *record.Run) {
-			l := r.Lines[findLineIndex(r, 2, 5, "a2")]
+			l := r.Lines[findScreenMessageIndex(r, 2, 5, "a2")]
 			r.Lines = append(r.Lines, l)
 		}},
 		{"No gap, no repeat", "a line lost on return", func(r *record.Run) {
-			i := findLineIndex(r, 1, 4, "a1")
+			i := findScreenMessageIndex(r, 1, 4, "a1")
 			r.Lines = slices.Delete(r.Lines, i, i+1)
 		}},
 		{"No gap, no repeat", "a line taken for read", func(r *record.Run) {
 			for _, session := range []int{2, 3} {
-				r.Lines[findLineIndex(r, 1, session, "b3")].BelowMarker = true
-				r.Lines[findLineIndex(r, 1, session, "b2")].BelowMarker = false
+				r.Lines[findScreenMessageIndex(r, 1, session, "b3")].BelowMarker = true
+				r.Lines[findScreenMessageIndex(r, 1, session, "b2")].BelowMarker = false
 			}
 			for i := range r.Lines {
 				if l := &r.Lines[i]; l.Client == 1 && l.Session < 4 && l.Text == "b1" && !l.IsHistory {
@@ -208,15 +208,15 @@ func violatingMutations() []runMutation {
 		{"Acknowledged is kept", "the last accepted line is gone", func(r *record.Run) {
 			r.End.History = r.End.History[:len(r.End.History)-1]
 		}},
-		{"Whose words", "a line under another's name", func(r *record.Run) { r.Lines[findLineIndex(r, 2, 2, "a2")].From = "bob" }},
+		{"Whose words", "a line under another's name", func(r *record.Run) { r.Lines[findScreenMessageIndex(r, 2, 2, "a2")].From = "bob" }},
 		{"Whose words", "a private line read by a third", func(r *record.Run) {
 			r.Ops = append(r.Ops, record.Op{Client: 3, Session: 1, Identity: "SHA256:carol", Kind: record.Claim, Name: "carol", Call: secs(1), Return: secs(1.1), Outcome: record.OK})
-			l := r.Lines[findLineIndex(r, 1, 2, "b2")]
+			l := r.Lines[findScreenMessageIndex(r, 1, 2, "b2")]
 			l.Client, l.Session = 3, 1
 			r.Lines = append(r.Lines, l)
 		}},
-		{"Whose words", "a line in another room", func(r *record.Run) { r.Lines[findLineIndex(r, 2, 2, "a2")].Place = "#ops" }},
-		{"Whose words", "a line that nobody said", func(r *record.Run) { r.Lines[findLineIndex(r, 2, 2, "a2")].Text = "x9" }},
+		{"Whose words", "a line in another room", func(r *record.Run) { r.Lines[findScreenMessageIndex(r, 2, 2, "a2")].Place = "#ops" }},
+		{"Whose words", "a line that nobody said", func(r *record.Run) { r.Lines[findScreenMessageIndex(r, 2, 2, "a2")].Text = "x9" }},
 		{"Available", "nothing for too long after a death", func(r *record.Run) {
 			setOpTimes(findAliceReconnect(r), 30.5, 36.9)
 			setOpTimes(findPost(r, "a3"), 36.9, 37)
@@ -243,7 +243,7 @@ func violatingMutations() []runMutation {
 		{"A majority makes progress", "no command while the leader stays dead", func(r *record.Run) { r.ProgressChecks[0].Took = nil }},
 		{"A majority makes progress", "one node of the majority stays read-only", func(r *record.Run) { delete(r.ProgressChecks[0].Took, "n3") }},
 		{"A majority makes progress", "a command that is accepted too late", func(r *record.Run) { r.ProgressChecks[0].Took["n2"] = secs(31) }},
-		{"One configuration", "a node that goes back to older voters for a while", func(r *record.Run) { changeViews(r, "n3", 10, 16, setTwoVoters) }},
+		{"One configuration", "a node that goes back to older voters for a while", func(r *record.Run) { modifyNodeViews(r, "n3", 10, 16, setTwoVoters) }},
 		{"One configuration", "a node whose voters are not those in its folder", func(r *record.Run) {
 			r.End.Views["n3"] = record.NodeView{Applied: 900, Voters: []string{"n1", "n2"}}
 		}},
@@ -267,10 +267,10 @@ func violatingMutations() []runMutation {
 func legalMutations() []runMutation {
 	return []runMutation{
 		{"configuration", "a node misses both the join and the removal of another", func(r *record.Run) {
-			changeViews(r, "n3", 10, 14, func(v *record.NodeView) { v.Applied = 90 })
+			modifyNodeViews(r, "n3", 10, 14, func(v *record.NodeView) { v.Applied = 90 })
 			joined := []string{"n1", "n2", "n3", "n4"}
 			for _, n := range []string{"n1", "n2"} {
-				changeViews(r, n, 10, 14, func(v *record.NodeView) { v.Voters = joined })
+				modifyNodeViews(r, n, 10, 14, func(v *record.NodeView) { v.Voters = joined })
 			}
 			for _, s := range r.Samples[10:16] {
 				s.Views["n4"] = record.NodeView{Applied: min(s.Views["n1"].Applied, 130), Voters: joined}
@@ -280,16 +280,16 @@ func legalMutations() []runMutation {
 		{"elections", "one election with a split vote", func(r *record.Run) {
 			r.Faults[0].Steady = record.SteadyPeriod{From: secs(31), To: secs(35), Elections: 2}
 		}},
-		{"status", "the status notices the fault in the second round", func(r *record.Run) { r.Probes[0].First = misleadingStatusRound() }},
+		{"status", "the status notices the fault in the second round", func(r *record.Run) { r.Probes[0].First = probeRoundWithWrongStatus() }},
 		{"status", "the voter serves in the second round", func(r *record.Run) {
-			r.Probes[0] = record.StatusProbe{First: misleadingStatusRound(), Second: record.ProbeRound{Passed: []string{"n1"}}}
+			r.Probes[0] = record.StatusProbe{First: probeRoundWithWrongStatus(), Second: record.ProbeRound{Passed: []string{"n1"}}}
 		}},
 		{"order", "what came in private meanwhile stands below what is read", func(r *record.Run) {
-			i := findLineIndex(r, 1, 3, "b2")
+			i := findScreenMessageIndex(r, 1, 3, "b2")
 			r.Lines[i], r.Lines[i+1] = r.Lines[i+1], r.Lines[i]
 		}},
 		{"gaps", "a line again in the list of messages for the user", func(r *record.Run) {
-			l := r.Lines[findLineIndex(r, 2, 5, "a2")]
+			l := r.Lines[findScreenMessageIndex(r, 2, 5, "a2")]
 			l.IsHistory, l.InMentionList = true, true
 			r.Lines = append(r.Lines, l)
 		}},
@@ -300,9 +300,9 @@ func legalMutations() []runMutation {
 					break
 				}
 			}
-			i := findLineIndex(r, 1, 4, "a2")
+			i := findScreenMessageIndex(r, 1, 4, "a2")
 			r.Lines[i].BelowMarker = false
-			r.Lines[findLineIndex(r, 1, 4, "b4")].BelowMarker = true // makes the screen have an unread marker
+			r.Lines[findScreenMessageIndex(r, 1, 4, "b4")].BelowMarker = true // makes the screen have an unread marker
 		}},
 		{"available", "no time to recover: one is killed and the next", func(r *record.Run) {
 			setOpTimes(findAliceReconnect(r), 30.5, 36.1)
@@ -318,8 +318,8 @@ func legalMutations() []runMutation {
 				r.Samples[i].Leader, r.Samples[i].Accepted = "", 0
 			}
 			r.Ops = slices.DeleteFunc(r.Ops, func(o record.Op) bool { return o.Client == 2 && o.Session == 5 || o.Token == "9" })
-			r.Lines = slices.DeleteFunc(r.Lines, func(l record.Line) bool { return l.Text == "b4" || l.Text == "b5" || l.Session == 5 })
-			r.End.History = slices.DeleteFunc(r.End.History, func(l record.Line) bool { return l.Text == "b4" || l.Text == "b5" })
+			r.Lines = slices.DeleteFunc(r.Lines, func(l record.ScreenMessage) bool { return l.Text == "b4" || l.Text == "b5" || l.Session == 5 })
+			r.End.History = slices.DeleteFunc(r.End.History, func(l record.ScreenMessage) bool { return l.Text == "b4" || l.Text == "b5" })
 			o := *findOp(r, 2, record.Claim, "nova", record.Refused)
 			o.Call, o.Return, o.State, o.Session = secs(28), secs(28.1), "grace", 9
 			r.Ops = append(r.Ops, o)
@@ -352,9 +352,9 @@ func legalMutations() []runMutation {
 			setAliceDisconnect(r, record.Closed, 7.9, 4.5)
 			o := findPost(r, "a1") // move the post later, so that a keepalive timeout cannot explain the loss of the nickname
 			setOpTimes(o, 5.4, 5.45)
-			r.Lines[findLineIndex(r, 1, 1, "a1")].At, r.Lines[findLineIndex(r, 2, 2, "a1")].At = secs(5.5), secs(5.5)
+			r.Lines[findScreenMessageIndex(r, 1, 1, "a1")].At, r.Lines[findScreenMessageIndex(r, 2, 2, "a1")].At = secs(5.5), secs(5.5)
 			setOpTimes(findPost(r, "b1"), 5.6, 5.7)
-			r.Lines[findLineIndex(r, 1, 1, "b1")].At, r.Lines[findLineIndex(r, 2, 2, "b1")].At = secs(5.7), secs(5.7)
+			r.Lines[findScreenMessageIndex(r, 1, 1, "b1")].At, r.Lines[findScreenMessageIndex(r, 2, 2, "b1")].At = secs(5.7), secs(5.7)
 			setOpTimes(findOp(r, 2, record.Claim, "nova", record.OK), 10.6, 10.7)
 		}},
 		{"early", "its node ended by itself", func(r *record.Run) {
@@ -363,22 +363,22 @@ func legalMutations() []runMutation {
 		}},
 		{"fenced", "said before the name moved on, and seen after it", func(r *record.Run) { addDelayedPost(r, 0) }},
 		{"gap", "skipped, and told so", func(r *record.Run) {
-			i := findLineIndex(r, 2, 5, "a2")
+			i := findScreenMessageIndex(r, 2, 5, "a2")
 			r.Skips = append(r.Skips, record.SkipNotice{Client: 2, Session: 5, At: r.Lines[i].At, Count: 1})
 			r.Lines = slices.Delete(r.Lines, i, i+1)
 		}},
 		{"gap", "a return to the lobby repeats nothing", func(r *record.Run) {
-			r.Lines[findLineIndex(r, 2, 2, "b5")].RoomEntries = 2
+			r.Lines[findScreenMessageIndex(r, 2, 2, "b5")].RoomEntries = 2
 		}},
 		{"progress", "no fault demands it", func(r *record.Run) { r.ProgressChecks = nil }},
-		{"configuration", "a change in flight", func(r *record.Run) { changeViews(r, "n3", 10, 14, setTwoVoters) }},
+		{"configuration", "a change in flight", func(r *record.Run) { modifyNodeViews(r, "n3", 10, 14, setTwoVoters) }},
 		{"configuration", "a node that is behind", func(r *record.Run) {
-			changeViews(r, "n3", 10, 40, func(v *record.NodeView) { setTwoVoters(v); v.Applied /= 4 })
+			modifyNodeViews(r, "n3", 10, 40, func(v *record.NodeView) { setTwoVoters(v); v.Applied /= 4 })
 		}},
 		{"configuration", "a change that is not committed", func(r *record.Run) {
-			changeViews(r, "n3", 10, 40, setTwoVoters)
+			modifyNodeViews(r, "n3", 10, 40, setTwoVoters)
 			for _, n := range []string{"n1", "n2", "n3"} {
-				changeViews(r, n, 10, 40, func(v *record.NodeView) { v.Applied = 100 })
+				modifyNodeViews(r, n, 10, 40, func(v *record.NodeView) { v.Applied = 100 })
 			}
 		}},
 		{"configuration", "a folder with only a snapshot", func(r *record.Run) {
@@ -416,7 +416,7 @@ func addDelayedPost(r *record.Run, offset int) {
 	read := *findOp(r, 0, record.Read, "nova", record.OK)
 	read.ID, read.Call, read.Return, read.Owner, read.Token = 1001, secs(43), secs(43.1), bob, "9"
 	r.Ops = append(r.Ops, o, read)
-	for _, lines := range []*[]record.Line{&r.Lines, &r.End.History} {
+	for _, lines := range []*[]record.ScreenMessage{&r.Lines, &r.End.History} {
 		for i := 0; i < len(*lines); i++ {
 			if l := (*lines)[i]; l.Text == "b4" {
 				l.Text, l.From = "a8", "nova"

@@ -9,7 +9,7 @@ func checkTotalOrder(w *messageIndex) Finding {
 	var all []string
 	for _, s := range w.visits {
 		shown := map[string]bool{}
-		for _, lines := range s.sequences() {
+		for _, lines := range s.splitIntoOrderedSequences() {
 			for i := 1; i < len(lines); i++ {
 				a, b := lines[i-1].Text, lines[i].Text
 				shown[a] = true

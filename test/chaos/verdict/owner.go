@@ -8,22 +8,22 @@ import (
 
 // checkOneOwner checks that every nickname had one owner at a time.
 func (o ownershipResults) checkOneOwner() Finding {
-	return o.finding("One owner", "every name had one owner at a time", ownerOnly)
+	return o.buildFinding("One owner", "every name had one owner at a time", ownerOnly)
 }
 
 // checkNoEarlyExpiry checks that no nickname expired before its lease and grace period had ended.
 func (o ownershipResults) checkNoEarlyExpiry() Finding {
-	return o.finding("Never early", "no name was granted to another user before its lease and grace period had ended", noEarlyExpiry)
+	return o.buildFinding("Never early", "no name was granted to another user before its lease and grace period had ended", noEarlyExpiry)
 }
 
 // checkNoLateExpiry checks that no nickname stayed owned after its lease and grace period had ended.
 func (o ownershipResults) checkNoLateExpiry() Finding {
-	return o.finding("Never late", "no name was kept after its lease and grace period had ended", noLateExpiry)
+	return o.buildFinding("Never late", "no name was kept after its lease and grace period had ended", noLateExpiry)
 }
 
-func (o ownershipResults) finding(invariant, successText string, r ruleSet) Finding {
+func (o ownershipResults) buildFinding(invariant, successText string, r ruleSet) Finding {
 	f := Finding{Law: invariant, Held: true, What: successText, Numbers: fmt.Sprintf("%d operations on %d names", o.operationCount(), len(o.names))}
-	broken, undecided := o.violatingNames(r), o.undecidedNames(r)
+	broken, undecided := o.nicksWithViolations(r), o.undecidedNames(r)
 	switch {
 	case len(broken) > 0:
 		b := o.results[r][broken[0]]

@@ -36,7 +36,7 @@ type searchResult struct {
 // rule alone, to find out which rule it violates. Visualizations are written to artifactDir.
 func checkOwnership(run *record.Run, artifactDir string) ownershipResults {
 	c := newClusterClock(run)
-	o := ownershipResults{names: stepsByName(run, c, holdsByName(run, c)), run: run, results: map[ruleSet]map[string]searchResult{}}
+	o := ownershipResults{names: stepsByName(run, c, holdIntervalsByNick(run, c)), run: run, results: map[ruleSet]map[string]searchResult{}}
 	names := make([]string, 0, len(o.names))
 	for name := range o.names {
 		names = append(names, name)
@@ -96,8 +96,10 @@ func (o ownershipResults) checkNames(names []string, r ruleSet, artifactDir stri
 	return results
 }
 
-// violatingNames returns the sorted nicknames whose history violates the rule set.
-func (o ownershipResults) violatingNames(r ruleSet) []string { return o.namesWithOutcome(r, illegal) }
+// nicksWithViolations returns the sorted nicknames whose history violates the rule set.
+func (o ownershipResults) nicksWithViolations(r ruleSet) []string {
+	return o.namesWithOutcome(r, illegal)
+}
 func (o ownershipResults) undecidedNames(r ruleSet) []string { return o.namesWithOutcome(r, undecided) }
 
 func (o ownershipResults) namesWithOutcome(r ruleSet, what searchOutcome) []string {

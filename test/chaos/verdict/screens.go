@@ -28,14 +28,14 @@ type messageIndex struct {
 type roomVisit struct {
 	session     sessionID
 	roomEntries int
-	lines       []record.Line
+	lines       []record.ScreenMessage
 }
 
-// sequences splits the messages of a room visit into sequences, each of which must be ordered consistently with other
-// clients' screens. The history of each direct conversation is a separate sequence, because the server shows unread
-// direct messages below all read messages, even if the unread ones are older.
-func (v roomVisit) sequences() [][]record.Line {
-	var all [][]record.Line
+// splitIntoOrderedSequences splits the messages of a room visit into sequences, each of which must be ordered
+// consistently with other clients' screens. The history of each direct conversation is a separate sequence, because
+// the server shows unread direct messages below all read messages, even if the unread ones are older.
+func (v roomVisit) splitIntoOrderedSequences() [][]record.ScreenMessage {
+	var all [][]record.ScreenMessage
 	at := map[string]int{"": 0}
 	all = append(all, nil)
 	for _, l := range v.lines {
@@ -111,7 +111,7 @@ func (w *messageIndex) computeTotalOrder() {
 		before[b]++
 	}
 	room := map[string]string{}
-	see := func(l record.Line) {
+	see := func(l record.ScreenMessage) {
 		if at, ok := first[l.Text]; !ok || l.At < at {
 			first[l.Text] = l.At
 		}
@@ -121,7 +121,7 @@ func (w *messageIndex) computeTotalOrder() {
 	}
 	for _, s := range w.visits {
 		shown := map[string]bool{}
-		for _, sequence := range s.sequences() {
+		for _, sequence := range s.splitIntoOrderedSequences() {
 			last := ""
 			for _, l := range sequence {
 				see(l)

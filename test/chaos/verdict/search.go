@@ -54,16 +54,16 @@ type stepEnd struct {
 	number        int
 	at            time.Duration
 	step          int
-	slot          int        // the step's position in a slotSet
-	open          []openStep // the steps in flight at this time, including the ending step, sorted by end time
-	optional      slotSet    // slots of operations that may never have happened
-	token         uint64     // the token that the next read returns; zero if there is none
+	slot          int            // the step's position in a slotSet
+	open          []inFlightStep // the steps in flight at this time, including the ending step, sorted by end time
+	optional      slotSet        // slots of operations that may never have happened
+	token         uint64         // the token that the next read returns; zero if there is none
 	visited       *candidateSet
 	outlivesCache map[[2]int]bool // caches the results of linearizationSearch.outlives, keyed by the IDs of the two holds
 }
 
-// openStep is an in-flight step and its position in a slotSet.
-type openStep struct{ step, slot int }
+// inFlightStep is an in-flight step and its position in a slotSet.
+type inFlightStep struct{ step, slot int }
 
 // searchBranch is a state that the search has yet to explore, just before an operation returns. By default, the
 // search applies the returning operation next. If othersFirst is set, the search first applies one of the other
@@ -114,7 +114,7 @@ func (s *linearizationSearch) run() searchResult {
 func (s *linearizationSearch) prepare() *step {
 	slotOfStep := make([]int, len(s.steps))
 	var taken [openMax]bool
-	var open []openStep
+	var open []inFlightStep
 	s.lastRelease = map[*nameHold]int{}
 	for _, e := range sortedStepEvents(s.steps) {
 		t := s.steps[e.step]
@@ -124,14 +124,14 @@ func (s *linearizationSearch) prepare() *step {
 				return t
 			}
 			taken[p], slotOfStep[e.step] = true, p
-			open = append(open, openStep{e.step, p})
+			open = append(open, inFlightStep{e.step, p})
 			continue
 		}
 		m := stepEnd{
 			number: len(s.stepEnds), at: e.at, step: e.step, slot: slotOfStep[e.step], open: slices.Clone(open),
 			visited: newCandidateSet(), outlivesCache: map[[2]int]bool{},
 		}
-		slices.SortStableFunc(m.open, func(a, b openStep) int { return cmp.Compare(s.steps[a.step].end, s.steps[b.step].end) })
+		slices.SortStableFunc(m.open, func(a, b inFlightStep) int { return cmp.Compare(s.steps[a.step].end, s.steps[b.step].end) })
 		for _, o := range open {
 			if s.steps[o.step].mayNotHaveHappened() {
 				m.optional.set(o.slot)
@@ -139,7 +139,7 @@ func (s *linearizationSearch) prepare() *step {
 		}
 		s.stepEnds = append(s.stepEnds, m)
 		taken[m.slot] = false
-		open = slices.DeleteFunc(open, func(o openStep) bool { return o.slot == m.slot })
+		open = slices.DeleteFunc(open, func(o inFlightStep) bool { return o.slot == m.slot })
 		if t.kind == stepRelease {
 			s.lastRelease[t.hold] = m.number
 		}
@@ -288,7 +288,7 @@ func (s *linearizationSearch) outlives(m *stepEnd, b, a *nameHold) (does bool) {
 	}
 	defer func() { m.outlivesCache[key] = does }()
 	sooner := func(before time.Duration) bool {
-		return b.earliestLoss(before, minSessionLifetime(b)) < a.earliestLoss(before, minSessionLifetime(a))
+		return b.earliestNickLossTime(before, minSessionLifetime(b)) < a.earliestNickLossTime(before, minSessionLifetime(a))
 	}
 	for _, o := range m.open {
 		if sooner(s.steps[o.step].start) {

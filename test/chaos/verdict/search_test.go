@@ -206,9 +206,9 @@ func checkWithPorcupine(m nameModel, steps []*step) searchOutcome {
 	return undecided
 }
 
-// TestSearchAgreesWithPorcupine checks that the search, which simplifies states, gives the same
+// TestLinearizabilitySearchAgreesWithPorcupine checks that the search, which simplifies states, gives the same
 // result as porcupine, for correct and for broken runs.
-func TestSearchAgreesWithPorcupine(t *testing.T) {
+func TestLinearizabilitySearchAgreesWithPorcupine(t *testing.T) {
 	count := map[string]int{}
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareWithPorcupine(t, seed, 14, seed%4 != 0, count) })
@@ -232,7 +232,7 @@ func compareWithPorcupine(t *testing.T, seed uint64, ops int, broken bool, count
 		corruptRun(run, rand.New(rand.NewPCG(seed, 4)))
 	}
 	c := newClusterClock(run)
-	list := stepsByName(run, c, holdsByName(run, c))["nova"]
+	list := stepsByName(run, c, holdIntervalsByNick(run, c))["nova"]
 	for _, r := range []ruleSet{ownerOnly, noEarlyExpiry, noLateExpiry, allRules} {
 		m := nameModel{rules: r, run: run}
 		want := checkWithPorcupine(m, list)
@@ -254,14 +254,14 @@ func compareWithPorcupine(t *testing.T, seed uint64, ops int, broken bool, count
 	}
 }
 
-// TestSearchKeepsDisconnectedSessionWhenAnotherReleasesName covers a nickname that two sessions hold. One session
+// TestLinearizabilitySearchDoesNotPruneDisconnectedSession covers a nickname that two sessions hold. One session
 // disconnects, and the other then releases the nickname. The nickname must enter its grace period instead of becoming
 // free, so the search must not prune the disconnected session as redundant.
-func TestSearchKeepsDisconnectedSessionWhenAnotherReleasesName(t *testing.T) {
+func TestLinearizabilitySearchDoesNotPruneDisconnectedSession(t *testing.T) {
 	for seed := range uint64(20) {
 		run := withDefaults(twoSessionsRun(rand.New(rand.NewPCG(seed, 6))))
 		c := newClusterClock(run)
-		list := stepsByName(run, c, holdsByName(run, c))["nova"]
+		list := stepsByName(run, c, holdIntervalsByNick(run, c))["nova"]
 		for _, r := range []ruleSet{ownerOnly, noEarlyExpiry, noLateExpiry, allRules} {
 			m := nameModel{rules: r, run: run}
 			if got := checkWithPorcupine(m, list); got != legal {
@@ -303,7 +303,7 @@ func TestStricterRulesAllowFewerHistories(t *testing.T) {
 		run := withDefaults(randomRun(seed, 25))
 		corruptRun(run, rand.New(rand.NewPCG(seed, 5)))
 		c := newClusterClock(run)
-		list := stepsByName(run, c, holdsByName(run, c))["nova"]
+		list := stepsByName(run, c, holdIntervalsByNick(run, c))["nova"]
 		is := map[ruleSet]searchOutcome{}
 		for _, r := range []ruleSet{ownerOnly, noEarlyExpiry, noLateExpiry, allRules} {
 			s := linearizationSearch{model: nameModel{rules: r, run: run}, deadline: time.Now().Add(time.Minute), steps: list}
@@ -317,10 +317,10 @@ func TestStricterRulesAllowFewerHistories(t *testing.T) {
 	}
 }
 
-func TestTimedOutSearchIsReportedAsUndecided(t *testing.T) {
+func TestLinearizabilitySearchReportsTimeoutAsUndecided(t *testing.T) {
 	run := withDefaults(randomRun(1, 300))
 	c := newClusterClock(run)
-	list := stepsByName(run, c, holdsByName(run, c))["nova"]
+	list := stepsByName(run, c, holdIntervalsByNick(run, c))["nova"]
 	s := linearizationSearch{model: nameModel{rules: allRules, run: run}, deadline: time.Now().Add(-time.Minute), steps: list}
 	if got := s.run(); got.outcome != undecided || got.failedStep == nil {
 		t.Errorf("got %+v", got)
@@ -333,15 +333,15 @@ func TestTimedOutSearchIsReportedAsUndecided(t *testing.T) {
 	}
 }
 
-// TestSearchCompletesDespiteManyUnansweredLogins simulates an outage in which clients reconnect repeatedly without an
-// answer. Each of dozens of logins on one nickname may or may not have happened. The search must still reach a result
-// quickly.
-func TestSearchCompletesDespiteManyUnansweredLogins(t *testing.T) {
+// TestLinearizabilitySearchFinishesDespiteManyUnansweredLogins simulates an outage in which clients reconnect
+// repeatedly without an answer. Each of dozens of logins on one nickname may or may not have happened. The search
+// must still reach a result quickly.
+func TestLinearizabilitySearchFinishesDespiteManyUnansweredLogins(t *testing.T) {
 	long.SkipIfShort(t, "it searches a large history to its end")
 	for _, token := range []string{"2", "1"} { // alice's lease expires during the outage, so only a new token is legal
 		run := withDefaults(outageRun(token))
 		c := newClusterClock(run)
-		list := stepsByName(run, c, holdsByName(run, c))["nova"]
+		list := stepsByName(run, c, holdIntervalsByNick(run, c))["nova"]
 		s := linearizationSearch{model: nameModel{rules: allRules, run: run}, deadline: time.Now().Add(time.Minute), steps: list}
 		want := map[string]searchOutcome{"2": legal, "1": illegal}[token]
 		if got := s.run(); got.outcome != want {

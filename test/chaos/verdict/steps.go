@@ -22,7 +22,7 @@ func stepsByName(run *record.Run, c clusterClock, all map[string][]*nameHold) ma
 			}
 		}
 		for _, s := range all[name] {
-			if t.start <= s.endLatest && s.claim.Call <= t.end && s.earliestLoss(t.start, minSessionLifetime(s)) <= t.end {
+			if t.start <= s.endLatest && s.claim.Call <= t.end && s.earliestNickLossTime(t.start, minSessionLifetime(s)) <= t.end {
 				t.possibleHolds = append(t.possibleHolds, s)
 			}
 		}

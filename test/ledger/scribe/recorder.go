@@ -105,5 +105,7 @@ func AppliedIndex(n *cluster.Node) (at id.Index) {
 	return at
 }
 
-// SpanAt returns the span that consists of a single log index.
-func SpanAt(index id.Index) ledger.Span { return ledger.Span{From: int64(index), To: int64(index)} }
+// SingleIndexSpan returns the span that consists of a single log index.
+func SingleIndexSpan(index id.Index) ledger.Span {
+	return ledger.Span{From: int64(index), To: int64(index)}
+}

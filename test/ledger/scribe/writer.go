@@ -204,7 +204,7 @@ func (w *Writer) propose(op *ledger.Op, cmd fsm.Command) id.Event {
 			defer w.Leave()
 		}
 	case !at.IsZero():
-		op.Span = SpanAt(at.Index)
+		op.Span = SingleIndexSpan(at.Index)
 	default:
 		op.To = int64(AppliedIndex(w.node))
 	}

@@ -74,7 +74,7 @@ func TestDirOptionIsAcceptedAtAnyPosition(t *testing.T) {
 	}
 }
 
-func TestWithoutTerminalWidthIsZeroAndColorIsOff(t *testing.T) {
+func TestWithoutTerminalOutputHasNoWidthOrColor(t *testing.T) {
 	file, err := os.Open(os.DevNull)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"moniker/test/memarchive"
 )
 
-func TestFormatPeriodsUsesDatesOfAdjacentMessages(t *testing.T) {
+func TestArchiveGapsAreDescribedByDatesOfAdjacentMessages(t *testing.T) {
 	var a memarchive.Archive
 	for day := 1; day <= 4; day++ {
 		at := id.Event{Index: id.Index(10 * day)}

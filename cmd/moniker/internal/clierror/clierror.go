@@ -12,8 +12,8 @@ import (
 // Usage returns an error with exit status cli.Usage and the given message and hint.
 func Usage(message, hint string) error { return &cli.Error{Exit: cli.Usage, What: message, Do: hint} }
 
-// JoinUsage combines several usage errors into one. It returns nil if all are nil.
-func JoinUsage(all ...error) error {
+// CombineUsageErrors combines several usage errors into one. It returns nil if all are nil.
+func CombineUsageErrors(all ...error) error {
 	var messages, hints []string
 	for _, err := range all {
 		if e, ok := errors.AsType[*cli.Error](err); ok {

@@ -18,14 +18,14 @@ const (
 	defaultBackupKeep  = "7"
 )
 
-func checkBackupEvery(flag, value string) error {
+func checkBackupIntervalFlag(flag, value string) error {
 	if every, err := amount.Span(value); err != nil || every < time.Second || every == amount.Forever {
 		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
 	}
 	return nil
 }
 
-func checkBackupKeep(flag, value string) error {
+func checkBackupCountFlag(flag, value string) error {
 	if keep, err := amount.Number(value); err != nil || keep < 1 || int64(int(keep)) != keep {
 		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a number of backups, and at least 1.")
 	}
@@ -51,7 +51,7 @@ func isInsideDir(path, dir string) bool {
 // because they may come from the data directory instead of the command line.
 func BackupSchedule(r folder.Record) (every time.Duration, keep int, err error) {
 	everyText, keepText := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
-	if err := errors.Join(checkBackupEvery("--backup-every", everyText), checkBackupKeep("--backup-keep", keepText)); err != nil {
+	if err := errors.Join(checkBackupIntervalFlag("--backup-every", everyText), checkBackupCountFlag("--backup-keep", keepText)); err != nil {
 		return 0, 0, err
 	}
 	every, _ = amount.Span(everyText)

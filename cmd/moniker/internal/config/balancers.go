@@ -10,17 +10,17 @@ import (
 
 const proxyFromHint = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
 
-func checkProxyFrom(flag, list string) error {
-	all, err := ParseProxyFrom(list)
+func checkProxyNetworks(flag, list string) error {
+	all, err := ParseProxyNetworks(list)
 	if err == nil && len(all) == 0 {
 		return clierror.Usage(flag+" has no address.", proxyFromHint)
 	}
 	return err
 }
 
-// ParseProxyFrom parses the load balancer networks listed in --proxy-from. A bare IP address becomes a single-host
+// ParseProxyNetworks parses the load balancer networks listed in --proxy-from. A bare IP address becomes a single-host
 // prefix.
-func ParseProxyFrom(list string) (all []netip.Prefix, err error) {
+func ParseProxyNetworks(list string) (all []netip.Prefix, err error) {
 	for _, entry := range splitList(list) {
 		p, err := netip.ParsePrefix(entry)
 		if a, addrErr := netip.ParseAddr(entry); addrErr == nil && !strings.Contains(entry, "%") {

@@ -62,7 +62,7 @@ func (c Config) Validate() error {
 	}
 	switch {
 	case c.Dir == "" || c.isSecretMissing(): // saved options cannot supply the directory or the secret
-		return c.checkRequiredOptions(c.EffectiveRecord(folder.Record{}))
+		return c.checkRequiredOptions(c.EffectiveNodeSettings(folder.Record{}))
 	case c.Join != "":
 		return checkAddresses("--join", c.Join)
 	}
@@ -78,9 +78,9 @@ func (c Config) JoinTargets(r folder.Record) []string {
 	return splitList(c.Join)
 }
 
-// EffectiveRecord applies the options in c to the saved record prev, and fills in the defaults for --peers or --init.
-// It does not validate the result.
-func (c Config) EffectiveRecord(prev folder.Record) folder.Record {
+// EffectiveNodeSettings applies the options in c to the saved record prev, and fills in the defaults for --peers or
+// --init. It does not validate the result.
+func (c Config) EffectiveNodeSettings(prev folder.Record) folder.Record {
 	switch {
 	case c.HasPeers():
 		return c.recordWithPeersDefaults(prev)
@@ -93,7 +93,7 @@ func (c Config) EffectiveRecord(prev folder.Record) folder.Record {
 // Merge combines c with the saved record prev, and returns the record that the node starts with. It returns an error
 // if options are missing or conflict. hasRecord reports whether the data directory contains a saved record.
 func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error) {
-	r := c.EffectiveRecord(prev)
+	r := c.EffectiveNodeSettings(prev)
 	if r.BackupDir != "" && isInsideDir(r.BackupDir, c.Dir) {
 		return r, clierror.Usage("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
 	}

@@ -9,7 +9,7 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func TestPlaceholderInExistingDirOrSavedOptionIsAllowed(t *testing.T) {
+func TestUnexpandedPlaceholderIsAllowedIfAlreadyInUse(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "$STATE_DIRECTORY")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestConfigIsMergedWithSavedOptions(t *testing.T) {
 	}
 }
 
-func TestReachableAddressReplacesWildcardWithPeerHost(t *testing.T) {
+func TestWildcardListenHostIsReplacedByHostOfPeerAddress(t *testing.T) {
 	for _, c := range [][3]string{
 		{"10.0.0.1:22", "10.9.9.9:7201", "10.0.0.1:22"},
 		{":22", "10.9.9.9:7201", "10.9.9.9:22"},

@@ -34,7 +34,7 @@ func (c Config) checkRequiredOptions(r folder.Record) error {
 	if host, _, err := net.SplitHostPort(r.Peer); err == nil && r.Advertise == "" && IsWildcard(host) && r.Peers == "" {
 		all = append(all, clierror.Usage("other nodes cannot connect to "+r.Peer+".", "Add the address that they can use: --advertise-peer HOST:PORT"))
 	}
-	return clierror.JoinUsage(all...)
+	return clierror.CombineUsageErrors(all...)
 }
 
 func (c Config) isSecretMissing() bool {

@@ -25,10 +25,10 @@ func Measure(dir string) store.Space {
 	return store.Space{Size: size, Free: free, Copies: store.Copies(dir)}
 }
 
-// MeasureNode returns the size and free space of the disk that holds a data directory. The archive may be a symlink
-// to another disk. MeasureNode reports the archive's disk instead if that disk is full, or if it is low on space
-// while the data directory's disk is not.
-func MeasureNode(dir string, measure func(dir string) store.Space) store.Space {
+// MeasureDataDirDisk returns the size and free space of the disk that holds a data directory. The archive may be a
+// symlink to another disk. MeasureDataDirDisk reports the archive's disk instead if that disk is full, or if it is
+// low on space while the data directory's disk is not.
+func MeasureDataDirDisk(dir string, measure func(dir string) store.Space) store.Space {
 	own := measure(dir)
 	target, err := filepath.EvalSymlinks(filepath.Join(dir, archive.File))
 	if err != nil || filepath.Dir(target) == dir {

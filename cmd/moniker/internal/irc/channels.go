@@ -120,11 +120,11 @@ func (s *session) listNames(channel string, private bool) {
 			continue
 		}
 		listed[u.Owner] = true
-		s.evictPreviousOwner(client.Event{}, u.Nick, u.Owner)
+		s.evictPreviousNickOwner(client.Event{}, u.Nick, u.Owner)
 		s.roster.add(channel, u.Owner, u.Nick, u.Operator)
-		entry := s.rosterSource(u.Owner)
+		entry := s.hostmaskFromRoster(u.Owner)
 		if !s.caps[capHosts] {
-			entry = nickFromSource(entry)
+			entry = nickFromHostmask(entry)
 		}
 		if u.Operator {
 			entry = "@" + entry

@@ -116,7 +116,7 @@ func TestUnsupportedModesAreRefusedAndOthersApplied(t *testing.T) {
 	alice.sendAndExpect("MODE #ops -l+o bob", "472 alice l ...", "NOTICE ...", ":alice MODE #ops +o bob")
 }
 
-func TestPartlyRefusedModeLineDoesNotMakeRoomPublic(t *testing.T) {
+func TestPartlyRefusedModeCommandDoesNotMakeRoomPublic(t *testing.T) {
 	alice, bob := startNode(t).setUpOpsRoom()
 	alice.sync("MODE #ops +i")
 	bob.sync()
@@ -131,7 +131,7 @@ func TestPartlyRefusedModeLineDoesNotMakeRoomPublic(t *testing.T) {
 	alice.sendAndExpect("MODE #ops -is+m", ":alice MODE #ops -i", ":alice MODE #ops +m")
 }
 
-func TestDroppedPartReasonIsReportedOnce(t *testing.T) {
+func TestUserIsWarnedOnceThatPARTReasonWasNotSent(t *testing.T) {
 	bob := startNode(t).logIn("bob")
 	bob.sync("JOIN #a,#b,#c")
 	bob.sendAndExpect("PART #none :WeeChat", "403 ...")
@@ -169,13 +169,13 @@ func TestSecretModeMakesRoomPrivate(t *testing.T) {
 	bob.sendAndExpect("JOIN #ops", "473 ...")
 }
 
-func TestModeLineMakesRoomPublicEvenIfItAlsoUnsetsUnsupportedMode(t *testing.T) {
+func TestUnsettingUnsupportedModeDoesNotPreventMakingRoomPublic(t *testing.T) {
 	alice, _ := startNode(t).setUpOpsRoom()
 	alice.sync("MODE #ops +i")
 	alice.sendAndExpect("MODE #ops -ik key", ":alice MODE #ops -i", "472 ...", "NOTICE ...")
 }
 
-func TestNickThatIrssiAppendsToModeStringIsNotParsedAsModeLetters(t *testing.T) {
+func TestNickAppendedByIrssiIsNotParsedAsModeLetters(t *testing.T) {
 	alice, bob := startNode(t).setUpOpsRoom()
 	alice.sendAndExpect("MODE #ops +votim bob", "472 ...", "NOTICE ...", "461 ...", "NOTICE #ops :The rest...: tim")
 	bob.expect()
@@ -200,7 +200,7 @@ func TestKickHandlesNickListWithTrailingComma(t *testing.T) {
 	alice.sendAndExpect("KICK #ops bob,", ":alice KICK #ops bob ...", "461 ...")
 }
 
-func TestKickReasonIsNotAddedToBanThatAnotherSessionChanged(t *testing.T) {
+func TestKickDoesNotOverwriteBanChangedByAnotherSession(t *testing.T) {
 	n := startNode(t)
 	alice, _ := n.setUpOpsRoom()
 	elsewhere := n.logIn("alice")

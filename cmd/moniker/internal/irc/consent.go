@@ -46,10 +46,10 @@ func isUserAction(l line) bool {
 	return false
 }
 
-// beginLine must be called before each line from the client is handled. If the line is a user action, beginLine
-// expires all confirmation prompts except the prompt from the previous action, because a confirmation must directly
-// follow its prompt.
-func (c *consentState) beginLine(l line) {
+// beginClientCommand must be called before each line from the client is handled. If the line is a user action,
+// beginClientCommand expires all confirmation prompts except the prompt from the previous action, because a
+// confirmation must directly follow its prompt.
+func (c *consentState) beginClientCommand(l line) {
 	if isUserAction(l) || l.Command == "BATCH" {
 		c.previous, c.current = c.current, action{}
 	}
@@ -60,10 +60,10 @@ func (c *consentState) hasPrompted() bool { return c.current != action{} }
 // isConfirmation reports whether r repeats the request that caused a prompt during the user's previous action.
 func (c *consentState) isConfirmation(r client.Request) bool { return c.previous == actionOf(r) }
 
-// followsRemovalPrompt reports whether r is a kick or ban that arrives just after the user was asked to confirm a
+// isKickOrBanAfterPrompt reports whether r is a kick or ban that arrives just after the user was asked to confirm a
 // different kick or ban in the same room. A client's /kickban command causes this sequence. If r were forwarded, the
 // node would mistake r for the user's confirmation.
-func (c *consentState) followsRemovalPrompt(r client.Request) bool {
+func (c *consentState) isKickOrBanAfterPrompt(r client.Request) bool {
 	a := actionOf(r)
 	isRemovalInRoom := func(asked action) bool { return asked.isKickOrBan() && asked.room == a.room }
 	return a.isKickOrBan() && (isRemovalInRoom(c.current) || (isRemovalInRoom(c.previous) && c.previous != a))
@@ -81,7 +81,7 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 	switch {
 	case r.Do != "leave" && r.Do != "command" && !actionOf(r).isKickOrBan():
 		return s.cluster.Do(s.ctx, sent)
-	case s.consent.followsRemovalPrompt(r):
+	case s.consent.isKickOrBanAfterPrompt(r):
 		return client.Event{}, removalPrompt(r.Room)
 	}
 	answer, err := s.cluster.DoAsking(s.ctx, sent)
@@ -89,7 +89,7 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 		return answer, err
 	}
 	if !s.consent.isConfirmation(r) {
-		if err := s.localPrompt(r); err != nil {
+		if err := s.checkNeedsConfirmation(r); err != nil {
 			return client.Event{}, err
 		}
 	}
@@ -101,7 +101,7 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 // or a closed window, sometimes twice.
 func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	if !typed && s.consent.leavePrompted[r.Room] {
-		if err := s.localPrompt(r); err != nil {
+		if err := s.checkNeedsConfirmation(r); err != nil {
 			return client.Event{}, err
 		}
 	}
@@ -115,10 +115,10 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	return answer, err
 }
 
-// localPrompt returns an error that asks the user to confirm r, or nil if r needs no confirmation. The bridge
-// generates this prompt itself. Unlike a node, the bridge prompts without checking whether r would actually destroy
-// any messages.
-func (s *session) localPrompt(r client.Request) error {
+// checkNeedsConfirmation returns an error that asks the user to confirm r, or nil if r needs no confirmation. The
+// bridge generates this prompt itself. Unlike a node, the bridge prompts without checking whether r would actually
+// destroy any messages.
+func (s *session) checkNeedsConfirmation(r client.Request) error {
 	name, args := r.Do, ""
 	if r.Do == "command" {
 		name, args = cutWord(r.Text[1:])

@@ -186,7 +186,7 @@ func TestQueryWindowRefersToSameUserAfterReconnect(t *testing.T) {
 	mallory.expect(":alice PRIVMSG bob :welcome", ":alice PRIVMSG bob :again")
 }
 
-func TestUnsentNoticeIsReported(t *testing.T) {
+func TestUndeliverableIRCNoticeIsReportedToSender(t *testing.T) {
 	alice := startNode(t).logIn("alice")
 	alice.sendAndExpect("NOTICE #none :hi", "NOTICE alice :Not sent: You are not in #none.")
 	alice.sendAndExpect("NOTICE #lobby :\x01TIME now\x01", "NOTICE #lobby :Not sent, because ...")

@@ -35,10 +35,10 @@ func (s *session) showEvent(e client.Event) {
 		s.showRename(e, len(e.Rooms) > 0)
 	case record.Topic:
 		s.roster.topics[e.Room] = e.Text
-		s.send(eventLine(e, s.actorSource(e), "TOPIC", e.Room, e.Text))
+		s.send(eventLine(e, s.actorHostmask(e), "TOPIC", e.Room, e.Text))
 	case record.Invited:
 		if e.ToOwner == s.owner {
-			s.send(eventLine(e, s.actorSource(e), "INVITE", s.nick(), e.Room))
+			s.send(eventLine(e, s.actorHostmask(e), "INVITE", s.nick(), e.Room))
 		}
 	case record.RoomGiven, record.RoomTaken:
 		s.showOperatorChange(e, e.Event == record.RoomGiven)
@@ -48,17 +48,17 @@ func (s *session) showEvent(e client.Event) {
 			s.showOwnRename(e)
 		}
 		if e.Event == "hello" {
-			s.resendPositions()
+			s.resendReadPositions()
 		}
 	case "read":
 		for _, p := range e.Positions {
 			s.markers.applyRemoteUpdate(s, p)
 		}
 	case record.Skipped:
-		s.showGap(e)
+		s.reportLostEvents(e)
 	default:
 		if change := modeForEvent(e.Event); change != "" {
-			s.send(eventLine(e, s.actorSource(e), "MODE", e.Room, change))
+			s.send(eventLine(e, s.actorHostmask(e), "MODE", e.Room, change))
 		} else if text := s.describeEvent(e); text != "" {
 			s.sendNotice(e.Room, text)
 		}
@@ -79,15 +79,15 @@ func eventLine(e client.Event, source, command string, params ...string) ircmsg.
 // even in channels. Without the suffix, a NICK line from this user would make the client rename its query window for
 // the other user.
 func (s *session) displayName(name, owner string) string {
-	known := s.roster.resolveOwner(name)
+	known := s.roster.identityForNick(name)
 	if foldName(name) == foldName(s.name) || (known != "" && known != owner && known != s.owner) {
 		return s.roster.makeAlias(name, owner)
 	}
 	return name
 }
 
-// userSource returns the IRC source (nick!user@host) for a user, or the server name if there is no user.
-func (s *session) userSource(name, owner string) string {
+// userHostmask returns the IRC source (nick!user@host) for a user, or the server name if there is no user.
+func (s *session) userHostmask(name, owner string) string {
 	switch {
 	case owner == s.owner:
 		return s.ownSource()
@@ -97,45 +97,45 @@ func (s *session) userSource(name, owner string) string {
 	return hostmask(s.displayName(name, owner), owner)
 }
 
-// pinPartner records that a nickname refers to the given direct message partner, so that replies cannot go to a later
-// owner of the nickname. It returns the partner's IRC source (nick!user@host).
-func (s *session) pinPartner(name, owner string) string {
+// bindNickToDMPartner records that a nickname refers to the given direct message partner, so that replies cannot go
+// to a later owner of the nickname. It returns the partner's IRC source (nick!user@host).
+func (s *session) bindNickToDMPartner(name, owner string) string {
 	if owner != s.owner && name != "" {
-		s.roster.pin(s.displayName(name, owner), owner)
+		s.roster.bindNickToIdentity(s.displayName(name, owner), owner)
 	}
-	return s.userSource(name, owner)
+	return s.userHostmask(name, owner)
 }
 
-// authorSource returns the IRC source (nick!user@host) for the author of a message. For a direct message, it also
+// authorHostmask returns the IRC source (nick!user@host) for the author of a message. For a direct message, it also
 // binds the author's nickname to the author's identity, so that replies reach the same user.
-func (s *session) authorSource(e client.Event) string {
+func (s *session) authorHostmask(e client.Event) string {
 	if e.Private {
-		return s.pinPartner(e.Nick, e.Owner)
+		return s.bindNickToDMPartner(e.Nick, e.Owner)
 	}
-	return s.userSource(e.Nick, e.Owner)
+	return s.userHostmask(e.Nick, e.Owner)
 }
 
-// rosterSource returns the IRC source for an identity, using the nickname stored in the roster.
-func (s *session) rosterSource(owner string) string {
-	return s.userSource(s.roster.names[owner], owner)
+// hostmaskFromRoster returns the IRC source for an identity, using the nickname stored in the roster.
+func (s *session) hostmaskFromRoster(owner string) string {
+	return s.userHostmask(s.roster.names[owner], owner)
 }
 
-func nickFromSource(source string) string {
+func nickFromHostmask(source string) string {
 	nick, _, _ := strings.Cut(source, "!")
 	return nick
 }
 
-// actorSource returns the IRC source for the user who caused e.
-func (s *session) actorSource(e client.Event) string {
+// actorHostmask returns the IRC source for the user who caused e.
+func (s *session) actorHostmask(e client.Event) string {
 	if e.By != "" || e.ByNick != "" {
-		return s.userSource(e.ByNick, e.By)
+		return s.userHostmask(e.ByNick, e.By)
 	}
-	return s.userSource(e.Nick, e.Owner)
+	return s.userHostmask(e.Nick, e.Owner)
 }
 
-// evictPreviousOwner removes the previous owner of a nickname from the client's member lists. The stale entry can
+// evictPreviousNickOwner removes the previous owner of a nickname from the client's member lists. The stale entry can
 // exist because the node does not announce logouts in some rooms.
-func (s *session) evictPreviousOwner(e client.Event, name, owner string) {
+func (s *session) evictPreviousNickOwner(e client.Event, name, owner string) {
 	if previous := s.roster.owners[foldName(name)]; previous != "" && previous != owner && previous != s.owner {
 		s.showQuit(e, previous, "the name has another owner now")
 	}
@@ -148,11 +148,11 @@ func (s *session) showArrival(e client.Event) {
 		}
 		return
 	}
-	s.evictPreviousOwner(e, e.Nick, e.Owner)
+	s.evictPreviousNickOwner(e, e.Nick, e.Owner)
 	for _, channel := range e.Rooms {
 		if e.Online && s.roster.channels[channel] != nil && !s.roster.hasMember(channel, e.Owner) && foldName(e.Nick) != foldName(s.name) {
 			s.roster.add(channel, e.Owner, e.Nick, false)
-			s.send(eventLine(e, s.rosterSource(e.Owner), "JOIN", channel))
+			s.send(eventLine(e, s.hostmaskFromRoster(e.Owner), "JOIN", channel))
 			s.showOperatorChange(client.Event{Room: channel, Owner: e.Owner}, slices.Contains(e.Runs, channel))
 		}
 	}
@@ -164,14 +164,14 @@ func (s *session) showLeave(e client.Event) {
 	if e.Why != "put out" {
 		reason = strings.TrimSuffix(e.Why+": "+reason, ": ")
 	}
-	switch by := s.userSource(e.ByNick, e.By); {
+	switch by := s.userHostmask(e.ByNick, e.By); {
 	case !listed && e.Why != "" && e.Owner != s.owner:
 		s.sendNotice(e.Room, toIRCNick(e.Nick)+" was removed from "+e.Room+formatActorAndReason(e))
 	case !listed:
 	case e.Why == "":
-		s.send(eventLine(e, s.rosterSource(e.Owner), "PART", e.Room))
+		s.send(eventLine(e, s.hostmaskFromRoster(e.Owner), "PART", e.Room))
 	default:
-		s.send(eventLine(e, by, "KICK", e.Room, nickFromSource(s.rosterSource(e.Owner)), cmp.Or(reason, nickFromSource(by))))
+		s.send(eventLine(e, by, "KICK", e.Room, nickFromHostmask(s.hostmaskFromRoster(e.Owner)), cmp.Or(reason, nickFromHostmask(by))))
 	}
 	if e.Owner == s.owner {
 		s.roster.removeChannel(e.Room)
@@ -186,7 +186,7 @@ func (s *session) showLeave(e client.Event) {
 
 func (s *session) showQuit(e client.Event, owner, reason string) {
 	if s.roster.names[owner] != "" {
-		s.send(eventLine(e, s.rosterSource(owner), "QUIT", strings.Replace(reason, "/quit", "Quit", 1)))
+		s.send(eventLine(e, s.hostmaskFromRoster(owner), "QUIT", strings.Replace(reason, "/quit", "Quit", 1)))
 		s.roster.remove("", owner)
 	}
 }
@@ -199,14 +199,14 @@ func (s *session) showRename(e client.Event, announced bool) {
 		return
 	}
 	old := s.displayName(cmp.Or(listed, e.Old), e.Owner)
-	s.evictPreviousOwner(e, e.Nick, e.Owner)
+	s.evictPreviousNickOwner(e, e.Nick, e.Owner)
 	next := s.displayName(e.Nick, e.Owner)
 	s.send(eventLine(e, hostmask(old, e.Owner), "NICK", toIRCNick(next)))
 	if listed != "" {
 		s.roster.rename(e.Owner, e.Nick)
 	}
 	if partner || s.roster.partners[foldName(old)] == e.Owner {
-		s.roster.pin(next, e.Owner)
+		s.roster.bindNickToIdentity(next, e.Owner)
 	}
 }
 
@@ -214,7 +214,7 @@ func (s *session) showRename(e client.Event, announced bool) {
 // partner by the new nickname, the partner is first renamed to an alias. Otherwise the user's next rename would also
 // rename the partner's query window.
 func (s *session) showOwnRename(e client.Event) {
-	s.evictPreviousOwner(e, e.Nick, s.owner)
+	s.evictPreviousNickOwner(e, e.Nick, s.owner)
 	if partner := s.roster.partners[foldName(e.Nick)]; partner != "" && foldName(e.Nick) != foldName(s.name) {
 		s.send(makeLine(hostmask(e.Nick, partner), "NICK", toIRCNick(s.roster.makeAlias(e.Nick, partner))))
 	}
@@ -231,12 +231,12 @@ func (s *session) showOperatorChange(e client.Event, isOperator bool) {
 	if isOperator {
 		change = "+o"
 	}
-	s.send(eventLine(e, s.userSource(e.ByNick, e.By), "MODE", e.Room, change, nickFromSource(s.rosterSource(e.Owner))))
+	s.send(eventLine(e, s.userHostmask(e.ByNick, e.By), "MODE", e.Room, change, nickFromHostmask(s.hostmaskFromRoster(e.Owner))))
 }
 
-// showGap notifies the user of lost events and resynchronizes the client. Messages are still delivered after a gap,
-// but channels and member lists may have changed.
-func (s *session) showGap(e client.Event) {
+// reportLostEvents notifies the user of lost events and resynchronizes the client. Messages are still delivered after
+// a gap, but channels and member lists may have changed.
+func (s *session) reportLostEvents(e client.Event) {
 	s.sendNotice("", "You were away for long, so reactions of that time are not shown, and edits and deletions only of recent messages.")
 	s.syncChannels()
 	s.showMissedChanges(s.shown)

@@ -62,12 +62,12 @@ func (s *session) pinPartnersFromHistory(conversations []client.Place) {
 	all = sortAndDedup(all)
 	for _, m := range slices.Backward(all) {
 		if m.Owner == s.owner && m.ToOwner != s.owner && m.To != "" {
-			s.roster.pin(m.To, m.ToOwner)
+			s.roster.bindNickToIdentity(m.To, m.ToOwner)
 		}
 	}
 	for _, m := range all {
 		if m.Owner != s.owner && m.Nick != "" {
-			s.roster.pin(m.Nick, m.Owner)
+			s.roster.bindNickToIdentity(m.Nick, m.Owner)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (s *session) handleChatHistory(l line) {
 	case subcommand == "TARGETS" && first.id+second.id != "":
 		s.sendFail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds of TARGETS are timestamp=TIME.")
 	case subcommand == "TARGETS":
-		s.showTargets(second.at, first.at, limit)
+		s.listChatHistoryTargets(second.at, first.at, limit)
 	default:
 		limit = min(cmp.Or(limit, maxHistory), maxHistory)
 		found := s.selectMessages(subcommand, s.requestForTarget("history", target), first, second, limit)
@@ -227,8 +227,8 @@ func canonicalTarget(target string) string {
 	return target
 }
 
-// showTargets lists the places whose last message is between two times.
-func (s *session) showTargets(a, b time.Time, limit int) {
+// listChatHistoryTargets lists the places whose last message is between two times.
+func (s *session) listChatHistoryTargets(a, b time.Time, limit int) {
 	rooms, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms", Joined: true})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	all := slices.Concat(rooms.Places, conversations.Places)

@@ -312,7 +312,7 @@ func TestSlashCommandsPreserveUserTextAndIndentWrappedOutput(t *testing.T) {
 	alice.sendAndExpect("MONIKER #ops raw", "NOTICE #ops :... #ops <bob> disk ", "NOTICE #ops :    x...", "NOTICE #ops :    has expired")
 }
 
-func TestQueuedLinesAreReportedWhenSessionEnds(t *testing.T) {
+func TestUnsentCommandsAreReportedWhenSessionEnds(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
@@ -330,9 +330,9 @@ func TestQueuedLinesAreReportedWhenSessionEnds(t *testing.T) {
 	}
 }
 
-// injectGap wraps conn to simulate a node that has lost events. It replaces the events between the messages "gap
-// begins" and "gap ends" with a "skipped" event.
-func injectGap(conn io.ReadWriteCloser) io.ReadWriteCloser {
+// simulateLostEvents wraps conn to simulate a node that has lost events. It replaces the events between the messages
+// "gap begins" and "gap ends" with a "skipped" event.
+func simulateLostEvents(conn io.ReadWriteCloser) io.ReadWriteCloser {
 	r, w := io.Pipe()
 	go func() {
 		defer w.Close()
@@ -363,7 +363,7 @@ func TestChannelsAreResyncedAfterLostEvents(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		return injectGap(conn), nil
+		return simulateLostEvents(conn), nil
 	}
 	alice, bob := n.logIn("alice"), n.dial(n.startBridge(&irc.Server{Cluster: config}))
 	alice.sync("JOIN #ops,#old,#vault", "MODE #vault +i")

@@ -26,7 +26,7 @@ func (s *session) sendISupport(hello client.Event) {
 		"CHANTYPES=#",
 		"CHATHISTORY=" + formatInt(maxHistory),
 		"CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact",
-		"HOSTLEN=" + formatInt(max(hostSize, len(hostForOwner("guest:")))),
+		"HOSTLEN=" + formatInt(max(hostSize, len(hostForIdentity("guest:")))),
 		"KICKLEN=" + formatInt(ban.MaxReason),
 		"MODES", // no limit on mode changes per line
 		"MSGREFTYPES=msgid,timestamp",

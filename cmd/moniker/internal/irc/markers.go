@@ -72,7 +72,7 @@ func (s *session) markReadByTime(target string, at time.Time) {
 	}
 	p, newest := s.placeOfMessage(last[0]), parseEventID(last[0].ID)
 	answer := func() {
-		if reached := s.loadPosition(p); reached != nil {
+		if reached := s.loadReadPosition(p); reached != nil {
 			s.markers.advance(target, time.UnixMicro(reached.timeUS))
 		}
 		s.markers.send(s, target)
@@ -81,7 +81,7 @@ func (s *session) markReadByTime(target string, at time.Time) {
 		answer()
 	}
 	s.receipts.runAfterAck(func() {
-		s.advancePosition(p, newest)
+		s.advanceReadPosition(p, newest)
 		answer()
 	})
 }

@@ -15,7 +15,7 @@ func (s *session) requestForTarget(do, target string) client.Request {
 		return client.Request{Do: do, Room: target}
 	}
 	r := client.Request{Do: do, To: nameFromTarget(target)}
-	if owner := s.roster.resolveOwner(r.To); owner != s.owner { // skip the user's own roster entry, which is not updated on a rename
+	if owner := s.roster.identityForNick(r.To); owner != s.owner { // skip the user's own roster entry, which is not updated on a rename
 		r.ToOwner = owner
 	}
 	if s.roster.aliasOwner(r.To) != "" {
@@ -99,7 +99,7 @@ func (s *session) postMessage(l line, target, body string) {
 	r := s.requestForTarget("say", target)
 	r.Text, r.Emote, _ = parseMessageBody(body)
 	if r.To != "" && r.ToOwner != "" { // bind the nickname to the recipient now, because the recipient's rename may arrive before the event for this message
-		s.roster.pin(r.To, r.ToOwner)
+		s.roster.bindNickToIdentity(r.To, r.ToOwner)
 	}
 	r.ReplyTo, r.Verbatim = messageIDFromMsgid(replyMsgid(l)), chat.FormOf(r.Text) == fsm.Verbatim
 	if !r.Verbatim {

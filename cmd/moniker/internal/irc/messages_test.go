@@ -18,10 +18,12 @@ func multilineBatch(target string, lines ...string) string {
 	return all + "\r\nBATCH -x"
 }
 
-// markReadLine returns the MARKREAD line for #ops with the timestamp of the given message line.
-func markReadLine(line string) string { return "MARKREAD #ops timestamp=" + tagValue(line, "time") }
+// formatMarkReadCommand returns the MARKREAD line for #ops with the timestamp of the given message line.
+func formatMarkReadCommand(line string) string {
+	return "MARKREAD #ops timestamp=" + tagValue(line, "time")
+}
 
-func TestNoticeIsDeliveredAsNotice(t *testing.T) {
+func TestIRCNoticeKeepsItsMessageTypeOnDelivery(t *testing.T) {
 	r := newReadFixture(t)
 	const public, private = ":bob NOTICE #ops :built", ":bob NOTICE alice :psst"
 	r.bob.sync("NOTICE #ops :built", "NOTICE alice :psst")
@@ -158,13 +160,13 @@ func TestMarkReadCommandReturnsActualPosition(t *testing.T) {
 	alice.sendAndExpect("MARKREAD nobody "+longAgo, "MARKREAD nobody *")
 	alice.sendAndExpect("MARKREAD #ops "+longAgo, "MARKREAD #ops *")
 	plain := alice.sync("CHATHISTORY AFTER #ops " + longAgo + " 1")[0]
-	alice.sendAndExpect(markAll, staysUnread, markReadLine(plain))
+	alice.sendAndExpect(markAll, staysUnread, formatMarkReadCommand(plain))
 
 	alice.ignoresPings = true
 	urgent := alice.sync("MONIKER mentions")[0]
-	alice.sendAndExpect(markAll, markReadLine(plain))
-	alice.sendAndExpect("PONG received-2", markReadLine(urgent))
-	alice.sendAndExpect("MARKREAD #ops", markReadLine(urgent))
+	alice.sendAndExpect(markAll, formatMarkReadCommand(plain))
+	alice.sendAndExpect("PONG received-2", formatMarkReadCommand(urgent))
+	alice.sendAndExpect("MARKREAD #ops", formatMarkReadCommand(urgent))
 }
 
 func TestNoticeAtSizeLimitIsSplitWithoutLoss(t *testing.T) {

@@ -102,7 +102,7 @@ func (s *session) reportUnshownMentions(all []client.Event) {
 	for _, m := range all {
 		p, where := s.placeOfMessage(m), "in "+m.Room
 		if m.Private {
-			where = "from " + nickFromSource(s.authorSource(m))
+			where = "from " + nickFromHostmask(s.authorHostmask(m))
 		}
 		if !reported[p] {
 			reported[p] = true

@@ -11,9 +11,9 @@ import (
 // recentBan is a ban that was just set with +b. A following KICK can still supply its reason.
 type recentBan struct{ channel, host string }
 
-// endKickban forgets the recently set bans if l is a user action that cannot be part of a /kickban (a ban followed by
-// a KICK). The bans stay in force, but a later KICK can no longer add a reason to them.
-func (s *session) endKickban(l line) {
+// clearRecentBansUnlessKickban forgets the recently set bans if l is a user action that cannot be part of a /kickban
+// (a ban followed by a KICK). The bans stay in force, but a later KICK can no longer add a reason to them.
+func (s *session) clearRecentBansUnlessKickban(l line) {
 	if isUserAction(l) && l.Command != "MODE" && l.Command != "KICK" {
 		s.recentBans = nil
 	}
@@ -43,10 +43,10 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 	switch code, reason := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
-		s.showMemberModeChange(channel, c, cmp.Or(r.Owner, s.roster.resolveOwner(name)), answer.ID)
+		s.showMemberModeChange(channel, c, cmp.Or(r.Owner, s.roster.identityForNick(name)), answer.ID)
 		s.showCommandOutput(channel, answer)
 		if r.Do == "ban" {
-			s.recentBans = append(s.recentBans, recentBan{channel, cmp.Or(host, hostForOwner(s.ownerOfName(name)))})
+			s.recentBans = append(s.recentBans, recentBan{channel, cmp.Or(host, hostForIdentity(s.ownerOfName(name)))})
 		}
 	case c.letter() == "o":
 		r.Nick = cmp.Or(name, host) // set the nickname only so that the error reply can show it
@@ -85,20 +85,20 @@ func (s *session) ownerOfName(name string) string {
 // findOwnerByHost returns the identity whose IRC host is host, or "". It searches the users known to the client, the
 // given candidate, the users banned or muted in the channel, and all connected users.
 func (s *session) findOwnerByHost(channel, host, candidate string) string {
-	for _, owner := range append(s.roster.knownOwners(), candidate) {
-		if hostForOwner(owner) == host {
+	for _, owner := range append(s.roster.knownIdentities(), candidate) {
+		if hostForIdentity(owner) == host {
 			return owner
 		}
 	}
 	found, _ := s.cluster.Do(s.ctx, client.Request{Do: "bans", Room: channel})
 	for _, b := range found.Bans {
-		if hostForOwner(b.Owner) == host {
+		if hostForIdentity(b.Owner) == host {
 			return b.Owner
 		}
 	}
 	found, _ = s.cluster.All(s.ctx, client.Request{Do: "who"})
 	for _, u := range found.Users {
-		if hostForOwner(u.Owner) == host {
+		if hostForIdentity(u.Owner) == host {
 			return u.Owner
 		}
 	}
@@ -111,7 +111,7 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 		return
 	}
 	for _, b := range found.Bans {
-		entry := []string{toIRCNick(b.Nick) + "!*@" + hostForOwner(b.Owner), cmp.Or(toIRCNick(b.ByNick), serverName), formatInt(b.Time.Unix())}
+		entry := []string{toIRCNick(b.Nick) + "!*@" + hostForIdentity(b.Owner), cmp.Or(toIRCNick(b.ByNick), serverName), formatInt(b.Time.Unix())}
 		if b.Mute && mutes {
 			s.reply("728", append([]string{channel, "q"}, entry...)...)
 		} else if !b.Mute && !mutes {
@@ -145,7 +145,7 @@ func (s *session) handleKick(l line) {
 }
 
 func (s *session) kickUser(l line, r client.Request) {
-	listed := s.roster.hasMember(r.Room, s.roster.resolveOwner(r.Nick))
+	listed := s.roster.hasMember(r.Room, s.roster.identityForNick(r.Nick))
 	answer, err := s.doRequest(r)
 	switch code, _ := refusalCodeAndText(err); {
 	case err == nil:
@@ -168,7 +168,7 @@ func (s *session) addKickReasonToBan(l line, kick client.Request) bool {
 	isBare := func(b client.Ban) bool {
 		return b.Owner == owner && !b.Mute && b.ByNick == s.name && b.Reason == "" && b.ForMS == 0
 	}
-	if !slices.Contains(s.recentBans, recentBan{kick.Room, hostForOwner(owner)}) || !slices.ContainsFunc(found.Bans, isBare) {
+	if !slices.Contains(s.recentBans, recentBan{kick.Room, hostForIdentity(owner)}) || !slices.ContainsFunc(found.Bans, isBare) {
 		return false
 	}
 	text := "Your ban has already removed " + toIRCNick(kick.Nick) + " from " + kick.Room + "."

@@ -4,8 +4,8 @@ import "strings"
 
 const tagConcat = capMultiline + "-concat"
 
-// draft is a multi-line message whose batch is still open.
-type draft struct {
+// multilineDraft is a multi-line message whose batch is still open.
+type multilineDraft struct {
 	open    line   // the opening BATCH line, which carries the label and the tags
 	command string // PRIVMSG or NOTICE, the same for all lines of the batch
 	text    string
@@ -13,7 +13,7 @@ type draft struct {
 	invalid bool // a line of the batch was refused, so the whole message is discarded
 }
 
-func (d *draft) invalidate() {
+func (d *multilineDraft) invalidate() {
 	if d != nil {
 		d.invalid = true
 	}
@@ -22,7 +22,7 @@ func (d *draft) invalidate() {
 func (s *session) handleBatch(l line) {
 	switch d := s.draft; {
 	case d == nil && strings.HasPrefix(l.param(0), "+") && l.param(1) == capMultiline && l.param(2) != "":
-		s.draft, s.out.label = &draft{open: l}, "" // the labeled response is sent when the batch ends
+		s.draft, s.out.label = &multilineDraft{open: l}, "" // the labeled response is sent when the batch ends
 	case d != nil && l.param(0) == "-"+d.open.param(0)[1:]:
 		s.draft = nil
 		if s.caps[capLabels] {
@@ -35,7 +35,7 @@ func (s *session) handleBatch(l line) {
 	}
 }
 
-func (s *session) postDraft(d *draft) {
+func (s *session) postDraft(d *multilineDraft) {
 	switch l := d.open; {
 	case d.invalid:
 	case isBlank(d.text):

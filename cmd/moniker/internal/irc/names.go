@@ -77,10 +77,10 @@ const (
 	userName  = "user"
 )
 
-// hostForOwner returns the IRC host for an identity. The host is the start of the key fingerprint, mapped to host
+// hostForIdentity returns the IRC host for an identity. The host is the start of the key fingerprint, mapped to host
 // name characters, so it does not change on a rename. Each guest also gets a distinct host, because irssi reassigns a
 // query window to a new nick that writes from the same host.
-func hostForOwner(owner string) string {
+func hostForIdentity(owner string) string {
 	if key, is := strings.CutPrefix(owner, keyPrefix); is {
 		return strings.NewReplacer("+", "-", "/", "_").Replace(key[:min(len(key), hostSize)])
 	}
@@ -89,10 +89,10 @@ func hostForOwner(owner string) string {
 }
 
 func hostmask(name, owner string) string {
-	return toIRCNick(name) + "!" + userName + "@" + hostForOwner(owner)
+	return toIRCNick(name) + "!" + userName + "@" + hostForIdentity(owner)
 }
 
-// hostPattern matches the results of hostForOwner.
+// hostPattern matches the results of hostForIdentity.
 var hostPattern = regexp.MustCompile(`^([\w-]{` + formatInt(hostSize) + `}|guest-[0-9a-f]{10})$`)
 
 // fingerprintPrefixFromHost returns the start of the key fingerprint that an IRC host encodes.

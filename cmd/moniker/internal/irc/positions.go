@@ -24,26 +24,26 @@ func (s *session) markReadOnPost(command, target, body string) {
 	p := place{foldName(r.Room), r.ToOwner}
 	for _, d := range slices.Backward(s.shown[p]) {
 		if (d.forUser || !d.own) && s.receipts.isAcked(d) {
-			s.advancePosition(p, d.id)
+			s.advanceReadPosition(p, d.id)
 			return
 		}
 	}
 }
 
-// loadPosition returns the read position in a place, fetching it if it is not cached. It returns nil on error.
-func (s *session) loadPosition(p place) *readPosition {
+// loadReadPosition returns the read position in a place, fetching it if it is not cached. It returns nil on error.
+func (s *session) loadReadPosition(p place) *readPosition {
 	if s.positions[p] == nil {
-		s.setPosition(p, id.Event{})
+		s.setReadPosition(p, id.Event{})
 	}
 	return s.positions[p]
 }
 
-// advancePosition advances the read position in a place to the given message. It stops before the first mention or
+// advanceReadPosition advances the read position in a place to the given message. It stops before the first mention or
 // direct message that the client has not acknowledged on this connection. On error, the place stays unread.
-func (s *session) advancePosition(p place, last id.Event) {
-	for at := s.loadPosition(p); at != nil && last.After(at.read); {
-		reached, missing := s.furthestSafePosition(p, at.read, last)
-		if !s.setPosition(p, reached) {
+func (s *session) advanceReadPosition(p place, last id.Event) {
+	for at := s.loadReadPosition(p); at != nil && last.After(at.read); {
+		reached, missing := s.furthestSafeReadPosition(p, at.read, last)
+		if !s.setReadPosition(p, reached) {
 			return
 		}
 		if at.read.After(reached) { // the user has read further in another session
@@ -57,9 +57,9 @@ func (s *session) advancePosition(p place, last id.Event) {
 	}
 }
 
-// setPosition sends a read position to the node, caches the result, and reports whether the request succeeded. A zero
-// ID only fetches the current position.
-func (s *session) setPosition(p place, to id.Event) bool {
+// setReadPosition sends a read position to the node, caches the result, and reports whether the request succeeded. A
+// zero ID only fetches the current position.
+func (s *session) setReadPosition(p place, to id.Event) bool {
 	r := p.newRequest("read")
 	r.Of = formatEventID(to)
 	answer, _ := s.cluster.Do(s.ctx, r)
@@ -74,18 +74,18 @@ func (s *session) setPosition(p place, to id.Event) bool {
 	return true
 }
 
-// resendPositions sends all cached read positions again after a failover, because a node that crashes loses the last
-// few seconds of updates.
-func (s *session) resendPositions() {
+// resendReadPositions sends all cached read positions again after a failover, because a node that crashes loses the
+// last few seconds of updates.
+func (s *session) resendReadPositions() {
 	for p, at := range s.positions {
-		s.setPosition(p, at.read)
+		s.setReadPosition(p, at.read)
 	}
 }
 
-// furthestSafePosition returns how far the read position can advance from start towards end. The position must stop
+// furthestSafeReadPosition returns how far the read position can advance from start towards end. The position must stop
 // before any mention or direct message whose receipt the client has not acknowledged. The second result is the
 // message that stopped the advance, if any.
-func (s *session) furthestSafePosition(p place, start, end id.Event) (reached id.Event, missing client.Event) {
+func (s *session) furthestSafeReadPosition(p place, start, end id.Event) (reached id.Event, missing client.Event) {
 	r := p.newRequest("history")
 	for range maxPages {
 		r.After, r.Before = formatEventID(start), formatEventID(end.Next())

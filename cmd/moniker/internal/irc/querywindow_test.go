@@ -19,7 +19,7 @@ func (n *testNode) setUpStaleQueryWindow() (alice, tess *ircClient) {
 // parseNewNick returns the new nick in a NICK line.
 func parseNewNick(line string) string { return line[strings.LastIndexAny(line, " :")+1:] }
 
-func TestUserWhoClaimsPartnersFormerNickIsShownUnderAlias(t *testing.T) {
+func TestNewOwnerOfQueryWindowNickIsShownUnderAlias(t *testing.T) {
 	n := startNode(t)
 	alice, _ := n.setUpStaleQueryWindow()
 	sam := n.logIn("sam")
@@ -39,7 +39,7 @@ func TestUserWhoClaimsPartnersFormerNickIsShownUnderAlias(t *testing.T) {
 	alice.expect(":" + nick + " NICK :tess1")
 }
 
-func TestFirstReplyAfterReconnectDoesNotGoToNewOwnerOfSendersNick(t *testing.T) {
+func TestReplyAfterReconnectDoesNotGoToNewNickOwner(t *testing.T) {
 	n := startNode(t)
 	n.setUpStaleQueryWindow()
 	sam := n.connect("sam", "tess")
@@ -50,7 +50,7 @@ func TestFirstReplyAfterReconnectDoesNotGoToNewOwnerOfSendersNick(t *testing.T) 
 	alice.expect(":tess[...] NICK :tess1")
 }
 
-func TestPartnerGetsAliasWhenUserClaimsPartnersFormerNick(t *testing.T) {
+func TestClaimingChatPartnersOldNickGivesPartnerAnAlias(t *testing.T) {
 	alice, tess := startNode(t).setUpStaleQueryWindow()
 	nick := parseNewNick(alice.sendAndExpect("NICK tess", ":tess NICK :tess[...]", ":alice NICK :tess")[0])
 	tess.sync()

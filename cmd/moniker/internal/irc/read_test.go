@@ -79,7 +79,7 @@ func (r readFixture) checkOutputContains(lines []string, text string) {
 	}
 }
 
-func TestPostingIsOnlyActionThatImplicitlyMarksMessagesAsRead(t *testing.T) {
+func TestOnlyPostingImplicitlyMarksMessagesAsRead(t *testing.T) {
 	r := newReadFixture(t)
 	alice, _ := r.connectAlice("")
 	r.bob.sync("PRIVMSG #lobby :hello", "PRIVMSG #ops :alice: look", "PRIVMSG alice :psst")
@@ -126,7 +126,7 @@ func TestReadPositionStopsAtUndeliveredMention(t *testing.T) {
 			alice, _ = r.connectAlice(modernCaps)
 			alice.sync(markAll)
 			alice.sendAndExpect("MONIKER mentions", ":bob PRIVMSG alice :psst", ":bob PRIVMSG #ops :alice: urgent")
-			alice.sendAndExpect(markAll, markReadLine(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
+			alice.sendAndExpect(markAll, formatMarkReadCommand(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
 			r.quitAndCheckUnread(alice, "alice :psst")
 		})
 	}
@@ -144,7 +144,7 @@ func TestReadPositionStopsAtUndeliveredSelfMention(t *testing.T) {
 	alice.sendAndExpect("PRIVMSG #ops :seen")
 	r.disconnect(alice)
 	alice, _ = r.connectAlice(modernCaps)
-	alice.sendAndExpect(markAll, markReadLine(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
+	alice.sendAndExpect(markAll, formatMarkReadCommand(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
 }
 
 func TestZeroTimestampsAreNotTreatedAsUnbounded(t *testing.T) {
@@ -172,7 +172,7 @@ func TestReadPositionAdvancesPastMentionAlreadyReadInOtherSession(t *testing.T) 
 	})
 	r.bob.sync("PRIVMSG #ops :alice: live")
 	lines := alice.sync()
-	alice.sendAndExpect(markAll, markReadLine(lines[slices.IndexFunc(lines, func(l string) bool { return strings.HasSuffix(l, "live") })]))
+	alice.sendAndExpect(markAll, formatMarkReadCommand(lines[slices.IndexFunc(lines, func(l string) bool { return strings.HasSuffix(l, "live") })]))
 	r.quitAndCheckUnread(alice)
 }
 

@@ -55,7 +55,7 @@ func (s *session) refusalReason(r client.Request, err error) string {
 	case "not in room":
 		return "You are not in " + r.Room + "."
 	case "other owner":
-		s.roster.pin(r.To, r.ToOwner) // keep the nickname bound to its previous owner, so that the remaining lines of a paste are refused instead of going to the new owner
+		s.roster.bindNickToIdentity(r.To, r.ToOwner) // keep the nickname bound to its previous owner, so that the remaining lines of a paste are refused instead of going to the new owner
 		text = toIRCNick(r.To) + " is another user now."
 		if u, found := s.lookUpUser(r.To); found && u.Owner != s.owner {
 			text += " To reach that user, use the nick " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
@@ -82,10 +82,10 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 		s.reply("404", target, "Not sent, because "+text)
 	case code == "no such name":
 		s.reply("401", cmp.Or(user, target), text)
-	case r.Do == "nick" && nickNumeric(code) != "":
-		s.reply(nickNumeric(code), l.param(0), text)
+	case r.Do == "nick" && nickErrorNumeric(code) != "":
+		s.reply(nickErrorNumeric(code), l.param(0), text)
 	case r.Do == "join": // irssi sends no further JOIN until it gets an error whose first parameter is the channel
-		s.reply(s.joinNumeric(code, r.Room), target, text)
+		s.reply(s.joinErrorNumeric(code, r.Room), target, text)
 	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.roomExists(r.Room):
 		s.reply("403", target, "No such channel")
 	case writes && code == "too long":
@@ -96,7 +96,7 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
 		s.reply("441", user, target, text)
-	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.resolveOwner(r.Nick)): // reply "already on channel" only for a member, because the "exists" code may also mean that the user is already invited
+	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.identityForNick(r.Nick)): // reply "already on channel" only for a member, because the "exists" code may also mean that the user is already invited
 		s.reply("443", user, target, text)
 	case code == "not operator":
 		s.reply("482", target, text)
@@ -108,8 +108,8 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 	}
 }
 
-// joinNumeric returns the error numeric for a refused JOIN.
-func (s *session) joinNumeric(code, room string) string {
+// joinErrorNumeric returns the error numeric for a refused JOIN.
+func (s *session) joinErrorNumeric(code, room string) string {
 	switch code {
 	case "banned":
 		return "474"
@@ -127,8 +127,8 @@ func (s *session) joinNumeric(code, room string) string {
 	return "400"
 }
 
-// nickNumeric returns the error numeric for a refused nickname, or "" if choosing another nickname would not help.
-func nickNumeric(code string) string {
+// nickErrorNumeric returns the error numeric for a refused nickname, or "" if choosing another nickname would not help.
+func nickErrorNumeric(code string) string {
 	switch code {
 	case "name taken":
 		return "433"

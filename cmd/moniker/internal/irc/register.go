@@ -158,9 +158,9 @@ func (s *session) tryRegister() {
 	switch code, reason := refusalCodeAndText(err); {
 	case err == nil:
 		s.sendWelcome(hello)
-	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
-		s.refuseLoginNick(nickNumeric(code), reason)
-	case nickNumeric(code) != "":
+	case s.server.Cluster.Nick == "" && nickErrorNumeric(code) != "":
+		s.refuseLoginNick(nickErrorNumeric(code), reason)
+	case nickErrorNumeric(code) != "":
 		s.sendNotice("", "To log in under another name, start moniker irc with that before the @.")
 		fallthrough
 	default:

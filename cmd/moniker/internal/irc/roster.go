@@ -29,9 +29,9 @@ func newRoster() roster {
 // makeAlias returns an alias of the form name[host] that distinguishes a user from another with the same nickname.
 // Direct messages to the alias go to that user.
 func (r *roster) makeAlias(name, owner string) string {
-	distinct := name + "[" + hostForOwner(owner) + "]"
-	for n := 2; r.pin(distinct, owner) != owner; n++ { // add a number if the alias is taken, which can happen when two users' hosts differ only in case
-		distinct = name + "[" + hostForOwner(owner) + formatInt(n) + "]"
+	distinct := name + "[" + hostForIdentity(owner) + "]"
+	for n := 2; r.bindNickToIdentity(distinct, owner) != owner; n++ { // add a number if the alias is taken, which can happen when two users' hosts differ only in case
+		distinct = name + "[" + hostForIdentity(owner) + formatInt(n) + "]"
 	}
 	return distinct
 }
@@ -44,18 +44,18 @@ func (r *roster) aliasOwner(name string) string {
 	return r.partners[foldName(name)]
 }
 
-// pin binds a nickname to an identity for direct messages, unless the nickname is already bound. It returns the bound
-// identity.
-func (r *roster) pin(name, owner string) string {
+// bindNickToIdentity binds a nickname to an identity for direct messages, unless the nickname is already bound. It
+// returns the bound identity.
+func (r *roster) bindNickToIdentity(name, owner string) string {
 	if r.partners[foldName(name)] == "" {
 		r.partners[foldName(name)] = owner
 	}
 	return r.partners[foldName(name)]
 }
 
-// resolveOwner returns the identity that the client knows by a nickname, or "". Direct message partners take
+// identityForNick returns the identity that the client knows by a nickname, or "". Direct message partners take
 // precedence over channel members.
-func (r *roster) resolveOwner(name string) string {
+func (r *roster) identityForNick(name string) string {
 	return cmp.Or(r.partners[foldName(name)], r.owners[foldName(name)])
 }
 
@@ -63,7 +63,7 @@ func (r *roster) resolveOwner(name string) string {
 // nick counts as a mention.
 func (r *roster) translateNicks(text string) string {
 	return textParts.ReplaceAllStringFunc(text, func(word string) string {
-		if name := fromIRCNick(word); name != word && r.resolveOwner(name) != "" {
+		if name := fromIRCNick(word); name != word && r.identityForNick(name) != "" {
 			return name
 		}
 		return word
@@ -111,8 +111,8 @@ func (r *roster) remove(channel, owner string) {
 	}
 }
 
-// knownOwners returns the identities that are in the roster or have left it recently.
-func (r *roster) knownOwners() []string {
+// knownIdentities returns the identities that are in the roster or have left it recently.
+func (r *roster) knownIdentities() []string {
 	return append(slices.Sorted(maps.Keys(r.names)), r.former...)
 }
 

@@ -57,11 +57,11 @@ type session struct {
 	markers                 readMarkers
 	consent                 consentState
 	recentBans              []recentBan
-	unsent                  int        // number of lines that were dropped at the end of the session or refused after the client disconnected
-	draft                   *draft     // the multi-line message that the client is sending
-	edits                   []string   // the msgids of recent edits
-	locallyEchoed           []id.Event // messages that the client has echoed locally and whose events have not arrived yet
-	partReasons             []string   // PART reasons that were already reported as dropped
+	unsent                  int             // number of lines that were dropped at the end of the session or refused after the client disconnected
+	draft                   *multilineDraft // the multi-line message that the client is sending
+	edits                   []string        // the msgids of recent edits
+	locallyEchoed           []id.Event      // messages that the client has echoed locally and whose events have not arrived yet
+	partReasons             []string        // PART reasons that were already reported as dropped
 }
 
 // command is an entry in the table of commands.
@@ -115,7 +115,7 @@ func commandTable() map[string]command {
 		"ISON":     {run: (*session).handleIson, minParams: 1},
 		"USERHOST": {run: (*session).handleUserhost, minParams: 1},
 		"MOTD":     {run: (*session).showMotd},
-		"MONIKER":  {run: (*session).handleMoniker},
+		"MONIKER":  {run: (*session).handleMonikerCommand},
 	}
 }
 
@@ -242,8 +242,8 @@ func (s *session) handleLine(table map[string]command, l line) {
 	case l.HasTag("batch"):
 		s.addToDraft(l)
 	default:
-		s.consent.beginLine(l)
-		s.endKickban(l)
+		s.consent.beginClientCommand(l)
+		s.clearRecentBansUnlessKickban(l)
 		c.run(s, l)
 		if !loggedIn {
 			s.tryRegister()

@@ -37,14 +37,14 @@ func (s *session) messageTarget(e client.Event) string {
 		return s.nick()
 	}
 	name, owner := s.conversationPartner(e)
-	return nickFromSource(s.pinPartner(name, owner))
+	return nickFromHostmask(s.bindNickToDMPartner(name, owner))
 }
 
 // showNewMessage shows a live or replayed message, unless the client has already echoed it locally.
 func (s *session) showNewMessage(e client.Event) {
 	if e.Private {
 		name, owner := s.conversationPartner(e)
-		s.pinPartner(name, owner) // pin the partner even if the message was echoed locally
+		s.bindNickToDMPartner(name, owner) // pin the partner even if the message was echoed locally
 	}
 	if s.consumeLocalEcho(e) {
 		s.recordDelivery(e)
@@ -80,9 +80,9 @@ func (s *session) showEdit(e client.Event) {
 // sendText sends a message as one multiline batch if possible. Otherwise it sends separate lines, and only the first
 // line carries the msgid.
 func (s *session) sendText(command string, e client.Event) {
-	source, target := s.authorSource(e), s.messageTarget(e)
+	source, target := s.authorHostmask(e), s.messageTarget(e)
 	if e.Emote && command == "NOTICE" { // write the emote as plain text, because clients would treat a CTCP ACTION inside a NOTICE as a CTCP reply
-		e.Text, e.Emote = "* "+nickFromSource(source)+" "+e.Text, false
+		e.Text, e.Emote = "* "+nickFromHostmask(source)+" "+e.Text, false
 	}
 	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) { // append the user's nick, because IRC clients highlight only messages that contain it
 		e.Text += " (cc " + s.nick() + ")"
@@ -143,9 +143,9 @@ func (s *session) showDeletion(e client.Event) {
 		s.sendNotice(e.Room, "A message of "+toIRCNick(e.Nick)+" was deleted"+formatActorAndReason(e))
 		return
 	}
-	source, target := s.actorSource(e), s.messageTarget(e)
+	source, target := s.actorHostmask(e), s.messageTarget(e)
 	if e.Private {
-		source = s.authorSource(e)
+		source = s.authorHostmask(e)
 	}
 	s.send(eventLine(e, source, "REDACT", target, e.Of))
 	for _, shown := range s.edits {
@@ -169,7 +169,7 @@ func (s *session) showReaction(e client.Event) {
 		}
 	}
 	e.ReplyTo = e.Of
-	m, tag := withMessageTags(e, eventLine(e, s.authorSource(e), "TAGMSG", target)), "+draft/react"
+	m, tag := withMessageTags(e, eventLine(e, s.authorHostmask(e), "TAGMSG", target)), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

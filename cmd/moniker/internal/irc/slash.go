@@ -35,9 +35,10 @@ func canonicalCommandName(typed string) string {
 	return name
 }
 
-// handleMoniker handles MONIKER [#ROOM|@NICK] COMMAND, which runs a moniker slash command. Commands that message or
-// invite a user, or leave a room, use the code path of the equivalent IRC command, so that the same checks apply.
-func (s *session) handleMoniker(l line) {
+// handleMonikerCommand handles MONIKER [#ROOM|@NICK] COMMAND, which runs a moniker slash command. Commands that
+// message or invite a user, or leave a room, use the code path of the equivalent IRC command, so that the same checks
+// apply.
+func (s *session) handleMonikerCommand(l line) {
 	place, text := "", stripFormatting(l.rawParams)
 	if isChannel(text) || strings.HasPrefix(text, "@") {
 		place, text = cutWord(text)
@@ -143,7 +144,7 @@ func (s *session) runSlashCommand(l line, place, command string) {
 func (s *session) showCommandOutput(channel string, answer client.Event) {
 	for _, m := range answer.Messages {
 		if !m.Deleted {
-			s.sendNotice(channel, m.At().Local().Format("2006-01-02 15:04Z07:00 ")+cmp.Or(m.Room, "private")+" <"+nickFromSource(s.userSource(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
+			s.sendNotice(channel, m.At().Local().Format("2006-01-02 15:04Z07:00 ")+cmp.Or(m.Room, "private")+" <"+nickFromHostmask(s.userHostmask(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
 		}
 	}
 	if answer.Text != "" {

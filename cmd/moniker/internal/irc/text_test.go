@@ -122,13 +122,13 @@ func TestInputIsLimitedBeforeAuthentication(t *testing.T) {
 func TestGuestsWithSameNickGetDistinctAliases(t *testing.T) {
 	r := newRoster()
 	first, second := r.makeAlias("gus", "guest:1"), r.makeAlias("gus", "guest:2")
-	if r.resolveOwner(first) != "guest:1" || r.resolveOwner(second) != "guest:2" || r.makeAlias("gus", "guest:2") != second {
+	if r.identityForNick(first) != "guest:1" || r.identityForNick(second) != "guest:2" || r.makeAlias("gus", "guest:2") != second {
 		t.Errorf("%s and %s mean %v", first, second, r.partners)
 	}
 }
 
 func TestGuestsHaveDistinctHosts(t *testing.T) {
-	if hostForOwner("guest:1") == hostForOwner("guest:2") {
+	if hostForIdentity("guest:1") == hostForIdentity("guest:2") {
 		t.Error("irssi would give the window of one guest to the other")
 	}
 	if user, _, _ := parseBanMask(hostmask("gus", "guest:1")); user != "gus" {

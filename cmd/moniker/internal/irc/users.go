@@ -83,7 +83,7 @@ func (s *session) whoisNick(l line, nick string) {
 		if u, _ := s.lookUpUser(name); u.Owner == owner {
 			s.sendWhoisReply(nick, u)
 		} else {
-			s.reply("311", nick, userName, hostForOwner(owner), "*", "is known by the key "+owner)
+			s.reply("311", nick, userName, hostForIdentity(owner), "*", "is known by the key "+owner)
 		}
 		return
 	}
@@ -98,7 +98,7 @@ func (s *session) whoisNick(l line, nick string) {
 
 // sendWhoisReply sends the WHOIS numerics for one user.
 func (s *session) sendWhoisReply(nick string, u client.User) {
-	s.reply("311", nick, userName, hostForOwner(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+	s.reply("311", nick, userName, hostForIdentity(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 	for i, room := range u.Rooms {
 		if s.roster.channels[room][u.Owner] {
 			u.Rooms[i] = "@" + room
@@ -138,7 +138,7 @@ func (s *session) handleWhowas(l line) {
 	}
 	for nick := range strings.SplitSeq(l.param(0), ",") {
 		if u, found := s.lookUpUser(fromIRCNick(nick)); found && len(u.Sessions) == 0 {
-			s.reply("314", toIRCNick(u.Nick), userName, hostForOwner(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+			s.reply("314", toIRCNick(u.Nick), userName, hostForIdentity(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 		} else {
 			s.reply("406", nick, "No user who has left owns this name")
 		}
@@ -180,7 +180,7 @@ func (s *session) handleWho(l line) {
 		if u.Bot {
 			flags += "B"
 		}
-		nick, host := s.displayNick(u), hostForOwner(u.Owner)
+		nick, host := s.displayNick(u), hostForIdentity(u.Owner)
 		if matchesMask(mask, toIRCNick(u.Nick)) || matchesMask(mask, nick) || mask == host {
 			s.reply("352", channel, userName, host, serverName, nick, flags, "0 "+u.Nick)
 		}
@@ -195,7 +195,7 @@ func (s *session) handleUserhost(l line) {
 		if u.AwayMS != nil {
 			sign = "-"
 		}
-		return s.displayNick(u) + "=" + sign + userName + "@" + hostForOwner(u.Owner)
+		return s.displayNick(u) + "=" + sign + userName + "@" + hostForIdentity(u.Owner)
 	})
 }
 

@@ -49,8 +49,9 @@ func parseLimitToken(t *testing.T, tokens map[string]string, name string) int {
 	return n
 }
 
-// lobbyBatch returns a multiline batch addressed to #lobby. Every line except the first gets the given tag.
-func lobbyBatch(tag string, rows ...string) string {
+// buildLobbyMultilineBatch returns a multiline batch addressed to #lobby. Every line except the first gets the given
+// tag.
+func buildLobbyMultilineBatch(tag string, rows ...string) string {
 	return "BATCH +x draft/multiline #lobby\r\n@batch=x PRIVMSG #lobby :" + strings.Join(rows, "\r\n@batch=x"+tag+" PRIVMSG #lobby :") + "\r\nBATCH -x"
 }
 
@@ -74,9 +75,9 @@ func TestAdvertisedLimitsMatchEnforcedLimits(t *testing.T) {
 		{"CHANNELLEN", func(n int) string { return "JOIN #" + han((n-1)/3) + x((n-1)%3) }, " JOIN ", " 476 "},
 		{"NICKLEN", func(n int) string { return "NICK _4" + x(n-2) }, " NICK ", " 432 "},
 		{"NICKLEN", func(n int) string { return "NICK " + han(n-len("_")) }, " NICK ", " 432 "},
-		{"max-lines", func(n int) string { return lobbyBatch("", numberedLines("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
+		{"max-lines", func(n int) string { return buildLobbyMultilineBatch("", numberedLines("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
 		{"max-bytes", func(n int) string {
-			return lobbyBatch(";draft/multiline-concat", strings.Fields(strings.Repeat(x(400)+" ", n/400)+x(n%400))...)
+			return buildLobbyMultilineBatch(";draft/multiline-concat", strings.Fields(strings.Repeat(x(400)+" ", n/400)+x(n%400))...)
 		}, " PRIVMSG ", "MAX_BYTES"},
 	} {
 		alice.sync("CAP REQ :echo-message cap-notify")
@@ -186,9 +187,9 @@ func TestUserQueriesAndUserModesReturnStandardReplies(t *testing.T) {
 	alice.sendAndExpect("WHOWAS BOB", "314 alice bob user "+host+" * :bob", "369 alice BOB ...")
 }
 
-// scriptedNode returns a client configuration for a fake node that logs the user in as a guest. The respond callback
-// returns the JSON fields of the response to each request, or "" to send no response.
-func scriptedNode(respond func(client.Request) string) client.Config {
+// newScriptedNodeConfig returns a client configuration for a fake node that logs the user in as a guest. The respond
+// callback returns the JSON fields of the response to each request, or "" to send no response.
+func newScriptedNodeConfig(respond func(client.Request) string) client.Config {
 	serve := func(conn net.Conn) {
 		for lines := bufio.NewScanner(conn); lines.Scan(); {
 			var r client.Request
@@ -228,7 +229,7 @@ func sendAndHangUp(t *testing.T, cluster client.Config, lines string) (output st
 }
 
 func TestAdvertisedLimitsAreCorrectForGuestOnOlderNode(t *testing.T) {
-	out, _ := sendAndHangUp(t, scriptedNode(func(client.Request) string { return answerDone }), "")
+	out, _ := sendAndHangUp(t, newScriptedNodeConfig(func(client.Request) string { return answerDone }), "")
 	lines := strings.Split(out, "\r\n")
 	tokens := parseAdvertisedTokens(lines)
 	_, address, _ := strings.Cut(lines[0], "!")
@@ -240,7 +241,7 @@ func TestAdvertisedLimitsAreCorrectForGuestOnOlderNode(t *testing.T) {
 
 func TestLongUserhostReplyIsNotTruncated(t *testing.T) {
 	users := strings.Join(numberedLines(`{"nick":"user%d","owner":"guest:2"}`, 0, 50), ",")
-	cluster := scriptedNode(func(client.Request) string { return answerDone + `,"users":[` + users + `]` })
+	cluster := newScriptedNodeConfig(func(client.Request) string { return answerDone + `,"users":[` + users + `]` })
 	out, _ := sendAndHangUp(t, cluster, "USERHOST :"+strings.Join(numberedLines("user%d", 0, 50), " "))
 	if strings.Count(out, "=+user@guest-") != 50 {
 		t.Error(out)
@@ -268,7 +269,7 @@ func TestEveryRefusalHasReasonAndMatchingNumeric(t *testing.T) {
 			if slices.Contains([]string{"confirm", "other owner", "not in room"}, code) { // the bridge uses its own texts for these codes
 				continue
 			}
-			out, _ := sendAndHangUp(t, scriptedNode(func(r client.Request) string {
+			out, _ := sendAndHangUp(t, newScriptedNodeConfig(func(r client.Request) string {
 				if r.Do == do {
 					return fmt.Sprintf(`"event":"refused","error":%q,"text":"The reason."`, code)
 				}
@@ -286,12 +287,12 @@ func TestEveryRefusalHasReasonAndMatchingNumeric(t *testing.T) {
 	}
 }
 
-func TestLinesLostAfterClientDisconnectAreCounted(t *testing.T) {
+func TestCommandsLostAfterClientDisconnectAreCounted(t *testing.T) {
 	for _, line := range []string{"PRIVMSG #ops :hi", "NICK bob", "JOIN #ops", "MODE #ops +m", "TOPIC #ops :hi", "REDACT #ops 1-1", "MONIKER register"} {
 		// nodeWithOutage returns a node whose outage begins after the "back" request.
 		nodeWithOutage := func(outage time.Duration, fields string) client.Config {
 			down := false
-			return scriptedNode(func(r client.Request) string {
+			return newScriptedNodeConfig(func(r client.Request) string {
 				if down {
 					<-time.After(outage)
 					return fields
@@ -300,7 +301,7 @@ func TestLinesLostAfterClientDisconnectAreCounted(t *testing.T) {
 				return answerDone
 			})
 		}
-		unreachable := scriptedNode(nil)
+		unreachable := newScriptedNodeConfig(nil)
 		unreachable.Dial = func(context.Context, string) (io.ReadWriteCloser, error) {
 			<-time.After(time.Second)
 			return nil, io.EOF
@@ -332,8 +333,8 @@ func TestRegistrationHandlesEarlyCommandsAndNickRetries(t *testing.T) {
 	}
 }
 
-func TestRefusedNoticeCountsAsUnsentIfClientHasDisconnected(t *testing.T) {
-	slow := scriptedNode(func(client.Request) string {
+func TestIRCNoticeRefusedAfterDisconnectCountsAsUnsent(t *testing.T) {
+	slow := newScriptedNodeConfig(func(client.Request) string {
 		<-time.After(time.Second)
 		return answerDone
 	})

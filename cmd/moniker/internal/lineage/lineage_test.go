@@ -25,7 +25,7 @@ func newBackup(cluster string, ticks int) backup.Contents {
 	return backup.Contents{Header: backup.Header{Made: began.Add(time.Duration(ticks) * time.Second)}, State: l.State}
 }
 
-func TestCheckBackupAcceptsOnlyBackupsFromOwnHistory(t *testing.T) {
+func TestOnlyBackupsFromClustersOwnHistoryAreAccepted(t *testing.T) {
 	point := newBackup("old", 5)
 	for _, record := range []string{
 		RestoreAuditText(point),
@@ -56,7 +56,7 @@ func TestBackupFromLaterTermIsRejected(t *testing.T) {
 	}
 }
 
-func TestPersistedAncestorsSurviveAuditLogTruncation(t *testing.T) {
+func TestAncestorClusterListSurvivesAuditLogTruncation(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)

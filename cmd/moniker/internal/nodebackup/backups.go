@@ -80,8 +80,8 @@ func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage ar
 	return coverage, err
 }
 
-// readCoverage verifies a backup, and returns the log ranges that its archive covers.
-func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
+// readArchiveCoverage verifies a backup, and returns the log ranges that its archive covers.
+func readArchiveCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
 	b, err := backup.ReadAll(stdio.NewContextReader(ctx, r), nil)
 	return b.Coverage, err
 }
@@ -116,7 +116,7 @@ func (b Service) RunSchedule(ctx context.Context) {
 	}
 	(&backupdir.Schedule{
 		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
-		Sync: b.catchUp, Write: b.writeWithArchive, Read: readCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
+		Sync: b.catchUp, Write: b.writeWithArchive, Read: readArchiveCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
 		CheckSpace: func() error {
 			return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
 		},

@@ -42,7 +42,7 @@ func TestAsyncWriterCountsDroppedLines(t *testing.T) {
 	})
 }
 
-func TestCloseQueuesFinalLineWhenQueueIsFull(t *testing.T) {
+func TestFinalLogLineIsQueuedOnCloseEvenIfQueueIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unblock, all := make(chan struct{}), new(bytes.Buffer)
 		o := NewAsyncWriter(writerFunc(func(p []byte) (int, error) {

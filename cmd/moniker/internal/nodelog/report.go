@@ -40,7 +40,7 @@ func Open(c config.Config, f *folder.Folder, r folder.Record) (*Reporter, error)
 	if err != nil {
 		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), cli.Reason(err))
 	}
-	style := StyleFromRecord(r)
+	style := StyleFromOptions(r)
 	out := &Reporter{style: style, stdout: c.Stdout, file: file, queue: NewAsyncWriter(file, style), closing: make(chan struct{})}
 	var dst io.Writer = out.queue
 	if c.Stderr != nil {
@@ -91,8 +91,8 @@ type Style struct {
 	level hclog.Level // hclog.NoLevel means info
 }
 
-// StyleFromRecord returns the style that the options in r select.
-func StyleFromRecord(r folder.Record) Style {
+// StyleFromOptions returns the style that the options in r select.
+func StyleFromOptions(r folder.Record) Style {
 	return Style{name: r.Name, json: r.LogFormat == "json", level: config.ParseLogLevel(r.LogLevel)}
 }
 

@@ -61,7 +61,7 @@ type Result struct {
 // discovery holds the state of one call to Discover.
 type discovery struct {
 	Discoverer
-	single singleEntryChecker
+	single singlePeerBootstrapChecker
 
 	mu       sync.Mutex
 	ownAddr  string // this node's entry in the peer list; unless configured, it is detected again on each attempt, because DNS may be temporarily wrong
@@ -72,7 +72,7 @@ type discovery struct {
 // Discover blocks until the node has joined a cluster or has determined that it must bootstrap one. It returns
 // ctx.Err() if ctx is done first.
 func (d Discoverer) Discover(ctx context.Context) (Result, error) {
-	run := &discovery{Discoverer: d, single: singleEntryChecker{Discoverer: d}, ownAddr: d.Peer}
+	run := &discovery{Discoverer: d, single: singlePeerBootstrapChecker{Discoverer: d}, ownAddr: d.Peer}
 	stop, ok := transport.Newcomer{Key: d.Key, Secret: d.Secret, Called: run.recordInboundDial, Describe: func() []byte {
 		text, _ := json.Marshal(run.localNodeInfo()) // marshaling strings cannot fail
 		return text

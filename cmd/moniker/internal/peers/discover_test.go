@@ -12,21 +12,21 @@ import (
 	"moniker/transport"
 )
 
-// singleNameNetwork is a fake network in which only one name resolves. Dialing that name connects to addr.
-type singleNameNetwork struct {
+// singleHostnameNetwork is a fake network in which only one name resolves. Dialing that name connects to addr.
+type singleHostnameNetwork struct {
 	transport.TCP
 	name *atomic.Value
 	addr string
 }
 
-func (n singleNameNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+func (n singleHostnameNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if addr != n.name.Load() {
 		return nil, errors.New("unknown")
 	}
 	return n.TCP.Dial(ctx, n.addr)
 }
 
-func TestDiscoverRedetectsOwnAddressAfterDNSChange(t *testing.T) {
+func TestDiscoveryRedetectsOwnAddressAfterDNSChange(t *testing.T) {
 	l, err := transport.TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestDiscoverRedetectsOwnAddressAfterDNSChange(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	network := singleNameNetwork{name: new(atomic.Value), addr: l.Addr().String()}
+	network := singleHostnameNetwork{name: new(atomic.Value), addr: l.Addr().String()}
 	network.name.Store("a:1")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

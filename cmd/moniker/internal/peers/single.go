@@ -20,16 +20,16 @@ type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// singleEntryChecker decides whether a node with a single-entry peer list may bootstrap a cluster. No other peer can
-// confirm such a list, so the checker probes every IP address that the entry resolves to.
-type singleEntryChecker struct {
+// singlePeerBootstrapChecker decides whether a node with a single-entry peer list may bootstrap a cluster. No other
+// peer can confirm such a list, so the checker probes every IP address that the entry resolves to.
+type singlePeerBootstrapChecker struct {
 	Discoverer
 	otherNodeAt string // first address at which another node answered; never reset, because a load balancer may route only a few probes to that node
 }
 
 // bootstrapBlocker returns the reason why the node must not bootstrap a cluster, or "" if it may. entryProbe is the
 // result of dialing the listed address, and elapsed is how long the node has been listening.
-func (e *singleEntryChecker) bootstrapBlocker(ctx context.Context, entryProbe probeResult, elapsed time.Duration) string {
+func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entryProbe probeResult, elapsed time.Duration) string {
 	const listAll = "--peers needs an entry for each node, with a name or address of its own"
 	entry := e.Peers[0]
 	confirm := "If this is the only node of a new cluster, start it once with --init"
@@ -81,7 +81,7 @@ func parseHostIP(addr string) net.IP {
 }
 
 // resolve returns the IP addresses of an entry, sorted, each with the entry's port.
-func (e *singleEntryChecker) resolve(ctx context.Context, entry string) (addrs []string, err error) {
+func (e *singlePeerBootstrapChecker) resolve(ctx context.Context, entry string) (addrs []string, err error) {
 	host, port, err := net.SplitHostPort(entry)
 	if err != nil {
 		return nil, err

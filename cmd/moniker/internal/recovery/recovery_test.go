@@ -58,7 +58,7 @@ func TestRecoveryPreviewShowsLastLogIndexAndTerm(t *testing.T) {
 	}
 }
 
-func TestDataDirIsUnchangedIfFilesOfNewEpochFailVerification(t *testing.T) {
+func TestDataDirIsUnchangedIfRestoredFilesFailVerification(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)

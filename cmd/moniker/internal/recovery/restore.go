@@ -78,7 +78,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	}
 	usageErr := c.Validate()
 	if from == "" {
-		usageErr = clierror.JoinUsage(usageErr, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+		usageErr = clierror.CombineUsageErrors(usageErr, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
 	if usageErr != nil {
 		return usageErr

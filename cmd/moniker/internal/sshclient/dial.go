@@ -46,10 +46,10 @@ type prompter struct {
 	refusals []error // errors from nodes that were skipped during the first login
 }
 
-// showRefusals prints a warning for each node that was skipped during the first login because of a non-retryable
-// error. It is called before each prompt and after the login. Without these warnings, the user would see the errors
-// only if every node failed.
-func (p *prompter) showRefusals() {
+// warnAboutSkippedNodes prints a warning for each node that was skipped during the first login because of a
+// non-retryable error. It is called before each prompt and after the login. Without these warnings, the user would
+// see the errors only if every node failed.
+func (p *prompter) warnAboutSkippedNodes() {
 	for _, err := range p.refusals {
 		p.warn("%s.", err)
 	}
@@ -94,7 +94,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 // Settle marks the first login as complete. Later dials do not use the Prompter, and authenticate with the user name
 // and key of the last successful login.
 func (d *Dialer) Settle() {
-	d.prompter.showRefusals()
+	d.prompter.warnAboutSkippedNodes()
 	d.prompter.firstLoginDone.Store(true)
 }
 
@@ -230,7 +230,7 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
 	}
 	d.keys.recordLogin(offer)
-	d.startDiscovery(h, conn, &referrer{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
+	d.startDiscovery(h, conn, &referringNode{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
 	clearDeadline()
 	none := make(chan *ssh.Request)
 	close(none)
@@ -239,7 +239,7 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 
 // startDiscovery starts learning the other nodes' addresses and the next host key from a connected node. Its
 // goroutines exit when the connection closes.
-func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referrer, reqs <-chan *ssh.Request) {
+func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) {
 	if h.config.get("updatehostkeys") == "ask" {
 		d.prompter.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
 	}

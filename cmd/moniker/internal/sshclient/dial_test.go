@@ -37,7 +37,7 @@ func TestUnsupportedOptionIsNamedInError(t *testing.T) {
 	}
 }
 
-func TestDialingFullNodeFailsWithItsDisconnectMessage(t *testing.T) {
+func TestDialingNodeAtCapacityReturnsItsDisconnectMessage(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	var serving sync.WaitGroup

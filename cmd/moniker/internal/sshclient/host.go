@@ -37,8 +37,8 @@ type host struct {
 	userFiles   []string // the user's known_hosts files; new keys are added to the first
 	globalFiles []string // the system-wide known_hosts files
 
-	ignoredConfig string    // the path of the user's ssh_config if it is ignored because OpenSSH is not installed
-	referrer      *referrer // the node that reported this host's address; nil for a host given on the command line
+	ignoredConfig string         // the path of the user's ssh_config if it is ignored because OpenSSH is not installed
+	referrer      *referringNode // the node that reported this host's address; nil for a host given on the command line
 }
 
 // config is the parsed output of ssh -G. It maps each lower-case option name to its values.

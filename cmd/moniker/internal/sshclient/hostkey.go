@@ -171,7 +171,7 @@ func (k *hostKeyVerifier) approveAndRecordKey(h *host, key ssh.PublicKey) error 
 // confirm prompts the user and returns nil if the answer is "yes" or the fingerprint. It returns errDeclined for "no"
 // or an empty answer, and prompts again for anything else.
 func (k *hostKeyVerifier) confirm(question, fingerprint string) error {
-	k.prompter.showRefusals()
+	k.prompter.warnAboutSkippedNodes()
 	for question += " (yes/no) "; ; question = k.prompter.lang.Text("Type yes, no or the fingerprint: ") {
 		answer, err := k.prompter.Ask(question)
 		answer = strings.TrimSpace(answer)

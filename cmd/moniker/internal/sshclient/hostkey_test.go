@@ -38,7 +38,7 @@ func TestHostKeyIsConfirmedOnceAndRecordedUnderOneName(t *testing.T) {
 	}
 }
 
-func TestClusterHostKeyIsRejectedIfKnownHostsListsAnotherKeyForNode(t *testing.T) {
+func TestConflictingKnownHostsEntryOverridesTrustedClusterKey(t *testing.T) {
 	dir, a, b := t.TempDir(), fakeNode{key: "host"}.start(t), fakeNode{key: "host"}.start(t)
 	known := writeFile(t, dir, "known_hosts", b.knownHostsLine("database")+a.knownHostsLine("host"))
 	d := newTestDialer(t, &fakePrompter{}, dir, a.address+","+b.address)

@@ -18,9 +18,9 @@ import (
 // nodeRefreshInterval is how often the node list is fetched, because cluster membership can change during a session.
 const nodeRefreshInterval = time.Minute
 
-// referrer describes a verified node that has told the client the addresses of other nodes. The client trusts those
-// other nodes if they present the referrer's host key.
-type referrer struct {
+// referringNode describes a verified node that has told the client the addresses of other nodes. The client trusts
+// those other nodes if they present the referrer's host key.
+type referringNode struct {
 	host  *host         // the command-line host whose configuration applies
 	key   ssh.PublicKey // the accepted host key of the referring node
 	local bool          // whether the referring node was reached through a loopback address
@@ -40,7 +40,7 @@ func (d *Dialer) Learned() []string {
 
 // fetchNodes asks the connected node for the list of all nodes. It reports false if the request fails, as it does on
 // releases that do not support it.
-func (r *referrer) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
+func (r *referringNode) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 	ok, answer, err := conn.SendRequest(resume.NodesRequest, true, nil)
 	var nodes resume.Nodes
 	if !ok || err != nil || ssh.Unmarshal(answer, &nodes) != nil {
@@ -56,7 +56,7 @@ func (r *referrer) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 
 // learnNodes fetches the node list and stores the nodes that were not given on the command line. It retains the
 // previous list if the request fails.
-func (d *Dialer) learnNodes(conn ssh.Conn, v *referrer) {
+func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) {
 	all, ok := v.fetchNodes(conn)
 	if !ok {
 		return
@@ -73,7 +73,7 @@ func (d *Dialer) learnNodes(conn ssh.Conn, v *referrer) {
 }
 
 // refreshNodesLoop refreshes the learned nodes periodically until done is closed.
-func (d *Dialer) refreshNodesLoop(conn ssh.Conn, v *referrer, done <-chan struct{}) {
+func (d *Dialer) refreshNodesLoop(conn ssh.Conn, v *referringNode, done <-chan struct{}) {
 	for {
 		select {
 		case <-done:
@@ -90,7 +90,7 @@ var safeHostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 
 // newLearnedHost returns a host for an address that a node has sent, or nil if the address is invalid or not allowed.
 // It does not run ssh -G, because a "Match exec" rule would pass the untrusted address to a shell.
-func (r *referrer) newLearnedHost(address string) *host {
+func (r *referringNode) newLearnedHost(address string) *host {
 	name, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	ip, ipErr := netip.ParseAddr(name)
@@ -108,13 +108,13 @@ func (r *referrer) newLearnedHost(address string) *host {
 // isAllowedIP reports whether the client may dial ip, an address that the referring node reported for another node.
 // If the referring node is remote, a loopback address is rejected, because that address would lead to the user's own
 // machine.
-func (r *referrer) isAllowedIP(ip netip.Addr) bool {
+func (r *referringNode) isAllowedIP(ip netip.Addr) bool {
 	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
 }
 
 // checkDialAddress is a net.Dialer.Control function that rejects resolved IP addresses that are not allowed for a
 // learned node.
-func (r *referrer) checkDialAddress(_, address string, _ syscall.RawConn) error {
+func (r *referringNode) checkDialAddress(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !r.isAllowedIP(to.Addr()) {
 		return lang.New("is no address of a node")
 	}

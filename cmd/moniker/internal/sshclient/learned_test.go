@@ -73,7 +73,7 @@ func TestLearnedNodeListIsBoundedAndDeduplicated(t *testing.T) {
 
 func TestUnusableAddressesAreNotLearned(t *testing.T) {
 	for _, local := range []bool{false, true} {
-		v := &referrer{host: &host{}, local: local}
+		v := &referringNode{host: &host{}, local: local}
 		for address, want := range map[string]bool{
 			"chat2.example.org:2222": true, "10.0.0.2:22": true, "[2001:db8::2]:22": true,
 			"127.0.0.1:2202": local, "[::1]:22": local, "[::ffff:127.0.0.1]:22": local,
@@ -87,10 +87,10 @@ func TestUnusableAddressesAreNotLearned(t *testing.T) {
 	}
 }
 
-func TestNameLearnedFromRemoteNodeMustNotResolveToLoopback(t *testing.T) {
+func TestHostnameLearnedFromRemoteNodeMustNotResolveToLoopback(t *testing.T) {
 	n := fakeNode{key: "host"}.start(t)
 	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat")
-	d.learned = []*host{(&referrer{host: d.hostByName("chat"), key: testPublicKey("host")}).newLearnedHost("localhost:" + n.port)}
+	d.learned = []*host{(&referringNode{host: d.hostByName("chat"), key: testPublicKey("host")}).newLearnedHost("localhost:" + n.port)}
 	if _, err := d.Dial(t.Context(), "localhost:"+n.port); err == nil || err.Error() != "is no address of a node" {
 		t.Errorf("got %v", err)
 	}

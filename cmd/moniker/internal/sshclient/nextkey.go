@@ -22,7 +22,7 @@ const (
 // key announcements, and replies to every request with a failure. v holds the node's accepted host key. Requests that
 // follow an announcement are answered only after the announced keys are recorded. The node waits for such a reply
 // before it decides whether to notify the user of the key rotation.
-func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referrer, reqs <-chan *ssh.Request) {
+func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) {
 	waiting := make(chan *ssh.Request, maxQueuedRequests)
 	var answering sync.WaitGroup // handle requests in a separate goroutine, because unread requests would stall the connection while the client waits for the node to prove its keys
 	defer answering.Wait()
@@ -49,7 +49,7 @@ func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referr
 // learnAnnouncedKeys adds the host keys that a node announced to known_hosts, if the node proves that it holds all of
 // their private keys. The node takes the request for that proof to mean that the client has stored the keys. The
 // proof is therefore requested only if the keys will be in known_hosts afterwards.
-func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *referrer, announced []byte) {
+func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *referringNode, announced []byte) {
 	var next []ssh.PublicKey
 	for _, data := range parseSSHStrings(announced) {
 		key, err := ssh.ParsePublicKey(data) // fails for unsupported key types

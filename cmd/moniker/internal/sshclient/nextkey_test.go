@@ -2,7 +2,7 @@ package sshclient
 
 import "testing"
 
-func TestRecordingNextHostKeyRequiresProofAndKnownOldKey(t *testing.T) {
+func TestSavingRotatedHostKeyRequiresProofAndTrustedOldKey(t *testing.T) {
 	next, sibling := " "+formatKey(testPublicKey("next"))+"\n", "chat2 "+formatKey(testPublicKey("host"))+"\n"
 	for signs, learned := range map[string]bool{"next": true, "host": false} {
 		dir := t.TempDir()
@@ -38,7 +38,7 @@ func TestNextHostKeyIsNotRecordedForHostsOutsideCluster(t *testing.T) {
 
 // The client must ask the node to prove its next host key only if the key will be in known_hosts. The node takes the
 // request to mean that the client has stored the key, and then does not notify the user of the rotation.
-func TestClientRequestsHostKeyProofOnlyIfKeyWillBeInKnownHosts(t *testing.T) {
+func TestHostKeyProofIsRequestedOnlyIfKeyWillBeSaved(t *testing.T) {
 	for name, c := range map[string]struct {
 		own, global []string // the node's keys in the user's and the global known_hosts file
 		proofs      int

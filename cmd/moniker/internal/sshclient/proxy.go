@@ -76,8 +76,8 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	}
 	lines := stderr.lastLines(maxStderrLines)
 	if i := slices.IndexFunc(lines, loginDeniedPattern.MatchString); i >= 0 && !t.reachedNode.Load() {
-		err = d.denialError(o, lines[i], canPrompt)
-		limiter.recordDenial(err)
+		err = d.bastionLoginError(o, lines[i], canPrompt)
+		limiter.recordLoginFailure(err)
 		return nil, err
 	}
 	return nil, o.annotateError(err, lines, cmd.ProcessState)
@@ -87,8 +87,8 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 // it is the same for all errors.
 var loginDeniedPattern = regexp.MustCompile(`Permission denied \(|Too many authentication failures|^Host key verification failed`)
 
-// denialError returns the error for a failed login at a bastion.
-func (d *Dialer) denialError(o proxyOption, line string, canPrompt bool) error {
+// bastionLoginError returns the error for a failed login at a bastion.
+func (d *Dialer) bastionLoginError(o proxyOption, line string, canPrompt bool) error {
 	err := lang.New("%s: %s", o.name, line)
 	if !canPrompt {
 		err = lang.New("%s. It cannot ask you here. Use an agent or ControlPersist for the bastion", err)

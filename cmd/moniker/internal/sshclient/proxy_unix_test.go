@@ -50,7 +50,7 @@ func TestProxyJumpIsConvertedToSSHArguments(t *testing.T) {
 		"ProxyCommand none\nProxyJump gate":   "",
 	} {
 		dir := t.TempDir()
-		h := (&referrer{host: newTestDialer(t, &fakePrompter{}, dir, "chat", options).hostByName("chat")}).newLearnedHost("[2001:db8::2]:2222")
+		h := (&referringNode{host: newTestDialer(t, &fakePrompter{}, dir, "chat", options).hostByName("chat")}).newLearnedHost("[2001:db8::2]:2222")
 		got := ""
 		if o, ok := h.proxy(); ok {
 			cmd, err := o.command(h, true)
@@ -63,11 +63,11 @@ func TestProxyJumpIsConvertedToSSHArguments(t *testing.T) {
 	}
 }
 
-func TestProxyCommandShellDoesNotInterpretHostNameReportedByNode(t *testing.T) {
+func TestHostnameFromNodeCannotInjectIntoProxyCommand(t *testing.T) {
 	t.Setenv("WORD", "word")
 	const odd = `a'"; echo $WORD *`
 	named := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).hostByName("chat")
-	learned := (&referrer{host: named}).newLearnedHost("other:2222")
+	learned := (&referringNode{host: named}).newLearnedHost("other:2222")
 	learned.name = odd // set directly, because newLearnedHost would reject this name
 	for h, want := range map[*host]string{
 		named:   `real|[real]:22|it's chatx|"chat|alice|word|`,

@@ -55,9 +55,9 @@ func (p *proxyLimiter) wait(ctx context.Context) error {
 	return nil
 }
 
-// recordDenial starts a backoff after a failed bastion login. Concurrent logins that fail together count as one
+// recordLoginFailure starts a backoff after a failed bastion login. Concurrent logins that fail together count as one
 // failure.
-func (p *proxyLimiter) recordDenial(err error) {
+func (p *proxyLimiter) recordLoginFailure(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.deniedAt) >= p.backoff {

@@ -19,8 +19,8 @@ func TestProxyLimiterThrottlesStartsAndBacksOffAfterDenials(t *testing.T) {
 		for range 2 {
 			for _, seconds := range []time.Duration{15, 30, 60, 120, 240, 480, 600, 600} {
 				began = time.Now()
-				p.recordDenial(io.EOF)
-				p.recordDenial(io.EOF)
+				p.recordLoginFailure(io.EOF)
+				p.recordLoginFailure(io.EOF)
 				for p.wait(t.Context()) == io.EOF {
 				}
 				if late := time.Since(began) - seconds*time.Second; late < 0 || late > startInterval {

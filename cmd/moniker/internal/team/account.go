@@ -131,9 +131,9 @@ func sharedAccountError(s *fsm.State, first, second account) error {
 	return second.errorf(hint, "%s and %s would be one account, because their names or keys belong to %s.", first.name.Display, second.name.Display, describeUser(s, first.identity))
 }
 
-// confirmations describes the changes to the account that the operator must confirm, because they could give one user
-// access to another user's messages.
-func (a account) confirmations(s *fsm.State) (all []string) {
+// changesToConfirm describes the changes to the account that the operator must confirm, because they could give one
+// user access to another user's messages.
+func (a account) changesToConfirm(s *fsm.State) (all []string) {
 	if a.isRenamed(s) {
 		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", describeUser(s, a.identity), a.name.Display))
 	}

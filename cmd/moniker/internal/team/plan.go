@@ -67,9 +67,9 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) (Plan, error) {
 	p := planner{state: s, caller: caller, inFile: map[id.Fingerprint]bool{}, planned: map[id.Identity]bool{}}
 	for _, a := range accounts {
 		a.keys = p.keysToAdmit(a)
-		p.Confirmations = append(p.Confirmations, a.confirmations(s)...)
-		p.addName(a)
-		p.addKeys(a)
+		p.Confirmations = append(p.Confirmations, a.changesToConfirm(s)...)
+		p.planNickChanges(a)
+		p.planKeyChanges(a)
 		p.revokeKeysNotInFile(a)
 	}
 	p.removeDepartedMembers()
@@ -106,7 +106,7 @@ func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 	return keys
 }
 
-func (p *planner) addName(a account) {
+func (p *planner) planNickChanges(a account) {
 	p.planned[a.identity] = true
 	if _, banned := p.state.Barred("", ban.Out, a.identity); banned {
 		p.Warnings = append(p.Warnings, a.name.Display+" is in the file, but is banned and cannot log in.")
@@ -121,7 +121,7 @@ func (p *planner) addName(a account) {
 	p.Names = append(p.Names, change.withCommands(fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Identity}))
 }
 
-func (p *planner) addKeys(a account) {
+func (p *planner) planKeyChanges(a account) {
 	for _, k := range a.keys {
 		p.inFile[k.Print] = true
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}

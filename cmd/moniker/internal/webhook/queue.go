@@ -124,8 +124,8 @@ func (q *queue) await(ctx context.Context, p *post) error {
 	}
 }
 
-// lenAndLast returns the number of queued posts and the last post, which is nil if the queue is empty.
-func (q *queue) lenAndLast() (int, *post) {
+// lengthAndLastPost returns the number of queued posts and the last post, which is nil if the queue is empty.
+func (q *queue) lengthAndLastPost() (int, *post) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.posts) == 0 {

@@ -106,7 +106,7 @@ func TestFullQueueRefusesPostsAndNotifiesRoom(t *testing.T) {
 	})
 }
 
-func TestRoomIsNotifiedOfAllRefusalsWhileOtherPostsAreStillSent(t *testing.T) {
+func TestRefusalNoticesCountEveryRefusalWithoutStarvingPosts(t *testing.T) {
 	q, small := newQueue(), limits{minTextLimit, 1}
 	refused, reported, sent := 0, 0, 0
 	for round := 0; ; round++ {
@@ -231,7 +231,7 @@ func TestGroupOf500AlertsIsNotTruncated(t *testing.T) {
 	})
 }
 
-func TestClusterResponseTextIsLogged(t *testing.T) {
+func TestWarningAboutAcceptedPostIsLogged(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		f.responseText = "@here alerted nobody."
 		f.post("<!here>", 200)

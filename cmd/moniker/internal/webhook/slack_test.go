@@ -67,7 +67,7 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 	}
 }
 
-func translateText(t *testing.T, text string) string {
+func renderSlackText(t *testing.T, text string) string {
 	t.Helper()
 	got, err := readBody(`{"text":"`+text+`"}`, "")
 	if err != nil {
@@ -84,7 +84,7 @@ func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 		"<@ann><@bob>,<@cy>see<#C1|ops>":  "@ann @bob, @cy see #ops",
 		"<@here>x a\x01b":                 "@ here x ab",
 	} {
-		if got := translateText(t, text); got != want {
+		if got := renderSlackText(t, text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -92,7 +92,7 @@ func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 	for _, before := range neighbours {
 		for _, after := range neighbours {
 			search := render.MentionSearch{Name: "here", NeedsSign: true}
-			if got := translateText(t, before+"<!channel>"+after); !search.In(got, true, nil) {
+			if got := renderSlackText(t, before+"<!channel>"+after); !search.In(got, true, nil) {
 				t.Errorf("%q does not alert the room", got)
 			}
 		}
@@ -106,7 +106,7 @@ func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
 		"job:up:sum", "job_:up:_sum", "{{job}}:up:{{op}}", "服务:up:总", "arn:aws:kms:*:*:key:*", "${Account}:secret:${Name}",
 		"**:**:ab:**", "...:ab:...", ":a::1", "[::1]:1234: refused", "listen tcp :1234: bind", "<stdin>:100: error", "*:100:*",
 	} {
-		if got, want := translateText(t, ":white_check_mark: "+kept+" <http://b|:x::fire:>"), "✅ "+kept+" ❌🔥 (http://b)"; got != want {
+		if got, want := renderSlackText(t, ":white_check_mark: "+kept+" <http://b|:x::fire:>"), "✅ "+kept+" ❌🔥 (http://b)"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -114,7 +114,7 @@ func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
 
 func TestEmojiCodesNextToPunctuationOrMentionsAreReplaced(t *testing.T) {
 	const text, want = "(:x:) *:fire:* :+1:, >:x:\n<!here>:x: :x:`a`", "(❌) *🔥* 👍, >❌\n@here❌ ❌`a`"
-	if got := translateText(t, text); got != want {
+	if got := renderSlackText(t, text); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -111,14 +111,14 @@ func (w *roomWorker) await(ctx context.Context, p *post) error {
 // if the queue makes no progress for stallTimeout.
 func (w *roomWorker) drain() {
 	w.queue.close()
-	if n, last := w.queue.lenAndLast(); n > 0 {
+	if n, last := w.queue.lengthAndLastPost(); n > 0 {
 		w.log.Printf("%s: sending %s before the webhook stops. A second signal drops the rest.", w.room, formatPostCount(n))
 		if errors.As(w.queue.await(context.Background(), last), new(delayedError)) {
 			return
 		}
 	}
 	w.queue.addRefusalNotice()
-	if _, notice := w.queue.lenAndLast(); notice != nil {
+	if _, notice := w.queue.lengthAndLastPost(); notice != nil {
 		_ = w.queue.await(context.Background(), notice) // best effort, because every refusal is already logged
 	}
 }

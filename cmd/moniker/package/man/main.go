@@ -24,7 +24,7 @@ func main() {
 	}
 	err := writeManPages(os.DirFS("."), os.Args[1])
 	if err == nil && len(os.Args) == 3 {
-		err = writeDoc(os.DirFS("."), os.Args[2])
+		err = writePackagedDocs(os.DirFS("."), os.Args[2])
 	}
 	if err != nil {
 		log.Fatal(err)

@@ -12,7 +12,7 @@ const repository = "../../../.."
 
 func TestShippedDocsHaveNoBrokenLinks(t *testing.T) {
 	dir := t.TempDir()
-	if err := writeDoc(os.DirFS(repository), dir); err != nil {
+	if err := writePackagedDocs(os.DirFS(repository), dir); err != nil {
 		t.Fatal(err)
 	}
 	pages, _ := filepath.Glob(filepath.Join(dir, "*.md"))

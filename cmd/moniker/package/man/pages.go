@@ -21,7 +21,7 @@ var shippedPatterns = []string{
 	"sshfront/bot/schema.json",
 }
 
-func isShipped(file string) bool {
+func isPackagedFile(file string) bool {
 	return slices.ContainsFunc(shippedPatterns, func(pattern string) bool {
 		matches, _ := path.Match(pattern, file)
 		return matches
@@ -31,7 +31,7 @@ func isShipped(file string) bool {
 // markdownLink matches a Markdown link and captures its text, file and anchor.
 var markdownLink = regexp.MustCompile(`\[([^\[\]]+)\]\(([^)\s#]*)(#[^)\s]*)?\)`)
 
-func writeDoc(repo fs.FS, dir string) error {
+func writePackagedDocs(repo fs.FS, dir string) error {
 	var sources []string
 	for _, pattern := range shippedPatterns {
 		found, _ := fs.Glob(repo, pattern)
@@ -67,7 +67,7 @@ func rewriteLinks(page, text string) string {
 			return match
 		}
 		source := path.Join(path.Dir(page), file)
-		if isShipped(source) {
+		if isPackagedFile(source) {
 			return "[" + label + "](" + path.Base(source) + anchor + ")"
 		}
 		return label + " (`" + source + "` in the source)"
