@@ -83,7 +83,8 @@ func (n *Node) Counts() Counts {
 	_, _, hasLeader := n.view.Leader()
 	others, calls := n.otherClusters.OtherClusters()
 	c := Counts{
-		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(), IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
+		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(),
+		IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
 		SnapshotsInstalled: n.snapshotsInstalled.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
 		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: healthGauge(n.Health().Standing),
 		Leads: boolGauge(n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),

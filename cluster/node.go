@@ -136,7 +136,8 @@ func New(c Config) (*Node, error) {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
 	n.peers.Hooks = peer.Hooks{LocalReport: n.localReport, ReportReceived: n.onPeerReport}
-	n.machine.Hooks = replica.Hooks{Committed: n.onCommitted, Applied: n.onApplied, ServersChanged: n.authorizer.DisconnectRemovedNodes, Restored: n.onRestored, Archive: n.archiver.Hooks()}
+	n.machine.Hooks = replica.Hooks{Committed: n.onCommitted, Applied: n.onApplied, ServersChanged: n.authorizer.DisconnectRemovedNodes,
+		Restored: n.onRestored, Archive: n.archiver.Hooks()}
 
 	r, err := raftguard.Start(n.env, *n.store, n.machine, n.trans, c.Tune)
 	if err != nil {

@@ -138,7 +138,8 @@ func (g *logGenerator) randomAccessCommand() Command {
 	s, who, key := g.randomSession(upgradedIncA), g.randomIdentity(), g.randomIdentity().First()
 	all := []Command{
 		Allow{Identity: who}, Allow{Identity: who}, Disallow{Identity: who}, AddOperator{Identity: who}, RemoveOperator{who},
-		RemoveOperator{who}, g.randomAttach(upgradedIncA), g.randomAttach(upgradedIncA), g.randomKeyCommand(s), g.randomKeyCommand(s), g.randomKeyCommand(s), ReserveName{g.randomNick(), who, ""},
+		RemoveOperator{who}, g.randomAttach(upgradedIncA), g.randomAttach(upgradedIncA), g.randomKeyCommand(s),
+		g.randomKeyCommand(s), g.randomKeyCommand(s), ReserveName{g.randomNick(), who, ""},
 		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepName{s, g.randomToken(s), false}, GiveUp{s, g.randomToken(s), g.randomNick().Key},
 		FreeName{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameName{g.randomNick().Key, g.randomNick(), ""},
 		AssignKey{who, key, ""}, AssignKey{who, key, ""}, RevokeKey{who, key, ""}, RevokeKey{who, who.First(), ""},

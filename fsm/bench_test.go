@@ -110,7 +110,8 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 		var body []byte
 		for i := range MaxBatch {
 			a := newAttachCommand((n*MaxBatch + i) % 10_000)
-			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "a line of some sixty bytes, as people write them on any day"}
+			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby",
+				Text: "a line of some sixty bytes, as people write them on any day"}
 			if withIdempotencyKey {
 				p.Line = fmt.Sprint(n, i)
 			}

@@ -27,7 +27,8 @@ func allFaults() []fault {
 		{name: "a late copy of a renewal renews", invariant: neverLate, apply: acceptDuplicateRenewals, detectedBy: []string{neverLate, byModel}},
 		{name: "every leader extends again", invariant: neverLate, apply: extendLeasesOnEveryElection, detectedBy: []string{neverLate, byModel}},
 		{name: "Tick is not run", invariant: neverLate, apply: skipTicks, detectedBy: []string{neverLate, byModel}},
-		{name: "the owner has to wait for her grace to end", invariant: ownerCanReclaim, apply: refuseOwnerDuringGracePeriod, detectedBy: []string{ownerCanReclaim, byModel}},
+		{name: "the owner has to wait for her grace to end", invariant: ownerCanReclaim,
+			apply: refuseOwnerDuringGracePeriod, detectedBy: []string{ownerCanReclaim, byModel}},
 		{name: "the owner comes back under another token", invariant: ownerCanReclaim, apply: regrantWithNewToken, detectedBy: []string{ownerCanReclaim, byModel}},
 		{name: "a post without fencing", invariant: fenced, apply: skipFencingForPosts, detectedBy: []string{fenced}},
 		{name: "a token that repeats", invariant: fenced, snapshot: rewindTokenCounterInSnapshot, detectedBy: []string{fenced, byModel}},
@@ -575,7 +576,8 @@ func ignoreLimits(r *faultyReplica, e Entry) Outcome {
 		return r.applyCorrectly(e)
 	}
 	saved := r.s.setting.Rows()
-	for _, n := range []setting.Name{setting.LimitNames, setting.LimitSessions, setting.LimitRooms, setting.LimitAllNames, setting.LimitTrail, setting.LimitNameTrail, setting.LimitRoomMessages,
+	for _, n := range []setting.Name{setting.LimitNames, setting.LimitSessions, setting.LimitRooms, setting.LimitAllNames,
+		setting.LimitTrail, setting.LimitNameTrail, setting.LimitRoomMessages,
 		setting.LimitBans, setting.LimitRoomBans, setting.LimitInvitations, setting.LimitRoomOps, setting.LimitAllowed, setting.LimitIgnored} {
 		r.s.setting.Set(&turn.Turn{}, setting.Row{Name: n, Value: 100_000})
 	}

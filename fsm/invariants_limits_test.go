@@ -32,7 +32,8 @@ func TestPerUserNickLimitIsEnforced(t *testing.T) {
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
 	st.wantNick("a2", lease.Free, "")
 	st.attach(sessionID(incB, 1), alice, nick("a3"))
-	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2) // the rename would exceed the limit, because alice's other session would still hold the nickname a3
+	// the rename would exceed the limit, because alice's other session would still hold the nickname a3
+	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2)
 	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a1")})
 	st.attach(sessionID(incB, 2), bob, nick("b"))
 }
@@ -97,7 +98,8 @@ func TestGlobalNickAndSessionLimitsAreEnforced(t *testing.T) {
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("bob")}) // a rename does not increase the number of nicknames
 	st.mustApply(incA, Claim{sessionID(incA, 1), nick("n0")})
 	st.attach(sessionID(incB, 1), "SHA256:1", nick("n1"))
-	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10) // the rename would exceed the limit, because another session would still hold the nickname n1
+	// the rename would exceed the limit, because another session would still hold the nickname n1
+	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10)
 	st.attach(sessionID(incB, 2), "SHA256:2", nick("n2"))
 	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 3), Identity: "SHA256:3", Nick: nick("n3")}, 12)
 	st.mustApply(incB, Detach{Session: sessionID(incB, 2)})

@@ -67,7 +67,8 @@ func TestReleasingNickFreesItsSkeletons(t *testing.T) {
 	st.attach(sessionID(incA, 1), alice, nickWithSkeletons("ann", "s", "t"))
 	st.attach(sessionID(incA, 2), alice, nickWithSkeletons("anna", "s", "u"))
 	st.mustApply(incA, Release{Session: sessionID(incA, 1)})
-	st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nickWithSkeletons("x", "s")}, Taken) // the nickname anna still has the skeleton "s"
+	// the nickname anna still has the skeleton "s"
+	st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nickWithSkeletons("x", "s")}, Taken)
 	st.attach(sessionID(incB, 2), bob, nickWithSkeletons("y", "t"))
 	st.mustApply(incA, Release{Session: sessionID(incA, 2)})
 	st.attach(sessionID(incB, 3), bob, nickWithSkeletons("z", "s", "u"))
@@ -77,7 +78,8 @@ func TestRefusalReportsFirstOfTwoConflictingNicks(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nickWithSkeletons("b", "s", "t"))
 	st.attach(sessionID(incA, 2), alice, nickWithSkeletons("a", "u", "v"))
-	if a := st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nickWithSkeletons("c", "s", "v")}, Taken); a.Refusal.Rival.Nick.Key != "a" {
+	if a := st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nickWithSkeletons("c", "s", "v")},
+		Taken); a.Refusal.Rival.Nick.Key != "a" {
 		t.Fatalf("the rival is %+v", a.Refusal.Rival)
 	}
 }

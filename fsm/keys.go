@@ -43,7 +43,8 @@ func (c OpenCode) run(t *tx) Answer {
 	if s.Identity.Guest() {
 		return refuse(NoKey)
 	}
-	if t.hasPerKeyAllowlist() && t.UnlistedKey(s.Print()) { // otherwise a key that is not allowlisted could add a new key, which would be allowlisted automatically
+	// otherwise a key that is not allowlisted could add a new key, which would be allowlisted automatically
+	if t.hasPerKeyAllowlist() && t.UnlistedKey(s.Print()) {
 		return refuse(NotAllowed)
 	}
 	if _, open := t.keys.Code(c.Proof, t.Now); open {

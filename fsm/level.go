@@ -84,7 +84,8 @@ const Newest = 4
 type TooNew struct{ Level uint64 }
 
 func (e TooNew) Error() string {
-	return fmt.Sprintf("fsm: the cluster is at feature level %d, and this moniker knows only up to %d: run the release of the other nodes here too", e.Level, Newest)
+	return fmt.Sprintf("fsm: the cluster is at feature level %d, and this moniker knows only up to %d: run the release of the other nodes here too",
+		e.Level, Newest)
 }
 
 // RaiseLevel switches the cluster to a higher feature level. It is refused if any member does not support that level.

@@ -213,7 +213,8 @@ func (w *level3Workload) randomUserCommand(row lease.Session) Command {
 		SetNotify{s, token, place, profile.Notify(w.rand.IntN(4))}, RoomBan{s, token, place, ban.Mute, other, id.Minute, ""},
 		RoomUnban{s, token, place, ban.Mute, other}, Post{Session: s, Token: token, Room: place, Text: "@here", Form: Here},
 		SetOwn{s, token, profile.Private, oneOf(w.level2Workload, profile.Everyone, profile.Registered, profile.Known)},
-		SetOwn{s, token, oneOf(w.level2Workload, profile.Keywords, profile.Desktop, profile.Preview, profile.Title), oneOf(w.level2Workload, "", "on", "off", "osc9")},
+		SetOwn{s, token, oneOf(w.level2Workload, profile.Keywords, profile.Desktop, profile.Preview, profile.Title),
+			oneOf(w.level2Workload, "", "on", "off", "osc9")},
 	)
 }
 
@@ -242,7 +243,8 @@ func (w *level3Workload) randomMessageCommand(row lease.Session) Command {
 
 func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 	by := oneOf(w.level2Workload, "", alice)
-	floor := Floor{Place: oneOf(w.level2Workload, "", w.randomRoom(), w.randomRoom()), Through: archival.End(oneOf(w.level2Workload, w.index/2, w.index-3, w.index+1))}
+	floor := Floor{Place: oneOf(w.level2Workload, "", w.randomRoom(), w.randomRoom()),
+		Through: archival.End(oneOf(w.level2Workload, w.index/2, w.index-3, w.index+1))}
 	if r, exists := w.s.Rooms().Room(floor.Place); exists && w.oneIn(2) {
 		floor.Keeps, floor.Made = oneOf(w.level2Workload, r.Keeps, id.Hour), r.Made
 	}

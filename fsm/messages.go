@@ -292,7 +292,9 @@ func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount 
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
 	case c.Text == "" && t.canDeleteOthersMessages(c.Place, s.Identity):
-		if t.meta.level >= 3 && t.isPostingDenied(c.Place, s.Identity, &a) { // a muted operator may not delete others' messages, because the deletion notice would show the operator's nickname to the room
+		// a muted operator may not delete others' messages, because the deletion notice would show the operator's nickname
+		// to the room
+		if t.meta.level >= 3 && t.isPostingDenied(c.Place, s.Identity, &a) {
 			return a
 		}
 		e.By, e.Old = s.Identity, t.lease.Row(s.Nick).Display

@@ -110,7 +110,8 @@ func TestLoginAddressesAreRecorded(t *testing.T) {
 	login(3, "192.0.2.3")
 	st.reloadFromSnapshot()
 	origins := st.s.Origins().Of(alice)
-	if got := fmt.Sprintln(origins.Addresses(), origins.Address(sessionID(upgradedIncA, 2)), origins.Address(sessionID(upgradedIncA, 9))); got != "[192.0.2.2 192.0.2.3] 192.0.2.2 192.0.2.3\n" {
+	if got := fmt.Sprintln(origins.Addresses(), origins.Address(sessionID(upgradedIncA, 2)),
+		origins.Address(sessionID(upgradedIncA, 9))); got != "[192.0.2.2 192.0.2.3] 192.0.2.2 192.0.2.3\n" {
 		t.Error(got)
 	}
 }

@@ -92,7 +92,8 @@ func (o *observer) checkIncarnationEnd(t *observedEntry, e turn.Event) {
 		return
 	}
 	if e.Why == turn.NodeExpired && !p.mayEnd {
-		o.recordViolation(neverEarly, "incarnation %x expires at %d in entry %d, and was promised %d; a Tick: %v", e.Session.Incarnation, o.now, t.index, p.soonest, t.ticked)
+		o.recordViolation(neverEarly, "incarnation %x expires at %d in entry %d, and was promised %d; a Tick: %v",
+			e.Session.Incarnation, o.now, t.index, p.soonest, t.ticked)
 	}
 	p.live = false
 }

@@ -205,7 +205,8 @@ func (o *observer) recordViolation(invariant, format string, args ...any) {
 // checkEntry checks one applied entry, given the Raft term in which it was appended. It returns the first violation
 // found in this or any earlier entry, or nil.
 func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome, s *State) *violation {
-	t := &observedEntry{index: index, entry: e, out: out, s: s, after: summarizeState(s), settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}}
+	t := &observedEntry{index: index, entry: e, out: out, s: s, after: summarizeState(s),
+		settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}}
 	o.beginEntry(t, term)
 	o.checkOwnerCanReclaim(t)
 	o.checkPairingCodes(t)

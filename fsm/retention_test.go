@@ -58,7 +58,8 @@ func TestMessageExpiryAffectsStateAndArchiveEqually(t *testing.T) {
 			t.Errorf("%q: %v are kept after %d steps", place, kept, steps)
 		}
 		conversation := room.Conversation(hana.who, "SHA256:ivo")
-		if kept := slices.Contains(st.inMemoryMessageIDs(conversation), direct); kept != (place == chess) || kept != slices.Contains(st.s.Rooms().Reads(hana.who), conversation) {
+		if kept := slices.Contains(st.inMemoryMessageIDs(conversation), direct); kept != (place == chess) ||
+			kept != slices.Contains(st.s.Rooms().Reads(hana.who), conversation) {
 			t.Errorf("%q: the conversation is kept: %v, with positions in %v", place, kept, st.s.Rooms().Reads(hana.who))
 		}
 	}
@@ -112,11 +113,13 @@ func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
 	hana := st.addUsersToChessRoom("hana")[0]
 	before := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
 	r, _ := st.s.Rooms().Room(chess)
-	if e := hana.mustApplyWithOutcome(RoomRetain{Room: chess, Keeps: room.KeepsNothing}).Archive.Erasures; len(e) != 1 || before.After(e[0].Through) || e[0].After != r.Made {
+	if e := hana.mustApplyWithOutcome(RoomRetain{Room: chess, Keeps: room.KeepsNothing}).Archive.Erasures; len(e) != 1 ||
+		before.After(e[0].Through) || e[0].After != r.Made {
 		t.Errorf("the erasures are %+v", e)
 	}
 	out := hana.mustApplyWithOutcome(Post{Room: chess, Text: "e5"})
-	if e := out.Events[0]; e.Kind != turn.Said || e.Text != "e5" || len(out.Archive.Rows) != 0 || len(out.Archive.Erasures) != 1 || len(st.inMemoryMessageIDs(chess)) != 0 {
+	if e := out.Events[0]; e.Kind != turn.Said || e.Text != "e5" || len(out.Archive.Rows) != 0 ||
+		len(out.Archive.Erasures) != 1 || len(st.inMemoryMessageIDs(chess)) != 0 {
 		t.Errorf("a message gives %+v, and %v are kept", out, st.inMemoryMessageIDs(chess))
 	}
 }
@@ -131,7 +134,8 @@ func TestClosedRoomIsErasedOnlyIfItHasRetentionPeriod(t *testing.T) {
 	r, _ := st.s.Rooms().Room(chess)
 	hana.mustApply(RoomRetain{Room: chess, Keeps: id.Day})
 	posted := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
-	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 1 || e[0].Place != chess || e[0].After != r.Made || posted.After(e[0].Through) {
+	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 1 ||
+		e[0].Place != chess || e[0].After != r.Made || posted.After(e[0].Through) {
 		t.Errorf("the erasures are %+v", e)
 	}
 }

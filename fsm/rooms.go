@@ -466,7 +466,8 @@ func (c RoomOperator) run(t *tx) Answer {
 	operators, eligible := t.rooms.Operators(c.Room), t.eligibleOperatorFilter(c.Room)
 	otherIsEligible := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && eligible(who) })
 	newCount := len(operators) + 1
-	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who) // an acting operator who appoints another member is promoted too, because the appointment ends the acting role
+	// an acting operator who appoints another member is promoted too, because the appointment ends the acting role
+	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who)
 	if promoteActing {
 		newCount++
 	}

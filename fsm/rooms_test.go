@@ -412,7 +412,9 @@ func TestAllowlistAdmitsOnlyListedUsersAndOperators(t *testing.T) {
 	c.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: alice, Nick: nick("alice")}, NotAllowed)
 	c.attach(sessionID(incB, 2), bob, nick("bob"))
 	c.attach(sessionID(incB, 3), clara, nick("clara"))
-	c.mustApply(incA, c.postCommand(alice, "#r")) // alice can still post, because the state machine does not end the existing sessions of users who are not allowlisted
+	// alice can still post, because the state machine does not end the existing sessions of users who are not
+	// allowlisted
+	c.mustApply(incA, c.postCommand(alice, "#r"))
 	c.reloadFromSnapshot()
 	c.mustApply(incA, Disallow{bob, ""})
 	c.wantRefused(incA, Disallow{bob, ""}, NotThere)

@@ -267,7 +267,8 @@ func (w *storyRunner) formatNick(n lease.Status) string {
 		}
 		return fmt.Sprintf("%s is held by %s, token %d%s: %s", n.Display, formatIdentity(n.Owner), n.Token, registered, strings.Join(on, ", "))
 	case lease.Grace:
-		return fmt.Sprintf("%s is in grace for %s until %s, token %d%s", n.Display, formatIdentity(n.Owner), w.formatDuration(id.Duration(n.Until)), n.Token, registered)
+		return fmt.Sprintf("%s is in grace for %s until %s, token %d%s", n.Display, formatIdentity(n.Owner),
+			w.formatDuration(id.Duration(n.Until)), n.Token, registered)
 	}
 	return fmt.Sprintf("%s is reserved for %s until %s", n.Display, formatIdentity(n.Owner), w.formatDuration(id.Duration(n.Until)))
 }

@@ -44,8 +44,10 @@ const (
 const actionArg = "fresh"
 
 var chatActions = []chatAction{
-	{"/delete 2", `"do":"delete",{to},"of":"{older}"`, changesRoom, func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.older).Text == "" }},
-	{"/edit {arg}", `"do":"edit",{to},"of":"{mine}","text":"{arg}"`, changesRoom | needsUnmuted, func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.mine).Text == actionArg }},
+	{"/delete 2", `"do":"delete",{to},"of":"{older}"`, changesRoom,
+		func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.older).Text == "" }},
+	{"/edit {arg}", `"do":"edit",{to},"of":"{mine}","text":"{arg}"`, changesRoom | needsUnmuted,
+		func(g *actionFixture, st *fsm.State) bool { return findOpsRoomMessage(st, g.mine).Text == actionArg }},
 	{"/react {arg}", `"do":"react",{to},"of":"{theirs}","text":"{arg}"`, changesRoom | needsUnmuted, hasReaction(actionArg, true)},
 	{"/react seen", `"do":"unreact",{to},"of":"{theirs}","text":"seen"`, changesRoom, hasReaction("seen", false)},
 	{"/topic {arg}", `"do":"topic",{to},"text":"{arg}"`, changesRoom | needsUnmuted | needsOperator, func(_ *actionFixture, st *fsm.State) bool {
@@ -56,13 +58,16 @@ var chatActions = []chatAction{
 		_, invited := st.Rooms().Invitation(room.Participant{Place: "#ops", Who: testkey.ID("dave")})
 		return invited
 	}},
-	{"/op carol", `"do":"op",{to},"nick":"carol"`, changesRoom | needsOperator, func(_ *actionFixture, st *fsm.State) bool { return st.Runs("#ops", testkey.ID("carol")) }},
-	{"/deop erin", `"do":"deop",{to},"nick":"erin"`, changesRoom | needsOperator, func(_ *actionFixture, st *fsm.State) bool { return !st.Runs("#ops", testkey.ID("erin")) }},
+	{"/op carol", `"do":"op",{to},"nick":"carol"`, changesRoom | needsOperator,
+		func(_ *actionFixture, st *fsm.State) bool { return st.Runs("#ops", testkey.ID("carol")) }},
+	{"/deop erin", `"do":"deop",{to},"nick":"erin"`, changesRoom | needsOperator,
+		func(_ *actionFixture, st *fsm.State) bool { return !st.Runs("#ops", testkey.ID("erin")) }},
 	{"/mute erin {arg}", `"do":"mute",{to},"nick":"erin","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator, hasRoomBan("erin", ban.Mute, true)},
 	{"/unmute frank", `"do":"unmute",{to},"nick":"frank"`, changesRoom | needsOperator, hasRoomBan("frank", ban.Mute, false)},
-	{"/kick frank {arg}", `"do":"kick",{to},"nick":"frank","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator, func(_ *actionFixture, st *fsm.State) bool {
-		return !st.Rooms().In("#ops", testkey.ID("frank"))
-	}},
+	{"/kick frank {arg}", `"do":"kick",{to},"nick":"frank","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator,
+		func(_ *actionFixture, st *fsm.State) bool {
+			return !st.Rooms().In("#ops", testkey.ID("frank"))
+		}},
 	{"/ban erin {arg}", `"do":"ban",{to},"nick":"erin","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator, hasRoomBan("erin", ban.Out, true)},
 	{"/unban grace", `"do":"unban",{to},"nick":"grace"`, changesRoom | needsOperator, hasRoomBan("grace", ban.Out, false)},
 	{"/away {arg}", `"do":"away","text":"{arg}"`, 0, func(_ *actionFixture, st *fsm.State) bool {
@@ -127,7 +132,8 @@ func (f *actionFixture) supportedActions(traits actionTraits) []chatAction {
 func (f *actionFixture) perform(v *fronttest.Client, a chatAction, arg string) {
 	v.Out.Clear()
 	text := strings.NewReplacer("{typed}", a.typed, "{fields}", a.fields).Replace(v.Interface.Requests[fronttest.CanAct])
-	text = strings.NewReplacer("{older}", record.ID(f.older).String(), "{mine}", record.ID(f.mine).String(), "{theirs}", record.ID(f.theirs).String()).Replace(text)
+	text = strings.NewReplacer("{older}", record.ID(f.older).String(), "{mine}", record.ID(f.mine).String(),
+		"{theirs}", record.ID(f.theirs).String()).Replace(text)
 	v.Input(v.ExpandTemplate(text, arg) + "\n")
 	f.WaitIdle()
 }
@@ -202,7 +208,8 @@ func checkNonMemberCannotChangeRoom(s *fronttest.Fixture) {
 func checkCannotChangeOthersMessages(s *fronttest.Fixture) {
 	g := newActionFixture(s)
 	v := s.PrepareClient(s.Interface, "ops")
-	g.assertRefused(v, chatAction{typed: "/edit s/theirs/{arg}/", fields: `"do":"edit",{to},"of":"{theirs}","text":"{arg}"`}, actionArg, `No message of yours|"not author"`)
+	g.assertRefused(v, chatAction{typed: "/edit s/theirs/{arg}/", fields: `"do":"edit",{to},"of":"{theirs}","text":"{arg}"`}, actionArg,
+		`No message of yours|"not author"`)
 	s.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice")})
 	g.assertRefused(v, chatAction{typed: "/delete bob", fields: `"do":"delete",{to},"of":"{theirs}"`}, "", `Only operators|"not author"`)
 }
@@ -369,7 +376,8 @@ func TestBotRequestsWithMalformedFieldsGetReplies(t *testing.T) {
 
 func TestEverySlashCommandFromBotGetsReply(t *testing.T) {
 	long.SkipIfShort(t, "it runs every command in every kind of place")
-	for name, in := range map[string]fronttest.Req{"room": {Room: "#ops"}, "conversation": {To: "bob"}, "user without a name": {ToOwner: "SHA256:gone"}, "no room": {}} {
+	for name, in := range map[string]fronttest.Req{"room": {Room: "#ops"}, "conversation": {To: "bob"},
+		"user without a name": {ToOwner: "SHA256:gone"}, "no room": {}} {
 		t.Run(name, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 				newActionFixture(s)

@@ -347,7 +347,8 @@ func TestWhoCommandListsUsersAsTableOrJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || status != 0 || len(rows) != 2 || strings.Count(out, "\n") != 1 {
 		t.Fatalf("%d %v\n%s", status, err, out)
 	}
-	if r := rows[0]; r.Nick != "alice" || r.Owner != testkey.ID("alice") || r.Sessions[0].Node != "n2" || r.Sessions[0].Since != record.Time(fake.Born().UnixMicro()) || r.Away != nil {
+	if r := rows[0]; r.Nick != "alice" || r.Owner != testkey.ID("alice") || r.Sessions[0].Node != "n2" ||
+		r.Sessions[0].Since != record.Time(fake.Born().UnixMicro()) || r.Away != nil {
 		t.Errorf("%+v", r)
 	}
 	if r := rows[1]; r.Away == nil || *r.Away != 0 {

@@ -137,7 +137,8 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	key := fingerprintFromPermissions(sc.Permissions) // a guest gets a random value instead of a key fingerprint
 	c := &conn{
-		srv: s, net: nc, ssh: sc, key: key, bareKey: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans, reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
+		srv: s, net: nc, ssh: sc, key: key, bareKey: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans,
+		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
 		account: account, probe: make(chan struct{}, 1),
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())

@@ -182,7 +182,8 @@ func readKexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 
 func TestHandshakeThatStallsIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Handshake = 3 * time.Second }) // this handshake timeout also applies to alice's login below
+		// this handshake timeout also applies to alice's login below
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Handshake = 3 * time.Second })
 		var all []net.Conn
 		stalls := []string{"", "SSH-2.0-test\r\n", "SSH-2.0-test\r\n\x00\x00\x01"}
 		for _, sent := range stalls {

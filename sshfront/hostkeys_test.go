@@ -34,7 +34,8 @@ func TestServerAnnouncesAndProvesItsHostKeys(t *testing.T) {
 // signature, because OpenSSH matches signatures to keys by position.
 func TestHostKeyProofIsRefusedIfAnyKeyIsUnknown(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Signer("stranger").PublicKey().Marshal()), testkey.Signer("next host").PublicKey().Marshal())
+	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Signer("stranger").PublicKey().Marshal()),
+		testkey.Signer("next host").PublicKey().Marshal())
 	if ok, _, err := h.Dial("alice", "alice").SendRequest(sshfront.ProveHostKeys, true, request); ok || err != nil {
 		t.Errorf("the answer is %t, %v", ok, err)
 	}

@@ -54,7 +54,8 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if known != shown.Print { // renewing a certificate changes its fingerprint, so the session also adds the underlying key
 		p.Extensions[extBareKey] = string(shown.Print)
 	}
-	if k.fallback != "" && k.fallback != fingerprintFromPermissions(p) && !k.canLogInAs(m.User(), fingerprintFromPermissions(p)) && !k.shouldReplaceFallback(fingerprintFromPermissions(p)) {
+	if k.fallback != "" && k.fallback != fingerprintFromPermissions(p) && !k.canLogInAs(m.User(), fingerprintFromPermissions(p)) &&
+		!k.shouldReplaceFallback(fingerprintFromPermissions(p)) {
 		return nil, errAnotherKey
 	}
 	return p, nil

@@ -140,7 +140,8 @@ func checkQuotesOmitHiddenText(s *fronttest.Fixture) {
 		v = openAndReadHistory(s, "ops")
 	}
 	v.Do(fronttest.CanRead, "")
-	v.AssertShown(`↳ bob: corrected|"quote":{"nick":"bob","text":"corrected( @alice)?"}`, `↳ \(deleted\)|"missing":"deleted"|NOTICE #ops :↳ deleted`, `↳ \([a-z ]*ignore|"missing":"ignored"|NOTICE #ops :↳ ignored`)
+	v.AssertShown(`↳ bob: corrected|"quote":{"nick":"bob","text":"corrected( @alice)?"}`, `↳ \(deleted\)|"missing":"deleted"|NOTICE #ops :↳ deleted`,
+		`↳ \([a-z ]*ignore|"missing":"ignored"|NOTICE #ops :↳ ignored`)
 	v.AssertNotShown("classified")
 }
 

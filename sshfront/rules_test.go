@@ -89,7 +89,8 @@ var rules = []rule{
 	{"admission/removed key with an allowlist", anyInterface, listedKeyRemoved.checkNewClientIsRefused},
 	{"end/one key unlisted", withAbilities(fronttest.StaysOpen), keyUnlisted.checkRunningClientIsStopped},
 	{"end/one key unlisted in a snapshot", withAbilities(fronttest.StaysOpen), keyUnlisted.viaSnapshot().checkRunningClientIsStopped},
-	{"end/one key unlisted while suspended", withoutAbilities(fronttest.FailsOver|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), checkUnlistingKeyEndsSuspendedClient},
+	{"end/one key unlisted while suspended", withoutAbilities(fronttest.FailsOver|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession),
+		checkUnlistingKeyEndsSuspendedClient},
 	{"end/kick of an unlisted key", withAbilities(fronttest.StaysOpen | fronttest.HasSession), unlistedUserKicked.checkRunningClientIsStopped},
 	{"stay/other key unlisted", withAbilities(fronttest.StaysOpen), checkSessionSurvivesUnlistingOfOtherKey},
 
@@ -111,7 +112,8 @@ var rules = []rule{
 	{"sessions/terminal at the limit", withAbilities(fronttest.StaysOpen | fronttest.HasSession), displaced.checkRunningClientIsStopped},
 	{"sessions/none needed", withoutAbilities(fronttest.HasSession, 0), checkSessionlessCommandIgnoresSessionLimit},
 
-	{"privacy/private room", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew | fronttest.CanPost | fronttest.CanJoin), checkPrivateRoomRefusesNonMember},
+	{"privacy/private room", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew | fronttest.CanPost | fronttest.CanJoin),
+		checkPrivateRoomRefusesNonMember},
 	{"privacy/lists of a private room", func(w fronttest.Interface) bool { return strings.Contains(w.Requests[fronttest.CanList], "{to}") }, checkPrivateRoomDetailsAreHidden},
 	{"privacy/name of a private room", withAnyAbility(fronttest.CanList | fronttest.ShowsNew), checkPrivateRoomIsNotListed},
 	{"privacy/kicked from the room", withAbilities(fronttest.ShowsNew), checkKickedUserGetsNoMoreMessages},
@@ -130,7 +132,8 @@ var rules = []rule{
 	{"privacy/ignore", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkIgnoredUserIsHidden},
 	{"privacy/reactions of an ignored user", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkIgnoredUserReactionsAreHidden},
 	{"privacy/invitations of an ignored user", withAnyAbility(fronttest.CanList | fronttest.ShowsNew), checkIgnoredUserInvitationsAreHidden},
-	{"privacy/operator in a private room", withAnyAbility(fronttest.CanJoin | fronttest.CanPost | fronttest.ShowsHistory | fronttest.ShowsNew), checkOperatorAccessToPrivateRoomIsAudited},
+	{"privacy/operator in a private room", withAnyAbility(fronttest.CanJoin | fronttest.CanPost | fronttest.ShowsHistory | fronttest.ShowsNew),
+		checkOperatorAccessToPrivateRoomIsAudited},
 	{"privacy/text for a user", withAbilities(fronttest.CanPost), checkDirectMessageReachesNoRoom},
 
 	{"consent/last member leaves", withAbilities(fronttest.CanPart), checkLastMemberMustConfirmPart},
@@ -282,9 +285,11 @@ var (
 		reason: "192.0.2.0/24, which is your network, is banned from this cluster: spam",
 		apply:  adminAction(fsm.Ban{What: ban.Out, Subject: "192.0.2.0/24", Reason: "spam"}),
 	}
-	allowlistOn  = restriction{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it", apply: adminAction(fronttest.SettingCommand(setting.Allowlist, 1))}
-	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered name", apply: adminAction(fronttest.SettingCommand(setting.Registered, 1))}
-	delisted     = restriction{
+	allowlistOn = restriction{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it",
+		apply: adminAction(fronttest.SettingCommand(setting.Allowlist, 1))}
+	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered name",
+		apply: adminAction(fronttest.SettingCommand(setting.Registered, 1))}
+	delisted = restriction{
 		logged:  "not on the allowlist",
 		reason:  allowlistOn.reason,
 		prepare: adminAction(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingCommand(setting.Allowlist, 1)),
@@ -305,7 +310,8 @@ var (
 		prepare: adminAction(fsm.AssignKey{Who: testkey.ID("alice"), Key: id.Fingerprint(testkey.ID("alice's other key"))}),
 		apply:   adminAction(fsm.RevokeKey{Who: testkey.ID("alice"), Key: aliceKey}),
 	}
-	keyMoved  = restriction{logged: "the key belongs to another user", reason: "key belongs to another user", apply: adminAction(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
+	keyMoved = restriction{logged: "the key belongs to another user", reason: "key belongs to another user",
+		apply: adminAction(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
 	erased    = restriction{logged: "erased", reason: "You were erased", apply: adminAction(fsm.ForgetPerson{Who: testkey.ID("alice")})}
 	nameFreed = restriction{logged: "ended by an operator", reason: "An operator has freed alice", apply: adminAction(fsm.FreeName{Key: fake.Name("alice").Key})}
 	kicked    = restriction{logged: "ended by an operator", reason: "An operator has ended this session", apply: func(s *fronttest.Fixture) {
@@ -335,7 +341,8 @@ var (
 		s.ApplyAsUser("bob", fsm.KeepName{Keep: true})
 		s.ApplyAsUser("bob", fsm.SetRegistered{Room: "#ops", On: true})
 	}}
-	readOnlyRoom              = restriction{reason: "That room is read-only", apply: func(s *fronttest.Fixture) { s.ApplyAsUser("bob", fsm.SetReadOnly{Room: "#ops", On: true}) }}
+	readOnlyRoom = restriction{reason: "That room is read-only",
+		apply: func(s *fronttest.Fixture) { s.ApplyAsUser("bob", fsm.SetReadOnly{Room: "#ops", On: true}) }}
 	registeredRoomFromOutside = restriction{
 		reason: registeredRoom.reason, apply: registeredRoom.apply,
 		prepare: func(s *fronttest.Fixture) { s.ApplyAsUser("alice", fsm.Part{Room: "#ops"}) },
@@ -840,12 +847,13 @@ func checkReadsAreRateLimited(s *fronttest.Fixture) {
 func checkInitialReadsAreRateLimited(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "landmark")
 	var all []*fronttest.Client
-	assertRateLimited(s, fronttest.ReadsPerLine*fronttest.RateBurst, fronttest.RateInterval/fronttest.ReadsPerLine, func(int) { all = append(all, s.Start(s.Interface, s.MustDial(), "ops")) }, func() (n int) {
-		for _, v := range all {
-			n += strings.Count(v.Text(), "landmark")
-		}
-		return n
-	})
+	assertRateLimited(s, fronttest.ReadsPerLine*fronttest.RateBurst, fronttest.RateInterval/fronttest.ReadsPerLine,
+		func(int) { all = append(all, s.Start(s.Interface, s.MustDial(), "ops")) }, func() (n int) {
+			for _, v := range all {
+				n += strings.Count(v.Text(), "landmark")
+			}
+			return n
+		})
 }
 
 func checkTerminalsAndProgramsHaveSeparateRateLimits(s *fronttest.Fixture) {

@@ -172,7 +172,8 @@ func (c *readPositionChecker) limitExpectedUnreadList(s *deviceView) {
 // summarizeMessages lists the words of the given lines, with a ">" after each one that is addressed to the user.
 func summarizeMessages(lines []*sentMessage) string {
 	if len(lines) > 8 {
-		return fmt.Sprintf("%s ... %s (%d, and %d for the user)", summarizeMessages(lines[:3]), summarizeMessages(lines[len(lines)-3:]), len(lines), len(filterAddressedToUser(lines)))
+		return fmt.Sprintf("%s ... %s (%d, and %d for the user)", summarizeMessages(lines[:3]),
+			summarizeMessages(lines[len(lines)-3:]), len(lines), len(filterAddressedToUser(lines)))
 	}
 	words := make([]string, len(lines))
 	for i, l := range lines {

@@ -73,7 +73,9 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	switch {
 	case p.config.Denied(id):
 		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errPeerRemoved)
-	case err == nil && p.config.Stranger(id): // refuse an unknown peer temporarily before checking its CA, because it may be a new member whose certificate comes from a newer CA
+		// refuse an unknown peer temporarily before checking its CA, because it may be a new member whose certificate
+		// comes from a newer CA
+	case err == nil && p.config.Stranger(id):
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member", id)
 	case !p.roster.Knows(id) && p.identity.Load().verifyCert(state.PeerCertificates[0]) != nil:
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)

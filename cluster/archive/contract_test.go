@@ -253,7 +253,8 @@ func compareCounters(t testingT, d *DB, model *memarchive.Archive) {
 	assertEqual(t, "size", d.Size(), size)
 	must(t, d.withReader(t.Context(), func(v *readTx) {
 		for _, s := range v.findSegments(-1, "") {
-			assertEqual(t, "rows of a segment", s.rows, v.queryRow("SELECT count(*) FROM messages WHERE id > ? AND id <= ?", eventKey(s.after), eventKey(s.through)).int(0))
+			assertEqual(t, "rows of a segment", s.rows,
+				v.queryRow("SELECT count(*) FROM messages WHERE id > ? AND id <= ?", eventKey(s.after), eventKey(s.through)).int(0))
 		}
 	}))
 }

@@ -94,7 +94,8 @@ func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 	c := d.Coverage()
 	has, _, err := d.Changes(t.Context(), id.Event{}, maxEvent(), 1<<30)
 	must(t, err)
-	if complete := fmt.Sprint(has) == fmt.Sprint(s.all); complete != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) { // a lost row that was erased but not yet purged still causes a hole
+	// a lost row that was erased but not yet purged still causes a hole
+	if complete := fmt.Sprint(has) == fmt.Sprint(s.all); complete != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) {
 		t.Fatalf("whole: %v, with the coverage %+v", complete, c)
 	}
 	missing := archival.Batch{
@@ -124,8 +125,9 @@ func TestRepairPreservesUndamagedRecords(t *testing.T) {
 		gaps, holes archival.Ranges
 		inPlace     bool
 	}{
-		"a row":            {content: s.withBytesAt(text, []byte{'!'}), holes: entry, inPlace: true},
-		"a long row":       {content: s.withBitFlipped([]byte("a long row")), holes: archival.Ranges{{After: longRowIndex - 1, Through: longRowIndex}}, inPlace: true},
+		"a row": {content: s.withBytesAt(text, []byte{'!'}), holes: entry, inPlace: true},
+		"a long row": {content: s.withBitFlipped([]byte("a long row")),
+			holes: archival.Ranges{{After: longRowIndex - 1, Through: longRowIndex}}, inPlace: true},
 		"an erased row":    {content: s.withBitFlipped([]byte(generateMessages(1, 1).Rows[0].Text)), inPlace: true},
 		"the search index": {content: s.withBitFlipped(stored("SELECT substr(data, 1, 40) FROM postings")), inPlace: true},
 		"SQLite's index":   {content: s.withBitFlipped(inPlaceIndex)},

@@ -264,7 +264,8 @@ func TestScrubRemovesErasedBytesDuringConcurrentReads(t *testing.T) {
 	const n = 1500
 	rows := make([]archival.Row, n+1)
 	for i := 1; i <= n; i++ {
-		rows[i] = newRow(i, fmt.Sprint("room", random.IntN(5)), id.Identity(fmt.Sprint("p", random.IntN(4))), fmt.Sprintf("<%d> %s", i, strings.Repeat("x", random.IntN(200))))
+		rows[i] = newRow(i, fmt.Sprint("room", random.IntN(5)), id.Identity(fmt.Sprint("p", random.IntN(4))),
+			fmt.Sprintf("<%d> %s", i, strings.Repeat("x", random.IntN(200))))
 	}
 	rows[7].Text = "我的秘密 " + strings.Repeat("<7>", 4000)
 	writeRows(t, d, rows[1:]...)

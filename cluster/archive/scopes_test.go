@@ -137,7 +137,8 @@ func TestErasedRowMissedByPurgeStaysHidden(t *testing.T) {
 
 func TestErasingMiddleOfHistoryDoesNotRaiseLowWatermark(t *testing.T) {
 	d := openTestDB(t, t.TempDir(), 1<<rowBits)
-	writeErasures(t, d, archival.Erasure{Version: eventAt(6), Through: eventAt(5)}, archival.Erasure{Version: eventAt(20), After: eventAt(10), Through: eventAt(20)})
+	writeErasures(t, d, archival.Erasure{Version: eventAt(6), Through: eventAt(5)},
+		archival.Erasure{Version: eventAt(20), After: eventAt(10), Through: eventAt(20)})
 	p, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 1})
 	if err != nil || len(p.Floors) != 1 || p.Floors[0].Through != eventAt(5) {
 		t.Errorf("got %v, %v", p.Floors, err)

@@ -34,7 +34,8 @@ func TestSearchesLeaveConnectionFreeForHistoryQueries(t *testing.T) {
 		for range 2 * maxReaders {
 			wg.Go(func() {
 				slow := func(*archival.Row) bool { <-ctx.Done(); return true }
-				if _, err := db.Select(ctx, archival.Query{Everywhere: true, Terms: []string{"disk"}, Match: slow, Limit: 1}); err != nil && !errors.Is(err, context.Canceled) {
+				if _, err := db.Select(ctx, archival.Query{Everywhere: true, Terms: []string{"disk"}, Match: slow, Limit: 1}); err != nil &&
+					!errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
 			})

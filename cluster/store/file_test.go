@@ -41,7 +41,8 @@ func newRewriteFixture(t *testing.T) *rewriteFixture {
 	mustSucceed(t, s.Stable.Set([]byte(voteCandidateKey), []byte("n2")), s.Close()) // this key is not written again after the store is reopened
 	r.Store, err = openStore(t, r.dir, "c/me", false)
 	mustSucceed(t, err)
-	mustSucceed(t, r.appendEntries(10, strings.Repeat("forgotten", 500)), r.appendEntries(12, strings.Repeat("kept", 25_000)), r.Stable.SetUint64([]byte(termKey), r.term))
+	mustSucceed(t, r.appendEntries(10, strings.Repeat("forgotten", 500)), r.appendEntries(12, strings.Repeat("kept", 25_000)),
+		r.Stable.SetUint64([]byte(termKey), r.term))
 	_, encoder := raft.NewInmemTransport("")
 	sink, err := r.Snapshots.Create(raft.SnapshotVersionMax, 10, 1, raft.Configuration{}, 1, encoder)
 	mustSucceed(t, err)

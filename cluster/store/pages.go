@@ -69,7 +69,8 @@ func checkPages(r io.ReaderAt, pageSize int) error {
 		sum.Write(m[:56])
 		txid := binary.NativeEndian.Uint64(m[48:])
 		pages := binary.NativeEndian.Uint64(m[40:])
-		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || (w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.pageSize {
+		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) ||
+			(w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.pageSize {
 			continue
 		}
 		root = binary.NativeEndian.Uint64(m[16:])

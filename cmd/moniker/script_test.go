@@ -77,8 +77,10 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": newScriptCommand(2, cmdExpectExitStatus), "retry": newScriptCommand(1, cmdRetry), "eventually": newScriptCommand(2, cmdEventually),
-			"stdout-is": newScriptCommand(0, cmdExpectOutput("stdout")), "stderr-is": newScriptCommand(0, cmdExpectOutput("stderr")), "capture": newScriptCommand(2, cmdCapture),
-			"start": newScriptCommand(2, cmdStart), "await": newScriptCommand(2, cmdAwaitOutput), "ends": newScriptCommand(2, cmdAwaitExit), "interrupt": newScriptCommand(1, cmdInterrupt),
+			"stdout-is": newScriptCommand(0, cmdExpectOutput("stdout")), "stderr-is": newScriptCommand(0, cmdExpectOutput("stderr")),
+			"capture": newScriptCommand(2, cmdCapture),
+			"start":   newScriptCommand(2, cmdStart), "await": newScriptCommand(2, cmdAwaitOutput),
+			"ends": newScriptCommand(2, cmdAwaitExit), "interrupt": newScriptCommand(1, cmdInterrupt),
 		},
 	})
 }

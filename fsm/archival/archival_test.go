@@ -66,7 +66,8 @@ func TestWiderErasureCoversNarrowerOne(t *testing.T) {
 		}
 		big, small := erasure(), erasure()
 		for range 20 {
-			r := Row{Place: rapid.SampledFrom(places).Draw(t, "place"), Message: history.Message{ID: event(1), From: rapid.SampledFrom(users).Draw(t, "from"), Answers: "a"}}
+			r := Row{Place: rapid.SampledFrom(places).Draw(t, "place"),
+				Message: history.Message{ID: event(1), From: rapid.SampledFrom(users).Draw(t, "from"), Answers: "a"}}
 			r.Version = event(r.ID.Index)
 			byBig, bySmall := r, r
 			if big.Includes(small) && big.Apply(&byBig) && (!small.Apply(&bySmall) || bySmall.Answers == "" && byBig.Answers != "") {

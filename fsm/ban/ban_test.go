@@ -76,7 +76,8 @@ func TestBansAgreeWithModel(t *testing.T) {
 func checkIndexesMatchRebuilt(t *rapid.T, original *Table) {
 	rebuilt := restoredCopy(t, original)
 	for name, pair := range map[string][2]any{
-		"of": {original.byPlace, rebuilt.byPlace}, "guests": {original.byGuest, rebuilt.byGuest}, "ends": {maps.Collect(original.expiries.All()), maps.Collect(rebuilt.expiries.All())}, "networks": {original.networks, rebuilt.networks},
+		"of": {original.byPlace, rebuilt.byPlace}, "guests": {original.byGuest, rebuilt.byGuest},
+		"ends": {maps.Collect(original.expiries.All()), maps.Collect(rebuilt.expiries.All())}, "networks": {original.networks, rebuilt.networks},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) && fmt.Sprint(pair[0]) != fmt.Sprint(pair[1]) {
 			t.Fatalf("index %s is %v, rebuilt it is %v", name, pair[0], pair[1])

@@ -45,7 +45,8 @@ func checkIndexMatchesRebuilt(t rapid.TB, original *Table) {
 	rebuilt := restoredCopy(t, original)
 	k, a := original.ix, rebuilt.ix
 	for what, pair := range map[string][2]any{
-		"looks": {k.bySkeleton, a.bySkeleton}, "owned": {k.namesByOwner, a.namesByOwner}, "at": {k.sessionsByIdentity, a.sessionsByIdentity}, "carried": {k.sessionsByIncarnation, a.sessionsByIncarnation}, "guests": {k.guests, a.guests},
+		"looks": {k.bySkeleton, a.bySkeleton}, "owned": {k.namesByOwner, a.namesByOwner}, "at": {k.sessionsByIdentity, a.sessionsByIdentity},
+		"carried": {k.sessionsByIncarnation, a.sessionsByIncarnation}, "guests": {k.guests, a.guests},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("index %s is %v, should be %v", what, pair[0], pair[1])

@@ -72,7 +72,8 @@ type nameMap table.Map[ID, Name]
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{}, byKey: map[string][]ID{}, byIdentity: map[id.Identity][]ID{}}
+	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{},
+		byKey: map[string][]ID{}, byIdentity: map[id.Identity][]ID{}}
 }
 
 // Names returns all blocked nicknames, sorted by ID.

@@ -62,8 +62,10 @@ func checkIndexesMatchRebuilt(t rapid.TB, original *Table) {
 	t.Helper()
 	rebuilt := restoredCopy(t, original)
 	for name, pair := range map[string][2]any{
-		"in": {membersByRoom(original), membersByRoom(rebuilt)}, "of": {original.roomsByUser, rebuilt.roomsByUser}, "has": {original.readsByUser, rebuilt.readsByUser}, "runs": {withoutEmptyLists(original.operators), withoutEmptyLists(rebuilt.operators)},
-		"to": {original.inviteesByRoom, rebuilt.inviteesByRoom}, "hand": {original.invitationsByUser, rebuilt.invitationsByUser}, "look": {original.bySkeleton, rebuilt.bySkeleton},
+		"in": {membersByRoom(original), membersByRoom(rebuilt)}, "of": {original.roomsByUser, rebuilt.roomsByUser},
+		"has": {original.readsByUser, rebuilt.readsByUser}, "runs": {withoutEmptyLists(original.operators), withoutEmptyLists(rebuilt.operators)},
+		"to": {original.inviteesByRoom, rebuilt.inviteesByRoom}, "hand": {original.invitationsByUser, rebuilt.invitationsByUser},
+		"look": {original.bySkeleton, rebuilt.bySkeleton},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("index %s is %v, rebuilt it is %v", name, pair[0], pair[1])

@@ -68,7 +68,8 @@ func TestFormattedValueParsesBack(t *testing.T) {
 
 func TestParseAcceptsDurationsAndRejectsMalformedValues(t *testing.T) {
 	for text, want := range map[string]int64{
-		"10s": 10_000_000, "1h30m": 5_400_000_000, "7d": int64(7 * id.Day), "500ms": 500_000, "1us": 1, "0s": 0, "365d": int64(365 * id.Day), "36500d": int64(century),
+		"10s": 10_000_000, "1h30m": 5_400_000_000, "7d": int64(7 * id.Day), "500ms": 500_000, "1us": 1,
+		"0s": 0, "365d": int64(365 * id.Day), "36500d": int64(century),
 	} {
 		if got, err := Parse(Span, text); err != nil || got != want {
 			t.Errorf("%q is %d: %v", text, got, err)

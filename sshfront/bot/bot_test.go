@@ -77,7 +77,8 @@ func TestInvalidBotRequestsAreRefused(t *testing.T) {
 			t.Errorf("%s: %+v", c.request, r)
 		}
 	}
-	for _, bad := range []string{`nonsense`, `[]`, `{"do":7}`, `{"do":"dance"}`, "{\"do\":\"say\",\"room\":\"#lobby\",\"text\":\"\xff\"}", `{"do":"say","text":"x"}`} {
+	for _, bad := range []string{`nonsense`, `[]`, `{"do":7}`, `{"do":"dance"}`,
+		"{\"do\":\"say\",\"room\":\"#lobby\",\"text\":\"\xff\"}", `{"do":"say","text":"x"}`} {
 		b.Type(bad + "\n")
 		if r := b.WaitForEvent("refused"); r.Error != "bad request" {
 			t.Errorf("%s: %+v", bad, r)

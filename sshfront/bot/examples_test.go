@@ -211,7 +211,8 @@ func TestIRCExampleBridgesRoomAndChannel(t *testing.T) {
 	}
 	fmt.Fprint(conn, "NICK ivan\r\nUSER ivan 0 * :ivan\r\nJOIN #tea\r\n")
 	shows(" 366 ")
-	startProcess(t, buildExample(t, "irc"), append(append([]string{"-irc", address, "-nick", "gate", "-channel", "#tea", "--"}, openSSHArgs(h, t, "gate")...), "gate@127.0.0.1")...)
+	startProcess(t, buildExample(t, "irc"),
+		append(append([]string{"-irc", address, "-nick", "gate", "-channel", "#tea", "--"}, openSSHArgs(h, t, "gate")...), "gate@127.0.0.1")...)
 	shows("gate!")
 	fakecluster.WaitUntil(t, "connected", func() bool { return len(w.NickStatus("gate").Live) > 0 })
 

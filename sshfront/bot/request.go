@@ -133,7 +133,8 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 	j.phase = awaitingService
 	outcomeUnknown := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.DeclineReason(r.err); {
-	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman: // a busy cluster is reported only to humans, because bots rely on the node to retry for them
+	// a busy cluster is reported only to humans, because bots rely on the node to retry for them
+	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman:
 		return b.refuse(codeUnreachable, j.plan.change.ExplainRefusal(b.client.Lang().Error(reason)), declinedRetryDelay.Milliseconds())
 	case outcomeUnknown && j.plan.noRetry:
 		return b.refuse(codeUnknown, "It is not known whether the command was done.", 0)

@@ -56,7 +56,8 @@ func TestBotCanReplyEditReactAndDelete(t *testing.T) {
 				reply := on("say", "", "*answer*")
 				reply.ReplyTo, reply.Verbatim = theirs, true
 				mine, m := p.MustSucceed(reply).ID, p.ExpectEvent("message")
-				s.AssertEqual("the reply", []any{m.ID, m.ReplyTo, m.ReplyToOwner, m.Quote.Text, m.Verbatim}, []any{mine, theirs, fronttest.OwnerID("bob"), "question", true})
+				s.AssertEqual("the reply", []any{m.ID, m.ReplyTo, m.ReplyToOwner, m.Quote.Text, m.Verbatim},
+					[]any{mine, theirs, fronttest.OwnerID("bob"), "question", true})
 
 				p.MustSucceed(on("edit", mine, "better\x1b[31m"))
 				m = p.ExpectEvent("edited")
@@ -224,7 +225,8 @@ func TestHistoryAndSearchArePaginated(t *testing.T) {
 		s.AssertEqual("a search in a room", p.FetchAllPages(fronttest.Req{Do: "search", Room: "#spare", Text: "after:2020"}), "m6")
 		s.AssertEqual("a search for an author", p.FetchAllPages(fronttest.Req{Do: "search", Text: "from:carol"}), "m6")
 		s.AssertEqual("a search for a word", p.FetchAllPages(fronttest.Req{Do: "search", Text: "m3 in:#ops"}), "m3")
-		for _, r := range []fronttest.Req{{Do: "history", Limit: 201}, {Do: "history", Limit: -1}, {Do: "history", Page: "x"}, {Do: "search", Text: "after:2020-13-45"}} {
+		for _, r := range []fronttest.Req{{Do: "history", Limit: 201}, {Do: "history", Limit: -1},
+			{Do: "history", Page: "x"}, {Do: "search", Text: "after:2020-13-45"}} {
 			r.Room = "#ops"
 			p.AssertRefused("bad request", r)
 		}
@@ -239,7 +241,8 @@ func TestHistoryPageKeepsNewestMessageWhenTruncatedBySize(t *testing.T) {
 			last = s.Post("bob", "ops", strings.Repeat("𝄞", history.MaxText/4))
 		}
 		e := s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "history", Room: "#ops", Limit: 200})
-		s.AssertEqual("the page", []any{len(e.Messages), e.Messages[len(e.Messages)-1].ID, e.Next, e.Incomplete}, []any{17, fronttest.EventID(last), e.Messages[0].ID, false})
+		s.AssertEqual("the page", []any{len(e.Messages), e.Messages[len(e.Messages)-1].ID, e.Next, e.Incomplete},
+			[]any{17, fronttest.EventID(last), e.Messages[0].ID, false})
 	})
 }
 
@@ -279,7 +282,8 @@ func TestMarkingAsReadAdvancesReadPosition(t *testing.T) {
 		s.OpenJSONClient().MustSucceed(fronttest.Req{Do: "read", Room: "#ops", Of: fronttest.EventID(third)})
 		s.CommitReadPositions("ops")
 		s.Wait(2 * time.Second)
-		s.AssertEqual("the event", p.ExpectEvent("read").Positions, []client.Position{{Room: "#ops", Read: fronttest.EventID(third), TimeUS: s.Cluster.WallTime().UnixMicro()}})
+		s.AssertEqual("the event", p.ExpectEvent("read").Positions,
+			[]client.Position{{Room: "#ops", Read: fronttest.EventID(third), TimeUS: s.Cluster.WallTime().UnixMicro()}})
 		s.AssertEqual("the position now", at(fronttest.Req{}), fronttest.EventID(third))
 		silent.AssertNoEvent("read")
 	})

@@ -41,7 +41,8 @@ func (c *Decoder) Decode(p []byte) []byte {
 			c.pending = all
 			return nil
 		}
-		c.detected, c.order = true, detectUTF16(all[:min(len(all), sniffLen)]) // inspect at most sniffLen bytes, so that the detected encoding does not depend on the chunk size
+		// inspect at most sniffLen bytes, so that the detected encoding does not depend on the chunk size
+		c.detected, c.order = true, detectUTF16(all[:min(len(all), sniffLen)])
 		if c.order == nil {
 			return all
 		}

@@ -32,7 +32,8 @@ func (c Call) toOutcome(change ops.Change, err error) Outcome {
 	if change.NoOpReason != nil {
 		return answer(change.NoOpReason.In(c.Lang))
 	}
-	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit, nextStep: change.NextStep, skippedStepsText: change.SkippedStepsText}
+	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit,
+		nextStep: change.NextStep, skippedStepsText: change.SkippedStepsText}
 }
 
 // Change returns the outcome's proposal as an ops.Change.

@@ -114,7 +114,8 @@ func runDelete(c Call) Outcome {
 		return c.errorOutcome(err)
 	}
 	if isAmbiguousWithSearchHit(c, n, m) {
-		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]", n, texts.Shorten(m.Text), n)
+		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]",
+			n, texts.Shorten(m.Text), n)
 	}
 	return c.toOutcome(c.actor().DeleteRecent(m.ID), nil)
 }
@@ -152,7 +153,8 @@ func deleteSearchHit(c Call, n int) Outcome {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
 	out := c.toOutcome(c.actor().Delete(r), nil)
-	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // confirm the deletion only if the user will not see the deletion event
+	// confirm the deletion only if the user will not see the deletion event
+	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) {
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
 	return out

@@ -79,7 +79,8 @@ func TestExtraArgumentIsNeverSilentlyIgnored(t *testing.T) {
 				continue
 			}
 			out := w.run("alice", line+" surplus")
-			if !out.Refused && w.describeOutcome(line+" surplus") == w.describeOutcome(line) && (out.Done == nil || !strings.Contains(out.Done(), "surplus")) && cmd.Name != "search" {
+			if !out.Refused && w.describeOutcome(line+" surplus") == w.describeOutcome(line) &&
+				(out.Done == nil || !strings.Contains(out.Done(), "surplus")) && cmd.Name != "search" {
 				t.Errorf("%s surplus: %s", line, w.describeOutcome(line))
 			}
 		}
@@ -164,13 +165,15 @@ func TestBanAndMuteCommandsReportParsedDuration(t *testing.T) {
 
 func TestAmbiguousDurationIsRefused(t *testing.T) {
 	newBusyRoom(t).wantRefusalsContaining(map[string][]string{
-		"/mute bob TIME REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m", "/mute bob spam (10m) please", "/mute bob a few minutes", "/mute bob forty-five minutes"},
-		"The reason names a time: 2 hours":                                {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
-		"is not a span of time":                                           {"/ban bob -3d rude", "/ban bob −3d", "/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
-		"without a unit":                                                  {"/mute bob 10", "/mute bob 10 spam", "/slow 30"},
-		"minutes or months":                                               {"/mute bob 30M", "/slow 5M"},
-		"The time is 0":                                                   {"/mute bob 0", "/mute bob 0 minutes", "/mute bob 0.0000001s"},
-		"too long":                                                        {"/slow forever"},
+		"/mute bob TIME REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m",
+			"/mute bob spam (10m) please", "/mute bob a few minutes", "/mute bob forty-five minutes"},
+		"The reason names a time: 2 hours": {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
+		"is not a span of time": {"/ban bob -3d rude", "/ban bob −3d",
+			"/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
+		"without a unit":    {"/mute bob 10", "/mute bob 10 spam", "/slow 30"},
+		"minutes or months": {"/mute bob 30M", "/slow 5M"},
+		"The time is 0":     {"/mute bob 0", "/mute bob 0 minutes", "/mute bob 0.0000001s"},
+		"too long":          {"/slow forever"},
 	})
 }
 

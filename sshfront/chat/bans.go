@@ -105,7 +105,8 @@ func listBans(c Call) Outcome {
 		rows = append(rows, []string{names[i], status, texts.BanTimeLeft(c.Lang, b, now), b.ByNick, b.Reason})
 	}
 	return answer(c.staleStateWarning() + c.formatTable([]render.Column{
-		{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("STATE")}, {Title: c.Lang.Text("LEFT")}, {Title: c.Lang.Text("BY")}, {Title: c.Lang.Text("REASON"), Cut: true},
+		{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("STATE")}, {Title: c.Lang.Text("LEFT")},
+		{Title: c.Lang.Text("BY")}, {Title: c.Lang.Text("REASON"), Cut: true},
 	}, rows))
 }
 

@@ -56,7 +56,8 @@ func TestPastedTextIsCommandOnlyIfItResemblesKnownCommand(t *testing.T) {
 	w.connect("alice", 1)
 	c := w.newCall("alice")
 	for text, command := range map[string]bool{
-		"// main.go": false, "// set x": false, "//": false, "/* x */": false, "/var/log/messages": false, "/": false, "///": false, "/frob": false, "／home": false, "、你好": false,
+		"// main.go": false, "// set x": false, "//": false, "/* x */": false, "/var/log/messages": false,
+		"/": false, "///": false, "/frob": false, "／home": false, "、你好": false,
 		"/join #ops": true, "、help": true, "/msg bob hi": true, "/w bob hi": true, "/mgs bob hi": true, "/key K7QM 2XWD 9FHT": true, "hello": false,
 	} {
 		l := ParsePasted(c, text)

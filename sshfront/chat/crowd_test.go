@@ -75,7 +75,8 @@ func TestNickListingAndCompletionWorkInVeryLargeRoom(t *testing.T) {
 		}
 	}
 	w.wantAnswer("alice", "/names", "#lobby, 13: alice, p0, p1, p10, p11, p2, p3, p4, p5, p6, p7, p8, p9")
-	if got := strings.Join(strings.Fields(w.run("alice", "/rooms").Answer), " "); !strings.Contains(got, "#lobby here 5,002 13 ") || !strings.Contains(got, "#r1 in 7 7 ") {
+	if got := strings.Join(strings.Fields(w.run("alice", "/rooms").Answer), " "); !strings.Contains(got, "#lobby here 5,002 13 ") ||
+		!strings.Contains(got, "#r1 in 7 7 ") {
 		t.Errorf("/rooms: %s", got)
 	}
 }

@@ -29,7 +29,8 @@ func runHelp(c Call) Outcome {
 	if name == "" {
 		return answer(helpOverview(c))
 	}
-	if cmd, ok := findCommand(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) { // subcommands, as in "/help key add", are allowed
+	// subcommands, as in "/help key add", are allowed
+	if cmd, ok := findCommand(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) {
 		return c.refusef("/help explains one command at a time.")
 	}
 	if strings.EqualFold(name, "keys") {

@@ -124,7 +124,8 @@ func TestCommandAliasesWork(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	for typed, same := range map[string]string{"/list": "/rooms", "/USERS": "/who", "/finger bob": "/whois bob", "/seen bob": "/whois bob", "/help dm": "/help msg", "/? nick": "/help nick"} {
+	for typed, same := range map[string]string{"/list": "/rooms", "/USERS": "/who", "/finger bob": "/whois bob",
+		"/seen bob": "/whois bob", "/help dm": "/help msg", "/? nick": "/help nick"} {
 		got, want := w.run("alice", typed), w.run("alice", same)
 		if got.Refused || got.Answer != want.Answer {
 			t.Errorf("%s: %q, and %s: %q", typed, got.Answer, same, want.Answer)

@@ -29,7 +29,8 @@ func runSlashKey(c Call) Outcome {
 	case strings.EqualFold(word, "remove") && rest != "":
 		return removeKey(c, rest)
 	case ok:
-		if err := c.actor().ConfirmRedeemKeyCode(code); err != nil && c.hasTerminal() { // only a terminal can redeem a code, so other clients are not asked to confirm
+		// only a terminal can redeem a code, so other clients are not asked to confirm
+		if err := c.actor().ConfirmRedeemKeyCode(code); err != nil && c.hasTerminal() {
 			return c.errorOutcome(err)
 		}
 		return Outcome{Code: code}

@@ -64,7 +64,8 @@ func showMentions(c Call) Outcome {
 	case len(found.hits) > 0 && !first:
 		out.Answer = c.Lang.Text("%s for you from before that.", lang.Count(len(found.hits), "message"))
 	case len(found.hits) > 0:
-		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.FormatCount(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.FormatCount(unread))
+		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.FormatCount(len(out.Shown)),
+			lang.Count(len(found.hits), "message"), texts.FormatCount(unread))
 	case !b.next.IsZero():
 		out.Answer = c.Lang.Text("Nothing is found so far.")
 	case first:

@@ -123,7 +123,8 @@ func runMsg(c Call) Outcome {
 	}
 	owned, err := c.actor().ResolveRecipient(to)
 	if err != nil {
-		return refuseRecipientWithHint(c, err, lang.New("To write to another user: /msg NAME TEXT"), func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
+		return refuseRecipientWithHint(c, err, lang.New("To write to another user: /msg NAME TEXT"),
+			func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
 	}
 	return c.toOutcome(c.actor().SendDirectMessage(owned, ops.Message{Text: text, Form: c.Form}))
 }

@@ -12,7 +12,8 @@ func TestMsgCommandProposesDirectMessage(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	if got := w.proposedPostForCommand("alice", "/msg @Bob  hello  there"); got.To != "bob" || got.Owner != identityOf("bob") || got.Room != "" || got.Text != "hello  there" {
+	if got := w.proposedPostForCommand("alice", "/msg @Bob  hello  there"); got.To != "bob" ||
+		got.Owner != identityOf("bob") || got.Room != "" || got.Text != "hello  there" {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/msg", "/msg : hi"} {

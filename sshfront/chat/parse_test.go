@@ -122,7 +122,8 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			}
 		}
 		for _, line := range []string{
-			"/me " + typed, "/msg bob it is " + typed, "、msg bob " + typed, "/reply " + typed, "/edit " + typed, "/topic " + typed, "/away " + typed, "/set bio " + typed,
+			"/me " + typed, "/msg bob it is " + typed, "、msg bob " + typed, "/reply " + typed, "/edit " + typed,
+			"/topic " + typed, "/away " + typed, "/set bio " + typed,
 			"/kick bob " + typed, "/mute bob 5m " + typed, "/nick " + typed, "/join #" + typed, "/react " + typed,
 		} {
 			if out := w.run("alice", line); !out.Refused || out.Propose != nil || out.Take != nil {

@@ -154,7 +154,8 @@ func TestSearchReportsWhyArchiveIsUnavailable(t *testing.T) {
 		w.post("bob", "#ops", "the new contract")
 		w.runAndApply("alice", "/search contract")
 		w.Archive.Fail(fault)
-		if out := w.run("alice", "/search contract"); formatShownMessages(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
+		if out := w.run("alice", "/search contract"); formatShownMessages(out) != "#ops the new contract" ||
+			!strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
 			t.Errorf("%q, %q", formatShownMessages(out), out.Answer)
 		}
 		if out := w.run("alice", "/context 2"); !out.Refused || !strings.Contains(out.Answer, want) {

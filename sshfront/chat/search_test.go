@@ -123,7 +123,8 @@ func TestCompletionOffersSearchFilterValues(t *testing.T) {
 	w.connect("alfred", 1)
 	for line, want := range map[string]string{
 		"/search al": "all |alfred ", "/search four al": "alfred ", "/sea": "/search ",
-		"/search from:alf": "from:alfred ", "/search x in:#lo": "in:#lobby ", "/search in:@a": "in:@alfred ", "/search on:y": "on:yesterday ", "/history #l": "#lobby ",
+		"/search from:alf": "from:alfred ", "/search x in:#lo": "in:#lobby ", "/search in:@a": "in:@alfred ",
+		"/search on:y": "on:yesterday ", "/history #l": "#lobby ",
 	} {
 		if got := w.complete("alice", line); got != want {
 			t.Errorf("%q: %q, want %q", line, got, want)
@@ -249,7 +250,8 @@ func TestSearchWithoutArgumentsShowsNextPage(t *testing.T) {
 			t.Errorf("before hit %d: %q", next, out.Answer)
 		}
 	}
-	if got := textsShown(w.run("alice", "/context 100")); !strings.HasPrefix(out.Answer, "Your last search has no more") || len(got) != 11 || got[5] != "line 100" {
+	if got := textsShown(w.run("alice", "/context 100")); !strings.HasPrefix(out.Answer, "Your last search has no more") ||
+		len(got) != 11 || got[5] != "line 100" {
 		t.Errorf("after the last page: %q, and the context is %q", out.Answer, got)
 	}
 	w.wantRefusal("alice", "/context 7", "Your last search has the numbers 8 to 207.")

@@ -128,7 +128,8 @@ func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.wasEvictedBef
 // server can still send the refusal.
 func (c *Conn) Close() error {
 	if c.Refusable() {
-		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // interrupt reading only once, because a second deadline would disturb the server while it drains the socket
+		// interrupt reading only once, because a second deadline would disturb the server while it drains the socket
+		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) })
 		return nil
 	}
 	return c.Conn.Close()

@@ -203,7 +203,8 @@ func TestCyclingThroughCompletionsDoesNotDuplicateSpace(t *testing.T) {
 }
 
 func TestPunctuationReplacesSpaceAddedByCompletion(t *testing.T) {
-	for keys, want := range map[string]string{"\t.": "so alice.", "\t!": "so alice!", "\t)": "so alice)", "\tx.": "so alice x.", "\t\x1b[D\x1b[C.": "so alice .", "\t-": "so alice -"} {
+	for keys, want := range map[string]string{"\t.": "so alice.", "\t!": "so alice!", "\t)": "so alice)",
+		"\tx.": "so alice x.", "\t\x1b[D\x1b[C.": "so alice .", "\t-": "so alice -"} {
 		e := New(80, 24)
 		feedWithCompletions(e, []string{"alice"}, " ", "so al"+keys)
 		if e.Draft() != want {

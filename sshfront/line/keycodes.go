@@ -93,7 +93,8 @@ func altKey(b byte) key {
 // screen and the Linux console.
 func decodeCSIKey(first, mod int, final byte) key {
 	word := modifierBits(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
-	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // treat Super like Alt, because xterm reports Meta in the bit that kitty uses for Super
+	// treat Super like Alt, because xterm reports Meta in the bit that kitty uses for Super
+	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3)
 	switch final {
 	case 'A':
 		return chooseKey(alt, keySelectOlder, keyUp)

@@ -139,7 +139,8 @@ func faceForToken(t chroma.TokenType) Face {
 		return Number
 	case t.InCategory(chroma.Literal), t == chroma.GenericInserted:
 		return Literal
-	case t == chroma.NameFunction, t == chroma.NameClass, t == chroma.NameBuiltin, t == chroma.NameAttribute, t == chroma.NameDecorator, t == chroma.GenericHeading, t == chroma.GenericSubheading:
+	case t == chroma.NameFunction, t == chroma.NameClass, t == chroma.NameBuiltin, t == chroma.NameAttribute,
+		t == chroma.NameDecorator, t == chroma.GenericHeading, t == chroma.GenericSubheading:
 		return Name
 	}
 	return 0

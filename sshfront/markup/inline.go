@@ -355,7 +355,8 @@ func canCloseEmphasis(s string, i, n, from int) bool {
 	after, _ := utf8.DecodeRuneInString(s[i+n:])
 	ends := isLetter(before) || strings.ContainsRune("\"'`)]!?:+%", before) || before > 0x2000 ||
 		(strings.ContainsRune(".,", before) && words)
-	return ends && !(isQuote(before) && isQuote(after)) && (i+n == len(s) || strings.ContainsRune(" .,;:!?)]}\"'-…", after) || isNonASCIIPunct(after) || isBoldNextToCJK(s[i:i+n], after))
+	return ends && !(isQuote(before) && isQuote(after)) &&
+		(i+n == len(s) || strings.ContainsRune(" .,;:!?)]}\"'-…", after) || isNonASCIIPunct(after) || isBoldNextToCJK(s[i:i+n], after))
 }
 
 // isNonASCIIPunct reports whether r is punctuation beyond ASCII, such as ： or 「.

@@ -95,11 +95,16 @@ func textWithoutMarkup() []string {
 		"ls *foo.*", "grep -r 'a.*b' . | sed 's/.*x//'", "/* comment */ x /* y */", "C:\\_x_\\*y*\\z", "~/a_b/_c_/d", "\\*not\\* \\_this\\_",
 		"`unclosed and *", "echo `date` $(x) ${Y_Z} $PATH_A", "if [ -f x ]; then [[ a ]]; fi", "arr[i](x) and [](int x) { }", "[bob] hello",
 		"[bob](hello)", "[a](javascript:x)", "[x]: https://x.org", "[a](https://x.org \"t\")", "![a]", "<b>&amp;</b> <!-- x -->", "https://x.org/*foo*/_bar_/a_b",
-		"https://en.wikipedia.org/wiki/A_(b)_*c*", "-_- o_O T_T *-* ^_^ *_* x_x :_) :* >_< (*_*)", ":) :D :P :-) 8) ;) :/ :*", "10:30:15 12:00", "std::vector::iterator a::b::c",
-		"::1 fe80::1:2", "http://x.org:80/:a:/", ":unknown_code_here: :x y:", "# heading", "===\n---\n***", "a\n  b\n    c *d*", "***", "****", "_", "**", "* *", "__a__",
-		"5 > 3 >= 2", ">_<", ">:(", "-1 -2", "-rf *", "1.5 2.0", "foo* and bar*", "*foo and bar", "@_alice_ hi", "x*y*z _a_b_", "`", "```", "``", "```\nnever closed *x*",
-		"``` not a word\nx\n```", "no trailing blank ", "  two before", "**a * b*c", "a|b|c\n-|-|-", "~~gone~~", "~3 ~4", "--- a/x\n+++ b/x", "#!/bin/sh", "TODO: a: b: c",
-		"im*possible*", "\"*\" and \"*\"", "'_' or '_'", "x = a[i]*b[j]", "*.go,*.md", "$1 * $2", "100% * 2 *", "foo_ bar_", "2 * _x_y", "_(\"text\")", "宽*高*深", "文件_名_称", "价格**", "请看**", "甲**乙", "**Note", "<*>", "(*p).x = (*q).y",
+		"https://en.wikipedia.org/wiki/A_(b)_*c*", "-_- o_O T_T *-* ^_^ *_* x_x :_) :* >_< (*_*)",
+		":) :D :P :-) 8) ;) :/ :*", "10:30:15 12:00", "std::vector::iterator a::b::c",
+		"::1 fe80::1:2", "http://x.org:80/:a:/", ":unknown_code_here: :x y:", "# heading", "===\n---\n***",
+		"a\n  b\n    c *d*", "***", "****", "_", "**", "* *", "__a__",
+		"5 > 3 >= 2", ">_<", ">:(", "-1 -2", "-rf *", "1.5 2.0", "foo* and bar*", "*foo and bar",
+		"@_alice_ hi", "x*y*z _a_b_", "`", "```", "``", "```\nnever closed *x*",
+		"``` not a word\nx\n```", "no trailing blank ", "  two before", "**a * b*c", "a|b|c\n-|-|-",
+		"~~gone~~", "~3 ~4", "--- a/x\n+++ b/x", "#!/bin/sh", "TODO: a: b: c",
+		"im*possible*", "\"*\" and \"*\"", "'_' or '_'", "x = a[i]*b[j]", "*.go,*.md", "$1 * $2", "100% * 2 *", "foo_ bar_", "2 * _x_y",
+		"_(\"text\")", "宽*高*深", "文件_名_称", "价格**", "请看**", "甲**乙", "**Note", "<*>", "(*p).x = (*q).y",
 	}
 }
 
@@ -168,8 +173,10 @@ func hostileTexts() map[string]string {
 		"brackets": many("["), "links": many("[a](https://x "), "good links": many("[a](https://x) "), "closing brackets": many("]("),
 		"quotes": many("> "), "lists": many("- "), "quoted lines": many("> a\n"), "parentheses": "[a](https://x" + many("(") + ")",
 		"colons": many(":"), "codes": many(":a:"), "no codes": many(":ab cd:"), "fences": many("```\n"), "open fences": many("```go\n````\n"), "escapes": many("\\*"),
-		"code that never ends": "```go\n" + many("/*\n") + "```", "code": "```c++\n" + strings.Repeat(strings.Repeat("<a ", 60)+"\n", 11) + "\n```", "addresses": many("https://"), "entities": many("&amp;"),
-		"wide": many("*世*"), "emphasis in words": many("a*b*"), "images": many("![a](https://x) "), "one word of code": "```go\n" + strings.Repeat("x", 2000) + "\n```",
+		"code that never ends": "```go\n" + many("/*\n") + "```", "code": "```c++\n" + strings.Repeat(strings.Repeat("<a ", 60)+"\n", 11) + "\n```",
+		"addresses": many("https://"), "entities": many("&amp;"),
+		"wide": many("*世*"), "emphasis in words": many("a*b*"), "images": many("![a](https://x) "),
+		"one word of code": "```go\n" + strings.Repeat("x", 2000) + "\n```",
 	}
 }
 

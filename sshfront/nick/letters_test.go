@@ -94,9 +94,11 @@ func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 		"ⲻⲻ": in(`"ⲻ"`), "ᐨᐨ": in(`"ᐨ"`), "ꓺ": in(`"ꓺ"`), "ꓺꓺ": in(`"ꓺ"`), "aᐨb": in(`"ᐨ"`), "a᭒": in(`"᭒"`), // rarely used scripts
 		"ǃbob": in(`"ǃ"`), "ǀbob": in(`"ǀ"`), "bobʔ": in(`"ʔ"`), "bobɁ": in(`"Ɂ"`), "ꟷꟷ": in(`"ꟷ"`), "aꞌ": in(`"ꞌ"`), "ꞏa": in(`"ꞏ"`), "कॽ": in(`"ॽ"`), // phonetic and historic letters
 		"aliceː": in(`"ː"`), "aliceʼ": in(`"ʼ"`), "ʻalice": in(`"ʻ"`), "ˉˉ": in(`"ˉ"`), "՚ա": in(`"՚"`), "ՙա": in(`"ՙ"`), "بـب": in(`"ـ"`), "бꙿ": in(`"ꙿ"`), "カ〱": in(`"〱"`), // modifier letters that look like punctuation
-		"一": all(`"一"`), "一一": all(`"一"`), "一-一": all(`"一"`), "一ー": all(`"一"`), "ノノ": all(`"ノ"`), "丨": all(`"丨"`), "ㄧㄧ": all(`"ㄧ"`), "ノ\u3099ノ\u3099": all(`"ノ"`), "一ヽ": all(`"一"`), "丶_丿": all(`"丶"`), "۰۰": all(`"۰"`),
+		"一": all(`"一"`), "一一": all(`"一"`), "一-一": all(`"一"`), "一ー": all(`"一"`), "ノノ": all(`"ノ"`), "丨": all(`"丨"`), "ㄧㄧ": all(`"ㄧ"`),
+		"ノ\u3099ノ\u3099": all(`"ノ"`), "一ヽ": all(`"一"`), "丶_丿": all(`"丶"`), "۰۰": all(`"۰"`),
 		"ーー": first(`"ー"`), "ｰｰ": first(`"ー"`), "々": first(`"々"`), "ヽヽ": first(`"ヽ"`), "ๆ": first(`"ๆ"`),
-		"aー": `"ー" cannot follow "a" in a name` + hint, "ラ-ー": `"ー" cannot follow "-" in a name` + hint, "bobะ": `"ะ" cannot follow "b" in a name` + hint, "bobๆ": `"ๆ" cannot follow "b" in a name` + hint, "김々": `"々" cannot follow "김" in a name` + hint,
+		"aー": `"ー" cannot follow "a" in a name` + hint, "ラ-ー": `"ー" cannot follow "-" in a name` + hint, "bobะ": `"ะ" cannot follow "b" in a name` + hint,
+		"bobๆ": `"ๆ" cannot follow "b" in a name` + hint, "김々": `"々" cannot follow "김" in a name` + hint,
 	} {
 		if n, err := Parse(s); err == nil {
 			t.Errorf("%q is a name: %+v", s, n)
@@ -142,7 +144,8 @@ func TestCombiningMarksMustMatchBaseScript(t *testing.T) {
 
 func TestInvisibleMarksDoNotMakeNamesDifferent(t *testing.T) {
 	for base, alike := range map[string][]string{
-		"alice":   {"ali\u0307ce", "alİce", "alі\u0307ce", "ali\u0307\u0307ce", "ali\u0307\u0307\u0307ce", "alı\u0307ce", "alɩ\u0307ce", "alι\u0307ce", "ali\u0358ce", "ALİCE"},
+		"alice": {"ali\u0307ce", "alİce", "alі\u0307ce", "ali\u0307\u0307ce", "ali\u0307\u0307\u0307ce",
+			"alı\u0307ce", "alɩ\u0307ce", "alι\u0307ce", "ali\u0358ce", "ALİCE"},
 		"Ibrahim": {"İbrahim", "ibrahi\u0307m", "ıbrahım", "IBRAHİM"},
 		"alịce":   {"ali\u0323\u0307ce", "ali\u0307\u0323ce"},
 		"vílkas":  {"vi\u0307\u0301lkas", "vi\u0301\u0307lkas"},

@@ -118,7 +118,8 @@ func (db unihan) variantForms(simplified map[rune]rune) map[rune]rune {
 	for i, p := range pairs {
 		pairs[i] = [2]rune{cmp.Or(simplified[p[0]], p[0]), cmp.Or(simplified[p[1]], p[1])}
 	}
-	return canonicalForms(pairs, func(r rune) bool { return strings.HasPrefix(db["kIRG_GSource"][r], "G0-") }) // prefer characters from the basic Chinese character set, GB 2312
+	// prefer characters from the basic Chinese character set, GB 2312
+	return canonicalForms(pairs, func(r rune) bool { return strings.HasPrefix(db["kIRG_GSource"][r], "G0-") })
 }
 
 // newAndOldForms returns pairs of the new and old form of a character, such as 青 and 靑. In Morohashi's

@@ -262,7 +262,8 @@ func errTooLong(s string) error {
 func explainPRECISFailure(s string) error {
 	var left, right bool
 	for _, r := range s {
-		if _, err := precis.UsernameCaseMapped.String(string(r)); err != nil && !unicode.Is(unicode.M, r) && !isRightToLeft(r) && !isSeparator(r) && !unicode.IsDigit(r) {
+		if _, err := precis.UsernameCaseMapped.String(string(r)); err != nil && !unicode.Is(unicode.M, r) &&
+			!isRightToLeft(r) && !isSeparator(r) && !unicode.IsDigit(r) {
 			return errNotAllowed(r)
 		}
 		p, _ := bidi.LookupRune(r)

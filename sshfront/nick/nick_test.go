@@ -39,7 +39,8 @@ func TestConfusableNicknamesAreDetectedAsLookAlikes(t *testing.T) {
 }
 
 func TestDifferentNamesAreNotAlike(t *testing.T) {
-	names := []string{"alice", "alice2", "bob", "carol", "mallory", "bob-at-home", "modern", "modem", "n1", "n2", "борис", "爱丽丝", "אלון", "محمد", "देव", "สมชาย", "ゆき"}
+	names := []string{"alice", "alice2", "bob", "carol", "mallory", "bob-at-home", "modern", "modem",
+		"n1", "n2", "борис", "爱丽丝", "אלון", "محمد", "देव", "สมชาย", "ゆき"}
 	for i, x := range names {
 		for _, y := range names[:i] {
 			if Alike(mustParse(t, x), mustParse(t, y)) {
@@ -111,7 +112,8 @@ func TestNameMayHave24Letters(t *testing.T) {
 }
 
 func TestServiceNicknamesAndLookAlikesAreReserved(t *testing.T) {
-	for _, s := range []string{"admin", "Admin", "ADMIN", "аdmin", "operator", "0perator", "server", "moniker", "Moniker", "system", "ѕystem", "root", "r00t", "ｒｏｏｔ"} {
+	for _, s := range []string{"admin", "Admin", "ADMIN", "аdmin", "operator", "0perator", "server",
+		"moniker", "Moniker", "system", "ѕystem", "root", "r00t", "ｒｏｏｔ"} {
 		if !Reserved(mustParse(t, s)) {
 			t.Errorf("%s is not reserved", s)
 		}
@@ -191,7 +193,8 @@ func TestParseIsIdempotentAndBounded(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, s := range []string{"alice", "аLICE", "ａ", "İ", "ΣΑΣ", "אב1", "a\u202e", "ﾞ", "ẞ", "क्षि", "i\u0307x", "ラーー", "น้ำ", "ก\u0e49\u0e49\u0e4dา", "一", "a\u05b0", "000000000000000000000002"} {
+	for _, s := range []string{"alice", "аLICE", "ａ", "İ", "ΣΑΣ", "אב1", "a\u202e", "ﾞ", "ẞ", "क्षि", "i\u0307x", "ラーー",
+		"น้ำ", "ก\u0e49\u0e49\u0e4dา", "一", "a\u05b0", "000000000000000000000002"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) { checkParseInvariants(t, s) })

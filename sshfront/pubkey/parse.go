@@ -84,7 +84,8 @@ func Parse(text string) ([]Key, error) {
 func splitLines(text string) ([]string, error) {
 	text = sanitizeInput(text)
 	if HasPrivate(text) {
-		return nil, &Error{What: "this is a private key, which must stay secret", Do: "Give the public key, which is in the .pub file. To print it: ssh-keygen -yf FILE"}
+		return nil, &Error{What: "this is a private key, which must stay secret",
+			Do: "Give the public key, which is in the .pub file. To print it: ssh-keygen -yf FILE"}
 	}
 	return strings.Split(strings.TrimRight(text, " \n"), "\n"), nil
 }
@@ -246,7 +247,8 @@ func parseAuthorizedKey(lines []string) (Key, int, *Error) {
 		name, _, _ := strings.Cut(strings.ToLower(option), "=")
 		switch {
 		case name == "cert-authority":
-			return Key{}, 0, &Error{What: "this is the key of a certificate authority, and moniker does not check who issued a certificate", Do: "Give the users' own keys."}
+			return Key{}, 0, &Error{What: "this is the key of a certificate authority, and moniker does not check who issued a certificate",
+				Do: "Give the users' own keys."}
 		case !slices.Contains(harmlessOptions, name) && !slices.Contains(restrictingOptions, name):
 			return Key{}, 0, explainInvalidKey(lines[0], true)
 		}

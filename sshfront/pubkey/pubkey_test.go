@@ -216,7 +216,8 @@ func TestCheckRejectsWeakKeysAndUnenforcedOptions(t *testing.T) {
 func TestCertificateHasSameFingerprintsWhetherParsedOrUsedAtLogin(t *testing.T) {
 	cert := newEd25519TestKey(1).certificate()
 	keys, err := Parse(cert.line)
-	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) || string(want.Print) != newEd25519TestKey(1).print || string(want.Certificate) != cert.print {
+	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) ||
+		string(want.Print) != newEd25519TestKey(1).print || string(want.Certificate) != cert.print {
 		t.Errorf("the line is %+v, %v, and the login %+v", keys, err, want)
 	}
 }

@@ -68,7 +68,8 @@ func randomStyle(t *testing.T, r *rand.Rand) (st Style) {
 func randomMessage(r *rand.Rand) Said {
 	pick := func(of ...string) string { return of[r.IntN(len(of))] }
 	return Said{
-		Clock: pick("", "10:33", "10:33:07", "Tue 10:33"), Name: pick("bob", "#ops bob", "[bob]", "爱丽丝", "*"), By: pick("", "SHA256:a", "SHA256:b"), Bare: r.IntN(3) == 0,
+		Clock: pick("", "10:33", "10:33:07", "Tue 10:33"), Name: pick("bob", "#ops bob", "[bob]", "爱丽丝", "*"),
+		By: pick("", "SHA256:a", "SHA256:b"), Bare: r.IntN(3) == 0,
 		Text: pick("", "the **disk** is :tada: full", "@alice so: is the disk?", "a\nb", "`alice` 你好", strings.Repeat("disk ", 20), "```go\nvar disk int\n```"),
 		Note: pick("", "", "(edited)", "(so)"),
 	}

@@ -105,7 +105,9 @@ func (s *foldedText) markMatches(bold []bool, word string) {
 		}
 		from := i + n
 		i = from + len(word)
-		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] { // do not mark the same letter twice; one letter with many combining marks can span many bytes and contain many matches
+		// do not mark the same letter twice; one letter with many combining marks can span many bytes and contain many
+		// matches
+		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] {
 			start, end := s.originalRange(from, i)
 			fillTrue(bold[start:end])
 		}

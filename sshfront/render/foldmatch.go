@@ -103,7 +103,9 @@ func (t *foldTable) matchPrefixLen(text, word string) int {
 		}
 		have, want = have[n:], want[n:]
 	}
-	isInvisible := func(r rune) bool { return unicode.Is(unicode.Cf, r) } // leave trailing invisible characters out of the match, because some of them, such as the Persian half space, mark the end of a word
+	// leave trailing invisible characters out of the match, because some of them, such as the Persian half space, mark
+	// the end of a word
+	isInvisible := func(r rune) bool { return unicode.Is(unicode.Cf, r) }
 	return len(strings.TrimRightFunc(text[:len(text)-len(rest)], isInvisible))
 }
 

@@ -13,7 +13,8 @@ func TestQuoteTakesOneRowAtEveryWidth(t *testing.T) {
 			st := Style{Width: width}
 			out := string(NewCache().Message(nil, &st, msg, ' ', false))
 			row, rest, _ := strings.Cut(out, "\n")
-			if width >= 8 && st.maxDisplayWidth(row) > width || strings.Contains(row, "\x1b") || rest != string(Message(nil, st, msg.Clock, ' ', name, -1, "yes", "", false)) {
+			if width >= 8 && st.maxDisplayWidth(row) > width || strings.Contains(row, "\x1b") ||
+				rest != string(Message(nil, st, msg.Clock, ' ', name, -1, "yes", "", false)) {
 				t.Fatalf("at %d columns: %q", width, out)
 			}
 		}

@@ -179,7 +179,8 @@ func TestDiscoveredNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	t.Parallel()
 	dies := startScriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
-	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": notReadyError("no majority"), "n5": DisconnectError("full"), "far": errors.New("down")}
+	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": notReadyError("no majority"),
+		"n5": DisconnectError("full"), "far": errors.New("down")}
 	ctx, cancel := context.WithCancel(t.Context())
 	var screen fake.Tape
 	done := make(chan struct{})

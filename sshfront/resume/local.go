@@ -91,7 +91,9 @@ func (e *offlineEditor) canExit(now time.Time) bool { return now.Sub(e.since) >=
 // clear erases the editor's rows, so that the next node can draw its own.
 func (e *offlineEditor) clear() {
 	var above []byte
-	for _, row := range e.shown.Latest { // these rows stayed in the redrawable area only so that further joins could be merged into them; print them permanently now
+	// these rows stayed in the redrawable area only so that further joins could be merged into them; print them
+	// permanently now
+	for _, row := range e.shown.Latest {
 		above = append(append(above, row...), "\r\n"...)
 	}
 	e.ed.SetLatest(nil)

@@ -27,7 +27,8 @@ func TestSanitizingRemovesUnsafeCharacters(t *testing.T) {
 		{"a kiss", "👩🏻\u200d❤\ufe0f\u200d💋\u200d👨🏿", "👩🏻\u200d❤\ufe0f\u200d💋\u200d👨🏿"},
 		{"too many joiners", strings.Repeat("👩\u200d", 6) + "👩", "👩\u200d👩\u200d👩\u200d👩👩\u200d👩\u200d👩"},
 		{"a keycap and a flag", "1\ufe0f\u20e3 🇩🇪", "1\ufe0f\u20e3 🇩🇪"},
-		{"a region's flag", "🏴\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f a\U000e0067", "🏴\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f a"},
+		{"a region's flag", "🏴\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f a\U000e0067",
+			"🏴\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f a"},
 		{"text in a flag's tags", "🏴" + strings.Repeat("\U000e0067", 90), "🏴" + strings.Repeat("\U000e0067", maxMarks)},
 		{"Persian", "می\u200cخواهم", "می\u200cخواهم"},
 		{"Hindi", "क्\u200dष", "क्\u200dष"},
@@ -91,7 +92,8 @@ func FuzzText(f *testing.F) {
 }
 
 func BenchmarkText(b *testing.B) {
-	for name, s := range map[string]string{"ASCII": "morning. the backup finished at four, and the restore test is green on all three", "CJK": strings.Repeat("你好世界", 10)} {
+	for name, s := range map[string]string{"ASCII": "morning. the backup finished at four, and the restore test is green on all three",
+		"CJK": strings.Repeat("你好世界", 10)} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

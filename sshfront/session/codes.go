@@ -63,7 +63,9 @@ func (c pairingCodeRedeemer) codeFromUsername() (keycode.Code, bool) {
 func (c pairingCodeRedeemer) redeemAtLogin(code keycode.Code) {
 	actor := c.user.Actor()
 	actor.PendingConfirmation = c.pendingConfirmation
-	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // No confirmation is needed if the key was removed from its user, because redeeming the code then abandons no account.
+	// No confirmation is needed if the key was removed from its user, because redeeming the code then abandons no
+	// account.
+	if err := actor.ConfirmRedeemKeyCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode {
 		c.pendingConfirmation = ops.AsRefusal(err).ConfirmationKey
 		c.refuseAndReprompt(actor.Lang.Error(err))
 		return

@@ -48,7 +48,9 @@ func (d *draftManager) stashUnsentLinesAsDraft() {
 		if picked || !isMessageCommand(text) {
 			return false
 		}
-		d.queue.SaveToHistory(d.timeline.Title(), text) // Save the command in the prompt history instead of as a draft, because it could act on a different message if it ran later.
+		// Save the command in the prompt history instead of as a draft, because it could act on a different message if it
+		// ran later.
+		d.queue.SaveToHistory(d.timeline.Title(), text)
 		return true
 	})
 	if len(lines) == 0 {

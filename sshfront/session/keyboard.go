@@ -325,7 +325,9 @@ func (k *keyboard) tryEnqueueSplitParts(text string, original chat.Line) bool {
 	}
 	parts[0].Target = original.Target
 	k.enqueueLines(parts...)
-	k.runner.retry.unacked = people.FewLines // Do not send the parts until "moniker chat" has received them in its resume state. After a failover, the next node would not know that the user had agreed to split the line.
+	// Do not send the parts until "moniker chat" has received them in its resume state. After a failover, the next
+	// node would not know that the user had agreed to split the line.
+	k.runner.retry.unacked = people.FewLines
 	return true
 }
 

@@ -128,7 +128,9 @@ func (l *loginFlow) startClaim(line chat.Line, n lease.Nick) {
 		stalled := awaitKeys && !l.waitForTypeAhead(ctx)
 		a, err := request(ctx)
 		return func() {
-			if seat == l.user.Seat() { // Ignore the result if the seat has changed. In that case a /key add code has switched the session to another identity, which makes its own claim.
+			// Ignore the result if the seat has changed. In that case a /key add code has switched the session to another
+			// identity, which makes its own claim.
+			if seat == l.user.Seat() {
 				l.stalled = stalled
 				l.handleClaimResult(n, a, err)
 			}

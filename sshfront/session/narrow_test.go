@@ -71,7 +71,8 @@ theme     auto
 		if !strings.HasPrefix(got, strings.TrimPrefix(want, "\n")+"\n") {
 			t.Errorf("at %d:\n%s", width, got)
 		}
-		got = strings.NewReplacer("\nslkJ", "slkJ", "\nAocB", "AocB").Replace(got) // Fingerprints are left for the terminal to wrap, so that they can be copied in one piece.
+		// Fingerprints are left for the terminal to wrap, so that they can be copied in one piece.
+		got = strings.NewReplacer("\nslkJ", "slkJ", "\nAocB", "AocB").Replace(got)
 		if wide := alice.ScreenWithSize(2*width, fronttest.TallScreenRows); wide != got {
 			t.Errorf("at %d it runs over the edge:\n%s\non a wider one it is\n%s", width, got, wide)
 		}

@@ -47,7 +47,8 @@ const (
 func (r endReason) String() string {
 	return [...]string{
 		endQuit: "/quit", endNickReleased: "/release", endInputClosed: "end of input", endLinkLost: "connection gone", endServerStopping: "this node stops",
-		endNoNick: "no name chosen", endClusterUnreachable: "no answer from the cluster", endOutcomeUnknown: "no answer in time", endByCluster: "the cluster has ended the session", endNodeLost: "cut off for too long",
+		endNoNick: "no name chosen", endClusterUnreachable: "no answer from the cluster", endOutcomeUnknown: "no answer in time",
+		endByCluster: "the cluster has ended the session", endNodeLost: "cut off for too long",
 	}[r]
 }
 

@@ -64,7 +64,9 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 	n.timeline.Resume(away, fromLostNode)
 	n.drafts.deleteOwnSavedDrafts()
 	if fromLostNode {
-		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts) // Look for this terminal's saved drafts again once the client has resent its last input, because a saved draft may include that input.
+		// Look for this terminal's saved drafts again once the client has resent its last input, because a saved draft may
+		// include that input.
+		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts)
 	}
 }
 

@@ -48,7 +48,8 @@ func connectResumed(r *testEnv, where resume.Where, lines ...resume.Line) *clien
 
 func TestInFlightJoinIsRetriedAfterFailover(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
-		carol := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{ID: "a", Text: "/join #secret", Begun: true}, resume.Line{ID: "b", Text: "text"})
+		carol := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"},
+			resume.Line{ID: "a", Text: "/join #secret", Begun: true}, resume.Line{ID: "b", Text: "text"})
 		defer carol.hangUp()
 		if lobby, secret := r.postedTexts("#lobby"), r.postedTexts("#secret"); lobby != "" || secret != "text" {
 			t.Errorf("said in the lobby: %q, in #secret: %q", lobby, secret)
@@ -63,7 +64,8 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 		defer spy.hangUp()
 		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", MostRows) + "x"})
 		defer tall.hangUp()
-		if said, shown := r.postedTexts("#lobby"), spy.out.String(); said != "" || strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {
+		if said, shown := r.postedTexts("#lobby"), spy.out.String(); said != "" ||
+			strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {
 			t.Errorf("said in the lobby: %q; shown:\n%s", said, shown)
 		}
 	})

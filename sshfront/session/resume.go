@@ -203,7 +203,8 @@ func (r *resumeState) snapshot() resume.State {
 
 // snapshotInput returns the part of the resume state that describes unfinished input.
 func (r *resumeState) snapshotInput() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.LinesReturnedToPrompt()), Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
+	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.LinesReturnedToPrompt()),
+		Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
 	for _, text := range r.login.absence.unconfirmedCommands {
 		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
 	}

@@ -224,7 +224,8 @@ func (p *messageSelector) moveSelection(dir int, away bool) {
 	seen := p.visibleTarget().Shown
 	behind := fsm.Query(p.host.View, func(st *fsm.State) bool { return away && st.Applied() < seen.Index })
 	if behind {
-		p.setSelection(id.Event{Index: math.MaxInt64}, false, false) // This node is behind the previous one. Select a nonexistent message, so that the line is refused.
+		// This node is behind the previous one. Select a nonexistent message, so that the line is refused.
+		p.setSelection(id.Event{Index: math.MaxInt64}, false, false)
 		return
 	}
 	messages, isVisible := p.placeHistory()
@@ -331,7 +332,8 @@ func (p *messageSelector) refreshSelection() {
 	if !p.target.Picked() || p.lost {
 		return
 	}
-	quiet := p.fromBinding && p.message.ID != p.target.Pick // Show no notice for a selection that was just restored, because the user may only be browsing the prompt history.
+	// Show no notice for a selection that was just restored, because the user may only be browsing the prompt history.
+	quiet := p.fromBinding && p.message.ID != p.target.Pick
 	var found bool
 	p.message, found = p.findMessage(p.target.Pick)
 	if found {
@@ -394,7 +396,9 @@ func (p *messageSelector) onLineQueued(l chat.Line) {
 	if !l.Target.Picked() || !l.Points() {
 		return
 	}
-	if !p.lost || command { // If the selected message no longer exists, a reply is not bound to it. The reply will be refused, and the refusal tells the user that the message is gone.
+	// If the selected message no longer exists, a reply is not bound to it. The reply will be refused, and the refusal
+	// tells the user that the message is gone.
+	if !p.lost || command {
 		p.addBinding(resume.Tie{Sum: checksum(l.Typed), In: checksum(p.place), Pick: l.Target.Pick, Whole: l.Target.Whole})
 	}
 	p.clearSelection()

@@ -73,7 +73,8 @@ func TestRepliesAndReactionsTargetSelectedMessage(t *testing.T) {
 		p.PressKeys("/names\n", "yes\n")
 		p.AssertShown(`replying to bob 10:30: Monday\?`, `↳ bob: Monday\? 10:30 alice yes`)
 		p.PressKeys("plain\n", "\x0f\x0f\x0f\x0f"+fronttest.AltDown, "/react **\n", "/react ok\n")
-		p.PressKeys(fronttest.AltUp, fronttest.KeyEsc, "escaped\n", fronttest.AltUp, fronttest.AltDown, "stepped out\n", fronttest.AltUp, "\x03", "dropped\n", fronttest.AltUp, "/me nods\n")
+		p.PressKeys(fronttest.AltUp, fronttest.KeyEsc, "escaped\n", fronttest.AltUp, fronttest.AltDown,
+			"stepped out\n", fronttest.AltUp, "\x03", "dropped\n", fronttest.AltUp, "/me nods\n")
 		p.AssertOpsRoomHistory("Monday? | lunch? [ok] | yes^1 | plain | escaped | stepped out | dropped | nods^7")
 	})
 }
@@ -258,7 +259,8 @@ func TestSlashRawPrintsMessageAsTyped(t *testing.T) {
 func TestSelectionAndQueuedRepliesSurviveFailover(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.LimitRate()
-		p.PressKeys("one\ntwo\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "waits\n", "/react +1\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "dra")
+		p.PressKeys("one\ntwo\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "waits\n",
+			"/react +1\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "dra")
 		p.Conn.Close()
 		p.Post("bob", "ops", "late")
 		p.PressKeys("ft\n")

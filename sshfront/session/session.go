@@ -290,7 +290,9 @@ func (s *Session) hasBufferedInput() bool { return len(s.in) > 0 }
 func (s *Session) handleWakeup() {
 	b := &s.base
 	n := b.inbox.takeReasons()
-	if n&wakeInput != 0 && s.hasBufferedInput() { // EOF does not wait for the scheduler here, because the teardown of a lost connection has already waited for the scheduler.
+	// EOF does not wait for the scheduler here, because the teardown of a lost connection has already waited for the
+	// scheduler.
+	if n&wakeInput != 0 && s.hasBufferedInput() {
 		b.host.Scheduler.Wait(scheduler.Input, b.timeline.Place)
 	}
 	if n&wakeCallback != 0 {

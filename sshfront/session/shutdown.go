@@ -142,7 +142,8 @@ func (s *shutdown) reportFinalReadPositions() {
 	if answers {
 		reportReadPositions(s.user.Seat(), written)
 	}
-	if s.reason.isUserInitiated() && s.keyboard.ended && (!answers || s.ctx.Err() != nil) { // The EOF came from a lost connection, or from closing one channel of a shared connection.
+	// The EOF came from a lost connection, or from closing one channel of a shared connection.
+	if s.reason.isUserInitiated() && s.keyboard.ended && (!answers || s.ctx.Err() != nil) {
 		s.reason = endLinkLost
 	}
 }

@@ -58,7 +58,8 @@ func (s *statusArea) update() {
 	if unread != "" {
 		hint = s.hint
 	}
-	if len(q.Waiting())+len(q.LinesReturnedToPrompt()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 && !s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
+	if len(q.Waiting())+len(q.LinesReturnedToPrompt()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 &&
+		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
 		ed.SetPending(nil)
 		ed.SetStatusHinted(others, -1, hint)
 		return

@@ -11,7 +11,8 @@ import (
 )
 
 var (
-	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*?)[>).,。]*$`) // allows trailing punctuation copied from the screen
+	// allows trailing punctuation copied from the screen
+	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*?)[>).,。]*$`)
 	beforeClock  = regexp.MustCompile(`(\d)t$|,? $`)
 
 	// A numeric date must start with the year, because 3/4 means 4 March to some users and 3 April to others.

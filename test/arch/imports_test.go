@@ -49,7 +49,8 @@ func TestImportsRespectLayers(t *testing.T) {
 				if ok && localPath == bridgeTestHelper && top == "sshfront" && f.isTestCode() {
 					continue
 				}
-				if ok && !isUnderDir(localPath, allowed...) && !(f.isTestCode() && isUnderDir(localPath, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
+				if ok && !isUnderDir(localPath, allowed...) &&
+					!(f.isTestCode() && isUnderDir(localPath, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
 				if ok && (isUnderDir(localPath, frontendTestHelpers...) || localPath == bridgeTestHelper || localPath == commandHelper) && !f.isTestCode() {
@@ -116,7 +117,8 @@ func TestFrontEndSubpackagesDoNotImportSSH(t *testing.T) {
 
 // isImpureImport reports whether a package gives access to time, goroutines, shared memory or I/O.
 func isImpureImport(imp string) bool {
-	banned := []string{"time", "context", "sync", "sync/atomic", "io", "os", "log", "log/slog", "net", "math/rand", "math/rand/v2", "crypto/rand", "runtime", "unsafe"}
+	banned := []string{"time", "context", "sync", "sync/atomic", "io", "os", "log", "log/slog", "net",
+		"math/rand", "math/rand/v2", "crypto/rand", "runtime", "unsafe"}
 	return slices.Contains(banned, imp) || strings.HasPrefix(imp, "golang.org/x/text") || strings.HasPrefix(imp, "github.com/")
 }
 

@@ -117,7 +117,8 @@ func measureStartup(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("%d messages: until a node serves", b.messages), "ms", large.start).withBaseline("empty archive", empty.start).withBaseline(plainSQLite, plain.start)
+	b.add(fmt.Sprintf("%d messages: until a node serves", b.messages),
+		"ms", large.start).withBaseline("empty archive", empty.start).withBaseline(plainSQLite, plain.start)
 	b.add("resident memory after all searches", "MiB", large.memory).withBaseline("empty archive", empty.memory).withBaseline(plainSQLite, plain.memory)
 	return nil
 }
@@ -141,7 +142,8 @@ func measureBackfill(b *bench) error {
 			return err
 		}
 		rate, err := g.nodes[1].call(fmt.Sprint("fill-rate ", min(20*b.duration, defaultTimeout/2)))
-		b.add(fmt.Sprintf("%d messages: rows that a new node copies", b.messages), "/s", rate).withBaseline(plainSQLite, plain.rate).withBaseline("goal", backfillGoal)
+		b.add(fmt.Sprintf("%d messages: rows that a new node copies", b.messages),
+			"/s", rate).withBaseline(plainSQLite, plain.rate).withBaseline("goal", backfillGoal)
 		return err
 	})
 }
@@ -179,7 +181,8 @@ func measurePosts(b *bench) error {
 		searchLatency := ask("talk-alone ", b.duration/3)
 		ask("search-end")
 		b.add("one post, p50", "ms", idleLatency).withBaseline(plainSQLite, plain.latency)
-		b.add(fmt.Sprintf("one post while %d users search the leader, p50", backgroundSearchers), "ms", searchLatency).withBaseline("without searches", idleLatency).withBaseline(plainSQLite, plain.latency)
+		b.add(fmt.Sprintf("one post while %d users search the leader, p50", backgroundSearchers),
+			"ms", searchLatency).withBaseline("without searches", idleLatency).withBaseline(plainSQLite, plain.latency)
 
 		// Run the steady load first, so that it does not inherit a backlog from the burst.
 		var rates, queued [2]float64
@@ -187,12 +190,14 @@ func measurePosts(b *bench) error {
 		for half := range rates {
 			rates[half], queued[half] = ask("talk-steady ", 5*b.duration), peakQueue()
 		}
-		b.add(fmt.Sprintf("posts for %s, of %d a second", 10*b.duration, steadyGoal), "/s", min(rates[0], rates[1])).withBaseline(plainSQLite, plain.rate).withBaseline("goal", steadyGoal)
+		b.add(fmt.Sprintf("posts for %s, of %d a second", 10*b.duration, steadyGoal),
+			"/s", min(rates[0], rates[1])).withBaseline(plainSQLite, plain.rate).withBaseline("goal", steadyGoal)
 		b.add("the fullest queue in the first half of that time", "%", queued[0])
 		b.add("the fullest queue in the second half", "%", queued[1])
 		b.add("rows of the leader that wait for the index then", "rows", ask("unindexed"))
 		burst := (10 * b.duration / 3).Round(time.Millisecond)
-		b.add(fmt.Sprintf("posts for %s, %d in flight", burst, inFlight), "/s", ask("talk-rate ", burst)).withBaseline(plainSQLite, plain.rate).withBaseline("goal", burstGoal)
+		b.add(fmt.Sprintf("posts for %s, %d in flight", burst, inFlight),
+			"/s", ask("talk-rate ", burst)).withBaseline(plainSQLite, plain.rate).withBaseline("goal", burstGoal)
 		b.add("the fullest queue meanwhile", "%", peakQueue())
 		return err
 	})

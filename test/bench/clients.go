@@ -236,7 +236,8 @@ func (c *clientPool) postAtRate(perSecond, readers int, end <-chan time.Time) ([
 		if err := c.postMessage(); err != nil {
 			return nil, err
 		}
-		next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond)) // compute each send time from the start time, because a ticker would skip messages when the sender falls behind
+		// compute each send time from the start time, because a ticker would skip messages when the sender falls behind
+		next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond))
 		select {
 		case <-time.After(time.Until(next)):
 		case <-end:

@@ -59,7 +59,8 @@ func measureLargeRoom(b *bench) error {
 		bare := h.callFirstNode("resident")
 		h.runUnlessFailed(func() (err error) {
 			resident, err = g.measureRSSPerSession(h.size, func() error {
-				return errors.Join(stay.addListeners(h.leaderAddrs(), h.quarter, h.size-h.quarter, loginConcurrency), gone.addListeners(h.leaderAddrs(), 0, h.quarter, loginConcurrency))
+				return errors.Join(stay.addListeners(h.leaderAddrs(), h.quarter, h.size-h.quarter, loginConcurrency),
+					gone.addListeners(h.leaderAddrs(), 0, h.quarter, loginConcurrency))
 			})
 			return err
 		})
@@ -70,7 +71,8 @@ func measureLargeRoom(b *bench) error {
 			h.record("the same, once the node has returned its garbage", "KiB", 1024*(h.callFirstNode("resident")-bare)/float64(h.size))
 			h.measureChurn(gone, idle)
 			if slices.Contains(b.only, "elsewhere") {
-				h.runUnlessFailed(func() error { return stay.addListeners(h.leaderAddrs(), h.size, h.quarter, loginConcurrency) }) // replace the sessions of the users who left
+				// replace the sessions of the users who left
+				h.runUnlessFailed(func() error { return stay.addListeners(h.leaderAddrs(), h.size, h.quarter, loginConcurrency) })
 			}
 		}
 		if slices.Contains(b.only, "elsewhere") {

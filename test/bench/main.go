@@ -69,7 +69,8 @@ type scenario struct {
 func scenarios() []scenario {
 	return []scenario{
 		{"commands", measureCommands}, {"failover", measureFailover}, {"chat", measureChatFailover}, {"front", measurePerUserCost},
-		{"room", measureRooms}, {"overload", measureOverload}, {"storm", measureReconnectStorm}, {"rush", measureLoginBurst}, {"crowd", measureLargeRoom}, {"elsewhere", measureOutsideLargeRoom},
+		{"room", measureRooms}, {"overload", measureOverload}, {"storm", measureReconnectStorm}, {"rush", measureLoginBurst},
+		{"crowd", measureLargeRoom}, {"elsewhere", measureOutsideLargeRoom},
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair},

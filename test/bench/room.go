@@ -92,7 +92,8 @@ func measureOverload(b *bench) (err error) {
 			if err := startMoniker(g, 3, ""); err != nil {
 				return err
 			}
-			if err := errors.Join(c.addSpeakers(g.clientAddrs(), factor*speakers, speakerName), c.addListeners(g.clientAddrs(), 0, room.users, loginConcurrency)); err != nil {
+			if err := errors.Join(c.addSpeakers(g.clientAddrs(), factor*speakers, speakerName),
+				c.addListeners(g.clientAddrs(), 0, room.users, loginConcurrency)); err != nil {
 				return err
 			}
 			var cost trafficStats

@@ -43,7 +43,9 @@ func (b *bench) measureClusterSize(g *processGroup, nodes int) error {
 		if err := c.addSpeakers(g.clientAddrs(), rooms, func(i int) string { return userName(i * roomSize) }); err != nil {
 			return err
 		}
-		if _, err := g.callAll("resident"); err != nil { // the result is unused; the "resident" command forces a garbage collection, which frees the memory left by the logins
+		// the result is unused; the "resident" command forces a garbage collection, which frees the memory left by the
+		// logins
+		if _, err := g.callAll("resident"); err != nil {
 			return err
 		}
 		talk, err := g.warmUpAndMeasureTraffic(c, perSecond, roomSize, 2*b.duration)

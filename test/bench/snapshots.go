@@ -40,8 +40,10 @@ func runSnapshotBenchmark(sizes string, out io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("%d names: %w", names, err)
 		}
-		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, formatMegabytes(c.stateBytes), formatMegabytes(c.read.retainedBytes), formatMegabytes(c.fileBytes),
-			formatWithRatio(c.write, c.plainWrite), formatMegabytes(c.write.transientBytes), formatWithRatio(c.read, c.plainRead), formatMegabytes(c.read.transientBytes),
+		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, formatMegabytes(c.stateBytes),
+			formatMegabytes(c.read.retainedBytes), formatMegabytes(c.fileBytes),
+			formatWithRatio(c.write, c.plainWrite), formatMegabytes(c.write.transientBytes),
+			formatWithRatio(c.read, c.plainRead), formatMegabytes(c.read.transientBytes),
 			formatSeconds(c.plainWrite.took), formatSeconds(c.plainRead.took))
 	}
 	return nil

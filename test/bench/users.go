@@ -75,7 +75,8 @@ func measurePerUserCost(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.firstLoginCPU).withBaseline("bare SSH", bare.firstLoginCPU)
+	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users),
+		"us", ours.firstLoginCPU).withBaseline("bare SSH", bare.firstLoginCPU)
 	b.add("CPU of the login of a user who comes back", "us", ours.loginCPU).withBaseline("bare SSH", bare.loginCPU)
 	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.deliveryCPU).withBaseline("bare SSH", bare.deliveryCPU)
 	b.add("memory that a session has in use", "KiB", ours.memoryKiB).withBaseline("bare SSH", bare.memoryKiB)

@@ -24,7 +24,8 @@ func TestUnrecoveredRunViolatesOnlyRecoveryInvariant(t *testing.T) {
 	if len(broken) != 1 || !strings.Contains(broken[0], "It comes back") || !strings.Contains(broken[0], "n2 reaches no leader") {
 		t.Errorf("broken: %q", broken)
 	}
-	if got, want := strings.Join(unchecked, "; "), "Exactly once; Acknowledged is kept; History is kept; Nothing erased comes back; Status is true; The log covers what is applied; One log, one state; One configuration; Everything is bounded"; got != want {
+	if got, want := strings.Join(unchecked, "; "),
+		"Exactly once; Acknowledged is kept; History is kept; Nothing erased comes back; Status is true; The log covers what is applied; One log, one state; One configuration; Everything is bounded"; got != want {
 		t.Errorf("unchecked: %s", got)
 	}
 	if exit := exitStatus(findings, inconclusive); exit != exitViolated {

@@ -33,7 +33,8 @@ func TestFaultsAreSelectedByNameAndFamily(t *testing.T) {
 }
 
 func TestCommandLineReproducesTheOptions(t *testing.T) {
-	for _, args := range [][]string{{}, {"-quick"}, {"-seed", "7", "-for", "2m", "-faults", "all,-kill", "-nodes", "5", "-race", "-loopback", "-sabotage", "no-grace"}} {
+	for _, args := range [][]string{{}, {"-quick"},
+		{"-seed", "7", "-for", "2m", "-faults", "all,-kill", "-nodes", "5", "-race", "-loopback", "-sabotage", "no-grace"}} {
 		o, err := parseOptions(args)
 		if err != nil {
 			t.Fatal(err)

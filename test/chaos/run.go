@@ -150,7 +150,8 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 		return fmt.Errorf("start the cluster: %w", err)
 	}
 	h.run = record.Run{
-		Command: h.command(), Seed: h.seed, Nodes: h.nodes, Began: began, Environment: h.stage.Environment(), TTL: h.ttl, Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses,
+		Command: h.command(), Seed: h.seed, Nodes: h.nodes, Began: began, Environment: h.stage.Environment(), TTL: h.ttl,
+		Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses,
 	}
 	for _, f := range wanted {
 		if reason := h.stage.UnavailableReason(f.kind); reason != "" {

@@ -89,7 +89,8 @@ func (d *runLog) showProgress(s record.Sample, activeFaults []string) {
 	if leader == "" {
 		leader = "none"
 	}
-	text := fmt.Sprintf("%5.0f s  leader %s  %d posts/s, %d failed, slowest %s  %s", s.At.Seconds(), leader, s.Accepted, s.Failed, s.Latency.Round(time.Millisecond), what)
+	text := fmt.Sprintf("%5.0f s  leader %s  %d posts/s, %d failed, slowest %s  %s", s.At.Seconds(),
+		leader, s.Accepted, s.Failed, s.Latency.Round(time.Millisecond), what)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.isTerminal {

@@ -335,7 +335,8 @@ func (c *callRecorder) recordChatCalls() {
 	c.sendLines("bob", "/register", "/unregister", "/key", "/key add", "/nick bobby")
 	c.sendLines("bob", "/join #ops", "/part", "/quit")
 	for _, value := range []string{
-		"bell on", "bell mentions", "bell off", "joins on", "joins off", "clock on", "clock seconds", "clock off", "zone Europe/Berlin", "lang zh", "lang en", "tz UTC",
+		"bell on", "bell mentions", "bell off", "joins on", "joins off", "clock on", "clock seconds",
+		"clock off", "zone Europe/Berlin", "lang zh", "lang en", "tz UTC",
 		"private known", "private registered", "private everyone",
 		"colour on", "colour off", "theme auto", "theme light", "theme dark", "theme mono", "markdown on", "markdown off", "emoji on", "emoji off",
 		"keywords deploy", "keywords -", "desktop on", "desktop osc9", "desktop osc99", "desktop osc777", "desktop off",

@@ -109,7 +109,8 @@ func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 	r.restartOldNodesIfLeaderless()
 	for _, n := range r.nodes {
 		n.awaitServing(r.t)
-		n.retryAdmin(r.t, "node", "promote", b.demotable.name) // Send the promotion through every node, so that it is ordered after any demotion that a node still has in flight.
+		// Send the promotion through every node, so that it is ordered after any demotion that a node still has in flight.
+		n.retryAdmin(r.t, "node", "promote", b.demotable.name)
 	}
 	r.awaitVoters()
 	r.users.awaitProgress(r.t)

@@ -60,7 +60,8 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 		}
 	}
 	slices.SortFunc(want, func(a, b archival.Row) int { return a.ID.Compare(b.ID) })
-	if all := strings.Join(texts, "|") + "|"; !strings.Contains(all, "old 24|a typo|") || !strings.Contains(all, "between us") || strings.Contains(all, "old 0") || strings.Contains(all, "mistake") {
+	if all := strings.Join(texts, "|") + "|"; !strings.Contains(all, "old 24|a typo|") || !strings.Contains(all, "between us") ||
+		strings.Contains(all, "old 0") || strings.Contains(all, "mistake") {
 		t.Fatalf("the release has %q", texts)
 	}
 

@@ -50,7 +50,8 @@ var (
 	targetSearchIndex = faultTarget{"the search index", regexp.MustCompile(`^postings$`)}
 	targetMetadata    = faultTarget{"the file's records", regexp.MustCompile(`^(schema|places|segments)|` + metadataTables.String())}
 	targetAnyPage     = faultTarget{"any page", regexp.MustCompile(``)}
-	faultTargets      = []faultTarget{targetRows, targetRows, targetRows, targetErasures, targetIndexes, targetIndexes, targetSearchIndex, targetSearchIndex, targetMetadata, targetAnyPage}
+	faultTargets      = []faultTarget{targetRows, targetRows, targetRows, targetErasures, targetIndexes, targetIndexes,
+		targetSearchIndex, targetSearchIndex, targetMetadata, targetAnyPage}
 )
 
 // fault is a kind of disk fault. Its do function damages a copy of a file at the given page, and returns the result.
@@ -264,5 +265,6 @@ func describeDifference(file, bad sqliteImage, names map[int]string) string {
 	}
 	page := at/pageSize + 1
 	return fmt.Sprintf("from byte %d (%#x to %#x) of page %d (%s, kind %d); %d of %d pages stay",
-		at%pageSize, readBigEndian(file, at, 1), readBigEndian(bad, at, 1), page, names[page], readBigEndian(file.page(page), 0, 1), bad.pageCount(), file.pageCount())
+		at%pageSize, readBigEndian(file, at, 1), readBigEndian(bad, at, 1), page, names[page],
+		readBigEndian(file.page(page), 0, 1), bad.pageCount(), file.pageCount())
 }

@@ -66,7 +66,8 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		assertMatches(t, out, `^anna +held, token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
 			`\nsession +`+n.Sessions[0].ID+` on n2 since `+timeOfDay+` UTC\n$`)
 		d.runAdmin(t, "nick", "show", "ANNA").Want(t, exitOK, "anna ")
-		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused, "moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
+		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused,
+			"moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
 		if r := d.runAdmin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
 			t.Errorf("%s", r)
 		}
@@ -81,7 +82,8 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.LastHeardMillis < 0 || !strings.HasPrefix(mine.ID, "n2-") {
 			t.Fatalf("%+v", mine)
 		}
-		checkJSONFields(t, d.runAdmin(t, "session", "list", "--json").Out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
+		checkJSONFields(t, d.runAdmin(t, "session", "list", "--json").Out, "address", "away_ms", "id",
+			"identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
 		table := d.runAdmin(t, "session", "list").Want(t, exitOK).Out
 		assertMatches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
 		assertMatches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +- +terminal$`)
@@ -156,7 +158,8 @@ func checkStatus(t *testing.T, d *demoCluster) {
 	if *s.Nodes[1].Sessions < 1 {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)
 	}
-	checkJSONFields(t, "["+strings.TrimSpace(d.runAdmin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level", "held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
+	checkJSONFields(t, "["+strings.TrimSpace(d.runAdmin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level",
+		"held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
 	assertMatches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
 		`NODE  VOTER  STATE +APPLIED  SESSIONS  SSH +RELEASE\n`+
 		`n1 +yes +(up|leader) +[\d,]+ +\d+  127\.0\.0\.1:\d+  \S.*\nn2 .*\nn3 .*\narchive \d+ messages?, [\d.]+ MB\ncluster id [0-9a-f]{16}\nfeature level \d+\n$`)
@@ -184,7 +187,8 @@ func checkAdminOverSSH(t *testing.T, d *demoCluster) {
 		args := []string{"-F", d.path("ssh_config"), "-i", d.operatorKey, "-o", "IdentitiesOnly=yes", "-l", "whoever", "n3", "admin"}
 		return run(t, d.env, "", "ssh", append(args, words...)...)
 	}
-	for _, words := range [][]string{{"node", "list"}, {"node", "list", "-o", "json"}, {"setting", "list"}, {"nick", "show", "nobody-at-all"}, {"frob"}, {"--help"}} {
+	for _, words := range [][]string{{"node", "list"}, {"node", "list", "-o", "json"}, {"setting", "list"},
+		{"nick", "show", "nobody-at-all"}, {"frob"}, {"--help"}} {
 		overSSH, overSocket := asOperator(words...), d.runAdmin(t, words...)
 		overSocket.Out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(overSocket.Out, "") // The --dir flag does not exist over SSH.
 		if overSSH != overSocket {

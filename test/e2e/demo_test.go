@@ -176,7 +176,8 @@ func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
-	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"), "\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
+	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"),
+		"\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
 		t.Errorf("the first line is %q", first)
 	}
 	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")

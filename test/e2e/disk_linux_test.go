@@ -93,7 +93,9 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 	}
 	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitOK)
 	send("bob", "logs", "too little to make room\n").Want(t, exitOK)
-	longLine := strings.Repeat("x", 3868) + "\n" // Use text that adds almost nothing to the search index, so that building the index does not change the free space.
+	// Use text that adds almost nothing to the search index, so that building the index does not change the free
+	// space.
+	longLine := strings.Repeat("x", 3868) + "\n"
 	send("bob", "builds", strings.Repeat(longLine, 1400)).Want(t, exitOK)
 	checkHistory()
 

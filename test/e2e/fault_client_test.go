@@ -70,9 +70,12 @@ func clientFaults() []clientFault {
 	dropOutbound, restoreOutbound := packetLoss((*machine).outboundRule)
 	dropInbound, restoreInbound := packetLoss((*machine).inboundRule)
 	return []clientFault{
-		{name: "killed", measureLatency: true, row: "ssh is killed (`kill -9`)", releaseLimit: closedConnReleaseLimit, inject: signal(syscall.SIGKILL), heal: nothing, killsSSH: true, machineUsable: true},
-		{name: "stopped", measureLatency: true, row: "ssh is suspended (`SIGSTOP`)", releaseLimit: deadConnReleaseLimit, inject: stop, heal: cont, machineUsable: true},
-		{name: "dark", measureLatency: true, row: "the client's network fails in both directions", releaseLimit: deadConnReleaseLimit, inject: dropBoth, heal: restoreBoth},
+		{name: "killed", measureLatency: true, row: "ssh is killed (`kill -9`)", releaseLimit: closedConnReleaseLimit,
+			inject: signal(syscall.SIGKILL), heal: nothing, killsSSH: true, machineUsable: true},
+		{name: "stopped", measureLatency: true, row: "ssh is suspended (`SIGSTOP`)", releaseLimit: deadConnReleaseLimit,
+			inject: stop, heal: cont, machineUsable: true},
+		{name: "dark", measureLatency: true, row: "the client's network fails in both directions",
+			releaseLimit: deadConnReleaseLimit, inject: dropBoth, heal: restoreBoth},
 		{name: "mute", row: "packets from the client are lost", releaseLimit: deadConnReleaseLimit, inject: dropOutbound, heal: restoreOutbound},
 		{name: "deaf", row: "packets to the client are lost", releaseLimit: deadConnReleaseLimit, inject: dropInbound, heal: restoreInbound, inputArrives: true},
 		{name: "unplugged", measureLatency: true, row: "the client's link goes down", releaseLimit: deadConnReleaseLimit,
@@ -80,7 +83,8 @@ func clientFaults() []clientFault {
 			heal:   func(t *testing.T, m *machine, _ []*terminal) { m.plug(t) }},
 		{name: "restarted", row: "the client's machine loses power and restarts", releaseLimit: deadConnReleaseLimit,
 			inject: func(t *testing.T, m *machine, _ []*terminal) { m.cutPower(t); m.start(t) }, heal: nothing, killsSSH: true, machineUsable: true},
-		{name: "asleep", row: "the client's machine sleeps for 20 s", releaseLimit: deadConnReleaseLimit, inject: both(stop, dropBoth), heal: both(restoreBoth, cont), minDuration: 20 * time.Second},
+		{name: "asleep", row: "the client's machine sleeps for 20 s", releaseLimit: deadConnReleaseLimit, inject: both(stop, dropBoth),
+			heal: both(restoreBoth, cont), minDuration: 20 * time.Second},
 	}
 }
 

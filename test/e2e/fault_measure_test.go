@@ -84,7 +84,8 @@ func formatCell(column string, took []time.Duration) string {
 
 // formatPercentiles formats the percentiles of message delays.
 func formatPercentiles(took []time.Duration) string {
-	return fmt.Sprintf("p50 %s, p99 %s, max %s (%d lines)", formatDuration(quantile(took, 0.5)), formatDuration(quantile(took, 0.99)), formatDuration(slices.Max(took)), len(took))
+	return fmt.Sprintf("p50 %s, p99 %s, max %s (%d lines)", formatDuration(quantile(took, 0.5)),
+		formatDuration(quantile(took, 0.99)), formatDuration(slices.Max(took)), len(took))
 }
 
 func quantile(took []time.Duration, q float64) time.Duration {

@@ -277,7 +277,8 @@ func testIsolatedNode(t *testing.T, isLeader bool) {
 	w := startDedicatedFaultCluster(t)
 	leader := w.awaitLeaderStatus(t).Leader
 	rest := otherNodes(leader)
-	c := &isolatedNode{faultCluster: w, wasLeader: isLeader, homeNode: rest[0], otherNode: rest[1], row: "the user's node is cut off from the others", clientMachine: w.net.addMachine(t, "people")}
+	c := &isolatedNode{faultCluster: w, wasLeader: isLeader, homeNode: rest[0], otherNode: rest[1],
+		row: "the user's node is cut off from the others", clientMachine: w.net.addMachine(t, "people")}
 	if isLeader {
 		c.homeNode, c.otherNode, c.row = leader, rest[0], "the user's node is cut off while it leads"
 	}

@@ -245,7 +245,9 @@ func (a *roomLatencyTest) awaitSessionsEnded(t *testing.T, gone []*terminal, d t
 
 // measureWithSlowReader measures latency while one client reads only one byte per second.
 func (a *roomLatencyTest) measureWithSlowReader(t *testing.T, run int) {
-	a.mustAdmin(t, "setting", "set", "lease.grace", "2h") // Use a long grace period, because the check of this nickname may be deferred until all serial tests have finished.
+	// Use a long grace period, because the check of this nickname may be deferred until all serial tests have
+	// finished.
+	a.mustAdmin(t, "setting", "set", "lease.grace", "2h")
 	round := 0
 	a.compareLatency(t, slowRow, func() func() {
 		round++

@@ -69,8 +69,10 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", "@"+mistyped)...).Want(t, 1, "mistyped is mistyped or incomplete.", "admin token create")
-	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1, "cannot read ", "none: no such file or directory.")
-	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2, "moniker: --token requires a file: --token @FILE.\n")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1,
+		"cannot read ", "none: no such file or directory.")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2,
+		"moniker: --token requires a file: --token @FILE.\n")
 	runMoniker(t, d.env, line(2, "--join", peerAddr(0))...).Want(t, 2, "moniker: --join requires a token.\n")
 	runMoniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peerAddr(0), "--token", "@"+good)...).Want(t, 1,
 		"moniker: "+peerAddr(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same token")

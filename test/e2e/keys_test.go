@@ -70,7 +70,8 @@ func TestServerSelectsTheAgentKeyThatOwnsTheNickname(t *testing.T) {
 		t.Errorf("%s", r)
 	}
 	add("-d", d.keyPath(t, "zelda-laptop"))
-	if r := whois().Want(t, 1); !strings.Contains(r.Err, "zelda belongs to another key") || !strings.Contains(r.Err, fingerprint(t, d.keyPath(t, "zelda-work")+".pub")) {
+	if r := whois().Want(t, 1); !strings.Contains(r.Err, "zelda belongs to another key") ||
+		!strings.Contains(r.Err, fingerprint(t, d.keyPath(t, "zelda-work")+".pub")) {
 		t.Errorf("%s", r)
 	}
 	// The error message suggests -i, which must work even though the agent's keys are offered first.

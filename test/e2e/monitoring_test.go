@@ -48,7 +48,8 @@ func startPrometheus(t *testing.T, d *demoCluster, targets []string) prometheus 
 		}
 	}
 	addr := ports.FreeAddr(t)
-	d.launch(t, "prometheus", "--config.file", filepath.Join(d.base, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(d.base, "tsdb"), "--web.listen-address", addr)
+	d.launch(t, "prometheus", "--config.file", filepath.Join(d.base, "prometheus.yml"),
+		"--storage.tsdb.path", filepath.Join(d.base, "tsdb"), "--web.listen-address", addr)
 	return prometheus(addr)
 }
 

@@ -35,7 +35,8 @@ func newPackagedInstall(t *testing.T, owner int, mode os.FileMode) packagedInsta
 	}
 	d := prepareDemo(t)
 	m := packagedInstall{d, t, filepath.Join(d.base, "data")}
-	err := errors.Join(os.Chmod(filepath.Dir(d.base), 0o755), os.Chmod(d.base, 0o755), os.Mkdir(m.dataDir, 0), os.Chown(m.dataDir, owner, nobodyUID), os.Chmod(m.dataDir, mode))
+	err := errors.Join(os.Chmod(filepath.Dir(d.base), 0o755), os.Chmod(d.base, 0o755), os.Mkdir(m.dataDir, 0),
+		os.Chown(m.dataDir, owner, nobodyUID), os.Chmod(m.dataDir, mode))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +76,10 @@ func findRunbookCommand(t *testing.T, substr string) string {
 func TestRunbookWorksOnPackagedInstall(t *testing.T) {
 	m := newPackagedInstall(t, nobodyUID, 0o700)
 	const refused = "belongs to the user nobody, and this command runs as root."
-	for command, options := range map[string]string{"serve": " --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --init", "recover": "", "demo --dir /var/lib/moniker": ""} {
-		m.runShell("sudo moniker "+command+options).Want(t, exitRefused, refused, "sudo -u nobody moniker "+strings.Fields(command)[0]+" --dir "+m.dataDir+options+"\n")
+	for command, options := range map[string]string{"serve": " --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --init",
+		"recover": "", "demo --dir /var/lib/moniker": ""} {
+		m.runShell("sudo moniker "+command+options).Want(t, exitRefused, refused,
+			"sudo -u nobody moniker "+strings.Fields(command)[0]+" --dir "+m.dataDir+options+"\n")
 	}
 	if left, _ := os.ReadDir(m.dataDir); len(left) > 0 {
 		t.Fatalf("root has left %v", left)

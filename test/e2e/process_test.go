@@ -77,7 +77,8 @@ func isolatedEnv(home, raceLogPath string, more ...string) []string {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
 		switch name {
-		case "HOME", "XDG_DATA_HOME", "SSH_AUTH_SOCK", "SSH_ASKPASS", "DISPLAY", "MONIKER_TOKEN", "MONIKER_CI", "MONIKER_LONG", "NO_COLOR", "TERM", "TZ", "GORACE", "LC_ALL":
+		case "HOME", "XDG_DATA_HOME", "SSH_AUTH_SOCK", "SSH_ASKPASS", "DISPLAY", "MONIKER_TOKEN", "MONIKER_CI",
+			"MONIKER_LONG", "NO_COLOR", "TERM", "TZ", "GORACE", "LC_ALL":
 			continue
 		}
 		env = append(env, v)

@@ -83,7 +83,8 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 			t.Errorf("%s: there is no such program", l)
 		}
 		return "bench"
-	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "): // .ci/package tests building and installing the package.
+		// .ci/package tests building and installing the package.
+	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))

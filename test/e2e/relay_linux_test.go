@@ -25,7 +25,9 @@ func (m *machine) runInNamespace(f func() error) error {
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		if unix.Gettid() == unix.Getpid() { // Never move the main thread into the namespace. The cleanup script (janitorScript) kills every process whose main thread is in a machine's namespace, and would kill this test.
+		// Never move the main thread into the namespace. The cleanup script (janitorScript) kills every process whose main
+		// thread is in a machine's namespace, and would kill this test.
+		if unix.Gettid() == unix.Getpid() {
 			done <- m.runInNamespace(f)
 			return
 		}

@@ -37,7 +37,8 @@ func (v Verdict) RequireCoverage(posts int, kinds ...Kind) error {
 }
 
 func (v Verdict) String() string {
-	return fmt.Sprintf("%d whole looks, %d messages to keep, %d texts to drop; acts: %v", v.CompleteObservations, v.RequiredMessages, v.ForbiddenTexts, v.AcknowledgedOps)
+	return fmt.Sprintf("%d whole looks, %d messages to keep, %d texts to drop; acts: %v", v.CompleteObservations,
+		v.RequiredMessages, v.ForbiddenTexts, v.AcknowledgedOps)
 }
 
 func (v *Verdict) addViolation(invariant string, l *Observation, format string, args ...any) {

@@ -77,7 +77,8 @@ type Op struct {
 }
 
 func (o *Op) String() string {
-	return fmt.Sprintf("%s %q from %d to %d", o.Kind, slices.DeleteFunc([]string{o.Who, o.Place, o.Of, o.Text}, func(s string) bool { return s == "" }), o.From, o.To)
+	return fmt.Sprintf("%s %q from %d to %d", o.Kind,
+		slices.DeleteFunc([]string{o.Who, o.Place, o.Of, o.Text}, func(s string) bool { return s == "" }), o.From, o.To)
 }
 
 // Observation is the result of reading messages from a node. The node had applied all operations that precede the

@@ -57,7 +57,8 @@ func (w *testCluster) hasEnoughActivity() bool {
 	ops, _ := w.rec.snapshot()
 	e.countOps(&History{Ops: ops})
 	required := minActivity()
-	return e.Accepted >= required.Accepted && e.Posts >= required.Posts && e.Reads >= required.Reads && e.OwnerChanges >= required.OwnerChanges && w.archives.hasEnoughActivity()
+	return e.Accepted >= required.Accepted && e.Posts >= required.Posts && e.Reads >= required.Reads &&
+		e.OwnerChanges >= required.OwnerChanges && w.archives.hasEnoughActivity()
 }
 
 // countOps counts the operations in the history.
@@ -108,7 +109,8 @@ func (e Activity) String() string {
 	}
 	slices.Sort(faults)
 	return fmt.Sprintf("%d operations (%d accepted, %d posts, %d reads, %d unknown), %d handovers, %d leases over, %d leaders, %d failovers, %d probes (at most %.0f%% of their limit); faults: %s",
-		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.OwnerChanges, e.Expiries, e.Leaders, e.Failovers, e.Probes, 100*e.MaxProbeRatio, strings.Join(faults, ", "))
+		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.OwnerChanges, e.Expiries, e.Leaders,
+		e.Failovers, e.Probes, 100*e.MaxProbeRatio, strings.Join(faults, ", "))
 }
 
 // Add adds the counts of another run.

@@ -170,7 +170,8 @@ func (w *testCluster) start(t *testing.T, p Plan) {
 		name  setting.Name
 		value int64
 	}{
-		{setting.KeepaliveInterval, int64(clusterDuration(time.Second))}, {setting.LeaseTTL, int64(clusterDuration(ttl))}, {setting.LeaseGrace, int64(clusterDuration(grace))},
+		{setting.KeepaliveInterval, int64(clusterDuration(time.Second))}, {setting.LeaseTTL, int64(clusterDuration(ttl))},
+		{setting.LeaseGrace, int64(clusterDuration(grace))},
 		{setting.LimitNames, 100}, {setting.LimitSessions, 1000}, {setting.LimitRoomMessages, inMemoryMessages},
 		{setting.EraseWithin, int64(clusterDuration(scrubbing))},
 	} {

@@ -43,7 +43,8 @@ func (b *historyBuilder) add(at time.Duration, op Op) *Op {
 
 // claimOp returns a granted claim through the node with incarnation inc.
 func claimOp(identity id.Identity, seat int, inc id.Incarnation, token id.Token) Op {
-	return Op{Kind: Claim, Outcome: OK, Identity: identity, Seat: seat, Node: nodeName(inc), Inc: inc, Token: token, Session: id.Session{Incarnation: inc, Number: uint64(seat)}}
+	return Op{Kind: Claim, Outcome: OK, Identity: identity, Seat: seat, Node: nodeName(inc), Inc: inc,
+		Token: token, Session: id.Session{Incarnation: inc, Number: uint64(seat)}}
 }
 
 func nodeName(inc id.Incarnation) string { return "n" + string(rune('0'+inc)) }
@@ -65,7 +66,8 @@ func leaveOp(identity id.Identity, seat int, inc id.Incarnation, quit bool) Op {
 }
 
 func readOp(state lease.State, identity id.Identity, token id.Token, live int) Op {
-	return Op{Kind: Read, Outcome: OK, Node: "n3", ObservedNicks: []ObservedNick{{Name: "ann", State: state, Owner: identity, Token: token, LiveSessions: make([]id.Session, live), LiveComplete: true}}}
+	return Op{Kind: Read, Outcome: OK, Node: "n3",
+		ObservedNicks: []ObservedNick{{Name: "ann", State: state, Owner: identity, Token: token, LiveSessions: make([]id.Session, live), LiveComplete: true}}}
 }
 
 func refusedClaimOp(identity id.Identity, seat int, inc id.Incarnation) Op {

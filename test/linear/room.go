@@ -163,7 +163,8 @@ func (r *roomChecker) checkReads() {
 			continue
 		}
 		if i, _ := slices.BinarySearchFunc(lower, op.Call, before); i > 0 && lower[i-1].size > op.MessageCount {
-			r.report("a read through %s showed %d lines, though %d were there before it began: see #%d (#%d)", op.Node, op.MessageCount, lower[i-1].size, lower[i-1].op.ID, op.ID)
+			r.report("a read through %s showed %d lines, though %d were there before it began: see #%d (#%d)",
+				op.Node, op.MessageCount, lower[i-1].size, lower[i-1].op.ID, op.ID)
 		}
 		if i, _ := slices.BinarySearchFunc(upper, op.Return, before); i < len(upper) && upper[i].size < op.MessageCount {
 			r.report("a read through %s showed line %d, which was said after it had returned: see #%d (#%d)", op.Node, upper[i].size, upper[i].op.ID, op.ID)

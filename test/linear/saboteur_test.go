@@ -376,7 +376,8 @@ func TestSaboteurIsCaughtExpiringLeaseLate(t *testing.T) {
 	var was ObservedNick
 	for _, op := range h.Ops {
 		if op.Kind == Claim && op.Outcome == OK && op.Node == dead.Node && op.Process == dead.Process && op.Session.Incarnation != 0 {
-			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity, Token: op.Token, LiveSessions: []id.Session{op.Session}, LiveComplete: true}
+			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity,
+				Token: op.Token, LiveSessions: []id.Session{op.Session}, LiveComplete: true}
 		}
 	}
 	read := middleMatchingOp(t, h, func(op *Op) bool {

@@ -96,7 +96,8 @@ func setRefusal(op *Op, a fsm.Answer) {
 }
 
 func newObservedNick(name string, st lease.Status, liveComplete bool) ObservedNick {
-	return ObservedNick{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until, LiveSessions: slices.Clone(st.Live), LiveComplete: liveComplete}
+	return ObservedNick{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until,
+		LiveSessions: slices.Clone(st.Live), LiveComplete: liveComplete}
 }
 
 // setOutcome records an answer or an error.

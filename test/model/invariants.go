@@ -174,6 +174,7 @@ func (w *transition) isOrphanedSession(s uint8) bool {
 }
 
 var invariants = []string{
-	invSingleOwner, invNoEarlyExpiry, invTimeToRenew, invTimelyRenewalCounts, invNoStaleReplacement, invFullGracePeriod, invNoLateExpiry, invExpiryProgress, invOwnerCanReclaim, invReclaimBeforeExpiry, invPostsFenced,
+	invSingleOwner, invNoEarlyExpiry, invTimeToRenew, invTimelyRenewalCounts, invNoStaleReplacement, invFullGracePeriod, invNoLateExpiry,
+	invExpiryProgress, invOwnerCanReclaim, invReclaimBeforeExpiry, invPostsFenced,
 	invNoStaleLease, invNoStaleOwnership, invTokensIncrease, invMonotonicTime, invEndIsFinal, invAtMostOnce, invNoSkippedCommand, invNoOrphanedSession,
 }

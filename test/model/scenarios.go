@@ -38,8 +38,10 @@ func timeScenarios() []Scenario {
 			c.Nodes, c.DelayCommits = 1, true
 		})},
 		{[]Rule{StampOfItsTerm}, invTimeToRenew, customizeConfig(baseConfig(), MoveLimits{elect: 2, lateAppend: 1, stallRaft: 1}, nil)},
-		{[]Rule{StampOfItsTerm, LaterStampsOnly}, invMonotonicTime, customizeConfig(baseConfig(), MoveLimits{elect: 2, lateAppend: 1, stallRaft: 1, sendRenew: 1}, func(c *Config) { c.OnlyInvariant = invMonotonicTime })},
-		{[]Rule{AnchorAfterBarrier, LaterStampsOnly}, invMonotonicTime, customizeConfig(baseConfig(), MoveLimits{elect: 1}, func(c *Config) { c.DelayFollowers, c.OnlyInvariant = true, invMonotonicTime })},
+		{[]Rule{StampOfItsTerm, LaterStampsOnly}, invMonotonicTime,
+			customizeConfig(baseConfig(), MoveLimits{elect: 2, lateAppend: 1, stallRaft: 1, sendRenew: 1}, func(c *Config) { c.OnlyInvariant = invMonotonicTime })},
+		{[]Rule{AnchorAfterBarrier, LaterStampsOnly}, invMonotonicTime,
+			customizeConfig(baseConfig(), MoveLimits{elect: 1}, func(c *Config) { c.DelayFollowers, c.OnlyInvariant = true, invMonotonicTime })},
 		{[]Rule{TurnCapped}, invTimeToRenew, customizeConfig(baseConfig(), MoveLimits{suspend: 1}, nil)},
 		{[]Rule{IdleTurns}, invExpiryProgress, customizeConfig(baseConfig(), MoveLimits{elect: 1}, nil)},
 		{[]Rule{StallAddsNothing}, invTimeToRenew, customizeConfig(baseConfig(), MoveLimits{stallRaft: 1}, nil)},
@@ -54,17 +56,20 @@ func leaseScenarios() []Scenario {
 		{[]Rule{OncePerRenewal}, invNoLateExpiry, customizeConfig(baseConfig(), MoveLimits{elect: 3, sendRenew: 0}, oneNode)},
 		{[]Rule{LeaderStartFirst}, invTimeToRenew, customizeConfig(baseConfig(), MoveLimits{elect: 1}, nil)},
 		{[]Rule{TTLInForceThen}, invNoEarlyExpiry, customizeConfig(baseConfig(), MoveLimits{changeSettings: 1}, func(c *Config) { c.TTL = [2]uint8{5, 3} })},
-		{[]Rule{NeverShortens}, invNoStaleLease, customizeConfig(baseConfig(), MoveLimits{changeSettings: 1}, func(c *Config) { c.TTL, c.DelayFollowers = [2]uint8{5, 3}, true })},
+		{[]Rule{NeverShortens}, invNoStaleLease,
+			customizeConfig(baseConfig(), MoveLimits{changeSettings: 1}, func(c *Config) { c.TTL, c.DelayFollowers = [2]uint8{5, 3}, true })},
 		{[]Rule{NeverShortens}, invNoStaleOwnership, customizeConfig(baseConfig(), MoveLimits{changeSettings: 1, connect: 1, sendRenew: 1}, func(c *Config) {
 			c.TTL, c.Grace, c.DelayFollowers, c.StartWithSession, c.OnlyInvariant = [2]uint8{6, 3}, [2]uint8{1, 0}, true, true, invNoStaleOwnership
 		})},
 		{[]Rule{RenewCounter}, invExpiryProgress, customizeConfig(baseConfig(), MoveLimits{duplicate: 1}, func(c *Config) { c.Nodes, c.DelayMessages = 1, true })},
 		{[]Rule{ExpiryOnlyInTick}, invTimelyRenewalCounts, customizeConfig(baseConfig(), MoveLimits{suspend: 1}, nil)},
 		{[]Rule{TickLast}, invTimelyRenewalCounts, customizeConfig(baseConfig(), MoveLimits{suspend: 1}, nil)},
-		{[]Rule{TickLast}, invReclaimBeforeExpiry, customizeConfig(baseConfig(), MoveLimits{hangUp: 1, connect: 1}, func(c *Config) { c.StartWithSession, c.OnlyInvariant = true, invReclaimBeforeExpiry })},
+		{[]Rule{TickLast}, invReclaimBeforeExpiry,
+			customizeConfig(baseConfig(), MoveLimits{hangUp: 1, connect: 1}, func(c *Config) { c.StartWithSession, c.OnlyInvariant = true, invReclaimBeforeExpiry })},
 		{[]Rule{TickWaitsForRenew}, invTimelyRenewalCounts, customizeConfig(baseConfig(), MoveLimits{suspend: 1}, nil)},
 		{[]Rule{EndIsFinal}, invEndIsFinal, customizeConfig(baseConfig(), MoveLimits{}, func(c *Config) { c.DelayMessages = true })},
-		{[]Rule{CompareAndSwap}, invNoStaleReplacement, customizeConfig(baseConfig(), MoveLimits{crash: 2}, func(c *Config) { c.DelayMessages, c.Horizon = true, 1 })},
+		{[]Rule{CompareAndSwap}, invNoStaleReplacement,
+			customizeConfig(baseConfig(), MoveLimits{crash: 2}, func(c *Config) { c.DelayMessages, c.Horizon = true, 1 })},
 	}
 }
 
@@ -76,9 +81,11 @@ func nicknameScenarios() []Scenario {
 		{[]Rule{RivalsRefused}, invSingleOwner, customizeConfig(baseConfig(), MoveLimits{connect: 1}, seated)},
 		{[]Rule{OwnerJoins}, invOwnerCanReclaim, customizeConfig(baseConfig(), MoveLimits{connect: 1}, seated)},
 		{[]Rule{GraceFirst}, invFullGracePeriod, customizeConfig(baseConfig(), MoveLimits{hangUp: 1, connect: 1}, seated)},
-		{[]Rule{GraceFixed}, invFullGracePeriod, customizeConfig(baseConfig(), MoveLimits{hangUp: 1, changeSettings: 1}, func(c *Config) { c.StartWithSession, c.Grace = true, [2]uint8{2, 1} })},
+		{[]Rule{GraceFixed}, invFullGracePeriod,
+			customizeConfig(baseConfig(), MoveLimits{hangUp: 1, changeSettings: 1}, func(c *Config) { c.StartWithSession, c.Grace = true, [2]uint8{2, 1} })},
 		{[]Rule{TokensGrow}, invTokensIncrease, customizeConfig(baseConfig(), MoveLimits{connect: 1}, twoNicks)},
-		{[]Rule{SessionChecked}, invPostsFenced, customizeConfig(baseConfig(), MoveLimits{connect: 1, postMessage: 1}, func(c *Config) { c.StartWithSession, c.SessionLimit = true, 1 })},
+		{[]Rule{SessionChecked}, invPostsFenced,
+			customizeConfig(baseConfig(), MoveLimits{connect: 1, postMessage: 1}, func(c *Config) { c.StartWithSession, c.SessionLimit = true, 1 })},
 		{[]Rule{TokenChecked, ClaimWaits}, invPostsFenced, customizeConfig(baseConfig(), MoveLimits{changeNick: 1, postMessage: 1}, twoNicks)},
 		{[]Rule{DetachFollows}, invNoOrphanedSession, customizeConfig(baseConfig(), MoveLimits{connect: 1, hangUp: 1}, nil)},
 		{[]Rule{LeaveNamesSession}, invNoOrphanedSession, customizeConfig(baseConfig(), MoveLimits{changeNick: 1, hangUp: 1}, twoNicks)},
@@ -90,8 +97,10 @@ func nicknameScenarios() []Scenario {
 func nodeScenarios() []Scenario {
 	lag := func(c *Config) { c.DelayFollowers = true }
 	return []Scenario{
-		{[]Rule{UnsentAfterEnd}, invAtMostOnce, customizeConfig(baseConfig(), MoveLimits{postMessage: 1, retryPost: 1, abandonIncarnation: 1, sendRenew: 0}, func(c *Config) { c.StartWithSession, c.DelayFollowers = true, true })},
-		{[]Rule{WorthApplied}, invNoStaleLease, customizeConfig(baseConfig(), MoveLimits{changeSettings: 1, sendRenew: 0}, func(c *Config) { c.TTL, c.DelayFollowers = [2]uint8{3, 5}, true })},
+		{[]Rule{UnsentAfterEnd}, invAtMostOnce,
+			customizeConfig(baseConfig(), MoveLimits{postMessage: 1, retryPost: 1, abandonIncarnation: 1, sendRenew: 0}, func(c *Config) { c.StartWithSession, c.DelayFollowers = true, true })},
+		{[]Rule{WorthApplied}, invNoStaleLease,
+			customizeConfig(baseConfig(), MoveLimits{changeSettings: 1, sendRenew: 0}, func(c *Config) { c.TTL, c.DelayFollowers = [2]uint8{3, 5}, true })},
 		{[]Rule{FirstSending}, invNoStaleLease, customizeConfig(baseConfig(), MoveLimits{}, lag)},
 		{[]Rule{BootClock}, invNoStaleLease, customizeConfig(baseConfig(), MoveLimits{sleep: 1}, lag)},
 		{[]Rule{Margin}, invNoStaleLease, customizeConfig(baseConfig(), MoveLimits{drift: 1}, lag)},
@@ -125,7 +134,9 @@ func AllFaultsConfig() Config {
 // walks are long enough to reveal cluster time falling behind.
 func FlappingLeaderConfig() Config {
 	return Config{
-		Nodes: 2, Names: 1, TTL: [2]uint8{3, 3}, Grace: [2]uint8{2, 2}, SessionLimit: 2, Horizon: 60, DelayMessages: true, DelayFollowers: true, StartWithSession: true,
-		MoveLimits: MoveLimits{elect: 9, lateAppend: 2, stallRaft: 2, suspend: 1, duplicate: 2, sendRenew: 4, sendRegister: 4, postMessage: 1, retryPost: 1, abandonIncarnation: 1},
+		Nodes: 2, Names: 1, TTL: [2]uint8{3, 3}, Grace: [2]uint8{2, 2}, SessionLimit: 2, Horizon: 60,
+		DelayMessages: true, DelayFollowers: true, StartWithSession: true,
+		MoveLimits: MoveLimits{elect: 9, lateAppend: 2, stallRaft: 2, suspend: 1, duplicate: 2, sendRenew: 4,
+			sendRegister: 4, postMessage: 1, retryPost: 1, abandonIncarnation: 1},
 	}
 }

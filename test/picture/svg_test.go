@@ -30,9 +30,11 @@ func TestTerminalOutputIsRenderedAsSVG(t *testing.T) {
 		{"the title is escaped", "", `>a &lt;title&gt;</text>`},
 		{"a wide character takes two cells", "ab漢c", `<tspan x="14.0" textLength="16.8">ab</tspan><tspan x="30.8">漢</tspan><tspan x="47.6">c</tspan></text>`},
 		{"a wide character may be the last", "🎉", `<tspan x="14.0">🎉</tspan></text>`},
-		{"colours are those of the palette", "\x1b[38;5;77mbob\x1b[m  hi", `<tspan x="14.0" textLength="25.2" fill="#5FD75F">bob</tspan><tspan x="39.2" textLength="33.6">  hi</tspan></text>`},
-		{"attributes", "\x1b[1mb\x1b[m\x1b[2md\x1b[m\x1b[3mi\x1b[m\x1b[4mu", `<tspan x="14.0" font-weight="bold">b</tspan><tspan x="22.4" fill-opacity=".7">d</tspan>` +
-			`<tspan x="30.8" font-style="italic">i</tspan><tspan x="39.2" text-decoration="underline">u</tspan></text>`},
+		{"colours are those of the palette", "\x1b[38;5;77mbob\x1b[m  hi",
+			`<tspan x="14.0" textLength="25.2" fill="#5FD75F">bob</tspan><tspan x="39.2" textLength="33.6">  hi</tspan></text>`},
+		{"attributes", "\x1b[1mb\x1b[m\x1b[2md\x1b[m\x1b[3mi\x1b[m\x1b[4mu",
+			`<tspan x="14.0" font-weight="bold">b</tspan><tspan x="22.4" fill-opacity=".7">d</tspan>` +
+				`<tspan x="30.8" font-style="italic">i</tspan><tspan x="39.2" text-decoration="underline">u</tspan></text>`},
 		{"blanks at the end are left out", "a   \r\n", `<tspan x="14.0">a</tspan></text>`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -59,7 +59,8 @@ var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 // search query. It sometimes quotes the words as a phrase, but only if the output cannot contain wrapped lines.
 func randomQueryFromScreen(r *rand.Rand, m history.Message) string {
 	const wide = 1000
-	st := render.Style{Width: randomElement(r, 20, 40, 80, wide, wide, wide), Color: r.IntN(4) > 0, NoMarkdown: r.IntN(6) == 0, NoEmoji: r.IntN(4) == 0, Reader: markup.NewReader(nil)}
+	st := render.Style{Width: randomElement(r, 20, 40, 80, wide, wide, wide), Color: r.IntN(4) > 0,
+		NoMarkdown: r.IntN(6) == 0, NoEmoji: r.IntN(4) == 0, Reader: markup.NewReader(nil)}
 	if m.Emote {
 		m.Text = m.Nick + " " + m.Text
 	}

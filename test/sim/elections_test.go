@@ -241,7 +241,8 @@ func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 	c.T.Helper()
 	port := c.openPeerPort("sender", from.key)
 	defer port.Close()
-	trans := raft.NewNetworkTransport(raftLayer{port.Layer("moniker-raft/1")}, 0, time.Second, io.Discard) // Version 1 of the protocol needs no greeting message before the first RPC.
+	// Version 1 of the protocol needs no greeting message before the first RPC.
+	trans := raft.NewNetworkTransport(raftLayer{port.Layer("moniker-raft/1")}, 0, time.Second, io.Discard)
 	defer trans.Close()
 	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	for _, n := range to {

@@ -118,7 +118,8 @@ func TestEachLeaderIsLoggedOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
-			if lines := matchingLines(logs.nodeLines(next.Name)[before:], `(n\d|this node) leads`); len(lines) != 1 || !strings.HasPrefix(lines[0], "[INFO]  "+next.Name+" leads: term=") {
+			if lines := matchingLines(logs.nodeLines(next.Name)[before:], `(n\d|this node) leads`); len(lines) != 1 ||
+				!strings.HasPrefix(lines[0], "[INFO]  "+next.Name+" leads: term=") {
 				t.Errorf("%q", lines)
 			}
 		}

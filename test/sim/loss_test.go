@@ -76,7 +76,8 @@ func TestBackupImportFillsGapAndPreservesNewerChanges(t *testing.T) {
 		a.restoreWithUnfillableGap(damaged)
 		joined := a.Join(member.Voter)
 		a.importBackup(backup)
-		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Lacks().Without(damaged.Coverage.Gaps...))) // Accept only the loss of the entries that restoreWithUnfillableGap wrote.
+		// Accept only the loss of the entries that restoreWithUnfillableGap wrote.
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Lacks().Without(damaged.Coverage.Gaps...)))
 		for _, n := range []*Node{n, joined} {
 			a.Await("it has all messages", func() bool {
 				texts, _, _ := a.archivedTexts(n)

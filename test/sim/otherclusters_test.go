@@ -69,7 +69,8 @@ func TestMissingClusterIDCausesWarningOnlyInSingleNodeCluster(t *testing.T) {
 			conn, err := c.Net.Host("old").Dial(t.Context(), n.addr())
 			c.must(err)
 			defer conn.Close()
-			tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{"moniker-raft/1"}}).Handshake() // fails because the client rejects the certificate
+			// fails because the client rejects the certificate
+			tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{"moniker-raft/1"}}).Handshake()
 			time.Sleep(time.Second)
 			return n.Status(t.Context()).Others.Caller != nil
 		}

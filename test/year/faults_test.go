@@ -175,7 +175,8 @@ func TestMismatchBetweenNodeStateAndEventsIsDetected(t *testing.T) {
 	bye := history.Message{ID: events[6].ID, From: "ben", Text: "bye"}
 	other := bye
 	other.Text = "hi"
-	for what, shown := range map[string][]history.Message{"nothing": {hello, bye}, "the order": {bye, hello}, "a message is missing": {bye}, "a text": {hello, other}} {
+	for what, shown := range map[string][]history.Message{"nothing": {hello, bye}, "the order": {bye, hello},
+		"a message is missing": {bye}, "a text": {hello, other}} {
 		if violations := checkHistory(garden, shown, events, 10); (len(violations) == 0) != (what == "nothing") {
 			t.Errorf("%s: found %q", what, violations)
 		}

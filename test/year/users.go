@@ -154,7 +154,8 @@ func (y *simulation) disconnect(i int, quit bool) {
 // a client does after losing its connection.
 func (y *simulation) postMessage(v *connection) {
 	y.postCount++
-	l := &postAttempt{who: v.who, place: []string{"#lobby", garden}[y.rand.IntN(2)], id: fmt.Sprint(y.postCount), text: fmt.Sprintf("week %d, message %d", y.week, y.postCount)}
+	l := &postAttempt{who: v.who, place: []string{"#lobby", garden}[y.rand.IntN(2)], id: fmt.Sprint(y.postCount),
+		text: fmt.Sprintf("week %d, message %d", y.week, y.postCount)}
 	if v.last != nil && y.rand.IntN(5) == 0 {
 		l.place, l.id, l.text = v.last.place, v.last.id, v.last.text
 	}

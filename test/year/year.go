@@ -51,7 +51,8 @@ type simulation struct {
 // newSimulation bootstraps a cluster whose nodes support only feature level 1.
 func newSimulation(t testing.TB, o Options) *simulation {
 	y := &simulation{
-		t: t, rand: rand.New(rand.NewPCG(o.Seed, 0)), actionsPerWeek: o.ActionsPerWeek, eventLog: newEventLog(), scenarioCounts: map[string]int{}, roomLimit: roomMessages, weekEndIndex: map[int]id.Index{},
+		t: t, rand: rand.New(rand.NewPCG(o.Seed, 0)), actionsPerWeek: o.ActionsPerWeek, eventLog: newEventLog(),
+		scenarioCounts: map[string]int{}, roomLimit: roomMessages, weekEndIndex: map[int]id.Index{},
 		c: sim.NewWithOptions(t, 3, sim.Options{OnDisk: true, Level: 1, Logger: o.Logger, Tune: func(c *raft.Config) {
 			// Compact aggressively, so that a node that is down for a few minutes needs a snapshot.
 			c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 16, 8, time.Second

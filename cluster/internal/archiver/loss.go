@@ -42,7 +42,8 @@ func (f *backfiller) salvageFromState(ctx context.Context, reports []peerReport)
 			entries = entries.Within(f.salvagedFromPeer[r.node])
 		}
 	}
-	if len(entries.Without(f.salvagedFromState...)) > 0 && f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return f.a.writeMessagesFromState(ctx, entries) }) == nil {
+	if len(entries.Without(f.salvagedFromState...)) > 0 &&
+		f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return f.a.writeMessagesFromState(ctx, entries) }) == nil {
 		f.salvagedFromState = entries
 	}
 }

@@ -11,7 +11,8 @@ import (
 )
 
 func TestHealthStateDependsOnLeaseAndLeader(t *testing.T) {
-	good := healthInputs{started: true, live: true, leaderKnown: true, maxUnanswered: waitingAfter, ttl: 10 * time.Second, lease: 10 * time.Second, grace: 10 * time.Minute}
+	good := healthInputs{started: true, live: true, leaderKnown: true, maxUnanswered: waitingAfter,
+		ttl: 10 * time.Second, lease: 10 * time.Second, grace: 10 * time.Minute}
 	const safeLease = 9550 * time.Millisecond // the 10 s TTL minus 2% drift and the 250 ms margin
 	for _, c := range []struct {
 		name string

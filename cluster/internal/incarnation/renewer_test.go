@@ -126,11 +126,12 @@ func TestChangingTTLDoesNotAffectCurrentLease(t *testing.T) {
 	if got := n.renewer.readLease().lease; got != 10*time.Second {
 		t.Errorf("a lease of %v", got)
 	}
-	n.stream.Propose(n.renewer.incarnation, fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(id.Duration(time.Minute / time.Microsecond))}, false, func(a fsm.Answer, err error) {
-		if err != nil || a.Code != fsm.OK {
-			t.Fatalf("%+v, %v", a, err)
-		}
-	})
+	n.stream.Propose(n.renewer.incarnation, fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(id.Duration(time.Minute / time.Microsecond))},
+		false, func(a fsm.Answer, err error) {
+			if err != nil || a.Code != fsm.OK {
+				t.Fatalf("%+v, %v", a, err)
+			}
+		})
 	n.drainStream() // renews the lease with the old TTL
 	if f := n.renewer.readLease(); f.ttl != time.Minute || f.lease != 10*time.Second {
 		t.Errorf("ttl %v, lease %v", f.ttl, f.lease)

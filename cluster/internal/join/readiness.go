@@ -101,7 +101,8 @@ func (r *Readiness) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, readinessPollInterval) {
 		reason := r.notReadyReason()
 		r.waitReason.Store(reason)
-		if reason == "" && (r.admitsUsers.IsSet() || wasVoter || !r.view.HasVote(r.env.Self) || r.cluster.Read(ctx) == nil) { // a successful linearizable read proves that a recent promotion is committed
+		// a successful linearizable read proves that a recent promotion is committed
+		if reason == "" && (r.admitsUsers.IsSet() || wasVoter || !r.view.HasVote(r.env.Self) || r.cluster.Read(ctx) == nil) {
 			break
 		}
 		if reason != "" && reason != logged && r.env.Clock.Boot()-began >= logWaitReasonAfter {

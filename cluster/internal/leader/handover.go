@@ -258,6 +258,7 @@ func (h *Handover) TransferIfDiskSlow() {
 	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}, respectCooldown); !ok {
 		return
 	}
-	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.WriteLatency().Round(time.Millisecond), "to", h.view.NameOf(successor))
+	h.env.Log.Warn("this node hands leadership over, because its disk is slow",
+		"write", h.timing.WriteLatency().Round(time.Millisecond), "to", h.view.NameOf(successor))
 	_ = h.sendNomination(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

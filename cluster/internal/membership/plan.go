@@ -72,5 +72,6 @@ func planNextChange(members []member.Member, servers []raft.Server, caughtUp, ca
 }
 
 func (k changeKind) String() string {
-	return [...]string{"none", "added as non-voter", "promoted to voter", "made a non-voter", "removed", "address changed", "repeated for a node that has lost them"}[k]
+	return [...]string{"none", "added as non-voter", "promoted to voter", "made a non-voter", "removed",
+		"address changed", "repeated for a node that has lost them"}[k]
 }

@@ -183,7 +183,8 @@ func (r *Reconciler) canRemoveVoter(ctx context.Context, voter id.Node, servers 
 		return true
 	}
 	r.warnRemoval.Do(func() {
-		r.env.Log.Warn("a voter cannot be removed yet, because too few of the others are up to date", "node", r.view.NameOf(voter), "up_to_date", up, "of", len(voters))
+		r.env.Log.Warn("a voter cannot be removed yet, because too few of the others are up to date",
+			"node", r.view.NameOf(voter), "up_to_date", up, "of", len(voters))
 	})
 	return false
 }

@@ -70,7 +70,9 @@ func (in *inbox) deliver(ctx context.Context, rpc raft.RPC) {
 	case *raft.RequestPreVoteRequest:
 		bypassMembershipCheck(&req.RPCHeader, in.servers())
 		if lost := in.timedOutLeader(); lost != "" {
-			req.Addr = []byte(lost) // raft grants a pre-vote only to the leader it remembers, so use that leader's address; this is safe because pre-votes are not recorded
+			// raft grants a pre-vote only to the leader it remembers, so use that leader's address; this is safe because
+			// pre-votes are not recorded
+			req.Addr = []byte(lost)
 		}
 	}
 	select {

@@ -50,7 +50,8 @@ func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Dura
 			period = age
 		}
 		scanner := ageScanner{now: now, cutoff: now - id.Wall(period)}
-		if err := forEachRow(ctx, a, archival.Span{Place: f.Place, After: f.Made}, id.Event{}, func(r *archival.Row) bool { return scanner.add(r.ID, r.Wall) }); err != nil {
+		if err := forEachRow(ctx, a, archival.Span{Place: f.Place, After: f.Made}, id.Event{},
+			func(r *archival.Row) bool { return scanner.add(r.ID, r.Wall) }); err != nil {
 			return nil, err
 		}
 		f.Through = scanner.lowWatermark()

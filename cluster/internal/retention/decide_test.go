@@ -122,10 +122,11 @@ func TestSizeLimitEvictsClosedRoomsFirst(t *testing.T) {
 		limit int64
 		lose  map[string]int64
 	}{
-		"a part is enough":          {OpenRooms{busyClosed, 135}, 12_000, map[string]int64{"#busy": 17}},
-		"all is not enough":         {OpenRooms{busyClosed, 135}, 10_000, map[string]int64{"#busy": 30, "#noisy": 6}},
-		"it has opened since":       {OpenRooms{busyClosed, 15}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
-		"an open room has its name": {OpenRooms{map[string]id.Event{"#quiet": {}, "#busy": {Index: 16}, "#noisy": {}}, 135}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
+		"a part is enough":    {OpenRooms{busyClosed, 135}, 12_000, map[string]int64{"#busy": 17}},
+		"all is not enough":   {OpenRooms{busyClosed, 135}, 10_000, map[string]int64{"#busy": 30, "#noisy": 6}},
+		"it has opened since": {OpenRooms{busyClosed, 15}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
+		"an open room has its name": {OpenRooms{map[string]id.Event{"#quiet": {}, "#busy": {Index: 16}, "#noisy": {}}, 135},
+			10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
 	} {
 		cuts, err := evictionsForSizeLimit(t.Context(), newPopulatedArchive(), c.open, c.limit)
 		lost := map[string]int64{}

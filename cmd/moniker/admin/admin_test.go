@@ -22,12 +22,14 @@ func TestReadNeedsLeader(t *testing.T) {
 		}
 		const none = "moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n"
 		expectExactOutput(t, f.run(80, "nick list"), 3, "", none)
-		expectExactOutput(t, f.run(80, "setting set lease.ttl 20s"), 3, "", "moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To see which nodes are up: moniker admin status\n")
+		expectExactOutput(t, f.run(80, "setting set lease.ttl 20s"), 3, "",
+			"moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To see which nodes are up: moniker admin status\n")
 		if got := f.run(80, "status"); got.exit != 0 {
 			t.Errorf("status exits %d without a majority", got.exit)
 		}
 		f.status.Nodes[1].Reachable = true
-		expectExactOutput(t, f.run(80, "room list"), 3, "", "moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n")
+		expectExactOutput(t, f.run(80, "room list"), 3, "",
+			"moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n")
 	})
 }
 
@@ -67,7 +69,8 @@ func TestRemoteCallerMustBeOperator(t *testing.T) {
 		expectExactOutput(t, f.runRequest(Request{Args: line, Who: alice}), 1, "", refused)
 	}
 	var errs strings.Builder
-	if exit := f.commands().Run(t.Context(), Request{Args: []string{"status"}, Stderr: &errs}); exit != 1 || !strings.HasPrefix(errs.String(), "moniker: only operators may use admin.\n") {
+	if exit := f.commands().Run(t.Context(), Request{Args: []string{"status"}, Stderr: &errs}); exit != 1 ||
+		!strings.HasPrefix(errs.String(), "moniker: only operators may use admin.\n") {
 		t.Errorf("a guest got exit status %d\n%s", exit, errs.String())
 	}
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})

@@ -134,7 +134,8 @@ func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 }
 
 func (j allowSyncJSON) summary() string {
-	return fmt.Sprintf("%d added, %d removed, %d changed, %d unchanged", countChanges(j.Changes, changeAdded), countChanges(j.Changes, changeRemoved), countChanges(j.Changes, changeUpdated), j.Unchanged)
+	return fmt.Sprintf("%d added, %d removed, %d changed, %d unchanged", countChanges(j.Changes, changeAdded),
+		countChanges(j.Changes, changeRemoved), countChanges(j.Changes, changeUpdated), j.Unchanged)
 }
 
 func (c *call) showAllowSyncResult(j allowSyncJSON) error {

@@ -79,7 +79,8 @@ func (r *fakeRepairer) runAndExpect(line string, stdin []byte, exit int, texts .
 		return file, err
 	}
 	var out strings.Builder
-	got := dispatchRequest(r.t.Context(), New(r.fakeCluster, r.fakeCluster, config), Request{Args: strings.Fields(line), Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &out})
+	got := dispatchRequest(r.t.Context(), New(r.fakeCluster, r.fakeCluster, config),
+		Request{Args: strings.Fields(line), Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &out})
 	for _, text := range texts {
 		if got != exit || !strings.Contains(out.String(), text) {
 			r.t.Errorf("%s: want %d and %q, got %d:\n%s", line, exit, text, got, &out)

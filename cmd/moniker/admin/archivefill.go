@@ -122,7 +122,8 @@ func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (coverage arc
 }
 
 func unusableBackupError(cause error) error {
-	return cli.Failf("Nothing was changed. To see the cluster and the time of a backup: moniker restore --check FILE", "the backup cannot be used: %s.", safe.Line(cause.Error()))
+	return cli.Failf("Nothing was changed. To see the cluster and the time of a backup: moniker restore --check FILE",
+		"the backup cannot be used: %s.", safe.Line(cause.Error()))
 }
 
 func (c *call) spoolError(cause error) error {

@@ -141,7 +141,8 @@ func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Act) bool {
 
 func auditEntryToJSON(a audit.Act) auditEntryJSON {
 	j := auditEntryJSON{
-		Time: timestamp(a.Wall), By: nullString(a.Who), ByNick: nullString(a.Name), Address: nullString(a.Address), Node: a.Node, Command: a.Command, Error: nullString(a.Error),
+		Time: timestamp(a.Wall), By: nullString(a.Who), ByNick: nullString(a.Name), Address: nullString(a.Address),
+		Node: a.Node, Command: a.Command, Error: nullString(a.Error),
 	}
 	switch {
 	case a.Who == "" && a.Address != "": // a node joined with the shared secret; see audit.BySecret

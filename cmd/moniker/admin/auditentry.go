@@ -81,7 +81,9 @@ func (c *call) endAudit(ctx context.Context, err error) {
 	c.logAuditEntry(result)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditResultTimeout)
 	defer cancel()
-	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil { // try to add the entry now, because the command may have raised the cluster to a feature level that has an audit log
+	// try to add the entry now, because the command may have raised the cluster to a feature level that has an audit
+	// log
+	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil {
 		return
 	}
 	if !c.audit.id.IsZero() {

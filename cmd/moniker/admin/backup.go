@@ -45,7 +45,8 @@ func (c *call) backupCommand() *cobra.Command {
 		"To check a file, or to make a new cluster from it: moniker restore"
 	cmd.Annotations[annotationFileOutput] = "yes"
 	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a whole backup; not over SSH")
-	cmd.Flags().BoolVar(&stateOnly, "without-archive", false, "leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
+	cmd.Flags().BoolVar(&stateOnly, "without-archive", false,
+		"leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
 	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
 	cmd.Flags().MarkHidden(Confirm[2:])
 	cmd.Args = func(_ *cobra.Command, args []string) error {
@@ -111,7 +112,8 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 		err = c.config.BackupAll(ctx, out)
 	}
 	stop()
-	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // treat a damaged archive like an incomplete archive, because the node is about to backfill it
+	// treat a damaged archive like an incomplete archive, because the node is about to backfill it
+	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) {
 		return cli.Failf(c.completeArchiveHint(ctx)+"\nTo save all but the older messages: --without-archive",
 			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
 	}

@@ -39,7 +39,8 @@ func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.State = fsm.New()
 	got := f.run(0, "backup --stale")
-	if want := "moniker: n1 has no data of the cluster yet.\n  Make the backup on another node.\n"; got.exit != cli.Failed || got.out != "" || !strings.HasSuffix(got.err, want) {
+	if want := "moniker: n1 has no data of the cluster yet.\n  Make the backup on another node.\n"; got.exit != cli.Failed ||
+		got.out != "" || !strings.HasSuffix(got.err, want) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -53,7 +54,8 @@ func TestBackupFailsOnWriteError(t *testing.T) {
 	f := newEmptyCluster(t)
 	var errs strings.Builder
 	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: brokenPipeWriter{}, Stderr: &errs}, nil)
-	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed || errs.String() != want {
+	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed ||
+		errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
 	}
 }

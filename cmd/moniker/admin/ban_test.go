@@ -24,7 +24,8 @@ func TestBanAppliesToWholeCluster(t *testing.T) {
 	}
 	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This is a ban without an end.\n")
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
-	expectExactOutput(t, f.runRequest(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0, "192.0.2.0/24 is banned for 1 min 30 s.\n", "")
+	expectExactOutput(t, f.runRequest(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0,
+		"192.0.2.0/24 is banned for 1 min 30 s.\n", "")
 	f.advanceTime(30 * time.Second)
 	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
 	expectExactOutput(t, f.run(80, "ban list"), 0, ""+
@@ -66,12 +67,15 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 func TestBanCommandsSupportJSONOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "ban add alice --json"), 0, `{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
-		`"since":"2026-01-06T10:52:08Z","expires_in_ms":null,"sessions_ended":1}`+"\n", "")
-	expectExactOutput(t, f.run(80, "ban add 2001:db8:1:2:3::4 --for 1m --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
-		`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000,"sessions_ended":null,"networks":[{"network":"2001:db8:1:2::/64","banned":true,"others":[]}]}`+"\n", "")
-	expectExactOutput(t, f.run(80, "ban remove 2001:db8:1:2::9 --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
-		`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000}`+"\n", "")
+	expectExactOutput(t, f.run(80, "ban add alice --json"), 0,
+		`{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
+			`"since":"2026-01-06T10:52:08Z","expires_in_ms":null,"sessions_ended":1}`+"\n", "")
+	expectExactOutput(t, f.run(80, "ban add 2001:db8:1:2:3::4 --for 1m --json"), 0,
+		`{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
+			`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000,"sessions_ended":null,"networks":[{"network":"2001:db8:1:2::/64","banned":true,"others":[]}]}`+"\n", "")
+	expectExactOutput(t, f.run(80, "ban remove 2001:db8:1:2::9 --json"), 0,
+		`{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
+			`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000}`+"\n", "")
 	expectExactOutput(t, f.run(80, "mute list --json"), 0, "[]\n", "")
 }
 
@@ -219,7 +223,8 @@ func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	expectExactOutput(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
 	expectExactOutput(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
 	expectExactOutput(t, f.run(80, "setting set allowlist 0"), 0, "", "")
-	expectExactOutput(t, f.run(0, "allow add "+string(carol)), 0, "", "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
+	expectExactOutput(t, f.run(0, "allow add "+string(carol)), 0, "",
+		"The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
 	expectExactOutput(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a name, not a key.\n  To see its key: moniker admin nick show carol\n")
 }
 
@@ -227,7 +232,8 @@ func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 func TestLongNoteIsRefusedBeforeProposal(t *testing.T) {
 	f := newEmptyCluster(t)
 	for _, who := range []string{"operator", "allow"} {
-		expectExactOutput(t, f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), 1, "", "moniker: the note is too long: the limit is 128 bytes.\n")
+		expectExactOutput(t, f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), 1,
+			"", "moniker: the note is too long: the limit is 128 bytes.\n")
 		if got := f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 128)); got.exit != 0 {
 			t.Errorf("%s: %+v", who, got)
 		}

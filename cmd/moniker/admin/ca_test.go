@@ -36,5 +36,6 @@ func TestCARotationRequiresFeatureLevel2AndVoterNode(t *testing.T) {
 func TestShowingCAFailsWithHintIfNoNodesAreKnown(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes = nil
-	expectExactOutput(t, f.run(80, "ca show"), 3, "", "moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
+	expectExactOutput(t, f.run(80, "ca show"), 3, "",
+		"moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
 }

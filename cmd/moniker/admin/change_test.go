@@ -24,7 +24,8 @@ func TestKickedUserRetainsNickForGracePeriod(t *testing.T) {
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "session kick n2-4fc1"), 0, "Session n2-4fc1 ended. alice has another session on n1.\n", "")
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"session", "kick", "n1-2f2"}}), 0, "Session n1-2f2 ended. The name alice is kept for its owner for 10 min.\n", "")
+	expectExactOutput(t, f.runRequest(Request{Args: []string{"session", "kick", "n1-2f2"}}), 0,
+		"Session n1-2f2 ended. The name alice is kept for its owner for 10 min.\n", "")
 	expectExactOutput(t, f.run(80, "session kick n1-2f2"), 1, "", "moniker: there is no session n1-2f2.\n  To list all sessions: moniker admin session list\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 3}, Identity: alice, Nick: testNick("alice")})
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
@@ -106,7 +107,8 @@ func TestOperatorCanReserveAndRegisterNicks(t *testing.T) {
 	carol := "SHA256:" + strings.Repeat("c", 42) + "A"
 	expectExactOutput(t, f.run(80, "nick reserve carol "+carol), 0,
 		"carol is registered for SHA256:cccccccc. The registration ends when the name is unused for 90 d.\n", "")
-	expectExactOutput(t, f.run(80, "nick reserve carol SHA256:x"), 2, "", "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n")
+	expectExactOutput(t, f.run(80, "nick reserve carol SHA256:x"), 2, "",
+		"moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n")
 	expectExactOutput(t, f.run(80, "nick reserve alice "+carol), 1, "",
 		"moniker: alice belongs to another key, "+string(alice)+".\n  To free it: moniker admin nick release alice\n")
 	expectExactOutput(t, f.run(80, "nick register alice"), 0, "alice is registered. The registration ends when the name is unused for 90 d.\n", "")

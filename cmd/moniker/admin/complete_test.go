@@ -43,7 +43,8 @@ func TestArgumentCompletionUsesListCommands(t *testing.T) {
 	f := newPopulatedCluster(t)
 	for line, want := range map[string]string{
 		"node remove": "node name", "nick show": "nick nick", "nick rename": "nick nick", "key add": "nick nick", "ban add": "nick nick",
-		"room show": "room room", "session kick": "session id", "setting set": "setting name", "token revoke": "token id", "watch alice": "nick nick", "node remove --json": "node name",
+		"room show": "room room", "session kick": "session id", "setting set": "setting name", "token revoke": "token id",
+		"watch alice": "nick nick", "node remove --json": "node name",
 		"": "", "nick": "", "nick show alice": "", "nick rename alice": "", "setting set guests": "", "motd set": "", "operator add": "", "status": "",
 	} {
 		list, ok := Known(strings.Fields(line))

@@ -94,9 +94,10 @@ func TestDryRunOfBanChangesNothing(t *testing.T) {
 	r, question := f.runWithPrompt("ban add mallory --address --for 2h --dry-run", fixedAnswer("y"))
 	expectExactOutput(t, r, 0, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
 		"The address 192.0.2.7/32 would be banned. 2 other users from there: carol, dave.\nThis was a dry run, so nothing was changed.\n", "")
-	expectExactOutput(t, f.run(80, "ban add 192.0.2.7 --for 1m --dry-run --json"), 0, `{"nick":null,"identity":null,"network":"192.0.2.7/32","reason":null,"by":null,"by_nick":null,`+
-		`"since":"2026-01-06T10:31:00Z","expires_in_ms":60000,"sessions_ended":null,`+
-		`"networks":[{"network":"192.0.2.7/32","banned":true,"others":["carol","dave","mallory"]}],"dry_run":true}`+"\n", "")
+	expectExactOutput(t, f.run(80, "ban add 192.0.2.7 --for 1m --dry-run --json"), 0,
+		`{"nick":null,"identity":null,"network":"192.0.2.7/32","reason":null,"by":null,"by_nick":null,`+
+			`"since":"2026-01-06T10:31:00Z","expires_in_ms":60000,"sessions_ended":null,`+
+			`"networks":[{"network":"192.0.2.7/32","banned":true,"others":["carol","dave","mallory"]}],"dry_run":true}`+"\n", "")
 	if r := f.run(80, "ban add erin --dry-run"); r.exit != 1 || !strings.Contains(r.err, "erin is an operator") {
 		t.Errorf("an operator: %+v", r)
 	}

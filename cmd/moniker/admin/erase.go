@@ -86,7 +86,8 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 		}
 	}
 	if countErr != nil {
-		return cli.Failf("Run the command again later, or on another node.", "%s deleted, but older ones may be left: %s.", render.Plural(out.Deleted, "message"), countErr)
+		return cli.Failf("Run the command again later, or on another node.",
+			"%s deleted, but older ones may be left: %s.", render.Plural(out.Deleted, "message"), countErr)
 	}
 	closed := archival.Query{Everywhere: true, Authors: all, Match: func(r *archival.Row) bool {
 		made, is := open[r.Place]

@@ -132,7 +132,8 @@ func TestUserExportBeginsWithAccountData(t *testing.T) {
 			t.Errorf("%s lacks %s", head, want)
 		}
 	}
-	if !strings.Contains(message, `"to":"bob","to_owner":"SHA256:bob","private":true,"text":"psst"`) || !strings.Contains(r.err, "no archive below feature level 3") {
+	if !strings.Contains(message, `"to":"bob","to_owner":"SHA256:bob","private":true,"text":"psst"`) ||
+		!strings.Contains(r.err, "no archive below feature level 3") {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -156,7 +157,8 @@ func TestExportReportsArchiveFailure(t *testing.T) {
 	u[0].post("#ops", "one")
 	u[0].post("#ops", "two")
 	var errs bytes.Buffer
-	exit := dispatchRequest(t.Context(), f.commands(), Request{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
+	exit := dispatchRequest(t.Context(), f.commands(),
+		Request{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
 	if exit != 1 || !strings.Contains(errs.String(), "the export is not whole: it ended after 1 message") {
 		t.Errorf("exit %d: %s", exit, &errs)
 	}

@@ -155,8 +155,10 @@ func newEmptyCluster(t *testing.T) *fakeCluster {
 		Self: "n1", Leader: "n3", Term: 5, Quorum: true, Time: id.Time(72 * id.Minute), Level: 2,
 		Nodes: []cluster.NodeStatus{
 			{Name: "n1", ID: node1, Voter: true, Unheard: 6 * time.Second, Applied: 18224, Knows: 2, SSH: "127.0.0.1:2201", Peer: "127.0.0.1:7201"},
-			{Name: "n2", ID: node2, Voter: true, Reachable: true, Applied: 18231, Knows: 2, Release: "v1.4.0", Sessions: 1, SSH: "127.0.0.1:2202", Peer: "127.0.0.1:7202"},
-			{Name: "n3", ID: node3, Voter: true, Leader: true, Reachable: true, Applied: 18231, Knows: 2, Release: "v1.4.0", SSH: "127.0.0.1:2203", Peer: "127.0.0.1:7203"},
+			{Name: "n2", ID: node2, Voter: true, Reachable: true, Applied: 18231, Knows: 2, Release: "v1.4.0",
+				Sessions: 1, SSH: "127.0.0.1:2202", Peer: "127.0.0.1:7202"},
+			{Name: "n3", ID: node3, Voter: true, Leader: true, Reachable: true, Applied: 18231, Knows: 2,
+				Release: "v1.4.0", SSH: "127.0.0.1:2203", Peer: "127.0.0.1:7203"},
 		},
 	}
 	return f

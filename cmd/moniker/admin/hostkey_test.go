@@ -91,7 +91,9 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
 	f.mustApply(inc2, fsm.AssignKey{Who: alice, Key: laptop})
-	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // alice still counts as pending, because her new laptop key may have connected earlier as another user and may know only the old host key
+	// alice still counts as pending, because her new laptop key may have connected earlier as another user and may
+	// know only the old host key
+	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`)
 	f.mustApply(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: testNick("alice")})
 	f.runAndExpectOutput("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
 

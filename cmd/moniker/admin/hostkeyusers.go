@@ -49,7 +49,8 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 				l.addUser(s, p, hostKey)
 			}
 		})
-		pending, l.pending = append(pending, l.pending...), nil // move the results out after each group, so that no append copies a long list while the state is locked
+		// move the results out after each group, so that no append copies a long list while the state is locked
+		pending, l.pending = append(pending, l.pending...), nil
 	}
 	l.pending = pending
 	slices.SortFunc(l.pending, func(a, b outdatedClientJSON) int {

@@ -119,7 +119,8 @@ func (c *call) runKeyRemove(cmd *cobra.Command, args []string) error {
 // changeKey implements `key add` and `key remove`. It proposes the command that newProposal builds. It then prints
 // the result, using the message and the number of ended sessions from the summarize callback.
 func (c *call) changeKey(
-	cmd *cobra.Command, args []string, newProposal func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command, summarize func(resolvedTarget, id.Fingerprint) (string, int),
+	cmd *cobra.Command, args []string, newProposal func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command,
+	summarize func(resolvedTarget, id.Fingerprint) (string, int),
 ) error {
 	if args[0] == "-" {
 		return cli.UsageErrorf(cmd, "only KEY can be read from standard input.")

@@ -163,7 +163,8 @@ func (c *call) parseSingleKeyOperand(cmd *cobra.Command, words []string) (pubkey
 // the same key.
 func requireSingleKey(cmd *cobra.Command, keys []pubkey.Key) (pubkey.Key, error) {
 	if slices.ContainsFunc(keys, func(k pubkey.Key) bool { return k.Print != keys[0].Print }) {
-		return pubkey.Key{}, &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("these are %d keys, and %s takes one.", len(keys), cmd.CommandPath()), Do: "Nothing was changed. Run it for each key."}
+		return pubkey.Key{}, &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("these are %d keys, and %s takes one.", len(keys), cmd.CommandPath()),
+			Do: "Nothing was changed. Run it for each key."}
 	}
 	return keys[0], nil
 }

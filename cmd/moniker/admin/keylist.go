@@ -115,7 +115,8 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON,
 func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJSON, err error) {
 	seen := map[id.Identity]bool{}
 	for _, k := range keys {
-		found := slices.Concat(l.planUserRemoval(s, k.Print), l.planUserRemoval(s, k.Certificate)) // release 0.2.0 stored the fingerprint of the certificate rather than of its key
+		// release 0.2.0 stored the fingerprint of the certificate rather than of its key
+		found := slices.Concat(l.planUserRemoval(s, k.Print), l.planUserRemoval(s, k.Certificate))
 		if len(found) == 0 {
 			return nil, answerToError(fsm.Answer{Code: fsm.NotThere}, fmt.Sprintf(l.entryFormat, shortKey(k.Print)))
 		}

@@ -99,7 +99,8 @@ func TestOneInvalidKeyRejectsEntireCommand(t *testing.T) {
 	expectOutputContains(t, f.runWithStdin("operator add", b.line, `from="192.0.2.1" `+c.line), 2, "(cat) has the option from")
 	expectOutputContains(t, f.runWithStdin("operator add", b.line, c.line[:40]), 2, "standard input: line 2")
 	expectOutputContains(t, f.runArgs("operator", "add", "1024 "+b.fingerprint+" ben (RSA)"), 2, "1024 bits")
-	expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, b.fingerprint), 1, "there is no operator "+shortKey(b.fingerprint), "Nothing was changed.")
+	expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, b.fingerprint), 1,
+		"there is no operator "+shortKey(b.fingerprint), "Nothing was changed.")
 	for _, second := range []string{"alice", "b.pub", "-", string(alice[:20])} {
 		expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, second), 2)
 	}
@@ -246,7 +247,8 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	if got := f.allowlistNotes(); !slices.Equal(got, []string{"ann", "ben b", "dan"}) {
 		t.Errorf("the list is %q", got)
 	}
-	if got, want := f.lastAuditedCommand(), "allow sync < 1 added, 1 removed, 1 changed, 1 unchanged: -"+shortKey(c.fingerprint)+" ~"+shortKey(b.fingerprint)+" +"+shortKey(d.fingerprint); got != want {
+	if got, want := f.lastAuditedCommand(),
+		"allow sync < 1 added, 1 removed, 1 changed, 1 unchanged: -"+shortKey(c.fingerprint)+" ~"+shortKey(b.fingerprint)+" +"+shortKey(d.fingerprint); got != want {
 		t.Errorf("the record has %s", got)
 	}
 	index = f.Index
@@ -264,7 +266,8 @@ func TestAllowlistSyncCreatesOneEntryPerUserAtFeatureLevel3(t *testing.T) {
 	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0, "1 added",
 		string(mallory)+" is not in the file, but can log in as a key of mallory", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.runArgs("key", "remove", "mallory", phone.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
+		"0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
 	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
 		t.Errorf("the list is %+v", all)
 	}
@@ -313,7 +316,8 @@ func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
 	if f.State.Bans().AllowedLen() > 0 || f.State.Settings().Motd().Text != "" {
 		t.Errorf("the list has %q, and the message is %q", f.allowlistNotes(), f.State.Settings().Motd().Text)
 	}
-	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
+	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0,
+		"so TEXT is: Type /help")
 	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
 	expectOutputContains(t, f.runWithStdin("motd set --- Welcome ---"), 2, "put -- before it")
 	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {

@@ -40,13 +40,15 @@ func TestBanWithAddressFlagBansUserAndAddresses(t *testing.T) {
 			t.Errorf("%s is banned: %v, %+v", subject, there, b)
 		}
 	}
-	expectExactOutput(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n", "This is a ban without an end.\nNo address of SHA256:nnnnnnnn is known.\n")
+	expectExactOutput(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n",
+		"This is a ban without an end.\nNo address of SHA256:nnnnnnnn is known.\n")
 }
 
 func TestOperatorCanBlockAndUnblockNicks(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
 	expectExactOutput(t, f.run(0, "nick refuse a1ice"), 0, "Nobody can take the name a1ice.\n", "")
-	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "Nobody can take the name carol.\n", "carol has an owner, who keeps it.\n  To change that: moniker admin nick rename carol NEW\n")
+	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "Nobody can take the name carol.\n",
+		"carol has an owner, who keeps it.\n  To change that: moniker admin nick rename carol NEW\n")
 	expectExactOutput(t, f.run(0, "nick rename mallory guest7"), 0, "mallory is now called guest7.\n", "")
 	expectExactOutput(t, f.run(0, "nick refused"), 0, ""+
 		"NAME     TO               SINCE (UTC)  BY\n"+

@@ -49,7 +49,8 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
 		"feature level 2\n", "")
 	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
-	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) || !strings.Contains(out, `"clock_ahead_ms":-300000`) {
+	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) ||
+		!strings.Contains(out, `"clock_ahead_ms":-300000`) {
 		t.Error(out)
 	}
 }
@@ -58,10 +59,12 @@ func TestStatusWarnsOnlyOfOverdueErasures(t *testing.T) {
 	f := newEmptyCluster(t)
 	since := time.Date(2030, 5, 6, 7, 8, 9, 0, time.UTC)
 	f.status.Nodes[1].ErasedSince, f.status.Nodes[2].ErasedSince, f.status.Nodes[2].ErasedOverdue = since, since, true
-	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 || !strings.Contains(out, "n3 has had erased text on its disk since 6 May 2030 07:08 UTC") {
+	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 ||
+		!strings.Contains(out, "n3 has had erased text on its disk since 6 May 2030 07:08 UTC") {
 		t.Error(out)
 	}
-	if out := f.run(100, "status -o json").out; strings.Count(out, `"erased_text_since":"2030-05-06T07:08:09Z"`) != 2 || strings.Count(out, `"erased_text_overdue":true`) != 1 {
+	if out := f.run(100, "status -o json").out; strings.Count(out, `"erased_text_since":"2030-05-06T07:08:09Z"`) != 2 ||
+		strings.Count(out, `"erased_text_overdue":true`) != 1 {
 		t.Error(out)
 	}
 }
@@ -86,7 +89,8 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	}
 	const do = "  Users read what is there, and what they type waits. To see more: moniker admin status\n"
 	f.status.Quorum = false
-	expectExactOutput(t, f.run(80, "status --check --json"), 3, "", "moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
+	expectExactOutput(t, f.run(80, "status --check --json"), 3, "",
+		"moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
 	f.status.Nodes[0].Reachable = true
 	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It is in touch with no leader.\n"+do)
 }
@@ -186,7 +190,8 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 func TestRoomListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
-	expectExactOutput(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
+	expectExactOutput(t, f.run(80, "room list --json"), 0,
+		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
 }
 
 func TestSettingListOutput(t *testing.T) {
@@ -211,7 +216,8 @@ func TestSettingListOutput(t *testing.T) {
 	if got := f.run(0, "setting list").out; strings.Contains(got, "...") {
 		t.Errorf("without a terminal nothing is cut:\n%s", got)
 	}
-	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions of one user; at the limit a new terminal ends another session, and a command is refused\n") {
+	if got := f.run(0, "setting list").out; !strings.Contains(got,
+		"sessions of one user; at the limit a new terminal ends another session, and a command is refused\n") {
 		t.Errorf("of limit.sessions it is not said who gives way:\n%s", got)
 	}
 	expectExactOutput(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
@@ -329,7 +335,8 @@ func TestTablesNeverWrap(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	f.run(80, "ban add mallory --for 2h --reason spam-and-worse")
-	for _, line := range []string{"status", "nick list", "session list", "node list", "setting list", "operator list", "token list", "room list", "ban list", "mute list", "allow list"} {
+	for _, line := range []string{"status", "nick list", "session list", "node list", "setting list", "operator list",
+		"token list", "room list", "ban list", "mute list", "allow list"} {
 		for width := 24; width <= 100; width++ {
 			got := f.run(width, line)
 			for row := range strings.Lines(got.out) {

@@ -88,7 +88,8 @@ func (c *call) setRetention(ctx context.Context, d setting.Definition, value int
 	case d.Name == setting.RetentionAge:
 		impact = c.ageLimitImpact(ctx, archival.Span{}, id.Duration(value))
 	case value < minRetentionBytes:
-		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("%s would keep next to nothing.", render.Plural(int(value), "byte")), Do: "Write 1MB or more, such as 10GB, or 0 for no limit."}
+		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("%s would keep next to nothing.", render.Plural(int(value), "byte")),
+			Do: "Write 1MB or more, such as 10GB, or 0 for no limit."}
 	default:
 		impact = c.sizeLimitImpact(ctx, value)
 	}

@@ -60,7 +60,8 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 	expectExactOutput(t, f.run(0, "setting set retention.age 30d"), 0, "", "retention.age is 30 d. That erases 0 messages now.\n")
 	for _, line := range []string{
 		"setting set retention.age 6m --yes", "setting set retention.age 1y6m", "room keep ops 1w6m", "setting set retention.bytes 4G",
-		"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s", "room keep ops 0", "room keep ops 31d", "room keep ops forever",
+		"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s",
+		"room keep ops 0", "room keep ops 31d", "room keep ops forever",
 	} {
 		if r := f.run(0, line); r.exit != 2 {
 			t.Errorf("%s: %+v", line, r)
@@ -74,7 +75,8 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 
 func TestRoomDetailsIncludeRetentionPeriodAndArchiveSize(t *testing.T) {
 	f := newClusterWithOldMessages(t)
-	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
+	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "",
+		"#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
 	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
 		t.Errorf("got %s", r.out)
 	}
@@ -131,7 +133,8 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{})
 	f.status.Nodes[0].ErasedBySize.Messages = 7
 	f.status.Nodes[1].ErasedBySize.Messages = 1200
-	for line, want := range map[string]string{"status": "retention.bytes has erased 1,200 messages so far", "status --json": `"erased_by_size":{"messages":1200,`} {
+	for line, want := range map[string]string{"status": "retention.bytes has erased 1,200 messages so far",
+		"status --json": `"erased_by_size":{"messages":1200,`} {
 		if r := f.run(0, line); !strings.Contains(r.out, want) {
 			t.Errorf("%s: %+v", line, r)
 		}

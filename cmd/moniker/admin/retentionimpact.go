@@ -128,5 +128,6 @@ func erasedBySizeLine(s cluster.Status) string {
 	if e.Messages == 0 {
 		return ""
 	}
-	return fmt.Sprintf("retention.bytes has erased %s so far, last on %s UTC.\n", render.Plural(int(e.Messages), "message"), e.Last.time().Format("2006-01-02 15:04"))
+	return fmt.Sprintf("retention.bytes has erased %s so far, last on %s UTC.\n",
+		render.Plural(int(e.Messages), "message"), e.Last.time().Format("2006-01-02 15:04"))
 }

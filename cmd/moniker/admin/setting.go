@@ -124,7 +124,8 @@ func (c *call) runSettingSet(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if erases {
-		fmt.Fprintf(c.Stderr, "%s is %s. The cluster has no archive yet, so that erases about %s.\n", name, describeSetting(d, value), render.Plural(int(beyond), "message"))
+		fmt.Fprintf(c.Stderr, "%s is %s. The cluster has no archive yet, so that erases about %s.\n", name,
+			describeSetting(d, value), render.Plural(int(beyond), "message"))
 	} else if arg != setting.Format(d.Unit, value) && !c.json {
 		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
 	}

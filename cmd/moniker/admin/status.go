@@ -107,7 +107,8 @@ type archiveJSON struct {
 
 func archiveToJSON(a cluster.ArchiveReport) *archiveJSON {
 	return &archiveJSON{
-		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), BackfillWaitReason: nullString(a.Waits), WriteError: nullString(a.Trouble),
+		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(),
+		BackfillWaitReason: nullString(a.Waits), WriteError: nullString(a.Trouble),
 		Gaps: rangesToJSON(a.Gaps), Lost: rangesToJSON(a.Lost), Holes: rangesToJSON(a.Holes), Unfillable: rangesToJSON(a.Unfillable),
 	}
 }
@@ -149,7 +150,8 @@ func (c *call) statusCommand() *cobra.Command {
 		return degradedError(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
-	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
+	cmd.Flags().BoolVar(&strict, "strict", false,
+		"as --check, and exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
@@ -158,7 +160,8 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 		return c.showJSON(statusToJSON(s))
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
-		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx, localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s))
+		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
+		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
@@ -273,7 +276,8 @@ func statusToJSON(s cluster.Status) statusJSON {
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: nullString(n.Release), SupportedLevel: n.Knows, ClockAheadMillis: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
+			Release: nullString(n.Release), SupportedLevel: n.Knows, ClockAheadMillis: n.Ahead.Milliseconds(),
+			Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 			Disk: diskToJSON(n.Disk),
 		}
 		if !n.ErasedSince.IsZero() {
@@ -385,7 +389,8 @@ func formatClockSkewWarnings(s cluster.Status) (lines string) {
 func formatOverdueErasures(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ErasedOverdue {
-			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 2006 15:04 UTC"))
+			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n",
+				n.Name, n.ErasedSince.UTC().Format("2 Jan 2006 15:04 UTC"))
 		}
 	}
 	return lines

@@ -30,7 +30,8 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 		exit       int
 		text, json string
 	}{
-		{func(*cluster.ArchiveReport) {}, cli.Done, "", `"archive":{"messages":4312,"file_bytes":2000000000,"unindexed":0,"queue_percent":0,"complete":true,"gaps":[],"lost":[],"waits":null,"trouble":null`},
+		{func(*cluster.ArchiveReport) {}, cli.Done, "",
+			`"archive":{"messages":4312,"file_bytes":2000000000,"unindexed":0,"queue_percent":0,"complete":true,"gaps":[],"lost":[],"waits":null,"trouble":null`},
 		{func(a *cluster.ArchiveReport) { a.Gaps = gap }, cli.Degraded, "The archive of n1 is being filled", `"complete":false,"gaps":[{"after":0,"through":500}]`},
 		{func(a *cluster.ArchiveReport) { a.Gaps, a.Waits = gap, "for n4" }, cli.Degraded, "It waits: for n4.\n", `"waits":"for n4"`},
 		{func(a *cluster.ArchiveReport) { a.Trouble = "the disk is full" }, cli.Degraded, "The archive of n1 cannot be written: the disk is full.\n", `"trouble":"the disk is full"`},
@@ -41,7 +42,8 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 		f := newClusterWithArchives(t)
 		c.change(f.status.Nodes[0].Archive)
 		got := f.run(0, "status --strict")
-		if got.exit != c.exit || !strings.Contains(got.out, c.text) || !strings.Contains(got.out, "\narchive 4,312 messages, 2.0 GB\n") || strings.Contains(got.out, "of n2") {
+		if got.exit != c.exit || !strings.Contains(got.out, c.text) || !strings.Contains(got.out, "\narchive 4,312 messages, 2.0 GB\n") ||
+			strings.Contains(got.out, "of n2") {
 			t.Errorf("want %d and %q, got %+v", c.exit, c.text, got)
 		}
 		if got := f.run(0, "status --json").out; !strings.Contains(got, c.json) {
@@ -93,7 +95,8 @@ func TestBackupOfIncompleteArchiveSuggestsAnotherNode(t *testing.T) {
 	commands := New(f, f, config)
 	for _, backupErr = range []error{archival.ErrIncomplete, archival.ErrDamaged} {
 		errs.Reset()
-		if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed || !strings.Contains(errs.String(), "Run this on n3,") {
+		if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed ||
+			!strings.Contains(errs.String(), "Run this on n3,") {
 			t.Errorf("exit status %d: %s", exit, &errs)
 		}
 	}

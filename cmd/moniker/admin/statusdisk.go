@@ -38,7 +38,8 @@ func describeLowDisk(s store.Space) string {
 func formatLowDiskWarnings(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if d := n.Disk; d.IsLow() {
-			lines += fmt.Sprintf("The disk of %s is %s: %s are free, and its reserve is %s.\n", n.Name, describeLowDisk(d), archivetext.FormatSize(d.Free), archivetext.FormatSize(d.Reserve()))
+			lines += fmt.Sprintf("The disk of %s is %s: %s are free, and its reserve is %s.\n", n.Name, describeLowDisk(d),
+				archivetext.FormatSize(d.Free), archivetext.FormatSize(d.Reserve()))
 		}
 	}
 	if s.RefusesMessages {

@@ -106,7 +106,8 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) er
 	if err := c.beginChangeWithoutState(ctx); err != nil {
 		return err
 	}
-	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan) // ignore cancellation, because the sync must finish even if it disconnects the operator who runs it
+	// ignore cancellation, because the sync must finish even if it disconnects the operator who runs it
+	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan)
 	if err == nil {
 		return c.showTeamSyncResult(users, made, false)
 	}

@@ -251,7 +251,8 @@ func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
-	if list := f.run(0, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) || strings.Contains(list, string(keyFingerprint("phone"))) {
+	if list := f.run(0, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) ||
+		strings.Contains(list, string(keyFingerprint("phone"))) {
 		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
 	expectOutputContains(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")

@@ -27,33 +27,34 @@ type upgradeJSON struct {
 // upgradeCommand returns the command that finalizes an upgrade by raising the feature level. Older releases cannot
 // read the cluster's data afterwards.
 func (c *call) upgradeCommand() *cobra.Command {
-	return cli.Command("upgrade", "use what is new in a release, once all nodes run it; older releases cannot come back", func(cmd *cobra.Command, _ []string) error {
-		ctx := cmd.Context()
-		if err := c.beginChangeWithoutState(ctx); err != nil {
-			return err
-		}
-		s := c.cluster.Status(ctx)
-		possible, newest, behind := s.Levels()
-		if possible == s.Level && newest > s.Level {
-			return upgradeBlockedError(s, newest, behind)
-		}
-		if possible > s.Level {
-			if err := c.raiseLevel(ctx, possible); err != nil {
+	return cli.Command("upgrade", "use what is new in a release, once all nodes run it; older releases cannot come back",
+		func(cmd *cobra.Command, _ []string) error {
+			ctx := cmd.Context()
+			if err := c.beginChangeWithoutState(ctx); err != nil {
 				return err
 			}
-			defer c.warnIfAllowlistMigrated(s.Level)
-		}
-		defer c.warnIfSizeLimitInherited()
-		switch {
-		case c.json:
-			return c.showJSON(upgradeJSON{OldLevel: s.Level, NewLevel: possible})
-		case possible > s.Level:
-			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
-		default:
-			fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
-		}
-		return nil
-	})
+			s := c.cluster.Status(ctx)
+			possible, newest, behind := s.Levels()
+			if possible == s.Level && newest > s.Level {
+				return upgradeBlockedError(s, newest, behind)
+			}
+			if possible > s.Level {
+				if err := c.raiseLevel(ctx, possible); err != nil {
+					return err
+				}
+				defer c.warnIfAllowlistMigrated(s.Level)
+			}
+			defer c.warnIfSizeLimitInherited()
+			switch {
+			case c.json:
+				return c.showJSON(upgradeJSON{OldLevel: s.Level, NewLevel: possible})
+			case possible > s.Level:
+				fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
+			default:
+				fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
+			}
+			return nil
+		})
 }
 
 // archiveEnabledNotice returns a notice about message retention if the upgrade from oldLevel enabled the archive.

@@ -127,7 +127,8 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	_, stopThird := startNode(t, n3)
 	awaitStandbyReason(t, n3, "the old folder of n3 may have the rest")
 	must(t, stopThird())
-	if exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" || !strings.Contains(errs, "n3 may have messages that no other running node has") {
+	if exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" ||
+		!strings.Contains(errs, "n3 may have messages that no other running node has") {
 		t.Errorf("node remove: exit status %d, %q, %s", exit, out, errs)
 	}
 	rig.Eventually(t, time.Minute, "a backup succeeds, and names the gap", func() bool {
@@ -141,7 +142,8 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	for restart := range 2 {
 		var stop func() error
 		out, stop = startNode(t, n4)
-		rig.Eventually(t, time.Minute, "n4 waits for its archive", func() bool { return fetchReadiness(n4) == "starting: it is copying the archive from the other nodes\n" })
+		rig.Eventually(t, time.Minute, "n4 waits for its archive",
+			func() bool { return fetchReadiness(n4) == "starting: it is copying the archive from the other nodes\n" })
 		if restart == 0 {
 			must(t, stop())
 		}

@@ -74,7 +74,8 @@ func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 }
 
 func TestInvalidBackupScheduleIsRejected(t *testing.T) {
-	for _, option := range []string{"--backup-keep=0", "--backup-keep=all", "--backup-every=0", "--backup-every=off", "--backup-every=forever", "--backup-every=24"} {
+	for _, option := range []string{"--backup-keep=0", "--backup-keep=all", "--backup-every=0",
+		"--backup-every=off", "--backup-every=forever", "--backup-every=24"} {
 		wantUsageError(t, "invalid value for --backup-", "serve", "--dir", t.TempDir(), option)
 	}
 }

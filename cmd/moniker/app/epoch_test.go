@@ -126,7 +126,8 @@ func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 { // stdout and stderr share one file, as with 2>&1
+	// stdout and stderr share one file, as with 2>&1
+	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 {
 		t.Fatalf("exit status %d", exit)
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
@@ -149,7 +150,8 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := nodekeys.GenerateClusterKeys(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
+	r, keys, err := nodekeys.GenerateClusterKeys(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true},
+		folder.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,8 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 		"":             "ssh -p 2202 robert@127.0.0.1",
 		"d/ssh_config": "ssh -F d/ssh_config bob@n2",
 	} {
-		if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a", SSHConfig: config}, "robert", "bob"); !slices.Equal(got, []string{want}) {
+		if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a", SSHConfig: config},
+			"robert", "bob"); !slices.Equal(got, []string{want}) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -42,7 +42,9 @@ func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, f
 	if err != nil {
 		return r, keys, err
 	}
-	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) { // replace a key that was never used, because the disk may have been cloned from another node, which would have the same key
+	// replace a key that was never used, because the disk may have been cloned from another node, which would have the
+	// same key
+	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) {
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}

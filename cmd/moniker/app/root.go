@@ -121,7 +121,8 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
-	flags.Var((*config.ListValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
+	flags.Var((*config.ListValue)(&c.Join), "join",
+		"join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
@@ -136,7 +137,8 @@ func serveWithFlags(ctx context.Context, c config.Config, s Streams, token strin
 	if c.Dir == "" && config.IsDirEnvSet() {
 		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
-	if c.Token, err = config.NewTokenLoader(token, config.Getenv("MONIKER_TOKEN"), func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
+	if c.Token, err = config.NewTokenLoader(token, config.Getenv("MONIKER_TOKEN"),
+		func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
 		return err
 	}
 	if fd == 0 {

@@ -52,7 +52,8 @@ func TestPlaceholderSecretAllowsRestartAndJoin(t *testing.T) {
 		wantContains(t, log.String(), "may be a placeholder")
 	}
 	_, _, errs := runMoniker(t, "admin", "--dir", first.Dir, "token", "revoke", cmdtest.Secret)
-	if output := errs + mustRunAdmin(t, first, "audit") + logs[0].String(); strings.Contains(output, cmdtest.Secret) || strings.Contains(output, cmdtest.PlaceholderSecret) {
+	if output := errs + mustRunAdmin(t, first, "audit") + logs[0].String(); strings.Contains(output, cmdtest.Secret) ||
+		strings.Contains(output, cmdtest.PlaceholderSecret) {
 		t.Errorf("a secret is shown:\n%s", output)
 	}
 }
@@ -65,7 +66,8 @@ func TestErrorsNeverRevealSecrets(t *testing.T) {
 	for _, secret := range []string{token.Text(), cmdtest.Secret, "Ab/" + cmdtest.Secret[3:], strings.Repeat("5f1c0e7a", 4)} {
 		must(t, os.WriteFile("latin1", []byte(secret+"\xa7\n"), 0o600))
 		for _, words := range []string{
-			"VALUE", "MONIKER_SECRET=VALUE", "--secret VALUE", "--secret @VALUE", "--secret:VALUE", "--secret @latin1", "--token VALUE", "--token @VALUE", "--token @latin1",
+			"VALUE", "MONIKER_SECRET=VALUE", "--secret VALUE", "--secret @VALUE", "--secret:VALUE",
+			"--secret @latin1", "--token VALUE", "--token @VALUE", "--token @latin1",
 			"--join VALUE", "--peers VALUE", "--init=VALUE", "--proxy-from VALUE", "--secret VALUE --secret @none",
 		} {
 			for _, format := range []string{"text", "json"} {

@@ -141,7 +141,8 @@ func (j *joinTargetCheck) checkClusterID(addr, other string, isOnlyMember func()
 	case other == p.record.Cluster:
 	case j.standalone && isOnlyMember():
 		return clierror.Usage(
-			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.", p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
+			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.",
+				p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
 			"To join, start with an empty folder. What users did in this folder's cluster does not come along.\nTo keep the two clusters apart, leave --join out.")
 	default:
 		p.log.Warn("--join is ignored, because it names a node of another cluster. This node stays in its own: 'moniker admin status' shows whether a member's address is taken",

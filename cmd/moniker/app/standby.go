@@ -81,7 +81,8 @@ func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *folder.Folder,
 	}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
-	wg.Go(func() { socket.Server{Run: s.rejectAdminCommand}.Serve(serving, local) }) // errors are ignored, because the real node reopens its ports and reports any failure
+	// errors are ignored, because the real node reopens its ports and reports any failure
+	wg.Go(func() { socket.Server{Run: s.rejectAdminCommand}.Serve(serving, local) })
 	wg.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
 	if metricsListener != nil {
 		pages := metrics.New() // no node metrics are registered, so that alerts count the node as down

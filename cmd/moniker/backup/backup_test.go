@@ -153,7 +153,8 @@ func FuzzRead(f *testing.F) {
 
 func TestBackupOfInvalidStateFailsAndLeavesTruncatedFile(t *testing.T) {
 	_, s := sampleBackup(t)
-	s.Members().PutMember(new(turn.Turn), member.Member{ID: "SHA256:n2", Name: "n1", Role: member.Voter}, turn.MemberAdded) // a duplicate node name makes the state invalid
+	// a duplicate node name makes the state invalid
+	s.Members().PutMember(new(turn.Turn), member.Member{ID: "SHA256:n2", Name: "n1", Role: member.Voter}, turn.MemberAdded)
 	var file bytes.Buffer
 	if err := Write(&file, sampleHeader(), s.Image()); !errors.Is(err, ErrUnreadable) {
 		t.Errorf("the error is %v", err)

@@ -29,7 +29,8 @@ func TestCompressedBackupIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, packed := range map[string][]byte{"gzip": gzipped(file), "zstd": z.EncodeAll(file, nil), "pzstd": z.EncodeAll(file, []byte("\x50\x2a\x4d\x18\x00\x00\x00\x00"))} {
+	for name, packed := range map[string][]byte{"gzip": gzipped(file), "zstd": z.EncodeAll(file, nil),
+		"pzstd": z.EncodeAll(file, []byte("\x50\x2a\x4d\x18\x00\x00\x00\x00"))} {
 		if _, back, err := Read(bytes.NewReader(packed)); err != nil || back.Digest() != s.Digest() {
 			t.Errorf("%s: %v", name, err)
 		}

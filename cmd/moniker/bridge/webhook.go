@@ -67,7 +67,8 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	o.AddFlags(cmd.Flags())
 	cmd.Flags().StringSliceVar(&h.rooms, "room", nil, "room to post in; a post's channel can pick a further one")
 	cmd.Flags().StringVar(&h.listen, "listen", "127.0.0.1:8065", "address for HTTP")
-	cli.PathVar(cmd.Flags(), &h.secretFile, "secret-file", "file with the secret path, made if missing (default moniker/webhook-secret in your configuration folder)")
+	cli.PathVar(cmd.Flags(), &h.secretFile, "secret-file",
+		"file with the secret path, made if missing (default moniker/webhook-secret in your configuration folder)")
 	return cmd
 }
 

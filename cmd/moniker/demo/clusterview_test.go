@@ -73,7 +73,8 @@ func TestMajorityCheckConsidersCutLinks(t *testing.T) {
 		{healthyView(3, 0).withNodeState(1, down), true, "no majority: 2 running voters of 3, and a majority is 2"},
 		{healthyView(3, 0).withNodeState(1, down).withNodeState(0, paused), false, "no majority: 1 running voters of 3, and a majority is 2"},
 		{healthyView(3, 0).withNodeState(1, unreachable).withNodeState(2, down), true, "no majority: 2 running voters of 3, and a majority is 2"},
-		{healthyView(5, 0).withLinksCut(0, 1, 2).withLinksCut(3, 1, 2).withLinksCut(4, 0, 1, 2, 3), false, "no majority: 2 connected voters of 5, and a majority is 3"},
+		{healthyView(5, 0).withLinksCut(0, 1, 2).withLinksCut(3, 1, 2).withLinksCut(4, 0, 1, 2, 3), false,
+			"no majority: 2 connected voters of 5, and a majority is 3"},
 		{healthyView(1, 0).withNodeState(0, down), false, "no majority: 0 running voters of 1, and a majority is 1"},
 		{spare.withNodeState(0, down), true, "no majority: 2 running voters of 3, and a majority is 2"},
 	} {

@@ -35,13 +35,16 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"kill", "kill 1", "kill n1 at once, like kill -9", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.kill(ctx, o.nodes[0]) }},
-		{"start", "start 1", "start n1 again, or continue it after pause", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.start(ctx, o.nodes[0]) }},
+		{"start", "start 1", "start n1 again, or continue it after pause", parseNodeArg,
+			func(c *controller, ctx context.Context, o invocation) { c.start(ctx, o.nodes[0]) }},
 		{"pause", "pause 1", "suspend the process of n1", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.pause(ctx, o.nodes[0]) }},
 		{"go", "go 1", "continue n1; the same as start 1", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.start(ctx, o.nodes[0]) }},
-		{"cut", "cut 2", "cut n2 off from all others; cut 1 2: only these two", parseNodeArgs, func(c *controller, ctx context.Context, o invocation) { c.cut(ctx, o.nodes) }},
+		{"cut", "cut 2", "cut n2 off from all others; cut 1 2: only these two", parseNodeArgs,
+			func(c *controller, ctx context.Context, o invocation) { c.cut(ctx, o.nodes) }},
 		{"heal", "heal", "reconnect everything; delayed data arrives", parseNoArgs, func(c *controller, ctx context.Context, _ invocation) { c.heal(ctx) }},
 		{"status", "status", "the same as moniker admin status", parseNoArgs, func(c *controller, ctx context.Context, _ invocation) { c.printStatus(ctx) }},
-		{"chaos", "chaos 30s", "kill, pause and cut nodes at random, then undo it", parseChaosArgs, func(c *controller, ctx context.Context, o invocation) { c.runChaos(ctx, o.duration, o.seed) }},
+		{"chaos", "chaos 30s", "kill, pause and cut nodes at random, then undo it", parseChaosArgs,
+			func(c *controller, ctx context.Context, o invocation) { c.runChaos(ctx, o.duration, o.seed) }},
 		{"help", "help", "show this list", parseNoArgs, func(c *controller, _ context.Context, _ invocation) { c.printf("%s", helpText()) }},
 	}
 }

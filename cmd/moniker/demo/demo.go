@@ -52,7 +52,8 @@ func (c Config) Validate() error {
 	case c.Dir == "":
 		return &cli.Error{Exit: cli.Usage, What: "--dir requires a value.", Do: "The folder for the data of the nodes: --dir DIR"}
 	case c.Nodes < 0 || c.Nodes > maxNodes:
-		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("--nodes is between 1 and %d, not %d.", maxNodes, c.Nodes), Do: "With three nodes, the cluster survives the loss of one."}
+		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("--nodes is between 1 and %d, not %d.", maxNodes, c.Nodes),
+			Do: "With three nodes, the cluster survives the loss of one."}
 	case c.SSHPort < 0 || c.SSHPort > maxPort-maxNodes:
 		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("--ssh-port is between 1 and %d, not %d.", maxPort-maxNodes, c.SSHPort)}
 	case c.Program == "" || c.Stdout == nil:

@@ -143,7 +143,8 @@ func TestStartupFailuresAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
-	checkCLIError(t, err, fmt.Sprintf("%s is in use by a running demo (pid %d).", dir, os.Getpid()), "Stop it with Ctrl-C there, or use another folder: --dir OTHER")
+	checkCLIError(t, err, fmt.Sprintf("%s is in use by a running demo (pid %d).", dir, os.Getpid()),
+		"Stop it with Ctrl-C there, or use another folder: --dir OTHER")
 	busy.Close()
 
 	if err := os.MkdirAll(filepath.Join(dir, "n2"), 0o700); err != nil {

@@ -123,7 +123,8 @@ func TestNodeConfigAndKeysRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Node.ID() != k.Node.ID() || !bytes.Equal(got.Cert, k.Cert) || !bytes.Equal(got.CA, k.CA) || got.Authority == nil || got.Host != nil || got.Version != 7 || string(got.NextPEM) != "next" {
+	if got.Node.ID() != k.Node.ID() || !bytes.Equal(got.Cert, k.Cert) || !bytes.Equal(got.CA, k.CA) || got.Authority == nil ||
+		got.Host != nil || got.Version != 7 || string(got.NextPEM) != "next" {
 		t.Errorf("keys are %+v", got)
 	}
 	if err := got.Credentials("c1").Validate(); err != nil {

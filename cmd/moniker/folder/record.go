@@ -97,9 +97,11 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 		const hint = "Start the node with that version, or use another folder: --dir OTHER"
 		switch {
 		case k.Format < formatLevel1 || k.Format > formatWithLevel:
-			return Record{}, false, cli.Failf(hint, "%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, formatWithLevel)
+			return Record{}, false, cli.Failf(hint,
+				"%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, formatWithLevel)
 		case k.Level > fsm.Newest:
-			return Record{}, false, cli.Failf(hint, "%s was written by a newer version of moniker: it is at feature level %d, and this version knows up to level %d.", cli.Path(dir), k.Level, fsm.Newest)
+			return Record{}, false, cli.Failf(hint,
+				"%s was written by a newer version of moniker: it is at feature level %d, and this version knows up to level %d.", cli.Path(dir), k.Level, fsm.Newest)
 		}
 	}
 	if err := Strict(data, &k); err != nil {

@@ -29,7 +29,8 @@ func answerYes(_ context.Context, question string) string { return question + " 
 func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 	dir := t.TempDir()
 	startServer(t, dir, Server{Run: promptingHandler})
-	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} { // a Call whose Ask field is nil behaves like a client of release 0.2.0
+	// a Call whose Ask field is nil behaves like a client of release 0.2.0
+	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} {
 		var out bytes.Buffer
 		if exit, err := Do(t.Context(), dial(t, dir), call, Streams{Out: &out, Err: &out}); exit != 0 || err != nil || out.String() != want {
 			t.Errorf("exit %d, %v, %q; want %q", exit, err, out.String(), want)

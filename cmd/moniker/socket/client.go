@@ -244,7 +244,8 @@ func Other(dir string, exclude map[string]bool) (conn net.Conn, name string, ok 
 
 // notReadableError returns the error for a data directory that belongs to another user.
 func notReadableError(dir string) error {
-	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its folder: sudo moniker admin ...", "cannot read %s: permission denied.", cli.Path(dir))
+	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its folder: sudo moniker admin ...",
+		"cannot read %s: permission denied.", cli.Path(dir))
 }
 
 func notRunningError(format string, args ...any) error {

@@ -146,7 +146,8 @@ func (s Server) serveConn(ctx context.Context, conn clientConn) {
 			return
 		}
 		r := admin.Request{
-			UID: conn.uid, User: lookupUsername(conn.uid), Args: call.Args, Stdin: input, Stdout: outputStream{out, kindOut}, Stderr: outputStream{out, kindErr}, Width: call.Width, Color: call.Color,
+			UID: conn.uid, User: lookupUsername(conn.uid), Args: call.Args, Stdin: input, Stdout: outputStream{out, kindOut},
+			Stderr: outputStream{out, kindErr}, Width: call.Width, Color: call.Color,
 		}
 		if atTerminal {
 			r.Ask = input.promptUser

@@ -56,13 +56,15 @@ func TestSendParsesCommandLineVariants(t *testing.T) {
 			t.Errorf("%q: said %q, %d %q", command, posted, status, stderr)
 		}
 	}
-	if posted, status, stderr := runAndCollectPosts(h, w, "send --lines=false --lines lobby", "a\nb\n"); status != 0 || len(posted) != 2 || !strings.Contains(stderr, "--lines is given more than once") {
+	if posted, status, stderr := runAndCollectPosts(h, w, "send --lines=false --lines lobby", "a\nb\n"); status != 0 ||
+		len(posted) != 2 || !strings.Contains(stderr, "--lines is given more than once") {
 		t.Errorf("a repeated option: said %q, %d %q", posted, status, stderr)
 	}
 	if _, _, stderr := runAndCollectPosts(h, w, "send ops hi", ""); !strings.Contains(stderr, "ssh HOST join ops") {
 		t.Errorf("a missing room: %q", stderr)
 	}
-	if posted, status, stderr := runAndCollectPosts(h, w, "send lobby", "ok\n\x1b$B%S%k%I\x1b(B\n"); status != 1 || len(posted) > 0 || !strings.Contains(stderr, "line 2 is neither") {
+	if posted, status, stderr := runAndCollectPosts(h, w, "send lobby", "ok\n\x1b$B%S%k%I\x1b(B\n"); status != 1 ||
+		len(posted) > 0 || !strings.Contains(stderr, "line 2 is neither") {
 		t.Errorf("ISO-2022-JP: said %q, %d %q", posted, status, stderr)
 	}
 }
@@ -89,7 +91,8 @@ func TestSendCommandWarnsIfGivenBothTextAndPipedInput(t *testing.T) {
 	_, _, err := c.SendRequest("ping", true, nil)
 	h.Must(err)
 	w.ResumeCommits()
-	if status := p.WaitExit(); status != 0 || !strings.Contains(p.Err.String(), "what is piped in was not") || !slices.Equal(w.PostedTexts("#lobby"), []string{"Backup failed:"}) {
+	if status := p.WaitExit(); status != 0 || !strings.Contains(p.Err.String(), "what is piped in was not") ||
+		!slices.Equal(w.PostedTexts("#lobby"), []string{"Backup failed:"}) {
 		t.Errorf("%d %q %q", status, p.Err.String(), w.PostedTexts("#lobby"))
 	}
 }

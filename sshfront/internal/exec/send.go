@@ -233,7 +233,8 @@ func (s *sendCommand) sendMessage(text string) error {
 	if at.IsZero() { // an earlier command already sent this message
 		return nil
 	}
-	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // ordinary piped text gets no warnings about mentions, because mentions in program output are accidental
+	// ordinary piped text gets no warnings about mentions, because mentions in program output are accidental
+	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() {
 		for note := range strings.Lines(s.sender.Note()) {
 			if err := s.warnOnce(strings.TrimSpace(note)); err != nil {
 				return err

@@ -36,7 +36,8 @@ func TestSendCommandPostsTextVerbatim(t *testing.T) {
 		}
 	}
 	status, out, _ := h.ExecWithInput("alice", "send --json @bob psst", "")
-	if e := fronttest.ParseJSONLines[record.Event](t, out); status != 0 || len(e) != 1 || e[0].To != "bob" || !e[0].Private || e[0].Text != "psst" || e[0].ID == (record.ID{}) {
+	if e := fronttest.ParseJSONLines[record.Event](t, out); status != 0 || len(e) != 1 || e[0].To != "bob" ||
+		!e[0].Private || e[0].Text != "psst" || e[0].ID == (record.ID{}) {
 		t.Errorf("%d %s", status, out)
 	}
 	bob.WaitForText("[alice]  psst")

@@ -296,7 +296,8 @@ func (c *Client) DefaultName() (name lease.Nick) {
 		}
 		p, _ := st.People().Get(c.who)
 		name = requested
-		if last, err := ops.ParseNickToClaim(st, c.who, p.Nick); err == nil && !isFallbackNick(last.Key) && (requested.Key == "" || ops.IsOwnedByOther(st, c.who, requested)) {
+		if last, err := ops.ParseNickToClaim(st, c.who, p.Nick); err == nil && !isFallbackNick(last.Key) &&
+			(requested.Key == "" || ops.IsOwnedByOther(st, c.who, requested)) {
 			name = last
 		}
 	})

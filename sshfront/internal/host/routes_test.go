@@ -31,7 +31,8 @@ func TestOnlyBroadcastEventKindsWakeUnrelatedSessions(t *testing.T) {
 		turn.Forgotten,  // the messages are erased in all places
 	}
 	forBots := []turn.Kind{turn.Granted, turn.Attached, turn.Detached, turn.Renamed}
-	for way, l := range map[Way]*subscriber{Terminal: newRoomSubscriber(t, Terminal, "#here"), Command: newRoomSubscriber(t, Command, "#here"), Bot: newRoomSubscriber(t, Bot, "")} {
+	for way, l := range map[Way]*subscriber{Terminal: newRoomSubscriber(t, Terminal, "#here"),
+		Command: newRoomSubscriber(t, Command, "#here"), Bot: newRoomSubscriber(t, Bot, "")} {
 		for _, kind := range turn.Kinds() {
 			e := &turn.Event{Kind: kind, Identity: "carol", Nick: "carol", To: "dave", Place: "#elsewhere"}
 			want := slices.Contains(forAll, kind) || way == Bot && slices.Contains(forBots, kind)

@@ -45,7 +45,8 @@ func TestTailFollowDoesNotShowUserAsOnline(t *testing.T) {
 				s.Errorf("%s shows\n%s", line, got)
 			}
 		}
-		for command, want := range map[string]string{"who": "carol", "whois alice": "alice", "whois --json alice": `"sessions":[],"away_ms":null`, "rooms --json": `"members":3,"connected":2`} {
+		for command, want := range map[string]string{"who": "carol", "whois alice": "alice",
+			"whois --json alice": `"sessions":[],"away_ms":null`, "rooms --json": `"members":3,"connected":2`} {
 			if _, got, _ := h.Exec("bob", command); !strings.Contains(got, want) || strings.Contains(got, "n1") || strings.Contains(got, "away,") {
 				s.Errorf("%s shows\n%s", command, got)
 			}

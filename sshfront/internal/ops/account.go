@@ -31,7 +31,8 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 		case n.Team:
 			result = lang.New("%s is your name in the team, and does not expire.", n.Display)
 		case on:
-			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display, texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
+			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display,
+				texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
 		case st.RegistersNames():
 			result = lang.New("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, grace)
 		default:
@@ -89,7 +90,8 @@ func (a Actor) Ignore(name string) (Change, error) {
 	case own.Ignoring(owned.Owner):
 		change.NoOpReason = lang.New("You already ignore %s. /unignore %s ends it.", owned.Display, owned.Display)
 	case len(own.Ignores) >= limit:
-		change.PredictedErr = newRefusal(fsm.TooMany, "You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
+		change.PredictedErr = newRefusal(fsm.TooMany,
+			"You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
 	}
 	return change, nil
 }

@@ -93,7 +93,8 @@ func (a Actor) checkSameOwner(action string, current lease.Status) error {
 	if !inDoubt {
 		return nil
 	}
-	r := ambiguousAudienceRefusal("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", current.Display, id.Short(current.Owner))
+	r := ambiguousAudienceRefusal("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.",
+		current.Display, id.Short(current.Owner))
 	r.ConfirmationKey = question
 	return r
 }
@@ -252,7 +253,8 @@ func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 	case there.PartnerNick != "":
 		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.PartnerNick)
 	case room.Valid(conflict.Place):
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.", conflict.Place)
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.",
+			conflict.Place)
 	}
 	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Pick a message here with Alt-Up.")
 }

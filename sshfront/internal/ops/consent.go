@@ -74,9 +74,11 @@ func (a Actor) confirmLeave(name string) error {
 		return confirmationError(name, "You are the last member of %s, so leaving closes it, and no user can read its messages again. "+
 			"The server's operators can export them until they expire or are deleted. To leave, type again: /part %[1]s", name)
 	case c.deleted > 0:
-		return confirmationError(name, "You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s", name, lang.Count(c.deleted, "message"))
+		return confirmationError(name, "You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s",
+			name, lang.Count(c.deleted, "message"))
 	}
-	return confirmationError(name, "You are the last member of %s, so leaving erases %s, for good. To do that, type again: /part %[1]s", name, formatMessageCount(a.countRoomMessages(0, name)))
+	return confirmationError(name, "You are the last member of %s, so leaving erases %s, for good. To do that, type again: /part %[1]s",
+		name, formatMessageCount(a.countRoomMessages(0, name)))
 }
 
 // confirmRemoveLastMember asks for confirmation before the last member of a room is removed by a cluster operator

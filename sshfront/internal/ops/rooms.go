@@ -67,7 +67,8 @@ func (a Actor) checkCanJoin(st *fsm.State, join fsm.Join) error {
 		return newRefusal(fsm.TooMany, "You are in %s, which is the limit. To leave one: /part #ROOM", lang.Count(own, "room"))
 	case exists:
 	case int64(all) >= st.Settings().Get(setting.LimitAllRooms):
-		return newRefusal(fsm.TooMany, "%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", join.Room, lang.Count(all, "room"))
+		return newRefusal(fsm.TooMany, "%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.",
+			join.Room, lang.Count(all, "room"))
 	case alike && st.Sees(other, a.Who):
 		return newRefusal(fsm.Alike, "%s", texts.ExplainLookAlikeRoom(a.Lang, join.Room, other))
 	}
@@ -113,7 +114,8 @@ func (a Actor) Leave(name string) (Change, error) {
 	case len(rooms) == 0:
 		change.PredictedErr = newRefusal(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
 	case !slices.Contains(rooms, name):
-		change.PredictedErr = newRefusal(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.TruncateList(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
+		change.PredictedErr = newRefusal(fsm.NotInRoom,
+			"You are not in %s. You are in %s.", name, strings.Join(texts.TruncateList(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
 	case len(rooms) == 1:
 		change.PredictedErr = newRefusal(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
 	}

@@ -222,7 +222,8 @@ func (a Actor) formerOwnerHint(who User) string {
 	if len(had) == 0 {
 		return ""
 	}
-	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.Name, texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(had))))
+	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.Name,
+		texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(had))))
 }
 
 func shortKeys(all []User) (keys []string) {

@@ -72,7 +72,8 @@ func TestMessagesAreIndependentOfEncodingAndChunkSize(t *testing.T) {
 
 func TestLongLineIsSplitAtSpaces(t *testing.T) {
 	for _, text := range []string{
-		strings.Repeat("word ", 100), strings.Repeat("x", 1000), strings.Repeat("👨\u200d👩\u200d👧", 90), strings.Repeat("é", 200_000), "a\n" + strings.Repeat("long ", 30) + "\nb",
+		strings.Repeat("word ", 100), strings.Repeat("x", 1000), strings.Repeat("👨\u200d👩\u200d👧", 90), strings.Repeat("é", 200_000),
+		"a\n" + strings.Repeat("long ", 30) + "\nb",
 	} {
 		got, err := packInChunks(t, text, 999, 20)
 		whole := strings.Join(got, "")

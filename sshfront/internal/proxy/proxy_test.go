@@ -61,7 +61,8 @@ func TestBansAndLimitsApplyToClientAddressNotBalancer(t *testing.T) {
 		alice := h.OpenShell(h.DialViaBalancer("192.0.2.1", "alice"), true, 80, 24)
 		mallory := h.OpenShell(h.DialViaBalancer("192.0.2.2", "mallory"), true, 80, 24)
 		mallory.WaitForText("#lobby mallory> ")
-		if _, err := h.Handshake(h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.2")), "bob"); err == nil || !strings.Contains(err.Error(), "Too many connections from your address") {
+		if _, err := h.Handshake(h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.2")), "bob"); err == nil ||
+			!strings.Contains(err.Error(), "Too many connections from your address") {
 			t.Errorf("a second connection of an address: %v", err)
 		}
 		if !strings.Contains(h.Log.String(), "from=192.0.2.2:40000") {

@@ -69,7 +69,8 @@ type inFlightRequest struct {
 // New returns an empty queue. reactionTime is how long a user needs to notice a change on the screen.
 func New(s *screen.Screen, reactionTime time.Duration) *Queue {
 	closed := typeAheadWindow{lag: noticeableLag, reactionTime: reactionTime}
-	return &Queue{screen: s, reactionTime: reactionTime, placeGuard: placeGuard{window: closed}, paste: pasteGuard{window: closed}, contextChange: typeAheadWindow{lag: contextChangeLag}}
+	return &Queue{screen: s, reactionTime: reactionTime, placeGuard: placeGuard{window: closed},
+		paste: pasteGuard{window: closed}, contextChange: typeAheadWindow{lag: contextChangeLag}}
 }
 
 // Push adds a line that was entered.

@@ -166,8 +166,10 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 		*l = interruptedLine{}
 	}
 	l.lastTyped = now
-	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // The Up key suggests that the user has read the notice. Ordinary keys may have been typed before the notice appeared.
-	if up || string(p) == "\x03" {                       // the user knows that the line is gone
+	// The Up key suggests that the user has read the notice. Ordinary keys may have been typed before the notice
+	// appeared.
+	up := string(p) == "\x1b[A" || string(p) == "\x1bOA"
+	if up || string(p) == "\x03" { // the user knows that the line is gone
 		q.placeGuard.holdNextLine = false
 	}
 	if u := q.lostPlace; !u.isUnnoticed(now) || (up && !u.until.IsZero()) {

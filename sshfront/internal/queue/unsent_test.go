@@ -97,7 +97,8 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 	m.Cluster.MustApply(m.Cluster.N1.Inc, fsm.Detach{Session: m.Seat().Holds().Session})
 	m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.FreeName{Key: "alice"})
 	m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 99}, Identity: testkey.ID("mallory"), Nick: fake.Name("alice"), By: testkey.ID("mallory").First()})
-	refused := m.Cluster.Apply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})
+	refused := m.Cluster.Apply(m.Cluster.N2.Inc,
+		fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})
 	m.SetHealth(session.Serving, 0)
 	m.Seat().ForceDetach(&refused)
 	alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")

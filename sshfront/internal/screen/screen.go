@@ -92,7 +92,8 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 		}
 		s.above = append(s.above, line.Begin...)
 	}
-	s.style = render.Style{Width: width, Few: term.hasFewColors(), Wide: term.mayDrawAmbiguousWide(), Ground: term.defaultBackground(), CRLF: term.PTY, Reader: shared.reader}
+	s.style = render.Style{Width: width, Few: term.hasFewColors(), Wide: term.mayDrawAmbiguousWide(),
+		Ground: term.defaultBackground(), CRLF: term.PTY, Reader: shared.reader}
 	s.SetPrefs(prefs)
 	s.resetCurrentDay()
 	return s

@@ -69,7 +69,8 @@ func joinMultiWordTimes(parts []string, now time.Time) (joined []string, hint *l
 			case firstDated && firstErr != nil, name != "on" && when.IsStamp(whole):
 				part, n = name+`:"`+whole+`"`, len(value)
 			case err == nil:
-				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.", strings.Join(value[1:], " "), name+":"+formatTimeFilterValue(value, now))
+				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.",
+					strings.Join(value[1:], " "), name+":"+formatTimeFilterValue(value, now))
 			}
 		}
 		joined, parts = append(joined, part), parts[n:]

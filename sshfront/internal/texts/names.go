@@ -119,7 +119,8 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 	if r == nil || int64(len(owned)) < r.Limit {
 		return u.Lang.Text("No more names or users fit into this cluster. Its operators can raise the limit.")
 	}
-	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a name up.", lang.Count(len(owned), "name"), strings.Join(owned, ", "))
+	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a name up.",
+		lang.Count(len(owned), "name"), strings.Join(owned, ", "))
 }
 
 // SessionEnded explains why the cluster has ended the session.

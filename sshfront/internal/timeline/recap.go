@@ -77,7 +77,8 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 	}
 	r.old = len(r.lines)
 	r.lines = append(r.lines, news...)
-	for r.old < len(r.lines) && !rule.CanCountAsUnread(&r.lines[r.old].Message) { // Messages that never count as unread, such as the user's own, go above the marker.
+	// Messages that never count as unread, such as the user's own, go above the marker.
+	for r.old < len(r.lines) && !rule.CanCountAsUnread(&r.lines[r.old].Message) {
 		r.old++
 	}
 	r.changed = t.findRecapChanges(&r)

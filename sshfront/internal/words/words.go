@@ -78,7 +78,8 @@ scan:
 		r, size := utf8.DecodeRuneInString(s[i:])
 		typed := s[i : i+size]
 		next, nextSize := utf8.DecodeRuneInString(s[i+size:])
-		mayQuote := !inLetters || s[0] == '-' || strings.HasPrefix(s[i:], `"'"`) // a quote may also open in the middle of a word, as in the flag -n'5' and the shell idiom it"'"s
+		// a quote may also open in the middle of a word, as in the flag -n'5' and the shell idiom it"'"s
+		mayQuote := !inLetters || s[0] == '-' || strings.HasPrefix(s[i:], `"'"`)
 		inLetters = false
 		switch {
 		case closers != "" && strings.ContainsRune(closers, r):

@@ -51,7 +51,8 @@ type ArchiveWorkload struct {
 // startArchiveWorkload posts more messages than the nodes hold in memory, so that some exist only in the archives. It
 // then starts the workload.
 func startArchiveWorkload(c *Generator) (*ArchiveWorkload, error) {
-	s := &ArchiveWorkload{generator: c, rng: rand.New(rand.NewPCG(uint64(c.cfg.Seed), 3)), operator: c.operatorConn(), rooms: []string{permanentRoom}, done: make(chan struct{})}
+	s := &ArchiveWorkload{generator: c, rng: rand.New(rand.NewPCG(uint64(c.cfg.Seed), 3)), operator: c.operatorConn(),
+		rooms: []string{permanentRoom}, done: make(chan struct{})}
 	s.reader, s.writer = s.newUser(), s.newUser()
 	s.nextRoom()
 	const limit = "limit.history.messages" // This limit is lowered only temporarily, because the other invariants need the whole history in memory.

@@ -21,7 +21,8 @@ func exampleRun() *record.Run {
 		},
 	}
 	for i := range 20 {
-		s := record.Sample{At: time.Duration(i) * time.Second, Leader: "n1", Accepted: i % 3, Latency: time.Duration(i) * time.Millisecond, RSS: map[string]int64{"n1": 1 << 25, "n2": 1 << 24}}
+		s := record.Sample{At: time.Duration(i) * time.Second, Leader: "n1", Accepted: i % 3, Latency: time.Duration(i) * time.Millisecond,
+			RSS: map[string]int64{"n1": 1 << 25, "n2": 1 << 24}}
 		if i > 8 && i < 14 {
 			s.Leader, s.Accepted = "", 0
 		}

@@ -31,10 +31,12 @@ func All() []Bug {
 		},
 		{
 			Name: "no-fencing", Summary: "a node whose lease has expired still posts under names that others own by now",
-			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second, Grace: time.Second, Invariants: []string{"Fenced", "One owner"},
+			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second,
+			Grace: time.Second, Invariants: []string{"Fenced", "One owner"},
 			replacements: []replacement{
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
-				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\topts.skipGrace", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\topts.skipGrace"},
+				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\topts.skipGrace",
+					new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\topts.skipGrace"},
 				{file: "fsm/sessions.go", old: ".Token != token {", new: ".Token < token {"},
 				{file: "cluster/internal/incarnation/health.go", old: "\tcase h.age > lease+h.grace-h.grace/clockDriftDivisor:\n\t\treturn Lost\n", new: ""},
 			},
@@ -56,7 +58,8 @@ func All() []Bug {
 			Faults: "power-all", Duration: 15 * time.Second, Invariants: []string{"Acknowledged is kept", "It comes back"},
 			replacements: []replacement{
 				{file: "cluster/store/file.go", old: "\t\tMsgpackUseNewTimeFormat: true,\n", new: "\t\tMsgpackUseNewTimeFormat: true, NoSync: true,\n"},
-				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.withWriteLock(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
+				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,",
+					new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.withWriteLock(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
 			},
 		},
 		archiveBug("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),
@@ -69,7 +72,8 @@ func All() []Bug {
 			replacements: []replacement{
 				{file: "fsm/apply.go", old: "ok && have.Hash != c.Hash {", new: "ok && false {"},
 				{file: "cluster/node.go", old: "func() { n.divergence.Run(ctx, n.exitAndHandOver) },", new: ""},
-				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\tm := ", new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\tm := "},
+				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\tm := ",
+					new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\tm := "},
 			},
 		},
 		{
@@ -78,8 +82,10 @@ func All() []Bug {
 			replacements: []replacement{
 				{file: "cluster/internal/leader/clock.go", old: "min(elapsed, maxStep)", new: "elapsed"},
 				{file: "cluster/internal/leader/batcher.go", old: "last: b.clock.Mono()}", new: "last: time.Duration(b.clock.Now().UnixNano())}"},
-				{file: "cluster/internal/leader/batcher.go", old: "now := b.clusterTime.advance(b.clock.Mono(),", new: "now := b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
-				{file: "cluster/internal/leader/batcher.go", old: "Now: b.clusterTime.advance(b.clock.Mono(),", new: "Now: b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
+				{file: "cluster/internal/leader/batcher.go", old: "now := b.clusterTime.advance(b.clock.Mono(),",
+					new: "now := b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
+				{file: "cluster/internal/leader/batcher.go", old: "Now: b.clusterTime.advance(b.clock.Mono(),",
+					new: "Now: b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
 			},
 		},
 		{

@@ -9,7 +9,8 @@ package sabotage
 // command shows the last index. The hook reads the applied index first. In the opposite order, new entries could make
 // the applied index appear to exceed the last index.
 func hooks() []replacement {
-	const file, begin = "cluster/node.go", "func (n *Node) backgroundLoops(ctx context.Context) []func() {\n" // few packages import package cluster, so few need recompiling
+	// few packages import package cluster, so few need recompiling
+	const file, begin = "cluster/node.go", "func (n *Node) backgroundLoops(ctx context.Context) []func() {\n"
 	return []replacement{
 		{file: file, old: "package cluster\n", new: `package cluster
 

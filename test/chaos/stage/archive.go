@@ -16,7 +16,8 @@ import (
 // the "disk" family.
 func archiveFaults() []FaultKind {
 	kind := func(name, summary string, begin, end func(*node, *faultRand) (string, error)) FaultKind {
-		return FaultKind{Name: name, Summary: summary, MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: requireNodes(3), inject: archiveFaultInjector(begin, end)}
+		return FaultKind{Name: name, Summary: summary, MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second,
+			unavailable: requireNodes(3), inject: archiveFaultInjector(begin, end)}
 	}
 	return []FaultKind{
 		kind("archive-deleted", "one node is killed and restarts without its archive", nil, deleteArchive),

@@ -9,8 +9,10 @@ import (
 
 func clockFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "clock-wrong", Summary: "the wall clock of one node is wrong, by seconds to years", MinDuration: 3 * time.Second, MaxDuration: 14 * time.Second, inject: setWrongClock},
-		{Name: "clock-jump", Summary: "the wall clocks of all nodes jump forward and back, independently", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: jumpClocks},
+		{Name: "clock-wrong", Summary: "the wall clock of one node is wrong, by seconds to years",
+			MinDuration: 3 * time.Second, MaxDuration: 14 * time.Second, inject: setWrongClock},
+		{Name: "clock-jump", Summary: "the wall clocks of all nodes jump forward and back, independently",
+			MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: jumpClocks},
 	}
 }
 

@@ -32,7 +32,8 @@ const (
 func crowdFaults() []FaultKind {
 	return []FaultKind{
 		newCrowdFaultKind("crowd-rush", "300 newcomers log in to the leader as fast as it takes them, and quit at once", (*clientCrowd).loginAndQuitAll),
-		newCrowdFaultKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together", (*clientCrowd).loginAndDisconnectHalf),
+		newCrowdFaultKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together",
+			(*clientCrowd).loginAndDisconnectHalf),
 	}
 }
 

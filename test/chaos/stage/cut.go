@@ -8,14 +8,22 @@ import (
 
 func partitionFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: partitionIntoHalves},
-		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: isolateLeader},
-		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", MinDuration: 2 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: partitionOneWay},
-		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, unavailable: firewallUnavailableReason, inject: blockInboundConnections},
-		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other", MinDuration: 2 * time.Second, MaxDuration: 12 * time.Second, unavailable: requireNodes(3), inject: partitionIntoRing},
-		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: isolateNodeRepeatedly},
-		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateNodeFromClients},
-		{Name: "cut-machine", Summary: "one node is cut off from the other nodes and from all clients", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateMachine},
+		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", MinDuration: 2 * time.Second,
+			MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: partitionIntoHalves},
+		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", MinDuration: 2 * time.Second,
+			MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: isolateLeader},
+		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", MinDuration: 2 * time.Second,
+			MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: partitionOneWay},
+		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", MinDuration: 3 * time.Second,
+			MaxDuration: 12 * time.Second, unavailable: firewallUnavailableReason, inject: blockInboundConnections},
+		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other",
+			MinDuration: 2 * time.Second, MaxDuration: 12 * time.Second, unavailable: requireNodes(3), inject: partitionIntoRing},
+		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", MinDuration: 3 * time.Second,
+			MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: isolateNodeRepeatedly},
+		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", MinDuration: 2 * time.Second,
+			MaxDuration: 14 * time.Second, inject: isolateNodeFromClients},
+		{Name: "cut-machine", Summary: "one node is cut off from the other nodes and from all clients",
+			MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateMachine},
 	}
 }
 
@@ -58,7 +66,8 @@ func isolateLeader(ctx context.Context, s *Stage, _ *faultRand) (*ActiveFault, e
 	if leader == nil {
 		return nil, ErrBusy
 	}
-	return s.injectLinkFault("the leader "+leader.name+" is cut off from all other nodes", []*node{leader}, partition([]*node{leader}, s.otherMembers(leader))), nil
+	return s.injectLinkFault("the leader "+leader.name+" is cut off from all other nodes", []*node{leader},
+		partition([]*node{leader}, s.otherMembers(leader))), nil
 }
 
 func partitionOneWay(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {

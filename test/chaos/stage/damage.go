@@ -14,10 +14,14 @@ import (
 
 func damageFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "damage-torn", Summary: "one node is killed and restarts with a log that is truncated or partly zeroed", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(truncateLog)},
-		{Name: "damage-log", Summary: "one node is killed and restarts with a log that has corrupted bytes", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptLog)},
-		{Name: "damage-snapshot", Summary: "one node is killed and restarts with its newest snapshot truncated or corrupted", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSnapshot)},
-		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptConfigOrKeyFile)},
+		{Name: "damage-torn", Summary: "one node is killed and restarts with a log that is truncated or partly zeroed", MinDuration: time.Second,
+			MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(truncateLog)},
+		{Name: "damage-log", Summary: "one node is killed and restarts with a log that has corrupted bytes", MinDuration: time.Second,
+			MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptLog)},
+		{Name: "damage-snapshot", Summary: "one node is killed and restarts with its newest snapshot truncated or corrupted", MinDuration: time.Second,
+			MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSnapshot)},
+		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing",
+			MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptConfigOrKeyFile)},
 	}
 }
 

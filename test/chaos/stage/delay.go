@@ -18,8 +18,10 @@ const (
 
 func delayFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "late-connection", Summary: "the data of one connection between two nodes arrives late, while all others flow", MinDuration: minConnDelay, MaxDuration: maxConnDelay, unavailable: requireNodes(2), inject: delayConnection},
-		newScenarioFaultKind("late-snapshot", "a follower misses snapshots and a join, and the first snapshot that is sent to it arrives late", requireNodes(3), (*scenario).delaySnapshot),
+		{Name: "late-connection", Summary: "the data of one connection between two nodes arrives late, while all others flow", MinDuration: minConnDelay,
+			MaxDuration: maxConnDelay, unavailable: requireNodes(2), inject: delayConnection},
+		newScenarioFaultKind("late-snapshot", "a follower misses snapshots and a join, and the first snapshot that is sent to it arrives late",
+			requireNodes(3), (*scenario).delaySnapshot),
 	}
 }
 

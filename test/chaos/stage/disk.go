@@ -22,11 +22,14 @@ func diskFaults() []FaultKind {
 			}},
 		{Name: "disk-error", Summary: "fsync fails on one node", MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("error=EIO", "fsync fails on %s")},
-		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
+		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", MinDuration: 3 * time.Second,
+			MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("delay_enter=", "each fsync on %s takes ")},
-		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
+		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", MinDuration: 3 * time.Second,
+			MaxDuration: 9 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector(fsyncTailLatencySpec(), "fsync on %s is slow now and then")},
-		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second, MaxDuration: 12 * time.Second, unavailable: straceUnavailableReason,
+		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second,
+			MaxDuration: 12 * time.Second, unavailable: straceUnavailableReason,
 			inject: fsyncFaultInjector("delay_enter=60000000", "fsync hangs on %s")},
 	}
 }

@@ -27,7 +27,8 @@ type FaultKind struct {
 
 // FaultKinds returns all faults.
 func FaultKinds() []FaultKind {
-	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), partitionFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
+	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), partitionFaults(), slowLinkFaults(), clockFaults(),
+		diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
 		dnsFaults(), snapshotFaults(), delayFaults(), longLastingFaults(), crowdFaults())
 }
 

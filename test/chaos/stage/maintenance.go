@@ -13,12 +13,16 @@ import (
 // maintenanceFaults returns the faults that simulate routine operator work on a healthy cluster.
 func maintenanceFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "roll", Summary: "the nodes are restarted gracefully, one after the other", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second, inject: rollingRestart},
+		{Name: "roll", Summary: "the nodes are restarted gracefully, one after the other", MinDuration: 6 * time.Second,
+			MaxDuration: 12 * time.Second, inject: rollingRestart},
 		{Name: "join", Summary: "a new node joins, serves clients and is removed", MinDuration: 5 * time.Second, MaxDuration: 12 * time.Second, inject: joinNode},
-		{Name: "move", Summary: "nodes are started again at other addresses", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second, unavailable: namespacesUnavailableReason, inject: changeNodeAddresses},
-		{Name: "replace", Summary: "a node is killed and removed, and a new one takes its name and address", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: replaceNode},
+		{Name: "move", Summary: "nodes are started again at other addresses", MinDuration: 6 * time.Second, MaxDuration: 12 * time.Second,
+			unavailable: namespacesUnavailableReason, inject: changeNodeAddresses},
+		{Name: "replace", Summary: "a node is killed and removed, and a new one takes its name and address", MinDuration: time.Second,
+			MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: replaceNode},
 		{Name: "rotate", Summary: "the CA is rotated, again and again", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, inject: rotateCA},
-		{Name: "lead", Summary: "leadership is transferred between nodes, again and again", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, inject: transferLeadership},
+		{Name: "lead", Summary: "leadership is transferred between nodes, again and again", MinDuration: 3 * time.Second,
+			MaxDuration: 9 * time.Second, inject: transferLeadership},
 	}
 }
 
@@ -216,7 +220,8 @@ func replaceNode(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error
 	}
 	n := nodes[0]
 	n.kill()
-	b := &ActiveFault{Description: n.name + " is lost for good", Nodes: nodeNames(nodes), locked: nodes, effect: record.Confirmed} // the effect of the replacement is recorded separately, with the repair
+	// the effect of the replacement is recorded separately, with the repair
+	b := &ActiveFault{Description: n.name + " is lost for good", Nodes: nodeNames(nodes), locked: nodes, effect: record.Confirmed}
 	b.repair = func(context.Context) error {
 		s.scheduleRepair(n, "replace", n.name+" is replaced by a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
 		return nil

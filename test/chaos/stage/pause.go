@@ -22,7 +22,8 @@ func pauseFaults() []FaultKind {
 			inject: func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 				return s.pauseNodes(d, len(s.members()), nil)
 			}},
-		{Name: "pause-stutter", Summary: "one node is suspended and resumed again and again, for milliseconds to seconds", MinDuration: 3 * time.Second, MaxDuration: 8 * time.Second,
+		{Name: "pause-stutter", Summary: "one node is suspended and resumed again and again, for milliseconds to seconds",
+			MinDuration: 3 * time.Second, MaxDuration: 8 * time.Second,
 			inject: pauseRepeatedly},
 	}
 }

@@ -15,9 +15,11 @@ func powerFaults() []FaultKind {
 		return ""
 	}
 	return []FaultKind{
-		{Name: "power-one", Summary: "one node's machine loses power: data without fsync is lost", MinDuration: 500 * time.Millisecond, MaxDuration: 4 * time.Second, unavailable: unavailable,
+		{Name: "power-one", Summary: "one node's machine loses power: data without fsync is lost",
+			MinDuration: 500 * time.Millisecond, MaxDuration: 4 * time.Second, unavailable: unavailable,
 			inject: powerFailureInjector(func(*Stage) int { return 1 })},
-		{Name: "power-most", Summary: "the machines of a majority of nodes lose power at once", MinDuration: 500 * time.Millisecond, MaxDuration: 4 * time.Second, unavailable: unavailable,
+		{Name: "power-most", Summary: "the machines of a majority of nodes lose power at once", MinDuration: 500 * time.Millisecond,
+			MaxDuration: 4 * time.Second, unavailable: unavailable,
 			inject: powerFailureInjector(func(s *Stage) int { return len(s.members())/2 + 1 })},
 		{Name: "power-all", Summary: "all machines lose power at once", MinDuration: 500 * time.Millisecond, MaxDuration: 4 * time.Second, unavailable: unavailable,
 			inject: powerFailureInjector(func(s *Stage) int { return len(s.members()) })},

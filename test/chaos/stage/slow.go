@@ -8,10 +8,14 @@ import (
 
 func slowLinkFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "slow-late", Summary: "the links of one node or of all nodes have a high and varying latency", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectHighLatency},
-		{Name: "slow-uneven", Summary: "the links of one node or of all nodes stall now and then", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectTailLatency},
-		{Name: "slow-people", Summary: "clients have a round trip of half a second or more", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectClientLatency},
-		{Name: "slow-thin", Summary: "the links of one node have little bandwidth", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectLowBandwidth},
+		{Name: "slow-late", Summary: "the links of one node or of all nodes have a high and varying latency",
+			MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectHighLatency},
+		{Name: "slow-uneven", Summary: "the links of one node or of all nodes stall now and then", MinDuration: 3 * time.Second,
+			MaxDuration: 12 * time.Second, inject: injectTailLatency},
+		{Name: "slow-people", Summary: "clients have a round trip of half a second or more", MinDuration: 3 * time.Second,
+			MaxDuration: 12 * time.Second, inject: injectClientLatency},
+		{Name: "slow-thin", Summary: "the links of one node have little bandwidth", MinDuration: 3 * time.Second,
+			MaxDuration: 12 * time.Second, inject: injectLowBandwidth},
 		{Name: "slow-lossy", Summary: "the links between nodes lose packets", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectPacketLoss,
 			unavailable: func(s *Stage) string {
 				if _, ok := s.network.(*loopbackNetwork); ok {

@@ -9,7 +9,8 @@ import (
 
 func snapshotFaults() []FaultKind {
 	return []FaultKind{
-		{Name: "snapshot-often", Summary: "all nodes take about ten snapshots a second, so a follower that lags needs the leader's", MinDuration: 4 * time.Second, MaxDuration: 12 * time.Second, inject: injectFrequentSnapshots},
+		{Name: "snapshot-often", Summary: "all nodes take about ten snapshots a second, so a follower that lags needs the leader's",
+			MinDuration: 4 * time.Second, MaxDuration: 12 * time.Second, inject: injectFrequentSnapshots},
 	}
 }
 
@@ -40,7 +41,9 @@ func (s *Stage) startFrequentSnapshots() (stop func() int) {
 	before := count()
 	stopAsking := s.repeatInBackground(func(context.Context) time.Duration {
 		for _, n := range s.members() {
-			if _, started := n.raftIndexes(); started { // skip nodes that are still starting, because the snapshot signal would kill a process that has not installed its handler
+			// skip nodes that are still starting, because the snapshot signal would kill a process that has not installed its
+			// handler
+			if _, started := n.raftIndexes(); started {
 				n.signal(syscall.SIGUSR1)
 			}
 		}

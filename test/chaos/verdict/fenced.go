@@ -133,7 +133,8 @@ func (w *messageIndex) findPostsByNonOwners() []string {
 		for _, r := range names[l.From] {
 			if r.owner != "" && r.owner != op.Identity && after > r.from && l.At < r.to {
 				all = append(all, fmt.Sprintf("the message %s was posted by %s as %s between %s and %s, but the name belonged to %s from %s to %s, with token %s",
-					op.Text, shortFingerprint(op.Identity), l.From, formatDuration(after), formatDuration(l.At), shortFingerprint(r.owner), formatDuration(r.from), formatDuration(r.to), r.token))
+					op.Text, shortFingerprint(op.Identity), l.From, formatDuration(after), formatDuration(l.At),
+					shortFingerprint(r.owner), formatDuration(r.from), formatDuration(r.to), r.token))
 				break
 			}
 		}

@@ -99,7 +99,8 @@ func (s *linearizationSearch) run() searchResult {
 		stack = append(stack, next...)
 	}
 	s.brokenAt = furthest
-	for s.partStart = furthest; s.partStart > 0 && len(s.stepEnds[s.partStart-1].open) > 1; s.partStart-- { // rewind to the last point at which no other step was in flight
+	// rewind to the last point at which no other step was in flight
+	for s.partStart = furthest; s.partStart > 0 && len(s.stepEnds[s.partStart-1].open) > 1; s.partStart-- {
 	}
 	for _, p := range s.stepEnds[s.partStart].visited.all {
 		if p.applied == (slotSet{}) {

@@ -138,7 +138,8 @@ func (n *fakeNickServer) quit(s sessionID, identity string, holdsName bool) {
 }
 
 func (n *fakeNickServer) drop(s sessionID, identity string, holdsName bool) {
-	op := record.Op{Client: s.client, Session: s.session, Identity: identity, Kind: record.Drop, Outcome: record.OK, Reason: record.Closed, LastAcked: n.now - secs(0.2)}
+	op := record.Op{Client: s.client, Session: s.session, Identity: identity, Kind: record.Drop,
+		Outcome: record.OK, Reason: record.Closed, LastAcked: n.now - secs(0.2)}
 	until := n.now
 	if n.rng.IntN(2) == 0 {
 		op.Reason = record.Silent

@@ -20,7 +20,9 @@ func TestClientReadsFileOperandsLocally(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, c := range []struct{ line, want string }{ // the expected result is the call sent to the node ("ARGS < STDIN"), an error message, or "" if the arguments are unchanged
+	// the expected result is the call sent to the node ("ARGS < STDIN"), an error message, or "" if the arguments are
+	// unchanged
+	for _, c := range []struct{ line, want string }{
 		{"allow add a.pub --note x @ben", "allow add --note=x -- - < " + a + " " + b},
 		{"--json key add ben ben", "key add --json=true -- ben - < " + b},
 		{"allow sync --dry-run", "allow sync --dry-run=true -- - < " + b},

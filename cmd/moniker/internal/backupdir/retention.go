@@ -36,7 +36,8 @@ func (s *Schedule) obsoleteBackups(ctx context.Context, old []backupFile, newest
 		}
 		switch {
 		case retain:
-			s.Log.Info("this backup is kept, because it may have messages that the archive lacks: moniker admin archive fill --from FILE", "file", filepath.Join(s.Dir, e.name))
+			s.Log.Info("this backup is kept, because it may have messages that the archive lacks: moniker admin archive fill --from FILE",
+				"file", filepath.Join(s.Dir, e.name))
 		case i < surplus:
 			all = append(all, e)
 		}

@@ -103,7 +103,8 @@ func (s *Schedule) loop(ctx context.Context) {
 // immediate retry could crash the node again.
 func (s *Schedule) startupDelay() time.Duration {
 	pause := rand.N(s.StartJitter + 1)
-	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew)) // the error is ignored here, because backUpIfDue lists the directory again and reports any error
+	// the error is ignored here, because backUpIfDue lists the directory again and reports any error
+	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew))
 	if slices.ContainsFunc(l.unfinished, func(e backupFile) bool { return e.node == s.Node }) {
 		pause += min(maxRetryDelay, s.Interval)
 		s.Stats.RecordFailure()

@@ -39,7 +39,8 @@ func (s *Stats) RecordSuccess(made time.Time) {
 	defer s.writing.Unlock()
 	if last, _ := s.Values(); made.Unix() > last {
 		s.last.Store(made.Unix())
-		s.dataDir.Write(folder.LastBackupFile, []byte(made.UTC().Format(time.RFC3339)+"\n")) // best effort: if this fails, the node reports an older time after a restart
+		// best effort: if this fails, the node reports an older time after a restart
+		s.dataDir.Write(folder.LastBackupFile, []byte(made.UTC().Format(time.RFC3339)+"\n"))
 	}
 }
 

@@ -95,7 +95,8 @@ func (c Config) EffectiveNodeSettings(prev folder.Record) folder.Record {
 func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error) {
 	r := c.EffectiveNodeSettings(prev)
 	if r.BackupDir != "" && isInsideDir(r.BackupDir, c.Dir) {
-		return r, clierror.Usage("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
+		return r, clierror.Usage("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".",
+			"That folder is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if hasRecord && prev.Node != "" && r.Name != prev.Name {
 		return r, cli.Failf("Start it as "+prev.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), prev.Name)

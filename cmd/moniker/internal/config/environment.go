@@ -37,7 +37,8 @@ func ReadEnvironment(flags *pflag.FlagSet, skipFlags ...string) (err error) {
 			return
 		}
 		if setErr := setOption(f, value); setErr != nil {
-			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", envVarName(f.Name), formatInvalidValue(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(setErr.Error(), "."))))
+			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", envVarName(f.Name), formatInvalidValue(value)),
+				fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(setErr.Error(), "."))))
 		}
 	})
 	return err

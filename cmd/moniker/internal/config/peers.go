@@ -34,7 +34,8 @@ func checkPeers(flag, list string) error {
 		}
 	}
 	if len(all) > maxPeers {
-		return clierror.Usage(flag+" has more than 15 addresses.", "It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
+		return clierror.Usage(flag+" has more than 15 addresses.",
+			"It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
 	}
 	return nil
 }

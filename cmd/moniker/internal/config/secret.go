@@ -28,7 +28,8 @@ const (
 // may be the secret itself.
 func checkSecretOption(flag, value string) error {
 	if !strings.HasPrefix(value, "@") || value == "@" {
-		return clierror.Usage(flag+" requires a file: "+flag+" @FILE.", "Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
+		return clierror.Usage(flag+" requires a file: "+flag+" @FILE.",
+			"Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
 	}
 	if _, err := os.Stat(cli.ExpandPath(value[1:])); err != nil && mayBeSecret(value) {
 		return clierror.Usage("the secret begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", generateSecretHint)

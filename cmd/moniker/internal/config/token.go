@@ -39,7 +39,8 @@ func NewTokenLoader(value, environment string, read func(path string) ([]byte, e
 			return findToken(data, stdio.InputName(path))
 		}, nil
 	case value != "":
-		return nil, clierror.Usage("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
+		return nil, clierror.Usage("--token requires a file: --token @FILE.",
+			"Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
 	case environment == "":
 		return nil, nil
 	}

@@ -105,7 +105,8 @@ func TestUnsupportedModesAreRefusedAndOthersApplied(t *testing.T) {
 	alice.sendAndExpect("MODE #ops +p", "472 ...", "NOTICE #ops :+p was not done... /mode #ops +i")
 	alice.sendAndExpect("MODE #ops -tn", "NOTICE #ops :-t was not done...", "NOTICE #ops :-n was not done...")
 	alice.sendAndExpect("MODE #ops +fo bob alice", "472 alice f ...", "NOTICE #ops :+f was not done...", "NOTICE #ops :The rest...: o bob alice")
-	alice.sendAndExpect("MODE #ops +kmine", "472 alice k ...", "NOTICE #ops :+k was not done...", "NOTICE #ops :The rest...: mine") // irssi sends "+k mine" in this form
+	// irssi sends "+k mine" in this form
+	alice.sendAndExpect("MODE #ops +kmine", "472 alice k ...", "NOTICE #ops :+k was not done...", "NOTICE #ops :The rest...: mine")
 	for _, letter := range strings.Split("klvheI", "") {
 		alice.sendAndExpect("MODE #ops +"+letter+"o bob alice", "472 alice "+letter+" ...", "NOTICE #ops :+"+letter+" was not done...")
 	}

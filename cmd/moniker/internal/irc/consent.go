@@ -106,7 +106,9 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 		}
 	}
 	answer, err := s.doRequest(r)
-	if code, _ := refusalCodeAndText(err); code == codeConfirm && typed && s.consent.isConfirmation(r) { // the user has already confirmed, in response to the bridge or another node, so repeat the request to answer this node's prompt
+	// the user has already confirmed, in response to the bridge or another node, so repeat the request to answer this
+	// node's prompt
+	if code, _ := refusalCodeAndText(err); code == codeConfirm && typed && s.consent.isConfirmation(r) {
 		answer, err = s.doRequest(r)
 	}
 	if err == nil {

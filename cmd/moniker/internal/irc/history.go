@@ -119,7 +119,8 @@ func (s *session) handleChatHistory(l line) {
 	switch {
 	case wantParams == 0:
 		s.sendFail("CHATHISTORY", "INVALID_PARAMS", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
-	case len(l.Params) != wantParams, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !secondOK && (wantParams == 5 || subcommand == "TARGETS"):
+	case len(l.Params) != wantParams, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"),
+		!secondOK && (wantParams == 5 || subcommand == "TARGETS"):
 		s.sendFail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
 	case subcommand == "TARGETS" && first.id+second.id != "":
 		s.sendFail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds of TARGETS are timestamp=TIME.")
@@ -129,7 +130,8 @@ func (s *session) handleChatHistory(l line) {
 		limit = min(cmp.Or(limit, maxHistory), maxHistory)
 		found := s.selectMessages(subcommand, s.requestForTarget("history", target), first, second, limit)
 		s.showHistory(subcommand, target, found)
-		if subcommand == "AFTER" && found.more && limit == maxHistory { // warn the user about the remaining messages, because some clients never request a second page
+		// warn the user about the remaining messages, because some clients never request a second page
+		if subcommand == "AFTER" && found.more && limit == maxHistory {
 			s.sendNotice(foldName(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
 		}
 	}

@@ -79,7 +79,8 @@ func TestChannelCommandsReturnStandardReplies(t *testing.T) {
 	bob.sendAndExpect("TOPIC #ops :pie", "482 bob #ops ...")
 	bob.sendAndExpect("AWAY :lunch", "306 ...")
 	alice.sendAndExpect("WHO #OPS", ":bob JOIN #ops", "352 alice #ops user ... alice H@ :0 alice", "352 alice #ops user ... bob G :0 bob", "315 ...")
-	alice.sendAndExpect("WHOIS BOB", "311 alice bob user ...", "319 alice bob :#lobby #ops", "301 alice bob :lunch", "312 ...", "320 ...SHA256:...", "318 alice BOB ...")
+	alice.sendAndExpect("WHOIS BOB", "311 alice bob user ...", "319 alice bob :#lobby #ops",
+		"301 alice bob :lunch", "312 ...", "320 ...SHA256:...", "318 alice BOB ...")
 	alice.sendAndExpect("PRIVMSG bob :there?", "301 alice bob :lunch")
 	alice.sendAndExpect("NAMES #ops,#none,#lobby", "353 alice = #ops ...", "353 alice = #lobby ...", "366 alice #ops,#none,#lobby ...")
 	alice.sendAndExpect("ISON bob ghost", "303 alice :bob")
@@ -170,7 +171,8 @@ func TestRepliesReactionsAndDeletionsRespectClientCapabilities(t *testing.T) {
 	echo := bob.sendAndExpect("@label=one PRIVMSG #ops :Friday?", ":bob PRIVMSG #ops :Friday?")[0]
 	got := alice.expect(":bob PRIVMSG #ops :Friday?")[0]
 	question := tagValue(got, "msgid")
-	if question == "" || tagValue(echo, "msgid") != question || tagValue(echo, "time") != tagValue(got, "time") || tagValue(echo, "label") != "one" || tagValue(got, "label") != "" {
+	if question == "" || tagValue(echo, "msgid") != question || tagValue(echo, "time") != tagValue(got, "time") ||
+		tagValue(echo, "label") != "one" || tagValue(got, "label") != "" {
 		t.Errorf("%s\n%s", echo, got)
 	}
 	alice.sync("@+draft/reply="+question+" PRIVMSG #ops :yes", "@+draft/reply="+question+";+draft/react=:tada: TAGMSG #ops")

@@ -51,7 +51,8 @@ func TestIRCNoticeKeepsItsMessageTypeOnDelivery(t *testing.T) {
 	r.bob.expect(":alice NOTICE #ops :↳ bob: built", ":alice PRIVMSG #ops :thanks bob")
 
 	r.bob.sync("AWAY :lunch")
-	alice.sendAndExpect(multilineBatch("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"), ":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
+	alice.sendAndExpect(multilineBatch("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"),
+		":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
 	alice.sendAndExpect("MONIKER @bob history 1", "NOTICE alice :... <alice> ```", "...x", "...```", "...:    (notice)", "...older...")
 	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "alerts nobody")
 }

@@ -186,7 +186,9 @@ func (s *session) changeRoomMode(l line, p client.Place, c modeChange) {
 		if c.mode == "+s" && !p.Private {
 			s.sendNotice(p.Room, p.Room+" is now secret and also invite-only, because a private room is both. To let a user in: /invite NICK "+p.Room)
 		}
-	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // all refused slash commands have the same error code, so check the roster to see whether the user lacks operator status
+		// all refused slash commands have the same error code, so check the roster to see whether the user lacks operator
+		// status
+	case code == "refused" && !s.roster.channels[p.Room][s.owner]:
 		s.reply("482", p.Room, text)
 	default:
 		s.reportRefusal(l, r, err)

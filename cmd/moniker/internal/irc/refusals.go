@@ -55,7 +55,9 @@ func (s *session) refusalReason(r client.Request, err error) string {
 	case "not in room":
 		return "You are not in " + r.Room + "."
 	case "other owner":
-		s.roster.bindNickToIdentity(r.To, r.ToOwner) // keep the nickname bound to its previous owner, so that the remaining lines of a paste are refused instead of going to the new owner
+		// keep the nickname bound to its previous owner, so that the remaining lines of a paste are refused instead of
+		// going to the new owner
+		s.roster.bindNickToIdentity(r.To, r.ToOwner)
 		text = toIRCNick(r.To) + " is another user now."
 		if u, found := s.lookUpUser(r.To); found && u.Owner != s.owner {
 			text += " To reach that user, use the nick " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
@@ -96,13 +98,16 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
 		s.reply("441", user, target, text)
-	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.identityForNick(r.Nick)): // reply "already on channel" only for a member, because the "exists" code may also mean that the user is already invited
+		// reply "already on channel" only for a member, because the "exists" code may also mean that the user is already
+		// invited
+	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.identityForNick(r.Nick)):
 		s.reply("443", user, target, text)
 	case code == "not operator":
 		s.reply("482", target, text)
 	default:
 		s.reply("400", l.Command, text)
-		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // also send a notice to the channel, because clients show numeric 400 in a different window
+		// also send a notice to the channel, because clients show numeric 400 in a different window
+		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil {
 			s.sendNotice(channel, text)
 		}
 	}

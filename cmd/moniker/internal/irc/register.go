@@ -216,7 +216,9 @@ func (s *session) sendWelcome(hello client.Event) {
 	s.sendISupport(hello)
 	s.showMotd(line{})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
-	s.pinPartnersFromHistory(conversations.Places) // bind nicknames to direct message partners before sending member lists, because the bindings determine which members need an alias
+	// bind nicknames to direct message partners before sending member lists, because the bindings determine which
+	// members need an alias
+	s.pinPartnersFromHistory(conversations.Places)
 	places := s.syncChannels()
 	if !s.bot { // do not replay missed messages to a bot, because the bot would execute any old commands in them
 		s.replayMissed(slices.Concat(places, conversations.Places))

@@ -30,7 +30,8 @@ func newRoster() roster {
 // Direct messages to the alias go to that user.
 func (r *roster) makeAlias(name, owner string) string {
 	distinct := name + "[" + hostForIdentity(owner) + "]"
-	for n := 2; r.bindNickToIdentity(distinct, owner) != owner; n++ { // add a number if the alias is taken, which can happen when two users' hosts differ only in case
+	// add a number if the alias is taken, which can happen when two users' hosts differ only in case
+	for n := 2; r.bindNickToIdentity(distinct, owner) != owner; n++ {
 		distinct = name + "[" + hostForIdentity(owner) + formatInt(n) + "]"
 	}
 	return distinct

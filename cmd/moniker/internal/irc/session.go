@@ -122,7 +122,8 @@ func commandTable() map[string]command {
 // serve runs a session on conn until the session ends. It calls onAuthenticated when the client has sent the correct
 // password.
 func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, onAuthenticated func()) error {
-	s := &session{server: srv, wire: &lineConn{conn: conn, authenticated: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: readMarkers{}}
+	s := &session{server: srv, wire: &lineConn{conn: conn, authenticated: make(chan struct{})},
+		caps: map[string]bool{}, roster: newRoster(), markers: readMarkers{}}
 	s.shown, s.positions = deliveries{}, map[place]*readPosition{}
 	s.consent = newConsentState()
 	s.ctx, s.end = context.WithCancelCause(ctx)
@@ -328,7 +329,9 @@ func (s *session) handlePong(l line) { s.receipts.recordPong(l.Params) }
 
 func (s *session) handleQuit(l line) {
 	if s.cluster != nil {
-		s.receipts.flush() // run the deferred read position updates now; a bot that a chat message told to quit never answers the PING, and must not receive that message again
+		// run the deferred read position updates now; a bot that a chat message told to quit never answers the PING, and
+		// must not receive that message again
+		s.receipts.flush()
 		ctx, cancel := context.WithTimeout(s.ctx, closeTimeout)
 		defer cancel()
 		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without this request the cluster treats the session as a lost connection

@@ -84,10 +84,12 @@ func (s *session) sendText(command string, e client.Event) {
 	if e.Emote && command == "NOTICE" { // write the emote as plain text, because clients would treat a CTCP ACTION inside a NOTICE as a CTCP reply
 		e.Text, e.Emote = "* "+nickFromHostmask(source)+" "+e.Text, false
 	}
-	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) { // append the user's nick, because IRC clients highlight only messages that contain it
+	// append the user's nick, because IRC clients highlight only messages that contain it
+	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) {
 		e.Text += " (cc " + s.nick() + ")"
 	}
-	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // always quote the original message, because the bridge cannot tell whether the client displays replies itself
+	// always quote the original message, because the bridge cannot tell whether the client displays replies itself
+	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner {
 		q.Text, _ = cutNoticeMark(q.Text)
 		quote := "↳ " + cmp.Or(q.Missing, toIRCNick(q.Nick)+": "+splitText(q.Text, noticeSize/3)[0].text)
 		m := makeLine(source, "NOTICE", target, quote)

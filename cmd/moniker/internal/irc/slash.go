@@ -105,7 +105,9 @@ func (s *session) runSlashInvite(l line, place string, words []string) {
 		s.sendNotice(foldName(place), "Not done. Name the users and one room: /quote MONIKER #ROOM invite NICK...")
 		return
 	}
-	for _, nick := range nicks[1:] { // check the nicks before inviting anyone; an unknown nick may be a mistyped room name, and the invitations would then go to the wrong room
+	// check the nicks before inviting anyone; an unknown nick may be a mistyped room name, and the invitations would
+	// then go to the wrong room
+	for _, nick := range nicks[1:] {
 		if name := s.requestForTarget("whois", nick).To; name != "" {
 			if _, ok := s.tryRequest(l, client.Request{Do: "whois", Nick: name}); !ok {
 				return

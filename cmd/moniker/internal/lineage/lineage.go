@@ -31,7 +31,8 @@ var (
 
 // RestoreAuditText returns the text of the audit entry that records the restore of a backup.
 func RestoreAuditText(b backup.Contents) string {
-	return fmt.Sprintf("restore (cluster %s as of %s up to entry %d of term %d)", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339), b.State.Applied(), b.State.Term())
+	return fmt.Sprintf("restore (cluster %s as of %s up to entry %d of term %d)", b.State.Cluster(),
+		b.Made.UTC().Format(time.RFC3339), b.State.Applied(), b.State.Term())
 }
 
 // RecoverAuditText returns the text of the audit entry that records a recovery. command is "recover" with its

@@ -18,7 +18,8 @@ func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 		want    []string
 	}{
 		{"with a majority", 5 * time.Second, []string{starting, "READY=1", "STATUS=serving", "WATCHDOG=1", "WATCHDOG=1", "WATCHDOG=1", "STOPPING=1", "STATUS=stopping", "WATCHDOG=1"}},
-		{"without one at first", 35 * time.Second, []string{starting, "WATCHDOG=1", "WATCHDOG=1", "READY=1", "STATUS=serving", "WATCHDOG=1", "STOPPING=1", "STATUS=stopping", "WATCHDOG=1"}},
+		{"without one at first", 35 * time.Second,
+			[]string{starting, "WATCHDOG=1", "WATCHDOG=1", "READY=1", "STATUS=serving", "WATCHDOG=1", "STOPPING=1", "STATUS=stopping", "WATCHDOG=1"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -71,7 +72,8 @@ func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
 			n.health.Store(standing)
 			got = append(got, <-notifications)
 		}
-		if want := []string{"STATUS=serving", "READY=1", "STATUS=waiting for the leader", "STATUS=read-only: no majority", "STATUS=serving"}; !slices.Equal(got, want) {
+		if want := []string{"STATUS=serving", "READY=1", "STATUS=waiting for the leader",
+			"STATUS=read-only: no majority", "STATUS=serving"}; !slices.Equal(got, want) {
 			t.Errorf("told %q\nwant %q", got, want)
 		}
 	})

@@ -70,7 +70,9 @@ func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
 
 // writeWithArchive writes a backup that includes the archive, and returns the log ranges that the archive covers.
 func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage archival.Coverage, err error) {
-	if image := b.node.Image(); !b.node.Archive().Report().Kept { // capture the state before checking for an archive; in the reverse order, a concurrent upgrade could yield a backup whose state needs an archive but has none
+	// capture the state before checking for an archive; in the reverse order, a concurrent upgrade could yield a
+	// backup whose state needs an archive but has none
+	if image := b.node.Image(); !b.node.Archive().Report().Kept {
 		return coverage, backup.Write(w, b.header(), image)
 	}
 	err = backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (image *fsm.Image, _ archival.Coverage, err error) {

@@ -38,7 +38,8 @@ func TestClientsCannotForgeLogLinesOrFields(t *testing.T) {
 	}
 	var line map[string]any
 	got := write(Style{name: "n1", json: true})
-	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines || line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
+	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines ||
+		line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, got)
 	}
 }
@@ -47,7 +48,8 @@ func TestLogSupportsJSONFormat(t *testing.T) {
 	var out bytes.Buffer
 	Style{name: "n1", json: true}.newLogger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
 	var line map[string]any
-	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
+	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 ||
+		line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, out.String())
 	}
 }

@@ -41,13 +41,14 @@ func TestDiscoveryRedetectsOwnAddressAfterDNSChange(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var reasons []string
-	Discoverer{Network: network, Listener: l, Key: key, Peers: []string{"a:1", "b:1"}, FormatError: func(error) string { return "unknown" }, OnWait: func(reason string) {
-		network.name.Store("b:1")
-		reasons = append(reasons, reason)
-		if len(reasons) == 2 {
-			cancel()
-		}
-	}}.Discover(ctx)
+	Discoverer{Network: network, Listener: l, Key: key, Peers: []string{"a:1", "b:1"},
+		FormatError: func(error) string { return "unknown" }, OnWait: func(reason string) {
+			network.name.Store("b:1")
+			reasons = append(reasons, reason)
+			if len(reasons) == 2 {
+				cancel()
+			}
+		}}.Discover(ctx)
 	if !strings.HasPrefix(reasons[0], "waiting for b:1 ") || !strings.HasPrefix(reasons[1], "waiting for a:1 ") {
 		t.Errorf("it says %q", reasons)
 	}

@@ -49,7 +49,8 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 	foreign := slices.DeleteFunc(probes, func(s probeResult) bool { return s.node == e.Key.ID() || isLocal(s.addr) })
 	switch {
 	case e.otherNodeAt != "":
-		return fmt.Sprintf("no cluster is founded, because %s has led to another node, at %s. %s. Correct that, and start this node again", entry, e.otherNodeAt, listAll)
+		return fmt.Sprintf("no cluster is founded, because %s has led to another node, at %s. %s. Correct that, and start this node again",
+			entry, e.otherNodeAt, listAll)
 	case e.Confirmed:
 		return ""
 	case err != nil:
@@ -57,9 +58,11 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 	case len(foreign) > 0 && len(foreign) < len(addrs):
 		return fmt.Sprintf("no cluster is founded, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
 	case !reached && e.Peer != "" && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
+		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s",
+			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	case isLoopbackAlias(entry, addrs) && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
+		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s",
+			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	}
 	return ""
 }

@@ -93,7 +93,8 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	}
 	if stored.Alone && !fromCopy {
 		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
-			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n", r.Name, cli.QuoteArg(dir))
+			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
+			r.Name, cli.QuoteArg(dir))
 		return nil
 	}
 	warning, archived, err := inspectArchive(ctx, f, r, stored, s.Err)

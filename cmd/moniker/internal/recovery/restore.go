@@ -78,7 +78,8 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	}
 	usageErr := c.Validate()
 	if from == "" {
-		usageErr = clierror.CombineUsageErrors(usageErr, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+		usageErr = clierror.CombineUsageErrors(usageErr,
+			clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
 	if usageErr != nil {
 		return usageErr
@@ -118,7 +119,8 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	}, s.Err); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node), formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
+	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node),
+		formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")
 	printNextSteps(s.Out, c.Dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))

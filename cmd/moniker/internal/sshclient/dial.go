@@ -80,7 +80,8 @@ type Dialer struct {
 // Dialer returns a Dialer for the nodes. It fails if the key given with -i cannot be used.
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
-	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user}, keys: &keyring{explicitKey: n.key, prompter: user, files: map[string]*keyFile{}}}
+	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
+		keys: &keyring{explicitKey: n.key, prompter: user, files: map[string]*keyFile{}}}
 	d.proxyLimiters = newProxyLimiters(n.hosts)
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
@@ -182,7 +183,8 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 		return nil, err
 	}
 	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
-	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) } // the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
+	// the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
+	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) }
 	_ = nc.SetDeadline(time.Now().Add(r.timeout))
 	var hostKeyErr, signErr error
 	offer.beforeSign, offer.afterSign = clearDeadline, func(err error) {

@@ -73,7 +73,8 @@ func TestUnsupportedKeyIsSkippedWithWarning(t *testing.T) {
 	} {
 		u := &fakePrompter{}
 		login, err := dialAndClose(t, newTestDialer(t, u, dir, n.address, option, acceptNew, "IdentityFile "+writeFile(t, dir, "a", privateKeyPEM(t, "a", ""))), n.address, n)
-		if warnings := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(warnings, want) || !strings.Contains(warnings, skippedKeyWarning.Error()) {
+		if warnings := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(warnings, want) ||
+			!strings.Contains(warnings, skippedKeyWarning.Error()) {
 			t.Errorf("%s: %q, %v, %s", option, login, err, warnings)
 		}
 	}

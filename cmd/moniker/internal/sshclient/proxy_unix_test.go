@@ -66,7 +66,8 @@ func TestProxyJumpIsConvertedToSSHArguments(t *testing.T) {
 func TestHostnameFromNodeCannotInjectIntoProxyCommand(t *testing.T) {
 	t.Setenv("WORD", "word")
 	const odd = `a'"; echo $WORD *`
-	named := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).hostByName("chat")
+	named := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "HostName real",
+		`ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).hostByName("chat")
 	learned := (&referringNode{host: named}).newLearnedHost("other:2222")
 	learned.name = odd // set directly, because newLearnedHost would reject this name
 	for h, want := range map[*host]string{
@@ -128,7 +129,8 @@ func TestDeniedBastionLoginIsNotRetriedForNextNode(t *testing.T) {
 		}
 		for _, name := range []string{"one", "two"} {
 			_, err := d.Dial(t.Context(), name)
-			if text := fmt.Sprint(err); isRefusal(err) == firstLoginDone || strings.Contains(text, "ControlPersist") != firstLoginDone || strings.Contains(text, "\x1b") {
+			if text := fmt.Sprint(err); isRefusal(err) == firstLoginDone ||
+				strings.Contains(text, "ControlPersist") != firstLoginDone || strings.Contains(text, "\x1b") {
 				t.Errorf("settled is %t: %q", firstLoginDone, text)
 			}
 		}

@@ -60,7 +60,9 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 	if !canPrompt {
 		args = append(args, "-o", "BatchMode=yes") // ssh would otherwise try empty passwords
 	}
-	last := h.configuredHost().expandProxyTokens(hops, "") // substitute only the host from the command line; a name reported by a node is untrusted, and ssh passes the hops to a shell
+	// substitute only the host from the command line; a name reported by a node is untrusted, and ssh passes the hops
+	// to a shell
+	last := h.configuredHost().expandProxyTokens(hops, "")
 	if i := strings.LastIndexByte(last, ','); i >= 0 {
 		args = append(args, "-J", last[:i])
 		last = last[i+1:]

@@ -72,12 +72,14 @@ func (a account) validate(s *fsm.State) error {
 	case ofTeam && !a.isInTeam(s) && !a.ownsAnyListedKey(s):
 		return a.errorf(releaseNickHint(a.name.Display), "%s is a further name of %s.", a.name.Display, teamName.Display)
 	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
-		return a.errorf("Spell the name as before, or choose one that looks different.", "the name %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
+		return a.errorf("Spell the name as before, or choose one that looks different.",
+			"the name %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
 	case answer.Code == fsm.Taken:
 		conflict := answer.Refusal.Rival.Display
 		return a.errorf(releaseNickHint(conflict), "the name %s looks like %s, who is another user.", a.name.Display, conflict)
 	case answer.Code != fsm.OK:
-		return a.errorf("Raise the setting limit.names or limit.all.names.", "%s cannot be reserved, because the limit of %d names is reached.", a.name.Display, answer.Refusal.Limit)
+		return a.errorf("Raise the setting limit.names or limit.all.names.",
+			"%s cannot be reserved, because the limit of %d names is reached.", a.name.Display, answer.Refusal.Limit)
 	}
 	for _, k := range a.keys {
 		if err := a.validateKey(s, k); err != nil {
@@ -128,7 +130,8 @@ func (a account) nickOwnerHint(s *fsm.State) string {
 func sharedAccountError(s *fsm.State, first, second account) error {
 	hint := "A key stays with the account that it was added to, even by mistake. Another person needs a new key." +
 		first.nickOwnerHint(s) + second.nickOwnerHint(s)
-	return second.errorf(hint, "%s and %s would be one account, because their names or keys belong to %s.", first.name.Display, second.name.Display, describeUser(s, first.identity))
+	return second.errorf(hint, "%s and %s would be one account, because their names or keys belong to %s.",
+		first.name.Display, second.name.Display, describeUser(s, first.identity))
 }
 
 // changesToConfirm describes the changes to the account that the operator must confirm, because they could give one
@@ -142,7 +145,8 @@ func (a account) changesToConfirm(s *fsm.State) (all []string) {
 		case !valid, owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s):
 			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
 		case owner != a.identity && accountExists(s, a.identity) && !a.isInTeam(s):
-			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describeUser(s, a.identity))
+			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.",
+				k.Line, describeUser(s, a.identity))
 			if !a.ownsAnyListedKey(s) {
 				question += a.nickOwnerHint(s)
 			}

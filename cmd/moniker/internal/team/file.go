@@ -71,7 +71,8 @@ func (f *fileParser) findOrAddUser(typed string) (*User, *pubkey.Error) {
 	user := &User{Name: name}
 	for _, skeleton := range name.Skeletons {
 		if other := f.bySkeleton[skeleton]; other != nil && other != user {
-			return nil, &pubkey.Error{What: fmt.Sprintf("the name %s looks like %s", name.Display, other.Name.Display), Do: "Spell one user's name alike on each line, and give another user another name."}
+			return nil, &pubkey.Error{What: fmt.Sprintf("the name %s looks like %s", name.Display, other.Name.Display),
+				Do: "Spell one user's name alike on each line, and give another user another name."}
 		}
 		f.bySkeleton[skeleton] = user
 	}

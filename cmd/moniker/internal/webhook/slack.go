@@ -176,7 +176,8 @@ func joinNonBlank(separator string, parts ...string) string {
 }
 
 func renderAttachment(a object) string {
-	lines := []string{renderMrkdwn(a["pretext"]), renderMrkdwn(a["author_name"]), formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), renderMrkdwn(a["text"])}
+	lines := []string{renderMrkdwn(a["pretext"]), renderMrkdwn(a["author_name"]),
+		formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), renderMrkdwn(a["text"])}
 	for _, f := range toObjects(a["fields"]) {
 		lines = append(lines, joinNonBlank(": ", renderMrkdwn(f["title"]), renderMrkdwn(f["value"])))
 	}
@@ -247,7 +248,8 @@ func renderBlock(b object, depth int) string {
 	}
 	// This default handles header, section, actions and rich_text blocks, and shows the text of any block types that
 	// Slack adds later.
-	return joinNonBlank("\n", renderMrkdwn(b["text"]), renderBlocks(b["fields"], "\n", depth), renderBlocks(b["elements"], "\n", depth), renderBlocks(b["accessory"], "\n", depth))
+	return joinNonBlank("\n", renderMrkdwn(b["text"]), renderBlocks(b["fields"], "\n", depth),
+		renderBlocks(b["elements"], "\n", depth), renderBlocks(b["accessory"], "\n", depth))
 }
 
 // escapeHereMentions rewrites "@here" as "@ here" in every line that would otherwise notify the room.
