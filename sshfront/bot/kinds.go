@@ -18,7 +18,7 @@ type requestKind struct {
 }
 
 // requestKinds returns all request types. When you add a type, also describe it in schema.json, and add a row to the
-// table of interfaces in the sshfront tests.
+// table fronttest.Interfaces.
 func requestKinds() []requestKind {
 	const (
 		inPlace = "room to to_owner "

@@ -44,7 +44,7 @@ func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peer
 }
 
 // Run measures the other nodes periodically until ctx ends. After each round it updates the timeouts, logs any
-// slowness, lag or clock skew, and calls onPeersMeasured.
+// slowness, lag or clock skew, and calls onMeasured.
 func (s *Survey) Run(ctx context.Context, onMeasured func()) {
 	var logged loggedProblems
 	for ctx.Err() == nil {

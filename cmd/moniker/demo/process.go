@@ -43,7 +43,7 @@ type nodeFlags struct {
 }
 
 // startProcess starts program in its own process group, so that Ctrl-C reaches only the demo, which then stops all
-// nodes. Standard error goes to errPath. buildPartitionCommand is the initial cut or heal command, or "" to disable
+// nodes. Standard error goes to errPath. linkCommand is the initial cut or heal command, or "" to disable
 // link control.
 func startProcess(name, program string, args, env []string, errPath, logPath, linkCommand string) (*process, error) {
 	errs, err := os.OpenFile(errPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)

@@ -115,7 +115,7 @@ func (d *demo) awaitReadyOrRemoved(ctx context.Context, i int) error {
 	return nil
 }
 
-// launch starts node i with additional command-line arguments. buildPartitionCommand is the initial cut or heal
+// launch starts node i with additional command-line arguments. linkCommand is the initial cut or heal
 // command, or "" to disable link control.
 func (d *demo) launch(i int, extraArgs []string, linkCommand string) (*process, error) {
 	n, config := d.plan.Nodes[i], "off" // users with a key of their own need no ssh_config
