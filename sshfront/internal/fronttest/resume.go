@@ -143,7 +143,8 @@ func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 	return ssh.NewClient(conn, chans, reqs), nil
 }
 
-// MakeNodeUnreachable closes the connection to a node and makes the node unreachable until Revive.
+// MakeNodeUnreachable closes the connection to a node and makes the node unreachable until
+// MakeNodeReachable is called.
 func (c *ChatClient) MakeNodeUnreachable(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()

@@ -9,8 +9,8 @@ import (
 
 const writeSize = 32 << 10 // maximum bytes per write; the stall timeout applies to each write
 
-// Outbox buffers the output for an SSH channel. The session calls Exceeds before it adds output, which bounds the
-// buffer. An Outbox has no goroutine of its own. The goroutine whose call to TryBecomeWriter succeeds does the
+// Outbox buffers the output for an SSH channel. The session calls IsPendingOverLimit before it adds output,
+// which bounds the buffer. An Outbox has no goroutine of its own. The goroutine whose call to TryBecomeWriter succeeds does the
 // writing.
 type Outbox struct {
 	shared   *Shared
