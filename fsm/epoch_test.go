@@ -163,7 +163,7 @@ func TestBeginEpochRejectsInvalidInput(t *testing.T) {
 	}
 }
 
-func TestSessionsEndedByNewEpochReportNodeRemoval(t *testing.T) {
+func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.beginEpoch(0xC300000000000003)

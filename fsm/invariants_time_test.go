@@ -191,7 +191,7 @@ func TestRaisedTTLAppliesToNextCommandInSameEntry(t *testing.T) {
 	}
 }
 
-func TestNewLeadersExtendLeaseOnlyOnceBetweenRenewals(t *testing.T) {
+func TestRepeatedElectionsExtendUnrenewedLeaseOnlyOnce(t *testing.T) {
 	st := newHarness(t)
 	st.renew(incA, incB)
 	st.advanceTime(8 * id.Second)

@@ -186,8 +186,8 @@ func eventKey(e id.Event) []byte {
 // maxEvent returns the position after all events.
 func maxEvent() id.Event { return archival.End(math.MaxUint64) }
 
-// hashName returns 47 bits of the FNV-1a hash of name, or 0 if name is empty. A collision only makes a query read
-// extra rows.
+// hashName returns 47 bits of the FNV-1a hash of name, or 0 if name is empty. A collision is harmless, because the
+// query then just reads extra rows.
 func hashName[S ~string](name S) int64 {
 	if name == "" {
 		return 0

@@ -30,9 +30,8 @@ func (c command) parseEventID(into *record.ID, typed string) error {
 	return lang.New("%v.", err)
 }
 
-// referenceTime returns the current time, in the time zone in which a --since or --until value is interpreted. The
-// zone is UTC for dates and times of day, because the output is in UTC. It is the user's own zone for words such as
-// "today".
+// referenceTime returns the current time for parsing a --since or --until value. Dates and times of day use UTC, like
+// the output. Words such as "today" use the user's time zone.
 func (c command) referenceTime(typed string) time.Time {
 	if strings.ContainsFunc(typed, unicode.IsDigit) {
 		return c.Host.Now().UTC()

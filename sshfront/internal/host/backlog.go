@@ -33,7 +33,8 @@ type Selection struct {
 	From          id.Event // continuation cursor from an earlier call of List
 }
 
-// Page holds the next messages of a selection, with their current texts. Deleted messages have no text.
+// Page holds one page of the messages that match a history query, with their current texts.
+// Deleted messages have no text.
 type Page struct {
 	Messages []chathistory.Said
 	Missing  chathistory.Missing // gaps that no earlier page has reported

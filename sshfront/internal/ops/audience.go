@@ -82,9 +82,9 @@ func (a Actor) checkStillPrivate() (err error) {
 	return err
 }
 
-// checkSameOwner asks a user at a terminal for confirmation if a nickname has changed owner and the user may mean the
+// confirmIfNickOwnerChanged asks a user at a terminal for confirmation if a nickname has changed owner and the user may mean the
 // previous owner. The action parameter distinguishes the confirmations of different commands.
-func (a Actor) checkSameOwner(action string, current lease.Status) error {
+func (a Actor) confirmIfNickOwnerChanged(action string, current lease.Status) error {
 	question := action + current.Token.String()
 	if !a.needsConfirmation(question) || a.Target.Shown.IsZero() {
 		return nil

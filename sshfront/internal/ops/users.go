@@ -74,7 +74,7 @@ func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
 	case err != nil:
 		return owned, err
 	}
-	return owned, a.checkSameOwner("/msg", owned)
+	return owned, a.confirmIfNickOwnerChanged("/msg", owned)
 }
 
 // ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. A
@@ -123,7 +123,7 @@ func (a Actor) ResolveInvitee(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	return User{owned.Owner, owned.Display}, a.checkSameOwner("/invite", owned)
+	return User{owned.Owner, owned.Display}, a.confirmIfNickOwnerChanged("/invite", owned)
 }
 
 // ResolveBannedUser resolves a typed nickname to a user who is banned or muted in the actor's room.

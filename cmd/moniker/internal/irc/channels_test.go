@@ -45,7 +45,7 @@ func TestBanByHostWorksWithoutSharedChannel(t *testing.T) {
 	bob.sendAndExpect("JOIN #ops", "474 ...", "NOTICE ...")
 }
 
-func TestGuestCanBeMutedByHostButNotBanned(t *testing.T) {
+func TestGuestHostmaskCanBeMutedButNotBanned(t *testing.T) {
 	n := startNode(t)
 	alice := n.logIn("alice")
 	alice.sync("JOIN #ops")
