@@ -218,7 +218,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	if _, err := measureLoginTime(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	if n := h.Srv.LingeringRefusals(); n > lingering {
+	if n := h.Srv.OpenRefusedConnCount(); n > lingering {
 		t.Errorf("%d refused connections stay open", n)
 	}
 }

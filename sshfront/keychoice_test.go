@@ -50,7 +50,7 @@ func logInWithKeys(h *fronttest.Server, version, user string, keys ...string) (i
 	defer c.Close()
 	var who id.Identity
 	fakecluster.WaitUntil(h.T, "open", func() bool {
-		who = h.Srv.IdentityAt(c.LocalAddr())
+		who = h.Srv.IdentityForAddr(c.LocalAddr())
 		return who != ""
 	})
 	return who, nil
