@@ -239,8 +239,10 @@ func (u *workloadUser) tryPost(addr, line string) bool {
 	}
 	defer client.Close()
 	r, err := pipeLines(client, line)
+	// A node that stops before it has read EOF exits with status 1, even if it has posted every line that it has read.
+	onlyEOFUnread := r.Exit == 1 && strings.Contains(r.Err, "not read to its end") && !strings.Contains(r.Err, line)
 	switch {
-	case err == nil && r.Exit == 0 && strings.Contains(r.Out, line):
+	case err == nil && (r.Exit == 0 || onlyEOFUnread) && strings.Contains(r.Out, line):
 		u.minCounts[line] = 1
 		u.acked.Add(1)
 	case err == nil && (r.Exit == 1 || r.Exit == 3):
