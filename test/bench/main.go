@@ -12,6 +12,49 @@
 // Every server runs in its own process on loopback, with fsync enabled. The clients run in this process. Absolute
 // results depend on the machine and its load, so compare the ratios. The command enforces no thresholds.
 //
+// # Baselines
+//
+// Raw Raft is hashicorp/raft with boltdb and no state. Bare SSH is one x/crypto/ssh server that only relays bytes.
+// Plain SQLite reads the archive's file with one statement, and scans the room because it cannot use the search index.
+// It inserts into a table without an index, 1,000 rows per transaction.
+//
+// # Workloads
+//
+// Clients use chacha20-poly1305, as OpenSSH does. The connection and rate limits are raised, because the clients share
+// an address and a few of them send all messages. A delay runs from the sender's keyboard to the reader's terminal,
+// and a room scenario fails unless every message reaches every user. Throughput is measured with 512 commands in
+// flight. Live memory is measured after a garbage collection, whereas RSS includes garbage. Lock times come from Go's
+// mutex profile, which misses waits below about 2 ms. An idle node's disk writes are extrapolated from 40 s.
+//
+// A generated message has about 80 bytes and one of 200 authors. Word frequencies resemble those of a language, and
+// one message in ten is Chinese. The room #noisy has half of the messages, #quiet has one in 1,000, and 100 other
+// rooms share the rest. A search queries the archive without SSH until it has 50 hits or reaches the oldest message.
+// Very short words can be slower: a word of three letters has only one hash in the index, which a frequent word may
+// share, and a single character has none. The time of a repair excludes rebuilding the search index.
+//
+// # Extrapolation
+//
+// docs/benchmarks.md estimates the CPU for 100,000 users on nine nodes as the sum of four costs:
+//
+//   - An idle terminal costs the difference in the last node's idle CPU between 3 and 9 nodes in "scale", divided by
+//     the difference in its terminals. Each node has 11,100 terminals.
+//   - A delivery costs as much as in a room of 500 users. Each node makes 5,600 deliveries a second.
+//   - A message costs what it adds on 9 nodes in "scale", less its deliveries. There are 1,000 messages a second. This
+//     cost is the largest and the least certain, because more messages share an fsync at a higher rate.
+//   - Heartbeats and renewals cost the idle CPU on 9 nodes, less that of the terminals.
+//
+// The memory is that of the sessions, plus two states during a snapshot. The throughput scenarios have no readers, so
+// they do not show whether one core can apply the 50,000 read positions a second that this load can move.
+//
+// # Profiling
+//
+// Read the files of -profile with "go tool pprof -top -cum". To judge a change to a hot path, run this command before
+// and after the change, and compare the outputs with benchstat:
+//
+//	go test -run '^$' -bench 'Apply|Snapshot$|FanOut|CachedMessage|IncomingLine$' -count 10 ./fsm ./cluster/... ./sshfront/...
+//
+// # Files
+//
 // The scenarios are in these files:
 //
 //	commands.go    nickname claims, posts and failover, on nodes without SSH (node.go)
