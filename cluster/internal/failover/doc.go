@@ -10,6 +10,9 @@
 // The follower then polls the other voters, which run the same checks. This poll replaces the pre-vote. If a majority
 // suspects the leader, the voter with the most up-to-date log starts an election.
 //
+// The poll repeats every 10 ms. Among equal logs, a fast disk decides, and then the node's id. A follower that raft's
+// own timer has already made a candidate only votes. If it alone has the newest log, raft's timeouts decide.
+//
 // The package also makes a voter that is being demoted or removed start an election if the others cannot elect a
 // leader without it. See outgoing.go.
 //

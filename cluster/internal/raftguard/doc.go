@@ -37,6 +37,17 @@
 //
 // The guards for how raft writes its log and its vote are in package store.
 //
+// # Notes for fixing the library
+//
+//   - snapshotlock.go is unnecessary once setLastSnapshot never goes backwards.
+//   - The guard in inbox.go is unnecessary once runCandidate begins by clearing the leader.
+//   - outgoing.go in package failover is unnecessary once a voter of the committed configuration may campaign.
+//   - LeadershipTransfer signals replication through a channel of capacity one. A transfer that times out leaves its
+//     message there, and a second transfer blocks. If the leader then steps down, nothing drains the channel, and
+//     raft refuses all commands even when the node leads again.
+//   - Between a snapshot install and the next append, raft uses the end of the discarded log in elections. This needs
+//     no guard, because the majority that committed the snapshot's last entry has newer logs.
+//
 // # Invariants
 //
 //   - Every request from the network goes through the inbox, one at a time, and then through raft's main loop.

@@ -5,6 +5,10 @@
 // majority is far away or has slow disks, because elections would otherwise never succeed and leaders would keep
 // being deposed. No configuration is needed.
 //
+// The inputs are the median of the last nine writes and the shortest of the last nine round trips, so a brief stall
+// does not lengthen the timeouts. Leaders and followers wait for each other at least half as long as an election may
+// take.
+//
 // # Invariants
 //
 //   - Each node computes its own timeouts from the fastest majority, so one slow node does not delay the others.
