@@ -56,6 +56,28 @@
 // Package archive manages the archive's SQLite file, and package store manages the other files. epoch.go reads and
 // writes those files while the node is stopped. Package fake holds the test helpers that the components share.
 //
+// # What may wait
+//
+//   - Raft waits up to 5 s for its disk, and then the process exits. If the node was the leader, the others elect
+//     another.
+//   - A failed append or snapshot waits until the follower answers a heartbeat, is removed, or the leadership ends.
+//     Only that follower's entries are delayed.
+//   - The receiver of a snapshot waits up to 5 s for the next byte, and answers heartbeats and votes meanwhile.
+//   - The apply goroutine waits for readers in View, which must only copy. A slow reader delays this node's users. On
+//     the leader it delays all commands after 8 more entries, and cluster time stops after 1 s.
+//   - The batcher waits for a majority until the leadership ends.
+//   - A lease renewal waits 1 s for a connection to the leader, and then retries.
+//   - Propose and Read wait until their context ends, which is after 5 s for admin commands.
+//   - The writer of a connection to another node waits up to 5 s, and then closes the connection.
+//
+// # Epochs
+//
+// A new epoch is written atomically. Its files are created beside the old files and read back, and one rename
+// activates them (cmd/moniker/folder/replacement.go). A survivor's archive is too large to copy, so it stays in
+// place. The rows and erasures that it lacks are saved as a Sequel, and added when the archive is next opened. The
+// epoch keeps the feature level. It takes the shared secret of its first node, but keeps a revocation and the names
+// of removed nodes.
+//
 // # One message, from end to end
 //
 // bob presses Enter on n2. His Seat (incarnation) proposes a Post as command 9 of n2's stream (outbox). The Forwarder

@@ -16,6 +16,24 @@
 // The package knows nothing about Raft, leaders, other nodes (except their addresses) or what an admin command does.
 // It accesses the cluster through session.Cluster, which the program provides.
 //
+// # Bounds on reads
+//
+//   - A login, entering a room, /mentions and /rooms read up to 2 MiB of unread messages from the archive. The rest
+//     of the current room and of DMs follows in steps of that size. "/mentions more" takes 16 steps or 2 s.
+//   - /history reads up to 1,000 messages or 256 KiB. Exec commands and bots read one page at a time.
+//   - If the archive does not answer in 5 s, a page has only the messages in memory, and reports the others as
+//     unavailable.
+//   - Lists hold the state's lock for one group of sessions or 500 rows at a time.
+//   - Tab completion visits at most 5,000 members, and the sessions in larger rooms. Once the cluster knows over 500
+//     users, it counts as a read in the rate limit. The Crowd benchmarks of package chat measure lists and
+//     completion.
+//
+// # Read positions
+//
+// A read position advances only after the client has confirmed the bytes, and never past a message for the user that
+// they have not seen. The screen counts rows to know whether a key was pressed while such a message was visible.
+// After a resize or a failover it cannot know, so it repeats the message.
+//
 // # Layout
 //
 //	server.go     accepts connections that package gate admits; refuse.go refuses the others

@@ -47,6 +47,12 @@
 // The meta table stores a fingerprint of the tokenization rules. A program with different rules ignores the file's
 // search indexes and marks all segments as stale.
 //
+// The index only selects candidates, so it finds what a scan finds. A search whose words are all too short for a
+// token scans the messages. Backups and transfers between nodes carry no index.
+//
+// Searches share a few slots in slices of 10 ms. The user who has recently searched least goes next, so expensive
+// searches delay each other. After 2 s a search returns what it has found, and can be continued.
+//
 // FTS5 is not suitable. With contentless_delete it retains the tokens of a deleted text, even with secure-delete.
 // Without contentless_delete, a secure delete takes milliseconds per message and needs the original tokens, which
 // depend on the Go release. The cost of an FTS5 query is also unbounded.

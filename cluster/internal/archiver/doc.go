@@ -16,6 +16,23 @@
 //     entries. An unfillable range blocks nothing else. It remains until a backup fills it or an operator accepts the
 //     loss.
 //
+// # Backfilling
+//
+// A gap may lack erasures, whereas a hole lacks only rows. Both are filled from these sources, in order:
+//
+//   - A member that has the entries sends their rows and erasures in pages. A page omits rows that have changed
+//     since, so it counts only once this node has applied as much as that member.
+//   - The node replays its own log into a second state.
+//   - The node merges what the other members have left, and finally its own state. Two damaged archives often have
+//     everything between them.
+//
+// An idle archive stores its coverage every 5 s, because a crash could otherwise make entries without changes look
+// lost.
+//
+// When an operator accepts a loss, the deletions in that range are lost too. A deleted message can then return from
+// an older archive, unless the state rules it out. The state knows the newest messages, the last 1,000 forgotten
+// users, and the rooms that keep no messages.
+//
 // # Files
 //
 //	store.go     the storage interface

@@ -18,6 +18,18 @@
 //   - Once an Attach command may have been applied for a session, the session's last command in the stream is the
 //     command that ends the session.
 //
+// # Health
+//
+// A dedicated goroutine evaluates the health ten times a second. The renewing goroutine cannot do so, because it may
+// be waiting for a dead leader. A caller evaluates the health again if the last result is 100 ms old, which is less
+// than the lease's safety margin.
+//
+// # Read positions
+//
+// Each renewal carries up to 128 read positions. Three times between two regular renewals, the node collects the
+// positions that its state lacks and sends them in extra renewals, at most 8 of which are in flight. A position emits
+// no event. The entry's outcome names the user's other terminals, and only those are woken.
+//
 // # Locks
 //
 // The lock order is HealthMonitor.evalMu, the machine's lock, Seats.mu, Seat.mu, and the stream's lock. No other lock

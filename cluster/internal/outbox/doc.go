@@ -12,4 +12,11 @@
 //     sessions.
 //   - Once MaxQueued commands are pending, callers get ErrBusy. Only commands that end or reattach a session are
 //     still accepted.
+//
+// # Resending
+//
+// At most 1024 commands are sent and unapplied, which is the number of answers that the state machine remembers. They
+// are resent when the leader changes, LeaderStart is applied, a connection is new, the state machine sees a gap, or a
+// second passes without progress. Neither a repeat nor a gap completes a caller. Renew, Register and Exit are not
+// part of the stream.
 package outbox

@@ -24,6 +24,14 @@
 // A terminal logs in, proposes commands and reads events asynchronously, because it must stay responsive while it
 // waits.
 //
+// # Delivery
+//
+// An event's route is computed once. Sessions outside the route skip the event, so a quiet session never falls off
+// the feed's ring. Events in the ring's pages are never overwritten, so readers share them without copying.
+//
+// A Follower reads history up to the position at which it continues in the feed. If the feed has moved on meanwhile,
+// it reads history again from there, so no message is missed or repeated.
+//
 // # Files
 //
 //	cluster.go      the interfaces that the front end needs from its node
