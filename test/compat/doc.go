@@ -57,4 +57,34 @@
 // and add the checksum that TestReleaseFixturesAreUnchanged prints to releases. If the release has a
 // new feature level, give it a test like fsm/level3_hash_test.go. Last, raise comingRelease in
 // cmd/moniker/app/version.go, and begin a section for it in the changelog.
+//
+// # Beside older releases
+//
+// A current node accommodates release 0.1.0 in these ways:
+//
+//   - 0.1.0 accepts no extra fields in a report, so the long form goes only to nodes that ask for it.
+//   - It stops at an entry whose hash differs from its own, so a leader stamps only confirmed hashes. It does not
+//     report its hash, so nothing is confirmed while such nodes are the majority.
+//   - It has no greeting on raft's connections, so it neither notices nor reports the rollback of a data directory.
+//   - It refuses version 2 of the join protocol, so a new node retries with version 1, which implies feature level 1.
+//   - It cannot be asked whether a node is a member, so the leader that its report names counts as a member.
+//   - It waits only 300 ms for a heartbeat, so a leader sends heartbeats as often in a slow cluster as in a fast one.
+//   - It cannot read a snapshot in pieces. At feature level 1, a part of the state in which no identity repeats is
+//     therefore held in memory while it is written.
+//
+// Releases up to 0.2.0 have these limits:
+//
+//   - A late snapshot can leave them with a stale raft configuration, which they neither report nor repair. Detecting
+//     it needs two nodes of a later release.
+//   - They do not name their cluster when they dial, so a node warns of such a caller only while it is the only
+//     member.
+//   - They vote but do not answer the failover poll, so raft's timeouts decide unless the newer nodes are a majority.
+//
+// Releases up to 0.3.0 have these limits:
+//
+//   - They do not call the leader back. Such a node counts as unable to dial the leader when its renewal is a second
+//     overdue, so the handover can take longer.
+//   - They do not report whether they can dial a majority, so they count as possible successors. A leader does not
+//     nominate such a node again for 30 s, unless the node has led meanwhile. `admin node lead` skips this pause.
+//   - They do not report whether they serve, so `admin status` judges by the lease and by whether they know a leader.
 package compat

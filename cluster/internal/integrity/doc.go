@@ -4,6 +4,10 @@
 //   - DivergenceChecker detects a diverged state by comparing rolling hashes with the voters.
 //   - Witness and Handshaker detect a rollback, in which a data directory was replaced by an older copy.
 //
+// A replica keeps the hashes of its last 1024 entries, and snapshots include them. A node judges its own rollback,
+// because only it knows where its data ends at that moment. The evidence is an applied entry, because no crash, lag
+// or lost election can take an applied entry away.
+//
 // # Invariants
 //
 //   - A node stops only itself, and only with evidence. Either a majority of at least two voters has a different

@@ -12,4 +12,13 @@
 //     the state. A copy of the state is therefore not enough to join.
 //   - Secrets are sent only over the authenticated connection, never through the log.
 //   - An unauthenticated caller can trigger nothing more than a read of this node's local state.
+//
+// # Replacing a node that lost its disk
+//
+// With the shared secret, one command removes the member that has the new node's name and address, and adds the new
+// node. The old member must have no live lease, and the replacement waits while that member may have messages that
+// all others lack. At limit.members, the command makes room by forgetting a removed node early.
+//
+// A node registers the secret's fingerprint if the cluster has never had one. The fingerprint and the key are derived
+// with PBKDF2, because an operator may choose a guessable secret.
 package join

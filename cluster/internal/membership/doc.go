@@ -19,4 +19,29 @@
 //     hands over.
 //   - A removed node serves no users, and stays in raft until no other node needs it.
 //   - No node gets a command that its release cannot decode.
+//
+// # Discovery
+//
+// A node calls back before it believes a peer's new address. This also detects a second process with the same key,
+// such as a copied data directory. That process exits, because the two would take connections and nicknames from each
+// other.
+//
+// # Removal
+//
+// A removed node stops once a member has refused it and no node has sent it entries or asked for its vote for 2 s. A
+// refusal based on an uncommitted configuration is therefore harmless. The admin commands for removal and demotion
+// wait for the committed configuration, because the operator may switch the node off as soon as they return.
+//
+// From feature level 2 on, the leader proposes ForgetMember 30 days of cluster time after a removal. A forgotten node
+// is refused as an unknown peer. The refusal carries an applied index, and if that index is beyond the forgotten
+// node's log, the node concludes that it was removed and stops.
+//
+// # Raising the feature level
+//
+// The proposer, the leader and the state machine each check that all members support the new level. A removed node
+// counts while raft needs its vote.
+//
+// RaiseLevel has no sequence number. An older leader drops commands that it cannot decode, and a dropped number would
+// block the stream forever. The node instead repeats RaiseLevel until its state shows the level. From level 2 on,
+// node.json also has a new format, so that an older release refuses the data directory at startup.
 package membership

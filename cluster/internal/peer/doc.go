@@ -12,4 +12,10 @@
 //   - A connection is used only after the peer has authenticated with its key. An address is only a hint.
 //   - A removed node may send only MsgReport and MsgElectable.
 //   - Address lookups never wait for the state lock, because raft looks up an address for every message.
+//
+// # Addresses
+//
+// A peer has up to three addresses: where it last answered, the address in the state, and the address in raft's
+// configuration. Any of them can be outdated, so a dial tries them all, at most 200 ms apart, and finally the last IP
+// address that worked. The address that answers is stored at once, because this node may be the next to move.
 package peer
