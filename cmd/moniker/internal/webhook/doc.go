@@ -13,6 +13,22 @@
 //     posts.
 //   - Only <!here>, <!channel> and <!everyone> notify all members of a room.
 //
+// # Input
+//
+// A body is JSON with at most 200,000 values, or a URL-encoded or multipart form that contains it. Line breaks and tabs
+// in strings need no escapes. Text is UTF-8, UTF-16, or in the charset that Content-Type names. Other bytes are read as
+// Windows-1252, and the message then ends with a warning.
+//
+// As in Slack, blocks replace the text field. The username and icons are ignored. An emoji code is replaced only if it
+// is a separate word outside code, so that job:up:sum stays intact. An unknown channel selects the first room, because
+// many senders fill in a default such as #general. A channel that contains @ or is a Slack user ID is refused.
+//
+// # Queue
+//
+// A post counts against the size of the queue with its text plus 100 bytes. During a long outage, each retry adds a
+// copy, and the copies can fill the queue. After the first signal, the webhook refuses new posts and sends the queued
+// ones. A second signal drops them at once.
+//
 // # Files
 //
 //	handler.go  HTTP handling: the secret path, room selection and shutdown
