@@ -18,4 +18,22 @@
 //
 // See Command for the fields of a table entry. TestStory writes each command's help to testdata/story.golden. Run
 // that test with -update and review the diff.
+//
+// # Special cases
+//
+// Without a selection, /edit, /delete and /react ignore messages that arrived while the user was typing. They change
+// nothing if the last matching message on the screen belongs to another room or DM.
+//
+// A direct message never goes to the previous owner of a free nickname, but @NICKNAME in /history and /search still
+// finds the DM with that owner. /history reads a bare year as a count.
+//
+// With registration.auto, /release also frees a registered nickname, and /unregister lasts only until the user next
+// claims the nickname, which includes a failover.
+//
+// If the last moderator leaves a room in which all members are muted, that moderator can return, even to a private
+// room, unless they are banned or were a guest. Until then only an operator can use /op. A member who stands in for
+// moderators without access becomes a permanent moderator by using /op.
+//
+// For "/set private known", a room that was created open and made private later also counts as shared. An old DM can
+// stop counting when the server is short of memory.
 package chat
