@@ -16,4 +16,24 @@
 //	bounds.go    parses --before, --after, --since and --until
 //	search.go    search
 //	list.go      who, whois and rooms
+//
+// # Sessions and nicknames
+//
+// A command uses the SSH login name if the user owns that nickname. Otherwise it uses their team nickname, or another
+// nickname that they own. Its session keeps the nickname from expiring. A suspended client loses its session after 9
+// seconds by default, and continues on a new session. The command mentions omits the user's own messages, so that a
+// script never answers itself.
+//
+// # Piped text
+//
+// A node reads at most 1 MiB ahead, and refuses more than 1 MiB of white space between two messages. If a file has an
+// invalid encoding in its first megabyte, nothing is sent. A stream continues with U+FFFD for the invalid bytes.
+// Different text under a known --id is sent completely, unless it begins with all messages of the previous text.
+// Package plain describes how carriage returns and progress bars are handled.
+//
+// # Reading without a quorum
+//
+// A node that has had no quorum since it started shows nothing, because its copy may contain erased messages. A
+// command that reads waits 5 seconds for the quorum, and then exits with status 3. The command mentions -f exits with
+// the same status after 20 seconds without a quorum.
 package exec
