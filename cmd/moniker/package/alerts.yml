@@ -26,10 +26,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has no target in a job with "moniker" in its name.
-          description: The nodes are gone from service discovery, or the job has another name.
+          description: The nodes are missing from service discovery, or the job has another name.
           runbook: troubleshooting.md#metrics-to-watch
 
-      # A node of release 0.2.0 does not count the voters, but it says whether it has a leader.
+      # A node of release 0.2.0 does not count the voters, but it reports whether it has a leader.
       - alert: MonikerNoMajority
         expr: |
           max by (job, namespace, cluster) (2 * moniker_voters_up - moniker_voters) <= 0
@@ -38,7 +38,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} reaches a majority of the voters.
-          description: Start the missing nodes, or repair the network. Recover a node only if they are lost for good.
+          description: Start the missing nodes, or repair the network. Recover a node only if they are permanently lost.
           runbook: backup.md#when-the-majority-is-lost
 
       - alert: MonikerNoLeader
@@ -47,7 +47,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows a leader, so users cannot write.
-          description: moniker admin status says what the nodes wait for.
+          description: moniker admin status shows what the nodes wait for.
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerSplitBrain
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
           description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
-          runbook: nodes.md#when-a-node-has-lost-its-folder
+          runbook: nodes.md#split-brain
 
       # An id has appeared in the last hour, and another one of the last day is gone.
       - alert: MonikerClusterReplaced
@@ -70,7 +70,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} are a new cluster, which may be empty.
-          description: That is expected after restore and recover. Otherwise all nodes have lost their folders. Mount their volumes, or restore a backup.
+          description: That is expected after restore and recover. Otherwise all nodes have lost their data directories. Mount their volumes, or restore a backup.
           runbook: backup.md#restore
 
       - alert: MonikerMessagesRefused
@@ -84,7 +84,7 @@ groups:
 
       # Warnings: the chat continues.
 
-      # A node that waits for its peers answers a scrape, but has no standing.
+      # A node that waits for its peers answers a scrape, but reports no node state.
       - alert: MonikerNodeDown
         expr: up{job=~".*moniker.*"} unless moniker_standing
         for: 5m
@@ -94,7 +94,7 @@ groups:
           description: Read the end of its log, and start it again. Replace it if it is lost.
           runbook: troubleshooting.md#what-to-do-when
 
-      # This also finds a voter that is no target. It waits longer, because the pauses of a rolling
+      # This also finds a voter that is not a scrape target. It waits longer, because the pauses of a rolling
       # restart add up.
       - alert: MonikerVoterUnreachable
         expr: max by (job, namespace, cluster) (moniker_voters - moniker_voters_up) > 0
@@ -111,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node at {{ $labels.instance }} runs, but cannot serve its users.
-          description: Its page /readyz and moniker admin status say why.
+          description: Its /readyz endpoint and moniker admin status show why.
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerNodeBehind
@@ -128,9 +128,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The node at {{ $labels.instance }} meets another cluster, which may be a split brain.
-          description: moniker admin status on that node says where the other cluster is.
-          runbook: nodes.md#when-a-node-has-lost-its-folder
+          summary: The node at {{ $labels.instance }} has detected another cluster, which may be a split brain.
+          description: moniker admin status on that node shows where the other cluster is.
+          runbook: nodes.md#split-brain
 
       # A rolling restart changes the leader at most once for each node.
       - alert: MonikerLeaderFlapping
@@ -138,7 +138,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The leader of {{ or $labels.cluster $labels.namespace $labels.job }} changes again and again.
+          summary: The leader of {{ or $labels.cluster $labels.namespace $labels.job }} changes repeatedly.
           description: A disk or the network is slow.
           runbook: nodes.md#slow-disks-and-long-distances
 
@@ -148,11 +148,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The node at {{ $labels.instance }} restarts or loses the others again and again.
-          description: Its log says why.
+          summary: The node at {{ $labels.instance }} restarts or loses the others repeatedly.
+          description: Its log shows why.
           runbook: troubleshooting.md#what-to-do-when
 
-      # A node of a release up to 0.3.0 does not say whether its disk is low.
+      # A node of a release up to 0.3.0 does not report whether its disk is low.
       - alert: MonikerDiskAlmostFull
         expr: (moniker_disk_free_bytes and moniker_disk_low == 1) or (moniker_disk_free_bytes >= 0 < 1e9 unless moniker_disk_low)
         for: 5m
@@ -168,8 +168,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node at {{ $labels.instance }} cannot write its archive, or does not keep up.
-          description: moniker admin status says why. Lines are held back if a majority of the nodes does not keep up.
-          runbook: troubleshooting.md#the-size-and-state-of-the-archive
+          description: moniker admin status shows why. Messages are delayed if a majority of the nodes does not keep up.
+          runbook: troubleshooting.md#what-to-do-when
 
       # A new node copies 10 million messages in less time.
       - alert: MonikerArchiveIncomplete
@@ -178,15 +178,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The archive of the node at {{ $labels.instance }} still lacks messages that another node may have.
-          description: moniker admin status says what it waits for. Keep the other nodes and their folders until it is complete.
-          runbook: troubleshooting.md#the-size-and-state-of-the-archive
+          description: moniker admin status shows what it waits for. Keep the other nodes and their data directories until it is complete.
+          runbook: backup.md#damage-and-gaps
 
       - alert: MonikerArchiveUnfillable
         expr: max by (job, namespace, cluster) (moniker_archive_unfillable_ranges) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The archive of {{ or $labels.cluster $labels.namespace $labels.job }} lacks messages that no member has.
+          summary: The archive of {{ or $labels.cluster $labels.namespace $labels.job }} lacks messages that no node has.
           description: Take them from a backup with moniker admin archive fill, or give them up with moniker admin archive accept-loss.
           runbook: backup.md#damage-and-gaps
 
@@ -198,8 +198,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} may be missing, and erased text may be back, because a loss was accepted.
-          description: moniker admin status says of which time. Keep the earlier backups, because they may have them.
-          runbook: troubleshooting.md#the-size-and-state-of-the-archive
+          description: moniker admin status shows the period. Keep the earlier backups, because they may have them.
+          runbook: backup.md#accept-a-loss
 
       - alert: MonikerSnapshotsFail
         expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
@@ -207,7 +207,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The raft log of the node at {{ $labels.instance }} grows, and the node takes no snapshots.
-          description: Its log says why.
+          description: Its log shows why.
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerSlowDisk
@@ -225,7 +225,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Lines of the users at {{ $labels.instance }} take long to be accepted.
+          summary: Messages from users at {{ $labels.instance }} take long to be accepted.
           description: moniker admin status names a slow disk or link. If there is none, the leader does not keep up.
           runbook: nodes.md#slow-disks-and-long-distances
 
@@ -235,7 +235,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node at {{ $labels.instance }} has had erased text on its disk for longer than erase.within.
-          description: It keeps trying. Its log and admin status say why it fails.
+          description: It keeps trying. Its log and admin status show why it fails.
           runbook: retention.md#when-erased-text-leaves-the-disks
 
       - alert: MonikerClockWrong
@@ -254,7 +254,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows of a backup in the last 26 hours.
-          description: Make a backup, and see that one is made every day.
+          description: Take a backup, and schedule daily backups with --backup-dir.
           runbook: backup.md#back-up
 
       # A schedule tries again at least every 15 minutes, so one failure alone raises no alert.
@@ -264,7 +264,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Backups keep failing on the node at {{ $labels.instance }}.
-          description: Its log says why.
+          description: Its log shows why.
           runbook: backup.md#back-up
 
       - alert: MonikerClientsOverBudget
@@ -272,7 +272,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The node at {{ $labels.instance }} keeps ending clients that hold too much memory.
+          summary: The node at {{ $labels.instance }} keeps disconnecting clients that hold too much memory.
           description: moniker_ssh_client_bytes shows how much they hold. Ban them, or give the node more memory.
           runbook: reference.md#memory-of-connections
 
@@ -291,7 +291,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node at {{ $labels.instance }} refuses connections, and no client logs in.
-          description: Its log says why. Behind a load balancer, check that --proxy-from has the balancer's address, and that it sends the PROXY header.
+          description: Its log shows why. Behind a load balancer, check that --proxy-from has the balancer's address, and that it sends the PROXY header.
           runbook: deploy.md#load-balancers
 
       - alert: MonikerCodesGuessed
@@ -299,6 +299,6 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Clients of {{ or $labels.cluster $labels.namespace $labels.job }} give many wrong codes of /key add.
+          summary: Clients of {{ or $labels.cluster $labels.namespace $labels.job }} enter many wrong codes for /key add.
           description: A client may be guessing. Find it in the log, and ban it.
           runbook: access.md#users-and-access

@@ -40,7 +40,7 @@ tests:
               description: Read the end of its log, and start it again. Replace it if it is lost.
               runbook: troubleshooting.md#what-to-do-when
 
-  - name: all nodes of cluster a die, those of b vanish from the targets, and c is well
+  - name: all nodes of cluster a die, those of b vanish from the targets, and c is healthy
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", cluster="a", instance="a1"}', values: 1x4 0x30}
@@ -101,7 +101,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="MonikerNotScraped"}', value: 1}
 
-  - name: cluster a has no majority, b has one but no leader, and c is well
+  - name: cluster a has no majority, b has one but no leader, and c is healthy
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", cluster="a", instance="a1"}', values: 1x60}
@@ -228,7 +228,7 @@ tests:
           - {labels: '{alertname="MonikerNodeFlapping", instance="n2"}', value: 1}
           - {labels: '{alertname="MonikerNodeFlapping", instance="n3"}', value: 1}
 
-  - name: n1 is slow and behind, the commands of n2 wait, and n3 is well
+  - name: n1 is slow and behind, the commands of n2 wait, and n3 is healthy
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", instance="n1"}', values: 1x60}
@@ -259,7 +259,7 @@ tests:
           - {labels: '{alertname="MonikerSlowCommits", instance="n1"}', value: 1}
           - {labels: '{alertname="MonikerSlowCommits", instance="n2"}', value: 1}
 
-  - name: n1 has a full disk and a late clock, n2 does not know them, and n3 is well
+  - name: n1 has a full disk and a late clock, n2 does not know them, and n3 is healthy
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", instance="n1"}', values: 1x60}
@@ -362,7 +362,7 @@ tests:
         expr: *firing
         exp_samples: []
 
-  - name: the backup of cluster a turns 26 hours old, and the node of b that has made a new one is down
+  - name: the backup of cluster a turns 26 hours old, and the node of b that has taken a new one is down
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", cluster="a", instance="a1"}', values: 1x70}
@@ -416,7 +416,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="MonikerAllRefused", instance="n1"}', value: 1}
 
-  - name: no member can fill the gap of n1, and n2 waits for damaged messages
+  - name: no node can fill the gap of n1, and n2 waits for damaged messages
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", instance="n1"}', values: 1x70}

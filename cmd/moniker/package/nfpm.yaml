@@ -8,8 +8,8 @@ maintainer: ${MAINTAINER}
 description: |
   chat over SSH in which a nickname has exactly one owner
   Several nodes are one chat, and any SSH client can log in to any of them.
-  Names, rooms and messages are replicated with Raft, so a cluster of three
-  nodes continues when one of them is lost.
+  Nicknames, rooms and messages are replicated with Raft, so a cluster of
+  three nodes continues when one of them is lost.
 license: MIT
 overrides:
   deb: {depends: [passwd]} # for useradd

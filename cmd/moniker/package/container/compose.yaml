@@ -1,4 +1,4 @@
-# Three nodes on one machine. In this folder, make the cluster's secret once, and start them:
+# Three nodes on one machine. In this directory, create the cluster's secret once, and start them:
 #
 #   (umask 077; echo "MONIKER_SECRET=$(head -c 32 /dev/urandom | base64)" >.env)
 #   docker compose up --build
@@ -20,7 +20,7 @@ x-node: &node
 
 x-environment: &environment
   MONIKER_PEERS: n1:7201,n2:7201,n3:7201
-  MONIKER_SECRET: ${MONIKER_SECRET:?the top of compose.yaml says how to make it}
+  MONIKER_SECRET: ${MONIKER_SECRET:?the top of compose.yaml shows how to create it}
   MONIKER_METRICS: ":7202"
 
 services:

@@ -1,8 +1,9 @@
-# Three nodes in Kubernetes. Set image and MONIKER_ADVERTISE_SSH below, make the cluster's secret once, and apply:
+# Three nodes in Kubernetes. Set image and MONIKER_ADVERTISE_SSH below, create the cluster's secret once, and apply:
 #
 #   head -c 32 /dev/urandom | base64 | kubectl create secret generic moniker --from-file=secret=/dev/stdin
 #   kubectl apply -f kubernetes.yaml
 #   kubectl exec moniker-0 -- moniker admin status
+#   kubectl port-forward moniker-0 7202    # for the status page
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -39,7 +40,7 @@ spec:
         - name: moniker
           image: registry.example.org/moniker:0.3.0
           env:
-            # The top folder of a volume belongs to root, so the node makes a private one in it.
+            # The top directory of a volume belongs to root, so the node creates a private data directory in it.
             - {name: MONIKER_DIR, value: /data/node}
             - {name: MONIKER_PEERS, value: "moniker-0.moniker-nodes:7201,moniker-1.moniker-nodes:7201,moniker-2.moniker-nodes:7201"}
             - {name: MONIKER_SECRET, value: "@/etc/moniker/secret"}
