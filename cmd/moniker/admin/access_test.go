@@ -274,7 +274,7 @@ func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
 		}
 		who, code := commitLoginWithKey(log, key, mustParseNick(t, name))
 		if code != fsm.OK || who != m.teamNickOwners()[name] || who != listed[key] || names[who] != "" && names[who] != name {
-			t.Fatalf("%s logs in as %s with the name %s: %v; the team is %v", key, who, name, code, m.teamNickOwners())
+			t.Fatalf("%s logs in as %s with the nickname %s: %v; the team is %v", key, who, name, code, m.teamNickOwners())
 		}
 		names[who] = name
 	}

@@ -221,6 +221,7 @@ func (c *call) rootCommand() *cobra.Command {
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.teamCommand(), c.motdCommand(),
 		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
 		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand(), c.archiveCommand())
+	addExamples(root, "")
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -228,10 +229,10 @@ func (c *call) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(cli.FlagError)
 	flags := root.PersistentFlags()
 	flags.StringVarP(&c.output, "output", "o", "table", "output format: table or json")
-	flags.BoolVar(&c.json, "json", false, "the same as -o json")
+	flags.BoolVar(&c.json, "json", false, "same as -o json")
 	flags.BoolVar(&c.stale, "stale", false, "read this node's own copy, which may be out of date; works without a majority")
 	if c.localHelp {
-		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, MONIKER_DIR, or else the first in which a node runs of ./moniker-demo, /var/lib/moniker and that of serve --init")
+		flags.String("dir", "", "data directory of the node or demo (default: MONIKER_DIR, or the first of these with a running node: ./moniker-demo, /var/lib/moniker, the directory of serve --init)")
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.audit = newAuditEntry(cmd, args)
@@ -280,7 +281,7 @@ func (c *call) resolveOutputFormat(cmd *cobra.Command) error {
 	case c.output == "json":
 		c.json = true
 	case c.output != "table":
-		return cli.UsageErrorf(cmd, "-o is table or json, not %s.", c.output)
+		return cli.UsageErrorf(cmd, "-o must be table or json, not %s.", c.output)
 	}
 	return nil
 }

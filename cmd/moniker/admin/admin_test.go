@@ -108,16 +108,16 @@ func TestUsageErrorMessages(t *testing.T) {
 		{"status --loud", "moniker: moniker admin status has no option --loud.\n  Usage: moniker admin status\n"},
 		{"status -x", "moniker: moniker admin status has no option -x.\n  Usage: moniker admin status\n"},
 		{"status -o", "moniker: --output requires a value.\n  Usage: moniker admin status\n"},
-		{"status -o yaml", "moniker: -o is table or json, not yaml.\n  Usage: moniker admin status\n"},
+		{"status -o yaml", "moniker: -o must be table or json, not yaml.\n  Usage: moniker admin status\n"},
 		{"status --stale=perhaps", "moniker: invalid value for --stale: perhaps.\n  Usage: moniker admin status\n"},
 		{"setting set lease.ttl 10", "moniker: \"10\" has a number without a unit: write 30s, 10m, 2h or 7d.\n  lease.ttl is between 3s and 10m.\n"},
 		{"token create --ttl 60d", "moniker: --ttl is between 1s and 30d, not 60d.\n  Usage: moniker admin token create\n"},
 		{"token create --ttl 40000d", "moniker: --ttl is between 1s and 30d, not 40000d.\n  Usage: moniker admin token create\n"},
 		{"token create --ttl 500ms", "moniker: --ttl is between 1s and 30d, not 500ms.\n  Usage: moniker admin token create\n"},
-		{"token create --ttl 2x", "moniker: \"2x\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --ttl is between 1s and 30d.\n"},
+		{"token create --ttl 2x", "moniker: \"2x\" is not a duration: write 30s, 10m, 2h or 7d.\n  --ttl is between 1s and 30d.\n"},
 		{"operator add", "moniker: KEY is missing.\n  Usage: moniker admin operator add KEY\n  To read standard input: moniker admin operator add - < FILE\n"},
 		{"operator add SHA256:JKd708Me", "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n"},
-		{"operator add alice", "moniker: alice is a name, not a key.\n  To see its key: moniker admin nick show alice\n"},
+		{"operator add alice", "moniker: alice is a nickname, not a key.\n  To see its key: moniker admin nick show alice\n"},
 		{"operator add ssh-rsa oops", "moniker: this key is damaged or not complete.\n  Copy the whole line of the .pub file.\n"},
 		{"operator add my key", "moniker: this is not a key.\n  KEY is a fingerprint (SHA256:...) or the line of a .pub file.\n"},
 		{"help lits", "moniker: unknown command: lits.\n" + all},
@@ -195,7 +195,7 @@ func TestSettingValuesAreChecked(t *testing.T) {
 	expectExactOutput(t, f.run(80, "setting get lease.ttl"), 0, "10s\n", "")
 	expectExactOutput(t, f.run(80, "setting set lease.ttl 20s"), 0, "", "")
 	expectExactOutput(t, f.run(80, "setting get lease.ttl -o json"), 0,
-		`{"name":"lease.ttl","value":"20s","default":"10s","min":"3s","max":"10m","help":"how long a node that is not heard from keeps the names of its users","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
+		`{"name":"lease.ttl","value":"20s","default":"10s","min":"3s","max":"10m","help":"how long an unreachable node keeps the nicknames of its users","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 	expectExactOutput(t, f.run(80, "setting set lease.ttl 1s"), 1, "", "moniker: lease.ttl is between 3s and 10m.\n")
 	expectExactOutput(t, f.run(80, "setting get misses"), 1, "", "moniker: there is no setting misses.\n  Did you mean keepalive.misses?\n")
 	expectExactOutput(t, f.run(80, "setting get names"), 1, "", "moniker: there is no setting names.\n  Did you mean limit.all.names, limit.names, page.names?\n")
@@ -244,7 +244,7 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 	}
 }
 
-const removedN2 = "n2 is removed. You may switch it off and delete its folder.\n"
+const removedN2 = "n2 is removed. You may switch it off and delete its data directory.\n"
 
 func TestNodeRemovalCanBeRepeatedAfterTimeout(t *testing.T) {
 	f := newEmptyCluster(t)

@@ -39,14 +39,17 @@ func (c *call) allowCommand() *cobra.Command {
 			return fsm.Disallow{Identity: entry, By: c.Who}
 		},
 	}
-	cmd := cli.Group("allow", "the allowlist: keys that may log in",
-		c.addKeysCommand(list, "add a key", c.warnIfAllowlistOff),
+	cmd := cli.Group("allow", "manage the allowlist of keys that may log in",
+		c.addKeysCommand(list, "add keys to the allowlist", "Add keys to the allowlist.", c.warnIfAllowlistOff),
 		queryCommand("list", "list all keys on the allowlist", c.runAllowList),
-		c.removeKeysCommand(list, "remove a key and all other keys of its user; their sessions end if the list is in force"),
+		c.removeKeysCommand(list, "remove a key and its user's other keys from the allowlist",
+			"Remove a key, and all other keys of its user, from the allowlist. Their sessions\n"+
+				"end if the allowlist is on."),
 		c.allowSyncCommand(list))
-	cmd.Long = "The allowlist: keys that may log in while the setting allowlist is 1. Operators can\n" +
-		"always log in. Open sessions stay when the list is turned on. For a team with names\n" +
-		"and several devices, `moniker admin team sync` keeps this list."
+	cmd.Long = "Manage the allowlist, the keys that may log in while the setting allowlist is 1.\n" +
+		"Operators can always log in. Open sessions stay when the list is turned on. For\n" +
+		"a team with nicknames and several devices, `moniker admin team sync` maintains\n" +
+		"this list."
 	return cmd
 }
 
@@ -151,7 +154,7 @@ func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string)
 		if _, banned := s.Barred("", ban.Out, a.Identity); banned {
 			lines = append(lines, fmt.Sprintf("%s cannot log in, because its user is banned.", a.Key))
 		} else if s.Unregistered(a.Identity) {
-			lines = append(lines, fmt.Sprintf("%s cannot log in, because its user has no registered name.", a.Key))
+			lines = append(lines, fmt.Sprintf("%s cannot log in, because its user has no registered nickname.", a.Key))
 		}
 	}
 	for _, o := range s.Members().Operators() {

@@ -24,16 +24,17 @@ type allowSyncJSON struct {
 
 func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 	var dry bool
-	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("sync FILE", "make the list equal to a file of keys", func(cmd *cobra.Command, args []string) error {
+	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("sync FILE", "replace the allowlist with the keys in a file", func(cmd *cobra.Command, args []string) error {
 		if err := c.requireStdinOperand(cmd, args); err != nil {
 			return err
 		}
 		return c.runAllowSync(cmd, l, args, dry)
 	})))
-	cmd.Long = "Make the allowlist equal to a file, and show the difference: moniker admin allow sync < authorized_keys\n\n" +
-		"The file has keys in any form that `allow add` takes. Their comments become the notes. Nothing is\n" +
-		"changed if the file has no key, if one line is refused, or if the list would pass its limit.\n" +
-		"A run that finds no difference is not in the audit."
+	cmd.Long = "Replace the allowlist with the keys in a file, and show the difference.\n\n" +
+		"The file has keys in any form that `allow add` takes. Their comments become the\n" +
+		"notes. Nothing is changed if the file has no key, if one line is refused, or if\n" +
+		"the list would exceed its limit. A run that finds no difference is not in the\n" +
+		"audit log."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
 	return cmd
 }
@@ -54,7 +55,7 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 		answer, warnings = planAllowSync(s, l, keys)
 		refused = l.checkLimit(s, answer.Changes)
 		if answer.Unchanged+len(answer.Changes) == countChanges(answer.Changes, changeRemoved) {
-			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its person, and cannot log in.")
+			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its user, and cannot log in.")
 		}
 	}); err != nil || refused != nil {
 		return cmp.Or(err, refused)

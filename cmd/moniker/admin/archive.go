@@ -42,16 +42,17 @@ type repairResult struct {
 }
 
 func (c *call) archiveCommand() *cobra.Command {
-	check := queryCommand("check", "read the whole archive of this node, and repair damage", c.runArchiveCheck)
-	check.Long = "Read the whole archive of this node, and repair what is damaged. The node serves meanwhile.\n" +
-		"It also does this by itself, after its start and once a day.\n\n" +
+	check := queryCommand("check", "check this node's archive, and repair damage", c.runArchiveCheck)
+	check.Long = "Read the entire archive of this node, and repair what is damaged. The node\n" +
+		"serves meanwhile. It also does this by itself, after its start and once a day.\n\n" +
 		"The exit status is 6 if the archive lacks messages afterwards."
 	check.Annotations[annotationShowsProgress] = "yes"
-	accept := c.withYesFlag(cli.Command("accept-loss", "give up the messages that no member has", c.runArchiveAcceptLoss))
-	accept.Long = "Give up the messages that no member has, so that users see the older ones again. Text that was\n" +
-		"deleted or erased in the lost time may return. The command shows that time and asks. Without a\n" +
-		"terminal it needs --yes.\n\nFirst try a backup: moniker admin archive fill --from FILE"
-	return cli.Group("archive", "check the archive of messages, and close its gaps", check, c.archiveFillCommand(), accept)
+	accept := c.withYesFlag(cli.Command("accept-loss", "give up the messages that no node has", c.runArchiveAcceptLoss))
+	accept.Long = "Give up the messages that no node has, so that users see the older ones again.\n" +
+		"Text that was deleted or erased in the lost time may return. The command shows\n" +
+		"that time and asks. Without a terminal it needs --yes.\n\n" +
+		"First try a backup: moniker admin archive fill --from FILE"
+	return cli.Group("archive", "check the message archive, and fill its gaps", check, c.archiveFillCommand(), accept)
 }
 
 func (c *call) runArchiveCheck(cmd *cobra.Command, _ []string) error {
@@ -67,7 +68,7 @@ func (c *call) runArchiveCheck(cmd *cobra.Command, _ []string) error {
 	found, err := c.config.Repairer.Check(ctx)
 	stop()
 	if err != nil {
-		return c.preferShutdownError(cli.Failf(archiveStatusHint, "the archive of %s was not checked to its end: %s.", c.config.Self, err))
+		return c.preferShutdownError(cli.Failf(archiveStatusHint, "the archive of %s was only partly checked: %s.", c.config.Self, err))
 	}
 	done := repairResult{summary: "The check has found no new damage in the archive of " + c.config.Self + ".\n", damage: found}
 	if found != "" {
@@ -124,7 +125,7 @@ func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Rang
 	}
 	lacked := entries.Within(c.awaitArchiveBackfill(ctx, backfillTimeoutAfterRemoval).Unfillable)
 	if len(lacked) == 0 || c.config.Repairer.AcceptLoss(ctx, lacked) != nil {
-		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.MissingMessagesHint)
+		fmt.Fprintf(c.Stderr, "Messages that only that node had are still missing: see moniker admin status on another node.\n%s\n", archivetext.MissingMessagesHint)
 		return
 	}
 	io.WriteString(c.Stderr, c.describeMissingMessages(ctx, c.localArchiveReport(ctx)))
@@ -133,7 +134,7 @@ func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Rang
 // lossWarning returns a warning that explains the consequences of giving up on archived messages that no cluster
 // member can supply.
 func lossWarning(a cluster.ArchiveReport, when string) string {
-	warning := "this gives up the messages " + when + " that no member has."
+	warning := "this gives up the messages " + when + " that no node has."
 	if len(a.Unfillable.Within(a.Gaps)) > 0 {
 		warning += " Older text that was deleted or erased in that time may return."
 	}
@@ -147,13 +148,13 @@ func (c *call) backfillStillPossibleError(own cluster.ArchiveReport) error {
 	if own.Waits != "" {
 		do = "Nothing was changed. It waits: " + safe.Line(own.Waits) + "."
 	}
-	return cli.Failf(do, "a member may still have what the archive of %s lacks.", c.config.Self)
+	return cli.Failf(do, "another node may still have what the archive of %s lacks.", c.config.Self)
 }
 
 // requireArchive returns an error if this node has no archive.
 func (c *call) requireArchive(ctx context.Context) error {
 	if c.config.Repairer == nil || !c.localArchiveReport(ctx).Kept {
-		return cli.Failf("There is none below feature level 3, and before a node has caught up: moniker admin status", "%s has no archive.", c.config.Self)
+		return cli.Failf("An archive needs feature level 3, and a node that has caught up: moniker admin status", "%s has no archive.", c.config.Self)
 	}
 	return nil
 }

@@ -130,7 +130,7 @@ func TestArchiveFillCommandRejectsInvalidOrForeignBackup(t *testing.T) {
 	r.runAndExpect("archive fill", valid, cli.Failed, "cannot store a copy of the backup")
 	r.diskFull = false
 	r.wantUnchanged()
-	r.runAndExpect("archive fill", valid, cli.Done, "entries 1 to 5", "now has 4,313", "no member can fill", "entries 6 to 9")
+	r.runAndExpect("archive fill", valid, cli.Done, "entries 1 to 5", "now has 4,313", "no node can fill", "entries 6 to 9")
 	r.runAndExpect("archive fill --json", valid, cli.Done, `"filled":[]`, `"unfillable":[{"after":5,"through":9}]`)
 	r.runAndExpect("audit", nil, cli.Done, "archive fill < backup of cluster c1")
 }
@@ -175,15 +175,15 @@ func TestArchiveCheckFailsIfMessagesRemainMissing(t *testing.T) {
 func TestOutputDistinguishesReasonsForMissingArchiveMessages(t *testing.T) {
 	r, some := newFakeRepairer(t), archival.Ranges{{Through: 9}}
 	r.report.Gaps = some
-	r.runAndExpect("status --strict", nil, cli.Degraded, "The archive of n1 is being filled", "degraded: the archive of n1 is being filled")
+	r.runAndExpect("status --strict", nil, cli.Degraded, "The archive of n1 is backfilling", "degraded: the archive of n1 is backfilling")
 	r.report.Waits = "for n3"
 	r.runAndExpect("status --strict", nil, cli.Degraded, "It waits: for n3.", "degraded: the archive of n1 has a gap that cannot be filled yet")
 	r.report.Unfillable = some
-	r.runAndExpect("status --strict", nil, cli.Degraded, "degraded: the archive of n1 has a gap that no member can fill")
+	r.runAndExpect("status --strict", nil, cli.Degraded, "degraded: the archive of n1 has a gap that no node can fill")
 	r.runAndExpect("status", nil, cli.Done, "archive fill --from FILE", "archive accept-loss")
-	r.runAndExpect("backup", nil, cli.Done, "This backup may lack messages.", "no member can fill")
+	r.runAndExpect("backup", nil, cli.Done, "This backup may lack messages.", "no node can fill")
 	r.report.Coverage = archival.Coverage{Holes: some}
-	r.runAndExpect("status --strict", nil, cli.Degraded, "lacks damaged messages that no member has", "see all other messages")
+	r.runAndExpect("status --strict", nil, cli.Degraded, "lacks damaged messages that no node has", "see all other messages")
 	r.runAndExpect("status --json", nil, cli.Done, `"gaps":[]`, `"holes":[{"after":0,"through":9}]`)
 	r.report.Unfillable = nil
 	r.runAndExpect("room export lobby", nil, cli.Done, "This export may lack messages.", "asks the other nodes")

@@ -32,17 +32,18 @@ const fillOverSSHExample = "ssh -T HOST admin archive fill < FILE"
 
 func (c *call) archiveFillCommand() *cobra.Command {
 	var from string
-	cmd := c.withYesFlag(cli.Command("fill", "take the messages that the archive lacks from a backup", func(cmd *cobra.Command, _ []string) error {
+	cmd := c.withYesFlag(cli.Command("fill", "copy missing messages from a backup into the archive", func(cmd *cobra.Command, _ []string) error {
 		if from != "" && from != "-" { // the local client handles --from itself, so a file name here means that the call came over SSH
 			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --from does not work over SSH.", Do: "Give it on standard input: " + fillOverSSHExample}
 		}
 		return c.runArchiveFill(cmd.Context())
 	}))
-	cmd.Long = "Take the messages that the archive lacks from a backup: moniker admin archive fill --from FILE\n" +
-		"Over SSH it comes from standard input: " + fillOverSSHExample + "\n\n" +
-		"It fills gaps, damaged messages and accepted losses. Newer messages stay, and the other nodes\n" +
-		"follow. The backup must be of this cluster, or from before its restore or recovery. The node\n" +
-		"checks the whole file first, and needs the space for a copy of it."
+	cmd.Long = "Copy missing messages from a backup into the archive. Over SSH the backup is\n" +
+		"read from standard input.\n\n" +
+		"It fills gaps, damaged messages and accepted losses. Newer messages stay, and\n" +
+		"the other nodes follow. The backup must be of this cluster, or from before its\n" +
+		"restore or recovery. The node checks the entire file first, and needs the space\n" +
+		"for a copy of it."
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return nil
@@ -50,7 +51,7 @@ func (c *call) archiveFillCommand() *cobra.Command {
 		return &cli.Error{Exit: cli.Usage, What: "fill takes no file name as an argument.", Do: "Use --from FILE, or over SSH: " + fillOverSSHExample}
 	}
 	cmd.Annotations = map[string]string{annotationShowsProgress: "yes", annotationReadsBackup: "yes"}
-	cmd.Flags().StringVar(&from, "from", "", "file with the backup, which may be compressed with gzip or zstd; without it, standard input")
+	cmd.Flags().StringVar(&from, "from", "", "backup file, which may be compressed with gzip or zstd (default: standard input)")
 	return cmd
 }
 
@@ -81,7 +82,7 @@ func (c *call) runArchiveFill(ctx context.Context) error {
 		}
 	}
 	if err := c.importBackup(ctx, coverage, spool); err != nil {
-		return cli.Failf("What was filled stays, and the command can be repeated.", "the backup was not imported to its end: %s.", err)
+		return cli.Failf("What was filled stays, and the command can be repeated.", "the backup was only partly imported: %s.", err)
 	}
 	after := c.awaitArchiveBackfill(ctx, callTimeout)
 	done := repairResult{summary: "The backup has closed no gap.\n", filled: before.Missing().Without(after.Missing()...)}
@@ -113,7 +114,7 @@ func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (coverage arc
 		return coverage, err
 	}
 	if unfit == nil && b.Coverage.Through == 0 {
-		unfit = errors.New("it was made without the archive")
+		unfit = errors.New("it was created without the archive")
 	}
 	if unfit != nil {
 		return coverage, unusableBackupError(unfit)

@@ -34,12 +34,12 @@ type auditEntryJSON struct {
 
 func (c *call) auditCommand() *cobra.Command {
 	var f auditFilter
-	cmd := queryCommand("audit", "list the commands that changed something, and who gave them", func(cmd *cobra.Command, _ []string) error {
+	cmd := queryCommand("audit", "list the changes that operators have made", func(cmd *cobra.Command, _ []string) error {
 		if f.last < 0 {
 			return cli.UsageErrorf(cmd, "--last cannot be negative.")
 		}
 		if _, file := FileIn(Person, f.by); file {
-			return cli.UsageErrorf(cmd, "--by takes a name or a key, and no file.")
+			return cli.UsageErrorf(cmd, "--by takes a nickname or a key, not a file.")
 		}
 		f.by = strings.TrimSpace(f.by)
 		if pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // a key in some form other than a bare fingerprint
@@ -51,13 +51,14 @@ func (c *call) auditCommand() *cobra.Command {
 		}
 		return c.runAudit(cmd, f)
 	})
-	cmd.Long = "List the commands by which operators changed something, newest last: who gave them, from\n" +
-		"which address or through the node's socket, and their results. A command without a result\n" +
-		"still runs, or its node died, was removed or lost the others before it ended. The cluster\n" +
-		"remembers 10,000 commands, and fewer if they are long."
-	cmd.Flags().Var((*amount.NumberFlag)(&f.last), "last", "only the newest ones, so many; 0: all")
-	cmd.Flags().StringVar(&f.by, "by", "", "only those of one operator or local user: a name, a key (SHA256:...) or uid:NUMBER")
-	cmd.Flags().StringVar(&f.since, "since", "", "only newer ones: "+timeExamples)
+	cmd.Long = "List the commands by which operators changed something, newest last: who ran\n" +
+		"them, from which address or through the node's socket, and their results. A\n" +
+		"command without a result still runs, or its node died, was removed or lost\n" +
+		"contact with the other nodes before it ended. The cluster remembers 10,000\n" +
+		"commands, and fewer if they are long."
+	cmd.Flags().Var((*amount.NumberFlag)(&f.last), "last", "show only this many of the newest commands, or all with 0")
+	cmd.Flags().StringVar(&f.by, "by", "", "show only the commands of one operator or local user: a nickname, a local user name, a key (SHA256:...) or uid:NUMBER")
+	cmd.Flags().StringVar(&f.since, "since", "", "show only commands since this time: "+timeExamples)
 	cli.AllowEmpty(cmd.Flags(), "by", "since")
 	return cmd
 }

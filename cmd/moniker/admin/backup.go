@@ -36,15 +36,16 @@ func (c *call) backupCommand() *cobra.Command {
 		}
 		return c.runBackup(cmd, confirm, stateOnly)
 	})
-	cmd.Long = "Write a backup of the cluster: moniker admin backup --to FILE\n" +
-		"Over SSH it goes to standard output: ssh HOST admin backup > FILE\n\n" +
-		"It has everything that was acknowledged before: users, rooms, messages, private ones too,\n" +
-		"settings, and the SSH host keys. Keep it secret. The node reads it back while it writes it.\n" +
-		"The file is whole if the exit status is 0.\n\n" +
+	cmd.Long = "Write a backup of the cluster to a file or to standard output. Over SSH it\n" +
+		"always goes to standard output.\n\n" +
+		"It has everything that was acknowledged before: users, rooms, messages,\n" +
+		"including direct messages, settings, and the SSH host keys. Keep it secret. The\n" +
+		"node reads it back while it writes it. The file is complete if the exit status\n" +
+		"is 0.\n\n" +
 		"For backups on a schedule: moniker serve --backup-dir DIR\n" +
-		"To check a file, or to make a new cluster from it: moniker restore"
+		"To check a file, or to create a new cluster from it: moniker restore"
 	cmd.Annotations[annotationFileOutput] = "yes"
-	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a whole backup; not over SSH")
+	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a complete backup; not over SSH")
 	cmd.Flags().BoolVar(&stateOnly, "without-archive", false,
 		"leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
 	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
@@ -70,11 +71,11 @@ func (c *call) runBackup(cmd *cobra.Command, confirm, stateOnly bool) error {
 		return err
 	}
 	if c.stale && !c.hasCaughtUp() {
-		return cli.Failf("Start the missing nodes, or use a node that was not restarted.\nIf the others are lost for good, this keeps all entries: moniker recover --help",
+		return cli.Failf("Start the missing nodes, or use a node that was not restarted.\nIf the others are lost permanently, this keeps all entries: moniker recover --help",
 			"%s has not caught up since its start, so a backup would lack entries that it has on its disk.", c.config.Self)
 	}
 	if cluster == "" {
-		return cli.Failf("Make the backup on another node.", "%s has no data of the cluster yet.", c.config.Self)
+		return cli.Failf("Create the backup on another node.", "%s has no data of the cluster yet.", c.config.Self)
 	}
 	if !c.stale {
 		if err := c.fetchHostKeys(cmd.Context()); err != nil {
@@ -115,13 +116,13 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	// treat a damaged archive like an incomplete archive, because the node is about to backfill it
 	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) {
 		return cli.Failf(c.completeArchiveHint(ctx)+"\nTo save all but the older messages: --without-archive",
-			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
+			"no backup was created, because the archive of %s is backfilling or being repaired.", c.config.Self)
 	}
 	if errors.Is(err, backup.ErrUnreadable) {
 		return cli.Failf(discardBackupHint+" Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
 	}
 	if err != nil {
-		return cli.Failf(discardBackupHint+" Then try again.", "the backup is not whole: %s.", err)
+		return cli.Failf(discardBackupHint+" Then try again.", "the backup is incomplete: %s.", err)
 	}
 	if !confirm {
 		return nil
@@ -152,5 +153,5 @@ func (c *call) backupToFileHint() string {
 func BackupToTerminal() error { return terminalOutputError(localBackupHint) }
 
 func terminalOutputError(hint string) error {
-	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: hint}
+	return &cli.Error{Exit: cli.Usage, What: "a backup cannot be written to a terminal.", Do: hint}
 }

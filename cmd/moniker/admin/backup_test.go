@@ -20,7 +20,7 @@ const secretNote = "Keep this backup secret: it has the SSH host key and all pri
 func TestBackupRejectsTerminalAndJSONOutput(t *testing.T) {
 	f := newEmptyCluster(t)
 	expectExactOutput(t, f.run(0, "backup"), 0, "a backup", secretNote)
-	expectExactOutput(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
+	expectExactOutput(t, f.run(80, "backup"), 2, "", "moniker: a backup cannot be written to a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
 	expectExactOutput(t, f.run(0, "backup -o json"), 2, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
 }
 
@@ -39,7 +39,7 @@ func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.State = fsm.New()
 	got := f.run(0, "backup --stale")
-	if want := "moniker: n1 has no data of the cluster yet.\n  Make the backup on another node.\n"; got.exit != cli.Failed ||
+	if want := "moniker: n1 has no data of the cluster yet.\n  Create the backup on another node.\n"; got.exit != cli.Failed ||
 		got.out != "" || !strings.HasSuffix(got.err, want) {
 		t.Errorf("got %+v", got)
 	}
@@ -54,7 +54,7 @@ func TestBackupFailsOnWriteError(t *testing.T) {
 	f := newEmptyCluster(t)
 	var errs strings.Builder
 	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: brokenPipeWriter{}, Stderr: &errs}, nil)
-	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed ||
+	if want := secretNote + "moniker: the backup is incomplete: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed ||
 		errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
 	}
@@ -89,7 +89,7 @@ func TestStatusSuggestsRecoveryAfterLongQuorumLoss(t *testing.T) {
 		t.Errorf("a node that was up a second ago is given up: %s", got.err)
 	}
 	lost(2, time.Hour)
-	if got, want := f.run(0, "status").err, "Without n1 and n3 there is no majority. If they are lost for good: moniker recover --help\n"; got != want {
+	if got, want := f.run(0, "status").err, "Without n1 and n3 there is no majority. If they are lost permanently: moniker recover --help\n"; got != want {
 		t.Errorf("two of three are lost: %q", got)
 	}
 }

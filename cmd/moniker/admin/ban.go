@@ -54,30 +54,31 @@ type banCommandSpec struct {
 
 func (c *call) banCommand() *cobra.Command {
 	return c.banCommandGroup(banCommandSpec{
-		kind: ban.Out, name: "ban", short: "people and networks that may not log in",
-		long: "Ban a person or a network from the cluster. WHO is a name, a key (SHA256:...), an\n" +
-			"address or a network: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A name that is not in\n" +
-			"use means its last owner. An IPv6 address means its /64 network. Open sessions end\n" +
-			"at once on every node, with the reason. A second ban replaces the time and the\n" +
-			"reason of the first. Operators cannot be banned and can log in from every address.\n" +
-			"--address bans a person and their addresses, so that a new key does not help. The\n" +
-			"answer tells who else comes from there. At a terminal, the command asks before it bans\n" +
-			"an address or a network of other users.",
-		list: "list all bans; those of single rooms are in `room show`", remove: "lift a ban",
+		kind: ban.Out, name: "ban", short: "ban users and networks from logging in",
+		long: "Ban a user or a network from the cluster. WHO is a nickname, a key (SHA256:...),\n" +
+			"an address or a network: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A nickname that\n" +
+			"is not in use means its last owner. An IPv6 address means its /64 network. Open\n" +
+			"sessions end at once on every node, with the reason. A second ban replaces the\n" +
+			"duration and the reason of the first. Operators cannot be banned and can log in\n" +
+			"from every address. --address bans a user and their addresses, so that a new key\n" +
+			"does not help. The output shows the other users at those addresses. At a\n" +
+			"terminal, the command asks before it bans an address or a network of other\n" +
+			"users.",
+		list: "list cluster-wide bans; room bans are in `room show`", remove: "lift a ban",
 		participle: "banned", liftedFormat: "%s is no longer banned.", notFoundFormat: "%s is not banned.",
-		ambiguousFormat: "%d people who had the name %s are banned.",
+		ambiguousFormat: "%d users who had the nickname %s are banned.",
 	})
 }
 
 func (c *call) muteCommand() *cobra.Command {
 	return c.banCommandGroup(banCommandSpec{
-		kind: ban.Mute, name: "mute", short: "people who may read but not write",
-		long: "Let a person read, but not write, in all rooms and private conversations. WHO is a\n" +
-			"name or a key (SHA256:...). A name that is not in use means its last owner. A second\n" +
-			"mute replaces the time and the reason of the first. Operators cannot be muted.",
-		list: "list all mutes; those of single rooms are in `room show`", remove: "lift a mute",
+		kind: ban.Mute, name: "mute", short: "mute users, so that they can read but not write",
+		long: "Let a user read, but not write, in all rooms and DMs. WHO is a nickname or a key\n" +
+			"(SHA256:...). A nickname that is not in use means its last owner. A second mute\n" +
+			"replaces the duration and the reason of the first. Operators cannot be muted.",
+		list: "list cluster-wide mutes; room mutes are in `room show`", remove: "lift a mute",
 		participle: "muted", liftedFormat: "%s is no longer muted.", notFoundFormat: "%s is not muted.",
-		ambiguousFormat: "%d people who had the name %s are muted.",
+		ambiguousFormat: "%d users who had the nickname %s are muted.",
 	})
 }
 
@@ -94,7 +95,7 @@ type banOptions struct{ address, dry bool }
 func (c *call) banAddCommand(spec banCommandSpec) *cobra.Command {
 	var duration, reason string
 	var o banOptions
-	cmd := cli.Command("add WHO", spec.name+" a person", func(cmd *cobra.Command, args []string) error {
+	cmd := cli.Command("add WHO", spec.name+" a user", func(cmd *cobra.Command, args []string) error {
 		var d id.Duration
 		parsed, _ := amount.Span(duration)
 		if cmd.Flags().Changed("for") && parsed != amount.Forever { // an empty --for value must cause an error rather than a permanent ban
@@ -106,11 +107,12 @@ func (c *call) banAddCommand(spec banCommandSpec) *cobra.Command {
 		return c.runBanAdd(cmd, spec, args[0], fsm.Ban{What: spec.kind, For: d, Reason: plain.SafeLine(reason), By: c.Who}, o)
 	})
 	cmd.Long = spec.long + userKeyHelp
-	cmd.Flags().StringVar(&duration, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
-	cmd.Flags().StringVar(&reason, "reason", "", "why; the person reads it")
+	cmd.Flags().StringVar(&duration, "for", "", "duration, such as 10m, 2h, 7d or 1w (default: forever)")
+	cmd.Flags().StringVar(&reason, "reason", "", "reason, which is shown to the user")
 	cli.AllowEmpty(cmd.Flags(), "reason")
 	if spec.kind == ban.Out {
-		cmd.Flags().BoolVar(&o.address, "address", false, "ban the addresses of the person as well")
+		cmd.Short = "ban a user, an address or a network"
+		cmd.Flags().BoolVar(&o.address, "address", false, "ban the addresses of the user as well")
 		cmd.Flags().BoolVar(&o.dry, "dry-run", false, "only show whom the ban would affect")
 		c.withYesFlag(cmd)
 	}
@@ -230,7 +232,7 @@ func (c *call) printBanResult(spec banCommandSpec, duration id.Duration, found r
 	}
 	fmt.Fprintln(c.Stdout, ".")
 	if duration == 0 && !o.dry {
-		fmt.Fprintf(c.Stderr, "This is a %s without an end.\n", spec.name)
+		fmt.Fprintf(c.Stderr, "This %s is permanent.\n", spec.name)
 	}
 	if o.address && len(result.Networks) == 0 {
 		fmt.Fprintf(c.Stderr, "No address of %s is known.\n", found.shortName())
@@ -324,7 +326,7 @@ func (c *call) runBanRemove(cmd *cobra.Command, spec banCommandSpec, arg string)
 	case len(found) == 0:
 		return cli.Failf("To list all: moniker admin "+spec.name+" list", spec.notFoundFormat, arg)
 	case len(found) > 1:
-		return cli.Failf("Use a key instead of the name: "+joinBanSubjects(found), spec.ambiguousFormat, len(found), arg)
+		return cli.Failf("Use a key instead of the nickname: "+joinBanSubjects(found), spec.ambiguousFormat, len(found), arg)
 	}
 	b := found[0]
 	was := fsm.Query(c.node.View, func(s *fsm.State) banJSON { return banToJSON(s, b) })

@@ -22,7 +22,7 @@ func TestBanAppliesToWholeCluster(t *testing.T) {
 	if a := f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: testNick("alice")}); a.Code != fsm.Barred {
 		t.Errorf("she is back: %v", a.Code)
 	}
-	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This ban is permanent.\n")
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
 	expectExactOutput(t, f.runRequest(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0,
 		"192.0.2.0/24 is banned for 1 min 30 s.\n", "")
@@ -95,7 +95,7 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 		"alice  SHA256:JKd708Me  10 min  a local user  10:52:08     -\n", "")
 	expectExactOutput(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
 	expectExactOutput(t, f.run(80, "mute add 192.0.2.7"), 2, "",
-		"moniker: 192.0.2.7 is a network, and only people can be muted.\n  To ban it: moniker admin ban add 192.0.2.7\n")
+		"moniker: 192.0.2.7 is a network, and only users can be muted.\n  To ban it: moniker admin ban add 192.0.2.7\n")
 	expectExactOutput(t, f.run(80, "mute remove alice"), 0, "alice is no longer muted.\n", "")
 	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"})
 }
@@ -106,14 +106,14 @@ func TestRemovingBanByNickFailsIfTwoBansMatch(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This ban is permanent.\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: carol, Nick: testNick("alice")})
-	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This ban is permanent.\n")
 	expectExactOutput(t, f.run(80, "ban remove alice"), 1, "",
-		"moniker: 2 people who had the name alice are banned.\n  Use a key instead of the name: "+string(alice)+", "+string(carol)+"\n")
+		"moniker: 2 users who had the nickname alice are banned.\n  Use a key instead of the nickname: "+string(alice)+", "+string(carol)+"\n")
 	expectExactOutput(t, f.run(80, "ban remove "+string(carol)), 0, "alice is no longer banned.\n", "")
 	expectExactOutput(t, f.run(80, "ban remove alice"), 0, "alice is no longer banned.\n", "")
-	expectExactOutput(t, f.run(80, "ban add zed"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "ban add zed"), 1, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
 }
 
 func TestBanRejectsInvalidRequests(t *testing.T) {
@@ -130,23 +130,23 @@ func TestBanRejectsInvalidRequests(t *testing.T) {
 	}{
 		{"ban add alice", 1, "moniker: alice is an operator. Operators cannot be banned or muted.\n  To remove an operator: moniker admin operator remove KEY\n"},
 		{"mute add " + string(alice), 1, "moniker: alice is an operator. Operators cannot be banned or muted.\n  To remove an operator: moniker admin operator remove KEY\n"},
-		{"ban add gus", 1, "moniker: gus is a guest without a key, who would be a new person at the next login.\n" +
+		{"ban add gus", 1, "moniker: gus is a guest without a key, who would be a new user at the next login.\n" +
 			"  To end the session: moniker admin session kick ID\n  To admit no guests: moniker admin setting set guests 0\n"},
 		{"ban add 0.0.0.0/0", 1, "moniker: 0.0.0.0/0 contains every address, so only operators could log in.\n  To let only certain keys log in: moniker admin setting set allowlist 1\n"},
 		{"ban add ::ffff:0:0/96", 1, "moniker: ::ffff:0:0/96 contains every address, so only operators could log in.\n  To let only certain keys log in: moniker admin setting set allowlist 1\n"},
 		{"ban add 192.0.2.7/33", 2, "moniker: 192.0.2.7/33 is not an address or a network.\n" +
-			"  Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A name or a key (SHA256:...) is possible, too.\n"},
+			"  Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A nickname or a key (SHA256:...) is possible, too.\n"},
 		{"ban add SHA256:x", 2, "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n"},
-		{"ban add a_", 1, "moniker: \"_\" cannot be first or last in a name. Use 1 to 24 letters or digits, and - _ . between them.\n"},
-		{"ban add mallory --for=", 2, "moniker: the value of --for is empty.\n  If it comes from a variable, that is not set.\n"},
+		{"ban add a_", 1, "moniker: \"_\" cannot be first or last in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n"},
+		{"ban add mallory --for=", 2, "moniker: the value of --for is empty.\n  If it comes from a variable, that variable is not set.\n"},
 		{"ban add mallory --for 0s", 2, "moniker: --for is between 1s and 3650d, not 0s.\n  Usage: moniker admin ban add WHO\n"},
-		{"ban add mallory --for long", 2, "moniker: \"long\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
+		{"ban add mallory --for long", 2, "moniker: \"long\" is not a duration: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
 		{"mute add mallory --for 2M", 2, "moniker: \"2M\" can mean minutes or months: write min or months.\n  --for is between 1s and 3650d.\n"},
 		{"ban add mallory --for 99999d", 2, "moniker: --for is between 1s and 3650d, not 99999d.\n  Usage: moniker admin ban add WHO\n"},
 		{"ban add mallory --reason " + strings.Repeat("x", ban.MaxReason+1), 1, "moniker: the reason is too long: the limit is 480 bytes.\n"},
 		{"ban add mallory --stale", 2, "moniker: --stale is for commands that only read.\n  Leave --stale out.\n"},
 		{"ban remove 192.0.2.7", 1, "moniker: 192.0.2.7 is not banned.\n  To list all: moniker admin ban list\n"},
-		{"mute add gus", 0, "This is a mute without an end.\n"},
+		{"mute add gus", 0, "This mute is permanent.\n"},
 		{"ban add mallory", 1, "moniker: there are 1 already, and that is the limit.\n  To see all limits: moniker admin setting list\n"},
 	} {
 		if got := f.run(80, c.line); got.exit != c.exit || got.err != c.says {
@@ -190,8 +190,8 @@ func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 	expectExactOutput(t, f.run(80, "nick rename anna mallory"), 1, "",
 		"moniker: mallory belongs to another key, "+string(mallory)+".\n  To free it: moniker admin nick release mallory\n")
 	expectExactOutput(t, f.run(80, "nick rename mallory zed"), 1, "", "moniker: mallory has no open session.\n  To free it: moniker admin nick release mallory\n")
-	expectExactOutput(t, f.run(80, "nick rename zed a"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
-	expectExactOutput(t, f.run(80, "nick rename anna a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "nick rename zed a"), 1, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick rename anna a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 	expectExactOutput(t, f.run(80, "nick rename anna Anna --json"), 0, `{"nick":"Anna","old":"anna","owner":"`+string(alice)+`","sessions":2}`+"\n", "")
 	got := f.run(80, "nick history anna")
 	if !strings.Contains(got.out, "renamed by an operator") {
@@ -225,7 +225,7 @@ func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	expectExactOutput(t, f.run(80, "setting set allowlist 0"), 0, "", "")
 	expectExactOutput(t, f.run(0, "allow add "+string(carol)), 0, "",
 		"The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
-	expectExactOutput(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a name, not a key.\n  To see its key: moniker admin nick show carol\n")
+	expectExactOutput(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a nickname, not a key.\n  To see its key: moniker admin nick show carol\n")
 }
 
 // An oversized note must never reach the log, because no replica could decode it.

@@ -33,7 +33,7 @@ func (c *call) parseBanArg(cmd *cobra.Command, arg string, kind ban.Kind) (targe
 	p, ok, err := parseNetwork(arg)
 	switch {
 	case ok && kind != ban.Out:
-		return targetArg{}, &cli.Error{Exit: cli.Usage, What: arg + " is a network, and only people can be muted.", Do: "To ban it: moniker admin ban add " + arg}
+		return targetArg{}, &cli.Error{Exit: cli.Usage, What: arg + " is a network, and only users can be muted.", Do: "To ban it: moniker admin ban add " + arg}
 	case ok || err != nil:
 		return targetArg{network: p}, err
 	}
@@ -60,7 +60,7 @@ func parseNetwork(arg string) (p netip.Prefix, ok bool, err error) {
 		}
 		return netip.Prefix{}, false, &cli.Error{
 			Exit: cli.Usage, What: arg + " is not an address or a network.",
-			Do: "Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A name or a key (SHA256:...) is possible, too.",
+			Do: "Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A nickname or a key (SHA256:...) is possible, too.",
 		}
 	}
 	const mapped = 96 // bits before the IPv4 address in an IPv4-mapped IPv6 address

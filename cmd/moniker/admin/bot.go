@@ -21,11 +21,12 @@ type botJSON struct {
 
 func (c *call) botCommand() *cobra.Command {
 	add := cli.Command("add NAME", "mark a user as a bot", func(cmd *cobra.Command, args []string) error { return c.markBot(cmd, args[0], true) })
-	remove := cli.Command("remove NAME", "remove the mark, with the commands that the bot offers", func(cmd *cobra.Command, args []string) error {
+	remove := cli.Command("remove NAME", "remove a bot's mark and the commands that it offers", func(cmd *cobra.Command, args []string) error {
 		return c.markBot(cmd, args[0], false)
 	})
-	group := cli.Group("bot", "programs that chat", queryCommand("list", "list the bots", c.runBotList), withOperand(Person, add), withOperand(Person, remove))
-	group.Long = "Bots have a mark behind their names. They can set it themselves, and cannot remove the mark of\nan operator." + userArgHelp + userKeyHelp
+	group := cli.Group("bot", "list bots, and mark users as bots", queryCommand("list", "list the bots", c.runBotList), withOperand(Person, add), withOperand(Person, remove))
+	group.Long = "List bots, and mark users as bots. A bot has a mark after its nickname. It can\n" +
+		"set the mark itself, but cannot remove a mark that an operator has set." + userArgHelp + userKeyHelp
 	return group
 }
 

@@ -26,9 +26,9 @@ type caRotateJSON struct {
 }
 
 func (c *call) caCommand() *cobra.Command {
-	return cli.Group("ca", "the CA, which signs the certificates of the nodes",
+	return cli.Group("ca", "show or rotate the CA that signs the nodes' certificates",
 		queryCommand("show", "show which CA each node uses, and which nodes have its key", c.runCAShow),
-		cli.Command("rotate", "make a new CA, and new certificates for all nodes", c.runCARotate))
+		cli.Command("rotate", "create a new CA, and new certificates for all nodes", c.runCARotate))
 }
 
 func (c *call) runCAShow(cmd *cobra.Command, _ []string) error {
@@ -71,7 +71,7 @@ func (c *call) runCARotate(cmd *cobra.Command, _ []string) error {
 	case errors.Is(err, cluster.ErrNoLeader):
 		return c.noLeaderError(ctx, statusHint)
 	case err != nil:
-		return err
+		return cli.Failf("To see the CA of each node: moniker admin ca show", "%s cannot rotate the CA: %s.", c.config.Self, err)
 	case c.json:
 		return c.showJSON(caRotateJSON{fingerprint, append([]string{}, missing...)})
 	}

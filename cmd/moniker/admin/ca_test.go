@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -25,6 +26,7 @@ func TestCARotationRequiresFeatureLevel2AndVoterNode(t *testing.T) {
 		{"ca rotate -o json", nil, 0, `{"fingerprint":"SHA256:new","not_reached":["n3"]}`, ""},
 		{"ca rotate", cluster.ErrNotVoter, 1, "", "Run this on a voter."},
 		{"ca rotate", cluster.ErrNoLeader, 3, "", ""},
+		{"ca rotate", errors.New("disk full"), 1, "", "n1 cannot rotate the CA: disk full."},
 	} {
 		f.rotateErr = step.fails
 		if r := f.run(100, step.args); r.exit != step.exit || !strings.Contains(r.out, step.out) || !strings.Contains(r.err, step.errs) {

@@ -25,7 +25,7 @@ func TestKickedUserRetainsNickForGracePeriod(t *testing.T) {
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "session kick n2-4fc1"), 0, "Session n2-4fc1 ended. alice has another session on n1.\n", "")
 	expectExactOutput(t, f.runRequest(Request{Args: []string{"session", "kick", "n1-2f2"}}), 0,
-		"Session n1-2f2 ended. The name alice is kept for its owner for 10 min.\n", "")
+		"Session n1-2f2 ended. The nickname alice is kept for its owner for 10 min.\n", "")
 	expectExactOutput(t, f.run(80, "session kick n1-2f2"), 1, "", "moniker: there is no session n1-2f2.\n  To list all sessions: moniker admin session list\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 3}, Identity: alice, Nick: testNick("alice")})
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
@@ -33,7 +33,7 @@ func TestKickedUserRetainsNickForGracePeriod(t *testing.T) {
 		`{"id":"n1-2f3","nick":"alice","state":"grace","expires_in_ms":600000}`+"\n", "")
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.LeaseGrace})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 4}, Identity: alice, Nick: testNick("alice")})
-	expectExactOutput(t, f.run(80, "session kick n1-2f4"), 0, "Session n1-2f4 ended. The name alice is free.\n", "")
+	expectExactOutput(t, f.run(80, "session kick n1-2f4"), 0, "Session n1-2f4 ended. The nickname alice is free.\n", "")
 }
 
 // A registered nickname stays reserved after a kick, even if the grace period is 0.
@@ -41,10 +41,10 @@ func TestKickedUserRetainsRegisteredNick(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.run(80, "nick register alice")
-	expectExactOutput(t, f.run(80, "session kick n2-4fc1"), 0, "Session n2-4fc1 ended. The name alice stays registered.\n", "")
+	expectExactOutput(t, f.run(80, "session kick n2-4fc1"), 0, "Session n2-4fc1 ended. The nickname alice stays registered.\n", "")
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.LeaseGrace})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
-	expectExactOutput(t, f.run(80, "session kick n1-2f2"), 0, "Session n1-2f2 ended. The name alice stays registered.\n", "")
+	expectExactOutput(t, f.run(80, "session kick n1-2f2"), 0, "Session n1-2f2 ended. The nickname alice stays registered.\n", "")
 }
 
 func TestKickRequiresFullSessionID(t *testing.T) {
@@ -67,9 +67,9 @@ func TestNickReleaseFreesNickAndEndsSessions(t *testing.T) {
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "nick release ALICE"), 0, "alice is free. 2 sessions ended.\n", "")
-	expectExactOutput(t, f.run(80, "nick release alice"), 1, "", "moniker: no user has the name alice.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick release alice"), 1, "", "moniker: no user has the nickname alice.\n  To list all nicknames: moniker admin nick list\n")
 	expectExactOutput(t, f.run(80, "nick release mallory"), 0, "mallory is free.\n", "")
-	expectExactOutput(t, f.run(80, "nick release a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "nick release a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 3}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "nick release alice -o json"), 0, `{"nick":"alice","owner":"`+string(alice)+`","sessions_ended":1}`+"\n", "")
 	if names, sessions := f.State.Lease().Counts(); names+sessions != 0 {
@@ -106,13 +106,13 @@ func TestOperatorCanReserveAndRegisterNicks(t *testing.T) {
 	f.restartNode1()
 	carol := "SHA256:" + strings.Repeat("c", 42) + "A"
 	expectExactOutput(t, f.run(80, "nick reserve carol "+carol), 0,
-		"carol is registered for SHA256:cccccccc. The registration ends when the name is unused for 90 d.\n", "")
+		"carol is registered for SHA256:cccccccc. The registration ends when the nickname is unused for 90 d.\n", "")
 	expectExactOutput(t, f.run(80, "nick reserve carol SHA256:x"), 2, "",
 		"moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n")
 	expectExactOutput(t, f.run(80, "nick reserve alice "+carol), 1, "",
 		"moniker: alice belongs to another key, "+string(alice)+".\n  To free it: moniker admin nick release alice\n")
-	expectExactOutput(t, f.run(80, "nick register alice"), 0, "alice is registered. The registration ends when the name is unused for 90 d.\n", "")
-	expectExactOutput(t, f.run(80, "nick register zed"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick register alice"), 0, "alice is registered. The registration ends when the nickname is unused for 90 d.\n", "")
+	expectExactOutput(t, f.run(80, "nick register zed"), 1, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
 	expectExactOutput(t, f.run(80, "nick show carol -o json"), 0,
 		`{"nick":"carol","owner":"`+carol+`","state":"reserved","registered":true,"token":"3","expires_in_ms":7776000000,"sessions":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "nick unregister carol"), 0, "carol is free.\n", "")

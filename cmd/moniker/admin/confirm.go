@@ -17,7 +17,7 @@ import (
 
 // withYesFlag adds the --yes flag to a command that asks for confirmation.
 func (c *call) withYesFlag(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&c.yes, "yes", false, "do not ask at a terminal")
+	cmd.Flags().BoolVar(&c.yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
@@ -39,7 +39,7 @@ func (c *call) confirm(ctx context.Context, warning *cli.Error, question string,
 // confirmIrreversible asks the operator to confirm an irreversible action by typing the given word. Without a
 // terminal it fails unless --yes is set.
 func (c *call) confirmIrreversible(ctx context.Context, warning, word string) error {
-	return c.requireConfirmation(ctx, &cli.Error{Exit: cli.Failed, What: warning}, "Type "+safe.Line(word)+" to go on: ", word)
+	return c.requireConfirmation(ctx, &cli.Error{Exit: cli.Failed, What: warning}, "Type "+safe.Line(word)+" to continue: ", word)
 }
 
 // requireConfirmation prompts the operator and returns an error unless the reply is one of the accepted answers.
@@ -47,7 +47,7 @@ func (c *call) confirmIrreversible(ctx context.Context, warning, word string) er
 func (c *call) requireConfirmation(ctx context.Context, warning *cli.Error, question string, accepted ...string) error {
 	err := c.prompt(ctx, warning, question, func() error { return nil }, accepted...)
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
-		return cli.Failf(strings.TrimSpace(warning.Do+"\nNothing was changed. To go on without a terminal, add --yes"), "%s", warning.What)
+		return cli.Failf(strings.TrimSpace(warning.Do+"\nNothing was changed. To continue without a terminal, add --yes"), "%s", warning.What)
 	}
 	return err
 }
@@ -77,7 +77,7 @@ func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, 
 	case errors.Is(err, sshfront.ErrNoKeyboard):
 		return err
 	case err != nil && errors.Is(waiting.Err(), context.DeadlineExceeded):
-		return cli.Failf("To leave the question out, as a script must: add --yes", "no answer within %s, so nothing was changed.", render.Ago(promptTimeout))
+		return cli.Failf("To skip the question in a script: add --yes", "no answer within %s, so nothing was changed.", render.Ago(promptTimeout))
 	case err != nil || !slices.ContainsFunc(accepted, func(w string) bool { return strings.EqualFold(w, strings.TrimSpace(answer)) }):
 		return c.preferShutdownError(cli.Failf("", "nothing was changed."))
 	}

@@ -50,8 +50,8 @@ func newSharedAddressCluster(t *testing.T) *fakeCluster {
 func TestBanOfSharedAddressNeedsConfirmation(t *testing.T) {
 	const hint = "  Behind a load balancer, see serve --proxy-from.\n"
 	for line, want := range map[string]string{
-		"ban add mallory --address":       "moniker: 192.0.2.7 is also the address of 2 other users (1 connected): carol, dave.\n" + hint + "Ban the address all the same? [y/N] ",
-		"ban add 192.0.2.0/24":            "moniker: 192.0.2.0/24 is the address of 4 users (3 connected): carol, dave, erin, mallory.\n" + hint + "Ban it all the same? [y/N] ",
+		"ban add mallory --address":       "moniker: 192.0.2.7 is also the address of 2 other users (1 connected): carol, dave.\n" + hint + "Ban the address anyway? [y/N] ",
+		"ban add 192.0.2.0/24":            "moniker: 192.0.2.0/24 is the address of 4 users (3 connected): carol, dave, erin, mallory.\n" + hint + "Ban it anyway? [y/N] ",
 		"ban add mallory --address --yes": "", "ban add mallory": "", "ban add erin --address": "", "ban add 198.51.100.1": "",
 	} {
 		f := newSharedAddressCluster(t)
@@ -118,7 +118,7 @@ func TestNodeRemovalNeedsConfirmation(t *testing.T) {
 	r, question := f.runWithPrompt("node remove n2", fixedAnswer(""))
 	expectExactOutput(t, r, 1, "", declinedMessage)
 	if want := "moniker: n2 is up and has 1 session. Without it, 2 of 2 voters are up.\n" +
-		"  It can join again only with an empty folder, after `token secret permit n2` or with a new token.\nRemove n2 for good? [y/N] "; question != want {
+		"  It can rejoin only with an empty data directory, after `token secret permit n2` or with a new join token.\nRemove n2 permanently? [y/N] "; question != want {
 		t.Errorf("it asked\n%s", question)
 	}
 	r, _ = f.runWithPrompt("node remove n2", fixedAnswer("y"))
@@ -163,7 +163,7 @@ func TestUnansweredPromptTimesOut(t *testing.T) {
 			<-ctx.Done()
 			return "", io.ErrClosedPipe
 		})
-		expectExactOutput(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To leave the question out, as a script must: add --yes\n")
+		expectExactOutput(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To skip the question in a script: add --yes\n")
 	})
 }
 

@@ -21,7 +21,7 @@ const (
 
 	statusHint   = "To see which nodes are up: moniker admin status"
 	nodeListHint = "To list all nodes: moniker admin node list"
-	nickListHint = "To list all names: moniker admin nick list"
+	nickListHint = "To list all nicknames: moniker admin nick list"
 )
 
 // readState authorizes the caller and passes the latest state to the callback. With --stale it uses this node's local
@@ -205,7 +205,7 @@ func answerToError(a fsm.Answer, subject string) error {
 	case fsm.NoSuchNode:
 		return noSuchNodeError(subject)
 	case fsm.NoSuchName:
-		return cli.Failf(nickListHint, "no user has the name %s.", subject)
+		return cli.Failf(nickListHint, "no user has the nickname %s.", subject)
 	case fsm.NotThere, fsm.NoSuchToken:
 		return cli.Failf("", "there is no %s.", subject)
 	case fsm.Exists:
@@ -215,7 +215,7 @@ func answerToError(a fsm.Answer, subject string) error {
 	case fsm.TooMany:
 		return cli.Failf("To see all limits: moniker admin setting list", "there are %s already, and that is the limit.", render.Thousands(limit))
 	case fsm.Full:
-		return cli.Failf("To allow more: moniker admin setting set "+string(setting.LimitPeopleBytes)+" BYTES", "the memory for what is kept about people is full.")
+		return cli.Failf("To allow more: moniker admin setting set "+string(setting.LimitPeopleBytes)+" BYTES", "the memory for user data is full.")
 	case fsm.TooLong:
 		return tooLongError(subject, limit)
 	case fsm.BadValue:
@@ -226,7 +226,7 @@ func answerToError(a fsm.Answer, subject string) error {
 		return cli.Failf("To remove an operator: moniker admin operator remove KEY", "%s is an operator. Operators cannot be banned or muted.", subject)
 	case fsm.NoKey:
 		return cli.Failf("To end the session: moniker admin session kick ID\nTo admit no guests: moniker admin setting set guests 0",
-			"%s is a guest without a key, who would be a new person at the next login.", subject)
+			"%s is a guest without a key, who would be a new user at the next login.", subject)
 	case fsm.KeyDenied:
 		return cli.Failf("Use another key of that user. To list them: moniker admin key list NAME", "%s was removed from its user, and cannot log in.", subject)
 	case fsm.OfTeam:
@@ -234,7 +234,7 @@ func answerToError(a fsm.Answer, subject string) error {
 	case fsm.NeedsLevel:
 		return cli.Failf("", "this needs feature level %d: run 'moniker admin upgrade' when all nodes run this release.", limit)
 	case fsm.BadName:
-		return cli.Failf("", "%s is not a valid name.", subject)
+		return cli.Failf("", "%s is not a valid nickname.", subject)
 	}
 	return cli.Failf("", "the cluster refused the command: %s (code %d).", a.Code, a.Code)
 }

@@ -37,14 +37,15 @@ type messageDeleteJSON struct {
 
 func (c *call) messageCommand() *cobra.Command {
 	onlyRoom := ""
-	cmd := cli.Command("delete WHO", "delete everything that a person said in open rooms", func(cmd *cobra.Command, args []string) error {
+	cmd := cli.Command("delete WHO", "delete all messages of a user in open rooms", func(cmd *cobra.Command, args []string) error {
 		return c.runMessageDelete(cmd, args[0], onlyRoom)
 	})
-	cmd.Long = "Delete all messages of a person in open rooms, on every node. WHO is a name or a key\n" +
-		"(SHA256:...). A name that is not in use means its last owner. Private conversations\n" +
-		"and closed rooms stay as they are: see `person forget` and `room delete --closed`." + userKeyHelp
-	cmd.Flags().StringVar(&onlyRoom, "room", "", "only in this room")
-	return cli.Group("message", "messages in rooms", withOperand(Person, cmd))
+	cmd.Long = "Delete all messages of a user in open rooms, on every node. WHO is a nickname or\n" +
+		"a key (SHA256:...). A nickname that is not in use means its last owner. Direct\n" +
+		"messages and closed rooms stay as they are: see `person forget` and\n" +
+		"`room delete --closed`." + userKeyHelp
+	cmd.Flags().StringVar(&onlyRoom, "room", "", "delete only in this room")
+	return cli.Group("message", "delete a user's messages", withOperand(Person, cmd))
 }
 
 func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error {
@@ -129,7 +130,7 @@ func (c *call) parseAuthor(cmd *cobra.Command, arg string) (who targetArg, err e
 		return who, nil
 	}
 	if who, err = c.parseBanArg(cmd, arg, ban.Out); err == nil && who.network.IsValid() {
-		err = cli.UsageErrorf(cmd, "%s is a network. Type a name or a key.", arg)
+		err = cli.UsageErrorf(cmd, "%s is a network. Type a nickname or a key.", arg)
 	}
 	return who, err
 }
@@ -193,7 +194,7 @@ func (c *call) showErasureResult(result any, e *erasedMessagesJSON, summary stri
 	if c.json {
 		return c.showJSON(result)
 	}
-	fmt.Fprintf(c.Stdout, "%s\nThe text leaves the disks within %s, by %s UTC; on a node that is down, that long after its return.\nBackups that were made before keep it.\n",
+	fmt.Fprintf(c.Stdout, "%s\nThe text leaves the disks within %s, by %s UTC; on a node that is down, that long after its return.\nBackups created earlier still contain it.\n",
 		safe.Line(summary), formatTimeLeft(within.Milliseconds()), e.OffDisksBy.time().Format("2006-01-02 15:04"))
 	return nil
 }
@@ -208,16 +209,17 @@ type personForgetJSON struct {
 }
 
 func (c *call) personCommand() *cobra.Command {
-	return cli.Group("person", "all that is stored about a person", c.personForgetCommand(), c.personExportCommand())
+	return cli.Group("person", "export or erase a user's data", c.personForgetCommand(), c.personExportCommand())
 }
 
 func (c *call) personForgetCommand() *cobra.Command {
-	cmd := cli.Command("forget WHO", "erase a person, with their messages and private conversations", c.runPersonForget)
-	cmd.Long = "Erase a person on every node: their names, keys, settings, addresses, messages and reactions, and\n" +
-		"their private conversations with both sides. Their sessions end, and their names are free. Bans,\n" +
-		"mutes, the audit and backups stay. This cannot be undone. It asks first, or needs --yes.\n\n" +
-		"WHO is a name, a key (SHA256:...), or the identity of a guest (guest:...). A name that is not in\n" +
-		"use means its last owner, but not with --yes." + userKeyHelp
+	cmd := cli.Command("forget WHO", "erase a user, with their messages and DMs", c.runPersonForget)
+	cmd.Long = "Erase a user on every node: their nicknames, keys, settings, addresses, messages\n" +
+		"and reactions, and both sides of their DMs. Their sessions end, and their\n" +
+		"nicknames are free. Bans, mutes, the audit log and backups stay. This cannot be\n" +
+		"undone. It asks first, or needs --yes.\n\n" +
+		"WHO is a nickname, a key (SHA256:...), or the identity of a guest (guest:...). A\n" +
+		"nickname that is not in use means its last owner, but not with --yes." + userKeyHelp
 	return withOperand(Person, c.withYesFlag(cmd))
 }
 
@@ -258,7 +260,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	case verdict.Code != fsm.OK:
 		return answerToError(verdict, args[0])
 	case former && c.yes: // refuse, because a script that repeats the command would go on to erase an earlier owner of the nickname
-		return cli.Failf("To erase its last owner: moniker admin person forget "+found.subject, "no user has the name %s now.", found.nick)
+		return cli.Failf("To erase its last owner: moniker admin person forget "+found.subject, "no user has the nickname %s now.", found.nick)
 	}
 	if !out.Identity.Guest() {
 		out.Keys = len(all)
@@ -273,10 +275,10 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	}
 	out.erasedMessagesJSON = c.countMessagesWithTimeout(ctx, q)
 	out.Nick = found.nick
-	counts := strings.Join([]string{render.Plural(out.Names, "name"), render.Plural(out.Keys, "key"), out.formatCount(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
-	warning := fmt.Sprintf("this erases %s: %s, and their private conversations. Backups keep them.", found.fullName(), counts)
+	counts := strings.Join([]string{render.Plural(out.Names, "nickname"), render.Plural(out.Keys, "key"), out.formatCount(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
+	warning := fmt.Sprintf("this erases %s: %s, and their DMs. Backups keep them.", found.fullName(), counts)
 	if len(emptied) > 0 {
-		fmt.Fprintf(c.Stderr, "%s is the last member of %s. A room with an age of its own loses all messages when it closes, also those of others.\n",
+		fmt.Fprintf(c.Stderr, "%s is the last member of %s. A room with its own retention period loses all messages when it closes, also those of others.\n",
 			safe.Line(found.shortName()), safe.Line(strings.Join(emptied, ", ")))
 	} else if !known && out.erasedMessagesJSON == (erasedMessagesJSON{}) {
 		fmt.Fprintf(c.Stderr, "No user and no message of %s is stored. Check it for a typo, unless it was erased before.\n", safe.Line(found.fullName()))
@@ -302,12 +304,12 @@ type roomDeletedJSON struct {
 
 func (c *call) roomDeleteCommand() *cobra.Command {
 	closed := false
-	cmd := cli.Command("delete ROOM", "end a room, and erase its messages", func(cmd *cobra.Command, args []string) error {
+	cmd := cli.Command("delete ROOM", "close a room, and erase its messages", func(cmd *cobra.Command, args []string) error {
 		return c.runRoomDelete(cmd.Context(), args[0], closed)
 	})
-	cmd.Long = "End a room, and erase its messages on every node, with those of closed rooms that had its name.\n" +
-		"Its members are told. The lobby is emptied, and stays. Backups keep the messages. This cannot be\n" +
-		"undone. It asks first, or needs --yes."
+	cmd.Long = "Close a room, and erase its messages on every node, with those of closed rooms\n" +
+		"that had its name. Its members are notified. The lobby is emptied, and stays.\n" +
+		"Backups keep the messages. This cannot be undone. It asks first, or needs --yes."
 	cmd.Flags().BoolVar(&closed, "closed", false, "erase only closed rooms of this name, and leave the one that is open")
 	return c.withYesFlag(cmd)
 }

@@ -42,8 +42,8 @@ func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 	f.runAndExpectArchiveRows("person forget dave", 1, "add --yes", 26)
 	r, question := f.runWithPrompt("person forget dave", fixedAnswer("y"))
 	expectExactOutput(t, r, 1, "", declinedMessage)
-	if want := "moniker: this erases dave (" + shortKey(mallory) + "): 1 name, 1 key, 26 messages, 1 address, and their private conversations. " +
-		"Backups keep them.\nType dave to go on: "; question != want {
+	if want := "moniker: this erases dave (" + shortKey(mallory) + "): 1 nickname, 1 key, 26 messages, 1 address, and their DMs. " +
+		"Backups keep them.\nType dave to continue: "; question != want {
 		t.Errorf("the question is %q", question)
 	}
 	r, _ = f.runWithPrompt("person forget dave", fixedAnswer("dave"))

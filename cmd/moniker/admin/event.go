@@ -38,6 +38,15 @@ type eventJSON struct {
 	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event; set since feature level 4
 }
 
+// whyCell returns the event's cause for a table. The state records the same cause for /quit and /release. JSON calls
+// both "/quit", because programs compare that text.
+func (e eventJSON) whyCell() nullString {
+	if string(e.Why) == record.Cause(turn.Quit) {
+		return "/quit or /release"
+	}
+	return e.Why
+}
+
 // skippedEventsJSON is printed in place of events that the watch missed.
 type skippedEventsJSON struct {
 	Event  string `json:"event"`  // always "skipped"
@@ -123,7 +132,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 		}
 		return append(append(out, line...), '\n')
 	}
-	name, details := j.Nick, j.Why
+	name, details := j.Nick, j.whyCell()
 	switch e.Kind {
 	case turn.Renamed:
 		details = "was " + j.Old

@@ -18,20 +18,24 @@ import (
 	"moniker/sshfront/render"
 )
 
-const exportHelp = "\n\nDeleted messages are left out. The export is whole if the exit status is 0, and `audit` records it."
+const exportHelp = "\n\nDeleted messages are left out. The export is complete if the exit status is 0,\n" +
+	"and `audit` records it."
 
 func (c *call) roomExportCommand() *cobra.Command {
 	cmd := c.exportCommand("export ROOM", "write the messages of a room as JSON lines", c.runRoomExport)
-	cmd.Long = "Write the messages of a room to standard output as JSON lines, oldest first, with the fields of\n" +
-		"ssh HOST history --json. Those of closed rooms of that name have \"closed\":true." + exportHelp
+	cmd.Long = "Write the messages of a room to standard output as JSON lines, oldest first,\n" +
+		"with the fields of ssh HOST history --json. Those of closed rooms of that name\n" +
+		"have \"closed\":true." + exportHelp
 	return cmd
 }
 
 func (c *call) personExportCommand() *cobra.Command {
-	cmd := c.exportCommand("export WHO", "write what is stored about a person as JSON lines", c.runPersonExport)
-	cmd.Long = "Write what is stored about a person to standard output as JSON lines: first their names, keys,\n" +
-		"addresses, preferences and rooms, then their messages, private ones too, oldest first. What others\n" +
-		"wrote is left out. WHO is a name or a key (SHA256:...). A name that is not in use means its last owner." + exportHelp + userKeyHelp
+	cmd := c.exportCommand("export WHO", "write what is stored about a user as JSON lines", c.runPersonExport)
+	cmd.Long = "Write what is stored about a user to standard output as JSON lines: first their\n" +
+		"nicknames, keys, addresses, preferences and rooms, then their messages,\n" +
+		"including direct messages, oldest first. What others wrote is left out. WHO is a\n" +
+		"nickname or a key (SHA256:...). A nickname that is not in use means its last\n" +
+		"owner." + exportHelp + userKeyHelp
 	return withOperand(Person, cmd)
 }
 
@@ -48,8 +52,8 @@ func (c *call) exportCommand(use, short string, run func(*cobra.Command, string,
 		}
 		return run(cmd, args[0], export.Export{View: c.node.View, Archive: c.config.Archive, Out: c.Stdout, Since: from, Until: to, Continue: c.authorize})
 	})
-	cmd.Flags().StringVar(&since, "since", "", "only newer messages: "+timeExamples)
-	cmd.Flags().StringVar(&until, "until", "", "only messages from before such a time; a date includes its day")
+	cmd.Flags().StringVar(&since, "since", "", "export only messages since this time: "+timeExamples)
+	cmd.Flags().StringVar(&until, "until", "", "export only messages before this time; a date includes that day")
 	return cmd
 }
 
@@ -117,7 +121,7 @@ func (c *call) reportExportResult(ctx context.Context, subject string, result ex
 		hint = c.completeArchiveHint(ctx)
 	}
 	if result.Begun {
-		return cli.Failf("Delete what was written. "+hint, "the export is not whole: it ended after %s (%s).", render.Plural(result.Messages, "message"), err)
+		return cli.Failf("Delete what was written. "+hint, "the export is incomplete: it ended after %s (%s).", render.Plural(result.Messages, "message"), err)
 	}
 	return cli.Failf(hint, "%s cannot export (%s).", c.config.Self, err)
 }
@@ -139,7 +143,7 @@ func (c *call) completeArchiveHint(ctx context.Context) string {
 		}
 	}
 	if own := localArchiveFromStatus(s); len(own.Gaps) > 0 && !own.Filling() {
-		return "No member can fill the gap.\n" + archivetext.MissingMessagesHint
+		return "No node can fill the gap.\n" + archivetext.MissingMessagesHint
 	}
 	return "No node that answers has a complete archive. To see what they wait for: moniker admin status"
 }

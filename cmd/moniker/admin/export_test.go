@@ -159,7 +159,7 @@ func TestExportReportsArchiveFailure(t *testing.T) {
 	var errs bytes.Buffer
 	exit := dispatchRequest(t.Context(), f.commands(),
 		Request{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
-	if exit != 1 || !strings.Contains(errs.String(), "the export is not whole: it ended after 1 message") {
+	if exit != 1 || !strings.Contains(errs.String(), "the export is incomplete: it ended after 1 message") {
 		t.Errorf("exit %d: %s", exit, &errs)
 	}
 	if r := f.run(0, "person export alice"); r.exit != 1 || r.out != "" || !strings.Contains(r.err, "Run this on n3") {

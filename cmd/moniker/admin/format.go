@@ -28,7 +28,10 @@ import (
 func (c *call) showJSON(v any) error {
 	e := json.NewEncoder(c.Stdout)
 	e.SetEscapeHTML(false)
-	return e.Encode(v)
+	if err := e.Encode(v); err != nil {
+		return cli.Failf("", "the output cannot be written: %s.", err)
+	}
+	return nil
 }
 
 // timestamp is a wall-clock time. The zero value is encoded as null in JSON.

@@ -92,6 +92,9 @@ func (f *fakeCluster) AwaitNoVote(_ context.Context, node id.Node) error {
 func (f *fakeCluster) HostKeys() cluster.HostKeys { return f.hostKeys }
 
 func (f *fakeCluster) SetHostKeys(_ context.Context, keys cluster.HostKeys) ([]string, error) {
+	if f.rotateErr != nil {
+		return nil, f.rotateErr
+	}
 	f.hostKeys = keys
 	return []string{"n3"}, nil
 }

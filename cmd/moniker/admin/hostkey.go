@@ -38,17 +38,19 @@ type hostKeysJSON struct {
 }
 
 func (c *call) hostKeyCommand() *cobra.Command {
-	group := cli.Group("hostkey", "the SSH host key, by which users recognise the cluster",
+	group := cli.Group("hostkey", "show or rotate the cluster's SSH host key",
 		queryCommand("show", "show the key and the next one, with lines for known_hosts", c.runHostKeyShow),
 		queryCommand("pending", "list the recent users who have not learned the next key", c.runHostKeyPending),
 		c.hostKeyRotateCommand())
-	group.Long = "The key changes in two steps, because clients refuse a key that they do not know.\n" + hostKeyUpdateHelp
+	group.Long = "Show or rotate the SSH host key, by which clients recognise the cluster. The key\n" +
+		"changes in two steps, because clients refuse a key that they do not know.\n\n" + hostKeyUpdateHelp
 	return group
 }
 
-const hostKeyUpdateHelp = `If UpdateHostKeys is on, moniker chat learns the new key by itself. OpenSSH does so at a login, but only
-if it knows the cluster under one name and port. Other users at a terminal are shown a command that
-adds it. Scripts and bots are shown nothing.`
+const hostKeyUpdateHelp = `If UpdateHostKeys is on, moniker chat learns the new key by itself. OpenSSH does
+so at a login, but only if it knows the cluster under one name and port. Other
+users at a terminal are shown a command that adds it. Scripts and bots are shown
+nothing.`
 
 // runHostKeyShow prints the current and next host keys. It works without a quorum.
 func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
@@ -151,7 +153,7 @@ func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {
 // activated, because a client refuses to connect to a host whose key it does not know.
 func (c *call) hostKeyRotateCommand() *cobra.Command {
 	finish := false
-	cmd := cli.Command("rotate", "make a new host key and offer it to clients; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("rotate", "create a new host key, or switch to it with --finish", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
 		if err := c.beginSecretsChange(ctx); err != nil {
 			return err
@@ -162,7 +164,7 @@ func (c *call) hostKeyRotateCommand() *cobra.Command {
 		keys := c.cluster.HostKeys()
 		switch {
 		case finish && len(keys.Next) == 0:
-			return cli.Failf("To make one: moniker admin hostkey rotate", "there is no new host key yet.")
+			return cli.Failf("To create one: moniker admin hostkey rotate", "there is no new host key yet.")
 		case finish:
 			if err := c.confirmFinishRotation(ctx, keys); err != nil {
 				return err
@@ -173,12 +175,14 @@ func (c *call) hostKeyRotateCommand() *cobra.Command {
 		default:
 			var err error
 			if keys.Next, _, err = folder.NewHostKey(); err != nil {
-				return err
+				return c.hostKeysError("create", err)
 			}
 		}
 		return c.setHostKeys(ctx, keys, finish)
 	})
-	cmd.Flags().BoolVar(&finish, "finish", false, "show the new key to clients, and forget the old one")
+	cmd.Long = "Create a new SSH host key, and offer it to clients. The nodes use the old key\n" +
+		"until you repeat the command with --finish."
+	cmd.Flags().BoolVar(&finish, "finish", false, "switch to the new key, and discard the old key")
 	return c.withYesFlag(cmd)
 }
 
@@ -197,7 +201,7 @@ func (c *call) confirmFinishRotation(ctx context.Context, keys cluster.HostKeys)
 	if l.tracked {
 		hint += " " + pendingListHint
 	}
-	return c.confirm(ctx, cli.Failf(hint, "%s", l.summary()), "Use the new key all the same?", func() error {
+	return c.confirm(ctx, cli.Failf(hint, "%s", l.summary()), "Use the new key anyway?", func() error {
 		if err := c.fetchHostKeys(ctx); err != nil {
 			return err
 		}
@@ -220,7 +224,14 @@ func (c *call) fetchHostKeys(ctx context.Context) error {
 	if errors.Is(err, cluster.ErrNoLeader) {
 		return c.noLeaderError(ctx, statusHint)
 	}
-	return err
+	if err != nil {
+		return c.hostKeysError("fetch", err)
+	}
+	return nil
+}
+
+func (c *call) hostKeysError(verb string, cause error) error {
+	return cli.Failf("Try again, or use another node.", "%s cannot %s the SSH host keys: %s.", c.config.Self, verb, cause)
 }
 
 // beginSecretsChange begins a change of the host key or the CA. It requires feature level 2, because nodes of release
@@ -241,7 +252,7 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	defer cancel()
 	missing, err := c.cluster.SetHostKeys(timeoutCtx, keys)
 	if err != nil {
-		return err
+		return c.hostKeysError("store", err)
 	}
 	if len(missing) > 0 {
 		fmt.Fprintf(c.Stderr, "Not reached: %s. They get the keys when they are back.\n", strings.Join(missing, ", "))

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -202,5 +203,16 @@ func TestLastNodeWithCAKeyCannotBeRemoved(t *testing.T) {
 		if err := checkCAKeyRemains(cluster.Status{Nodes: c.nodes}, "n1"); (err != nil) != c.refuse {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestHostKeyFailuresAreNotUsageErrors(t *testing.T) {
+	f, _ := newClusterMidRotation(t, 2)
+	const rest = " the SSH host keys: disk full.\n  Try again, or use another node.\n"
+	f.rotateErr = errors.New("disk full")
+	expectExactOutput(t, f.run(0, "hostkey rotate --finish"), 1, "", "moniker: n1 cannot store"+rest)
+	f.fetchErr = f.rotateErr
+	for _, line := range []string{"hostkey rotate", "backup"} {
+		expectExactOutput(t, f.run(0, line), 1, "", "moniker: n1 cannot fetch"+rest)
 	}
 }

@@ -30,17 +30,19 @@ type changedKeyJSON struct {
 	SessionsEnded int            `json:"sessions_ended"`
 }
 
-const userArgHelp = "\n\nNAME is a name or a key of the person. A name that is not in use means its last owner."
+const userArgHelp = "\n\nNAME is a nickname or a key of the user. A nickname that is not in use means its\n" +
+	"last owner."
 
 func (c *call) keyCommand() *cobra.Command {
-	add := markAsAccessGranting(withOperand(Keys, cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.runKeyAdd)))
-	add.Long = "Add a key to a person. Whoever logs in with it is that person, with the same names, rooms,\n" +
-		"private messages and settings. If the key has been used before, the user that it was is\n" +
-		"gone, with their name and rooms. The key of a person on the allowlist is listed too.\nTo lock out a lost key, remove it afterwards." + userArgHelp + "\n" + keyFormatsHelp
-	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a person who has another one", c.runKeyRemove))
-	remove.Long = "Remove a key from a person. Its sessions end, and it cannot log in any more, unless the\n" +
-		"person gets it again." + userArgHelp + "\n" + keyFormatsHelp
-	return cli.Group("key", "the keys of a person", withOperand(Person, queryCommand("list NAME", "list the keys of a person", c.runKeyList)), add, remove)
+	add := markAsAccessGranting(withOperand(Keys, cli.Command("add NAME KEY", "give a user a new key, for example instead of a lost one", c.runKeyAdd)))
+	add.Long = "Add a key to a user. The key logs in as that user, with the same nicknames,\n" +
+		"rooms, direct messages and settings. If the key has been used before, its\n" +
+		"previous user is deleted, with their nickname and rooms. The key of a user on\n" +
+		"the allowlist is listed too. To lock out a lost key, remove it afterwards." + userArgHelp + "\n" + keyFormatsHelp
+	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a user who has another one", c.runKeyRemove))
+	remove.Long = "Remove a key from a user. Its sessions end, and it cannot log in any more,\n" +
+		"unless the user gets it again." + userArgHelp + "\n" + keyFormatsHelp
+	return cli.Group("key", "list, add and remove a user's keys", withOperand(Person, queryCommand("list NAME", "list the keys of a user", c.runKeyList)), add, remove)
 }
 
 // parseUserArg parses an argument that identifies a user by nickname or key.
@@ -183,13 +185,13 @@ func (c *call) keyAnswerToError(a fsm.Answer, who resolvedTarget, key id.Fingerp
 	case fsm.LastKey:
 		return cli.Failf("Add another one first: moniker admin key add "+name+" KEY", "%s is the only key of %s.", shortKey(key), name)
 	case fsm.NoSuchName:
-		return cli.Failf("To give a name to the key: moniker admin nick reserve NAME KEY", "the cluster does not remember %s.", name)
+		return cli.Failf("To give a nickname to the key: moniker admin nick reserve NAME KEY", "the cluster does not remember %s.", name)
 	case fsm.Barred:
 		return cli.Failf("To lift the ban: moniker admin ban remove "+string(key), "%s is banned.", shortKey(key))
 	case fsm.Taken:
 		other := a.Refusal.Rival.Display
-		return cli.Failf("If they are the same person: moniker admin nick unregister "+other,
-			"%s is the key of %s, who has registered this name and would be gone.", shortKey(key), other)
+		return cli.Failf("If they are the same user: moniker admin nick unregister "+other,
+			"%s is the key of %s, who has registered this nickname and would be deleted.", shortKey(key), other)
 	case fsm.OfTeam:
 		return cli.Failf("Use a new key.", "%s is the key of another user of the team.", shortKey(key))
 	case fsm.KeyTaken:

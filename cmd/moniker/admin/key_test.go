@@ -49,8 +49,8 @@ func TestKeyCommandErrorMessages(t *testing.T) {
 	f.mustApply(inc3, fsm.ReserveName{Nick: lease.Nick(testNick("bob")), Owner: "SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb"})
 	f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: newKey})
 	for line, want := range map[string]string{
-		"key add zed " + newKey:                           "no user has the name zed.",
-		"key list zed":                                    "no user has the name zed.",
+		"key add zed " + newKey:                           "no user has the nickname zed.",
+		"key list zed":                                    "no user has the nickname zed.",
 		"key add mallory " + string(alice):                "SHA256:JKd708Me is the key of an operator.",
 		"key add mallory " + string(mallory):              "SHA256:wKSXdhsX is a key of mallory already.",
 		"key add mallory " + newKey:                       "SHA256:nnnnnnnn is banned.",
@@ -59,7 +59,7 @@ func TestKeyCommandErrorMessages(t *testing.T) {
 		"key add mallory SHA256:short":                    "this fingerprint is not complete.",
 		"key add mallory":                                 "KEY is missing.",
 		"key add":                                         "NAME is missing.",
-		"key add mallory SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb": "SHA256:bobbobbo is the key of bob, who has registered this name and would be gone.",
+		"key add mallory SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb": "SHA256:bobbobbo is the key of bob, who has registered this nickname and would be deleted.",
 	} {
 		if got := f.run(0, line); got.exit == 0 || !strings.HasPrefix(got.err, "moniker: "+want) {
 			t.Errorf("%s: exit %d, %s%s", line, got.exit, got.out, got.err)

@@ -17,9 +17,11 @@ import (
 )
 
 const (
-	keyFormatsHelp = "KEY is a fingerprint (SHA256:...), the line of a .pub file, a certificate or a public key that\n" +
-		"PuTTY has saved. It may also be a file, or - for standard input. Over SSH, give a file as < FILE."
-	userKeyHelp = "\n\nA key may also be the line of a .pub file in quotes, a path such as ./FILE, or - for standard input."
+	keyFormatsHelp = "KEY is a fingerprint (SHA256:...), the line of a .pub file, a certificate or a\n" +
+		"public key that PuTTY has saved. It may also be a file, or - for standard input.\n" +
+		"Over SSH, give a file as < FILE."
+	userKeyHelp = "\n\nA key may also be the line of a .pub file in quotes, a path such as ./FILE, or -\n" +
+		"for standard input."
 )
 
 // ReadKeys reads r and returns its text and the public keys in it. It returns an error if there are no keys. name
@@ -127,7 +129,7 @@ func parseKeyArgs(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 	}
 	switch name, notName := parseNick(strings.Join(words, " ")); {
 	case err != nil && notName == nil:
-		return nil, &cli.Error{Exit: cli.Usage, What: name.Display + " is a name, not a key.", Do: "To see its key: moniker admin nick show " + name.Display}
+		return nil, &cli.Error{Exit: cli.Usage, What: name.Display + " is a nickname, not a key.", Do: "To see its key: moniker admin nick show " + name.Display}
 	case err != nil:
 		return nil, keyError("", err)
 	case len(keys) == 0:

@@ -163,7 +163,7 @@ func countChanges(changes []changeJSON, change string) (n int) {
 }
 
 // addKeysCommand returns the command that adds keys to a list. The command calls afterAdd on success.
-func (c *call) addKeysCommand(l keyList, short string, afterAdd func()) *cobra.Command {
+func (c *call) addKeysCommand(l keyList, short, long string, afterAdd func()) *cobra.Command {
 	var note string
 	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
 		keys, err := c.parseKeyOperand(cmd, args)
@@ -183,9 +183,11 @@ func (c *call) addKeysCommand(l keyList, short string, afterAdd func()) *cobra.C
 		afterAdd()
 		return nil
 	})))
-	cmd.Long = keyFormatsHelp + multipleKeysHelp + "\nIf a key is on the list already, its note is changed. A key that cannot log in is refused, and so\n" +
-		"is a line with a limit that moniker does not enforce, such as from= or command=."
-	cmd.Flags().StringVar(&note, "note", "", "a note about the key; without it, the comment of the .pub line")
+	cmd.Long = long + "\n\n" + keyFormatsHelp + multipleKeysHelp + "\n" +
+		"If a key is on the list already, its note is changed. A key that cannot log in\n" +
+		"is refused, and so is a line with a limit that moniker does not enforce, such as\n" +
+		"from= or command=."
+	cmd.Flags().StringVar(&note, "note", "", "note about the key (default: the comment of the .pub line)")
 	cli.AllowEmpty(cmd.Flags(), "note")
 	return cmd
 }
@@ -193,7 +195,7 @@ func (c *call) addKeysCommand(l keyList, short string, afterAdd func()) *cobra.C
 const multipleKeysHelp = "\n\nThere may be several keys. Nothing is changed if one of them is refused."
 
 // removeKeysCommand returns the command that removes keys from a list.
-func (c *call) removeKeysCommand(l keyList, short string) *cobra.Command {
+func (c *call) removeKeysCommand(l keyList, short, long string) *cobra.Command {
 	cmd := withOperand(Keys, cli.Command("remove KEY", short, func(cmd *cobra.Command, args []string) error {
 		keys, err := c.parseKeyOperand(cmd, args)
 		if err != nil {
@@ -201,7 +203,7 @@ func (c *call) removeKeysCommand(l keyList, short string) *cobra.Command {
 		}
 		return c.updateKeyList(cmd, l, args, keys, l.planRemove)
 	}))
-	cmd.Long = keyFormatsHelp + multipleKeysHelp
+	cmd.Long = long + "\n\n" + keyFormatsHelp + multipleKeysHelp
 	return cmd
 }
 

@@ -33,7 +33,7 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	before := f.State.Check()
 	for _, line := range commands {
 		expectExactOutput(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
-			"moniker: no user has the name caroI.\n  carol looks similar, but is another name.\n  To list all names: moniker admin nick list\n")
+			"moniker: no user has the nickname caroI.\n  carol looks similar, but is another nickname.\n  To list all nicknames: moniker admin nick list\n")
 	}
 	for _, line := range []string{"ban remove caroI", "mute remove caroI", "session kick caroI"} {
 		if got := f.run(80, line); got.exit != 1 || strings.Contains(got.err, "carol") {
@@ -48,7 +48,7 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	}
 	for _, line := range commands[2:4] {
 		if got := f.run(80, strings.ReplaceAll(line, "NAME", "CAROL")); got.exit != 0 {
-			t.Errorf("%s: letters of another case are another name: %s", line, got.err)
+			t.Errorf("%s: letters of another case are another nickname: %s", line, got.err)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func TestBanOfUnusedNickTargetsLastOwner(t *testing.T) {
 	f.mustApply(inc3, fsm.Attach{Session: eve, Identity: carol, Nick: nickWithSkeletons(t, "caroI")})
 	expectExactOutput(t, f.run(80, "nick release caroI"), 0, "caroI is free. 1 session ended.\n", "")
 	f.mustApply(inc2, fsm.Claim{Session: alices, Nick: nickWithSkeletons(t, "carol")})
-	expectExactOutput(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This ban is permanent.\n")
 	expectExactOutput(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
 }
 
@@ -74,6 +74,6 @@ func TestWatchWarnsOfLookalikeNick(t *testing.T) {
 		w := f.startWatch(f.commands(), Request{Width: 80}, "caroI")
 		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "anna")})
 		synctest.Wait()
-		expectExactOutput(t, w.stop(), 0, watchHeader, "no user has the name caroI, but carol looks similar\n")
+		expectExactOutput(t, w.stop(), 0, watchHeader, "no user has the nickname caroI, but carol looks similar\n")
 	})
 }

@@ -26,7 +26,7 @@ func newClusterWithUserAddresses(t *testing.T) *fakeCluster {
 func TestBanCommandListsOtherUsersAtSameAddress(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
 	expectExactOutput(t, f.run(0, "ban add mallory"), 0, "mallory (SHA256:wKSXdhsX) is banned. 1 session ended.\n"+
-		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "This is a ban without an end.\n")
+		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "This ban is permanent.\n")
 	expectExactOutput(t, f.run(0, "ban add 192.0.2.0/24 --for 2h"), 0, "192.0.2.0/24 is banned for 2 h.\n2 users from there: carol, mallory.\n", "")
 }
 
@@ -41,13 +41,13 @@ func TestBanWithAddressFlagBansUserAndAddresses(t *testing.T) {
 		}
 	}
 	expectExactOutput(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n",
-		"This is a ban without an end.\nNo address of SHA256:nnnnnnnn is known.\n")
+		"This ban is permanent.\nNo address of SHA256:nnnnnnnn is known.\n")
 }
 
 func TestOperatorCanBlockAndUnblockNicks(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
-	expectExactOutput(t, f.run(0, "nick refuse a1ice"), 0, "Nobody can take the name a1ice.\n", "")
-	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "Nobody can take the name carol.\n",
+	expectExactOutput(t, f.run(0, "nick refuse a1ice"), 0, "No user can take the nickname a1ice.\n", "")
+	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "No user can take the nickname carol.\n",
 		"carol has an owner, who keeps it.\n  To change that: moniker admin nick rename carol NEW\n")
 	expectExactOutput(t, f.run(0, "nick rename mallory guest7"), 0, "mallory is now called guest7.\n", "")
 	expectExactOutput(t, f.run(0, "nick refused"), 0, ""+

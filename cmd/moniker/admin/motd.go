@@ -26,7 +26,7 @@ type motdJSON struct {
 }
 
 func (c *call) motdCommand() *cobra.Command {
-	set := withOperand(Text, cli.Command("set TEXT", "set it; connected users see it at once", func(cmd *cobra.Command, args []string) error {
+	set := withOperand(Text, cli.Command("set TEXT", "set the message of the day", func(cmd *cobra.Command, args []string) error {
 		input := strings.Join(args, " ")
 		if c.isStdinOperand(args) {
 			if err := c.readInput(cmd, func(r io.Reader) (err error) {
@@ -49,16 +49,17 @@ func (c *call) motdCommand() *cobra.Command {
 		case input == "":
 			fmt.Fprintln(c.Stderr, "TEXT is empty, which deletes the message of the day.")
 		case len(args) > 1 && c.Line != "" && !strings.HasSuffix(c.Line, input):
-			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", plain.SafeLine(input), stdinUsage(cmd))
+			fmt.Fprintf(c.Stderr, "Spaces, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", plain.SafeLine(input), stdinUsage(cmd))
 		}
 		return c.runMotdSet(cmd, input)
 	}))
-	set.Long = "Set the message of the day. Connected users see it at once. Without TEXT, or with -, it is read\n" +
-		"from standard input: moniker admin motd set < FILE. Indents are kept, and colours are removed."
-	return cli.Group("motd", "the message of the day, shown at login",
+	set.Long = "Set the message of the day. Connected users see it at once. Without TEXT, or\n" +
+		"with -, it is read from standard input. Indents are kept, and colours are\n" +
+		"removed."
+	return cli.Group("motd", "manage the message of the day, shown at login",
 		set,
-		cli.Command("clear", "delete it", func(cmd *cobra.Command, _ []string) error { return c.runMotdSet(cmd, "") }),
-		queryCommand("show", "show it, who set it and when", c.runMotdShow))
+		cli.Command("clear", "delete the message of the day", func(cmd *cobra.Command, _ []string) error { return c.runMotdSet(cmd, "") }),
+		queryCommand("show", "show the message of the day, who set it and when", c.runMotdShow))
 }
 
 func (c *call) runMotdSet(cmd *cobra.Command, input string) error {

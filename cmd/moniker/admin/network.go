@@ -104,13 +104,13 @@ func (c *call) collateralBanWarning(target resolvedTarget, networks []networkJSO
 	slices.Sort(names)
 	are := "is also the address of"
 	users := "other user"
-	question = "Ban the address all the same?"
+	question = "Ban the address anyway?"
 	if target.isNetwork() {
 		are = "is the address of"
 		users = "user"
-		question = "Ban it all the same?"
+		question = "Ban it anyway?"
 	} else if len(addresses) > 1 {
-		are, question = "are also the addresses of", "Ban the addresses all the same?"
+		are, question = "are also the addresses of", "Ban the addresses anyway?"
 	}
 	return cli.Failf("Behind a load balancer, see serve --proxy-from.", "%s %s %s (%s connected): %s.",
 		joinTruncated(addresses), are, render.Plural(len(names), users), render.Thousands(int64(connected)), joinTruncated(names)), question

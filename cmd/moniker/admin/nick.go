@@ -39,18 +39,18 @@ type sessionItem struct {
 }
 
 func (c *call) nickCommand() *cobra.Command {
-	return cli.Group("nick", "user names and their owners",
-		queryCommand("list", "list all names", c.runNickList),
-		queryCommand("show NAME", "show a name", c.runNickShow),
-		queryCommand("history NAME", "list the changes of a name's ownership", c.runNickHistory),
+	return cli.Group("nick", "manage nicknames and their owners",
+		queryCommand("list", "list all nicknames", c.runNickList),
+		queryCommand("show NAME", "show a nickname's owner, state and sessions", c.runNickShow),
+		queryCommand("history NAME", "list the changes of a nickname's ownership", c.runNickHistory),
 		c.nickReleaseCommand(), c.nickRenameCommand(), c.nickReserveCommand(),
-		cli.Command("register NAME", "keep a name for its owner beyond the grace period", func(cmd *cobra.Command, args []string) error {
+		cli.Command("register NAME", "keep a nickname for its owner beyond the grace period", func(cmd *cobra.Command, args []string) error {
 			return c.setNickRegistered(cmd, args[0], true)
 		}),
-		cli.Command("refuse NAME", "refuse a name, and those that look like it, to everybody", c.runNickRefuse),
-		cli.Command("permit NAME", "permit a name again", c.runNickPermit),
-		queryCommand("refused", "list the names that are refused", c.runNickRefusedList),
-		cli.Command("unregister NAME", "end a name's registration", func(cmd *cobra.Command, args []string) error {
+		cli.Command("refuse NAME", "forbid a nickname and its look-alikes for all users", c.runNickRefuse),
+		cli.Command("permit NAME", "permit a refused nickname again", c.runNickPermit),
+		queryCommand("refused", "list the refused nicknames", c.runNickRefusedList),
+		cli.Command("unregister NAME", "end a nickname's registration", func(cmd *cobra.Command, args []string) error {
 			return c.setNickRegistered(cmd, args[0], false)
 		}))
 }
@@ -148,9 +148,9 @@ func describeNick(n nickJSON, grace id.Duration, now timestamp) string {
 	}
 	future := n.timeLeft() + " left, then " + then
 	if n.isPermanent() {
-		future = "a name of the team does not expire"
+		future = "a nickname of the team does not expire"
 	}
-	out := padLabel(n.Nick) + fmt.Sprintf("%s, token %s; %s\n", n.State, n.Token, future)
+	out := padLabel(n.Nick) + fmt.Sprintf("%s, fencing token %s; %s\n", n.State, n.Token, future)
 	out += padLabel("key") + string(n.Owner) + "\n"
 	for _, s := range n.Sessions {
 		out += padLabel("session") + fmt.Sprintf("%s on %s since %s UTC\n", s.ID, s.Node, s.Since.format(now))
@@ -188,7 +188,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},
 		{title: "KEY", cell: func(e eventJSON) string { return shortKey(e.Owner) }},
 		{title: "NODE", cell: func(e eventJSON) string { return e.Node.orDash() }},
-		{title: "WHY", cell: func(e eventJSON) string { return e.Why.orDash() }},
+		{title: "WHY", cell: func(e eventJSON) string { return e.whyCell().orDash() }},
 	})
 }
 
@@ -227,7 +227,7 @@ func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
 func (n nickLookup) notInUseError() error {
 	hint := nickListHint
 	if n.similar != "" {
-		hint = n.similar + chat.Unlike(n.requested.Display, n.similar) + " looks similar, but is another name.\n" + hint
+		hint = n.similar + chat.Unlike(n.requested.Display, n.similar) + " looks similar, but is another nickname.\n" + hint
 	}
-	return cli.Failf(hint, "no user has the name %s.", n.requested.Display)
+	return cli.Failf(hint, "no user has the nickname %s.", n.requested.Display)
 }

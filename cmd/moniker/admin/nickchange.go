@@ -23,9 +23,10 @@ type nickReleaseJSON struct {
 }
 
 func (c *call) nickReleaseCommand() *cobra.Command {
-	cmd := cli.Command("release NAME", "end a name's sessions and free it", c.runNickRelease)
-	cmd.Long = "End all sessions with this name and free it at once, without a grace period. The\n" +
-		"next user who asks for it gets it. To end a single session: moniker admin session kick ID"
+	cmd := cli.Command("release NAME", "end a nickname's sessions and free it", c.runNickRelease)
+	cmd.Long = "End all sessions with this nickname and free it at once, without a grace period.\n" +
+		"The next user who asks for it gets it. To end a single session:\n" +
+		"moniker admin session kick ID"
 	return cmd
 }
 
@@ -65,10 +66,10 @@ type nickRenameJSON struct {
 }
 
 func (c *call) nickRenameCommand() *cobra.Command {
-	cmd := cli.Command("rename OLD NEW", "move a user to another name", c.runNickRename)
-	cmd.Long = "Move all sessions from OLD to NEW, tell their user, and free OLD. If OLD is\n" +
-		"registered, the registration moves to NEW. The user cannot take OLD again. To refuse it\n" +
-		"to everybody: moniker admin nick refuse OLD"
+	cmd := cli.Command("rename OLD NEW", "move a user to another nickname", c.runNickRename)
+	cmd.Long = "Move all sessions from OLD to NEW, notify their user, and free OLD. If OLD is\n" +
+		"registered, the registration moves to NEW. The user cannot take OLD again. To\n" +
+		"refuse it to all users: moniker admin nick refuse OLD"
 	return cmd
 }
 
@@ -125,8 +126,8 @@ type registrationJSON struct {
 }
 
 func (c *call) nickReserveCommand() *cobra.Command {
-	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("reserve NAME KEY", "register a name for the owner of KEY", c.runNickReserve)))
-	cmd.Long = "Register a name for the owner of a key, who need not have logged in before.\n\n" + keyFormatsHelp
+	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("reserve NAME KEY", "register a nickname for the owner of KEY", c.runNickReserve)))
+	cmd.Long = "Register a nickname for the owner of a key, who need not have logged in before.\n\n" + keyFormatsHelp
 	return cmd
 }
 
@@ -202,7 +203,7 @@ func (c *call) setNickRegistered(cmd *cobra.Command, arg string, registered bool
 // describeRegistrationExpiry returns a sentence that says when a nickname's registration expires.
 func describeRegistrationExpiry(s *fsm.State, key string) string {
 	if s.Lease().Row(key).Team {
-		return "It is a name of the team, and does not expire."
+		return "It is a nickname of the team, and does not expire."
 	}
-	return "The registration ends when the name is unused for " + formatDuration(s.Settings().Span(setting.RegistrationTTL)) + "."
+	return "The registration ends when the nickname is unused for " + formatDuration(s.Settings().Span(setting.RegistrationTTL)) + "."
 }

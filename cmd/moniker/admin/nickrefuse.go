@@ -33,7 +33,7 @@ func (c *call) runNickRefuse(cmd *cobra.Command, args []string) error {
 	if c.json {
 		return c.showJSON(refusedNickJSON{Nick: n.Display, By: nullString(c.Who), Since: c.now()})
 	}
-	fmt.Fprintf(c.Stdout, "Nobody can take the name %s.\n", n.Display)
+	fmt.Fprintf(c.Stdout, "No user can take the nickname %s.\n", n.Display)
 	if has.State != lease.Free {
 		fmt.Fprintf(c.Stderr, "%s has an owner, who keeps it.\n  To change that: moniker admin nick rename %s NEW\n", has.Display, has.Display)
 	}

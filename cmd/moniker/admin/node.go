@@ -35,19 +35,21 @@ type memberJSON struct {
 
 func (c *call) nodeCommand() *cobra.Command {
 	var acceptLoss bool
-	remove := c.withYesFlag(cli.Command("remove NAME", "remove a node for good", func(cmd *cobra.Command, args []string) error {
+	remove := c.withYesFlag(cli.Command("remove NAME", "remove a node permanently", func(cmd *cobra.Command, args []string) error {
 		return c.runNodeRemove(cmd.Context(), args[0], acceptLoss)
 	}))
 	remove.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove it even if it may have messages that no other node has")
-	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a terminal.\n" +
-		"If the node runs, its users lose their connections, and it ends with exit status 5. Its folder\n" +
-		"is of no use afterwards. The machine can join again with an empty folder, after\n" +
-		"`token secret permit NAME` or with a new token.\n\n" +
-		"The command returns when the cluster can decide without the node. It refuses to remove the\n" +
-		"leader, to leave too few voters up for a majority, or to lose messages that only this node has.\n" +
-		"After exit status 4 the node's vote still counts: keep it running, and repeat the command.\n\n" +
+	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a\n" +
+		"terminal. If the node runs, its users lose their connections, and it ends with\n" +
+		"exit status 5. Its data directory is of no use afterwards. The machine can\n" +
+		"rejoin with an empty data directory, after `token secret permit NAME` or with a\n" +
+		"new join token.\n\n" +
+		"The command returns when the cluster can decide without the node. It refuses to\n" +
+		"remove the leader, to leave too few voters up for a majority, or to lose\n" +
+		"messages that only this node has. After exit status 4 the node's vote still\n" +
+		"counts: keep it running, and repeat the command.\n\n" +
 		"To take only its vote, use `node demote`. For maintenance, just stop the node."
-	return cli.Group("node", "the nodes of the cluster",
+	return cli.Group("node", "list and remove nodes, and change their roles",
 		queryCommand("list", "list all nodes", c.runNodeList),
 		cli.Command("promote NAME", "make a node a voter", c.runNodePromote),
 		cli.Command("demote NAME", "make a node a non-voter", c.runNodeDemote),
@@ -132,7 +134,7 @@ func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) 
 			return err
 		}
 	}
-	err = c.confirm(ctx, nodeRemovalWarning(s, node, name), "Remove "+name+" for good?", func() error {
+	err = c.confirm(ctx, nodeRemovalWarning(s, node, name), "Remove "+name+" permanently?", func() error {
 		if now, err := c.beginNodeChange(ctx, name); err == nil && now != node {
 			return cli.Failf("Nothing was changed. To remove the new node, repeat the command.", "%s was replaced in the meantime.", name)
 		}
@@ -168,7 +170,7 @@ func (c *call) checkCanRemoveNode(s cluster.Status, node id.Node, name string, a
 		return err
 	}
 	return cli.Failf("Keep it running, or start it, until the other nodes have copied them: moniker admin status\n"+
-		"If its folder is lost, first try a backup: moniker admin archive fill --from FILE\n"+
+		"If its data directory is lost, first try a backup: moniker admin archive fill --from FILE\n"+
 		"To give the rest up: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
 }
 
@@ -185,7 +187,7 @@ func nodeRemovalWarning(s cluster.Status, node id.Node, name string) *cli.Error 
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
-	back := "It can join again only with an empty folder, after `token secret permit " + name + "` or with a new token."
+	back := "It can rejoin only with an empty data directory, after `token secret permit " + name + "` or with a new join token."
 	if len(s.Nodes) == 1 && s.Nodes[0].Archive != nil && s.Nodes[0].Name != s.Self {
 		back += "\n" + s.Nodes[0].Name + " then has the only archive, so run this there first: moniker admin archive check"
 	}
@@ -197,7 +199,7 @@ func nodeRemovalWarning(s cluster.Status, node id.Node, name string) *cli.Error 
 func (c *call) awaitRemoval(ctx context.Context, node id.Node, name string) error {
 	err := c.awaitVoterRemoval(ctx, node, name)
 	if err == nil {
-		fmt.Fprintf(c.Stderr, "%s is removed. You may switch it off and delete its folder.\n", name)
+		fmt.Fprintf(c.Stderr, "%s is removed. You may switch it off and delete its data directory.\n", name)
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func withOperand(kind Operand, cmd *cobra.Command) *cobra.Command {
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case kind == Person && len(args) > 1 && !pubkey.Resembles(args[0]) && pubkey.Resembles(strings.Join(args, " ")):
-			return &cli.Error{Exit: cli.Usage, What: "this command takes one name or key, as one argument.", Do: "To give the line of a .pub file: " + cmd.CommandPath() + " - < FILE"}
+			return &cli.Error{Exit: cli.Usage, What: "this command takes one nickname or key, as one argument.", Do: "To give the line of a .pub file: " + cmd.CommandPath() + " - < FILE"}
 		case kind == Person || len(args) < before:
 			return exact(cmd, args)
 		}
@@ -142,7 +142,7 @@ func (c *call) requireStdinOperand(cmd *cobra.Command, words []string) error {
 	case len(words) == 0:
 		return missingOperandError(cmd)
 	case pubkey.Resembles(strings.Join(words, " ")): // reject a key given as an argument: the operator probably wants to add it, but it would replace the entire list
-		return cli.UsageErrorf(cmd, "this command takes a file with the whole list, and no key.")
+		return cli.UsageErrorf(cmd, "this command takes a file with the complete list, not a key.")
 	}
 	return fileArgumentError(cmd, words[0])
 }

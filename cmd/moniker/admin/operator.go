@@ -37,10 +37,10 @@ func (c *call) operatorCommand() *cobra.Command {
 		remove:   func(_ *fsm.State, who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
 		warnings: operatorWarnings,
 	}
-	return cli.Group("operator", "keys that may use admin over SSH",
+	return cli.Group("operator", "manage the operators, who may use admin over SSH",
 		queryCommand("list", "list the keys of all operators", c.runOperatorList),
-		c.addKeysCommand(list, "make a key an operator's", func() {}),
-		c.removeKeysCommand(list, "remove an operator, with all their keys"))
+		c.addKeysCommand(list, "give operator rights to keys", "Give operator rights to keys, so that they may use admin over SSH.", func() {}),
+		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys."))
 }
 
 // operatorWarnings warns about the other keys of a user who becomes an operator. Operators bypass the allowlist, so a

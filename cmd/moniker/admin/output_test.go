@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -44,7 +45,7 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 		"n1    yes    unreachable, 6 s   18,224\n"+
 		"n2    yes    up                 18,231\n"+
 		"n3    yes    leader             18,231\n"+
-		"Lines take long to be accepted, because a message to n2 and back takes 312ms.\n"+
+		"Messages take long to be accepted, because a message to n2 and back takes 312ms.\n"+
 		"The clock of n1 is 5 min behind the other nodes' clocks.\n"+
 		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
 		"feature level 2\n", "")
@@ -73,7 +74,7 @@ func TestStatusExplainsMissingLeader(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
 	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
-		"n2 has lost a change of members, so it does not stand for election.\n  A leader of release 0.3.0 or later repairs that"
+		"n2 has lost a membership change, so it does not stand for election.\n  A leader of release 0.3.0 or later repairs that"
 	if out := f.run(80, "status").out; !strings.Contains(out, want) {
 		t.Error(out)
 	}
@@ -87,19 +88,19 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	if got := f.run(80, "status --check"); got != f.run(80, "status") || got.exit != 0 {
 		t.Errorf("with a majority: exit %d\n%s%s", got.exit, got.out, got.err)
 	}
-	const do = "  Users read what is there, and what they type waits. To see more: moniker admin status\n"
+	const do = "  Users can still read, and their new messages are queued. To see more: moniker admin status\n"
 	f.status.Quorum = false
 	expectExactOutput(t, f.run(80, "status --check --json"), 3, "",
-		"moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
+		"moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It has no contact with a leader.\n"+do)
 	f.status.Nodes[0].Reachable = true
-	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It is in touch with no leader.\n"+do)
+	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It has no contact with a leader.\n"+do)
 }
 
 func TestStatusDoesNotCountNonServingNodeAsUp(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes[0].Reachable, f.status.Nodes[0].NotServing = true, "read-only"
 	got := f.run(80, "status --strict")
-	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no lines (read-only).") ||
+	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no messages (read-only).") ||
 		!strings.Contains(got.out, "2 of 3 voters up") || !strings.Contains(got.out, "n1    yes    read-only") {
 		t.Errorf("got %+v", got)
 	}
@@ -149,16 +150,16 @@ func TestNickListOutput(t *testing.T) {
 func TestNickDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "nick show ALICE"), 0, ""+
-		"alice     held, token 2; 8.8 s left, then 10 min of grace\n"+
+		"alice     held, fencing token 2; 8.8 s left, then 10 min of grace\n"+
 		"key       SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg\n"+
 		"session   n2-4fc1 on n2 since 10:52:07 UTC\n", "")
 	expectExactOutput(t, f.run(80, "nick show mallory"), 0, ""+
-		"mallory   grace, token 1; 9 min 8 s left, then free\n"+
+		"mallory   grace, fencing token 1; 9 min 8 s left, then free\n"+
 		"key       SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw\n", "")
 	expectExactOutput(t, f.run(80, "nick show alice --json"), 0,
 		`{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]}`+"\n", "")
-	expectExactOutput(t, f.run(80, "nick show bob"), 1, "", "moniker: no user has the name bob.\n  To list all names: moniker admin nick list\n")
-	expectExactOutput(t, f.run(80, "nick show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "nick show bob"), 1, "", "moniker: no user has the nickname bob.\n  To list all nicknames: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick show a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
 
 func TestSessionListOutput(t *testing.T) {
@@ -200,11 +201,11 @@ func TestSettingListOutput(t *testing.T) {
 	wide := f.run(80, "setting list").out
 	for _, row := range []string{
 		"SETTING                  VALUE  DEFAULT  WHAT\n",
-		"idle.away                   5m       5m  a user who types nothing for this lo...\n",
-		"keepalive.misses             3        3  this many intervals without an answe...\n",
-		"limit.address.unproven       8        8  handshakes of one address (IPv6: /64...\n",
-		"limit.all.names         200000   200000  names in all\n",
-		"rate.lines                 600       60  lines a minute that a user may send ...\n",
+		"idle.away                   5m       5m  idle time after which a user is show...\n",
+		"keepalive.misses             3        3  unanswered keepalives that end a ses...\n",
+		"limit.address.unproven       8        8  concurrent handshakes per node from ...\n",
+		"limit.all.names         200000   200000  total nicknames\n",
+		"rate.lines                 600       60  lines per minute that a user may sen...\n",
 	} {
 		if !strings.Contains(wide, row) {
 			t.Errorf("no %q in\n%s", row, wide)
@@ -217,15 +218,15 @@ func TestSettingListOutput(t *testing.T) {
 		t.Errorf("without a terminal nothing is cut:\n%s", got)
 	}
 	if got := f.run(0, "setting list").out; !strings.Contains(got,
-		"sessions of one user; at the limit a new terminal ends another session, and a command is refused\n") {
-		t.Errorf("of limit.sessions it is not said who gives way:\n%s", got)
+		"sessions per user; at the limit, a new terminal ends another session and a command is refused\n") {
+		t.Errorf("the help of limit.sessions does not say which session ends:\n%s", got)
 	}
 	expectExactOutput(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
 	expectExactOutput(t, f.run(80, "setting set rate.burst 10s"), 2, "", "moniker: \"10s\" is not a whole number.\n  rate.burst is between 1 and 10000.\n")
 	expectExactOutput(t, f.run(80, "setting set limit.text 4001"), 1, "", "moniker: limit.text is between 100 and 4000.\n")
 	expectExactOutput(t, f.run(80, "setting get unproven"), 1, "", "moniker: there is no setting unproven.\n  Did you mean limit.address.unproven?\n")
 	expectExactOutput(t, f.run(80, "setting get rate.lines -o json"), 0,
-		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines a minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
+		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines per minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 }
 
 func TestRoomDetailsOutput(t *testing.T) {
@@ -233,8 +234,8 @@ func TestRoomDetailsOutput(t *testing.T) {
 	expectExactOutput(t, f.run(80, "room show lobby"), 0, ""+
 		"#lobby    2 members, 1 connected\n"+
 		"messages  0 stored\n"+
-		"here      alice\n"+
-		"not here  mallory\n", "")
+		"online    alice\n"+
+		"offline   mallory\n", "")
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
 	f.mustApply(inc2, fsm.Join{Session: session, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#ops", Text: "nobody reads this here"})
@@ -242,13 +243,13 @@ func TestRoomDetailsOutput(t *testing.T) {
 		"#ops      1 member, 1 connected\n"+
 		"messages  1 stored, newest at 10:52:08 UTC\n"+
 		"since     10:52:08 UTC\n"+
-		"run by    alice\n"+
-		"here      alice\n", "")
+		"mods      alice\n"+
+		"online    alice\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
 		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
-	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
 
 // createModeratedRoom creates the private room #ops with alice as room operator. The room has a topic, slow mode, one
@@ -297,8 +298,8 @@ func TestRoomDetailsIncludeModerationState(t *testing.T) {
 		"topic     the pager\n"+
 		"messages  0 stored\n"+
 		"since     10:52:08 UTC\n"+
-		"run by    alice\n"+
-		"here      alice\n"+
+		"mods      alice\n"+
+		"online    alice\n"+
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
@@ -370,4 +371,28 @@ func TestStaleStatusShowsAge(t *testing.T) {
 	expectExactOutput(t, f.run(80, "status --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
 	want = f.run(80, "status --json")
 	expectExactOutput(t, f.run(80, "status --json --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
+}
+
+func TestFailedJSONOutputIsNotUsageError(t *testing.T) {
+	_, closed := io.Pipe()
+	closed.Close()
+	r := Request{Args: []string{"status", "--json"}, Stdout: closed, Stderr: io.Discard}
+	if exit := dispatchRequest(t.Context(), newEmptyCluster(t).commands(), r); exit != 1 {
+		t.Errorf("exit %d, want 1", exit)
+	}
+}
+
+func TestNarrowListCountsOnlyOmittedNicknames(t *testing.T) {
+	for names, want := range map[string]string{"": "", "alice": "alice", "alice bob": "alice and 1 more"} {
+		if got := joinNamesToWidth(strings.Fields(names), 3); got != want {
+			t.Errorf("%q: got %q, want %q", names, got, want)
+		}
+	}
+}
+
+func TestNickHistoryDoesNotReportReleaseAsQuit(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
+	expectOutputContains(t, f.run(80, "nick history alice"), 0, "/quit or /release\n")
+	expectOutputContains(t, f.run(80, "nick history alice --json"), 0, `"why":"/quit"`)
 }

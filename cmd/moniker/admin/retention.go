@@ -22,10 +22,12 @@ const minRetentionBytes = 1_000_000
 
 func (c *call) roomRetentionCommand() *cobra.Command {
 	cmd := cli.Command("keep ROOM AGE", "set how long a room keeps its messages", c.runRoomRetention)
-	cmd.Long = "Set how long a room keeps its messages, as /keep does. AGE is a span such as 30d, and not longer than\n" +
-		"the setting retention.age. With 'nothing', messages are only delivered to those who are connected.\n" +
-		"With 'default', the room has no age of its own. A room that has one loses all its messages when its\n" +
-		"last member leaves. If the command erases messages at once, it asks first, or needs --yes."
+	cmd.Long = "Set how long a room keeps its messages, as /keep does. AGE is a duration such as\n" +
+		"30d, and not longer than the setting retention.age. With 'nothing', messages are\n" +
+		"only delivered to connected members. With 'default', the room has no retention\n" +
+		"period of its own. A room that has one loses all its messages when its last\n" +
+		"member leaves. If the command erases messages at once, it asks first, or needs\n" +
+		"--yes."
 	return c.withYesFlag(cmd)
 }
 
@@ -84,7 +86,7 @@ func (c *call) setRetention(ctx context.Context, d setting.Definition, value int
 	switch {
 	case value <= 0:
 	case d.Name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
-		return &cli.Error{Exit: cli.Usage, What: "retention.age is a minute at least.", Do: "Write a span such as 90d, or 0 for no limit."}
+		return &cli.Error{Exit: cli.Usage, What: "retention.age must be at least a minute.", Do: "Write a duration such as 90d, or 0 for no limit."}
 	case d.Name == setting.RetentionAge:
 		impact = c.ageLimitImpact(ctx, archival.Span{}, id.Duration(value))
 	case value < minRetentionBytes:

@@ -74,7 +74,7 @@ func (c *call) sizeLimitImpact(ctx context.Context, limit int64) retentionImpact
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	n, err := cluster.CostOfSize(ctx, c.config.Stored, c.node.View, limit)
-	return retentionImpact{int(n), ", first those of closed rooms, then the oldest of the largest places", cmp.Or(gap, err)}
+	return retentionImpact{int(n), ", first those of closed rooms, then the oldest of the largest rooms and DMs", cmp.Or(gap, err)}
 }
 
 // countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history. The

@@ -80,7 +80,7 @@ func (c *call) roomCommand() *cobra.Command {
 	closed := false
 	list := queryCommand("list", "list all rooms", func(cmd *cobra.Command, _ []string) error { return c.runRoomList(cmd, closed) })
 	list.Flags().BoolVar(&closed, "closed", false, "list the closed rooms, whose messages only the archive has")
-	return cli.Group("room", "chat rooms",
+	return cli.Group("room", "inspect, export and delete rooms, and set their retention",
 		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.runRoomShow),
 		c.roomRetentionCommand(), c.roomExportCommand(), c.roomDeleteCommand())
 }
@@ -290,9 +290,9 @@ func roomNickGroups(r roomDetailsJSON) []nickGroup {
 		return names
 	}
 	return []nickGroup{
-		{"run by", people(func(p roomMemberJSON) bool { return p.Operator })},
-		{"here", people(func(p roomMemberJSON) bool { return p.Connected })},
-		{"not here", people(func(p roomMemberJSON) bool { return !p.Connected })},
+		{"mods", people(func(p roomMemberJSON) bool { return p.Operator })},
+		{"online", people(func(p roomMemberJSON) bool { return p.Connected })},
+		{"offline", people(func(p roomMemberJSON) bool { return !p.Connected })},
 		{"banned", formatBans(r.Bans)},
 		{"muted", formatBans(r.Mutes)},
 	}
@@ -318,11 +318,11 @@ func (n roomMemberJSON) name() string {
 // "and N more". A width of 0 means no limit.
 func joinNamesToWidth(names []string, width int) string {
 	all := strings.Join(names, ", ")
-	if width == 0 || displaywidth.String(all) <= width {
+	if width == 0 || len(names) <= 1 || displaywidth.String(all) <= width {
 		return all
 	}
 	for n := len(names) - 1; ; n-- {
-		line := fmt.Sprintf("%s and %s more", strings.Join(names[:max(n, 1)], ", "), render.Thousands(int64(len(names)-max(n, 1))))
+		line := fmt.Sprintf("%s and %s more", strings.Join(names[:n], ", "), render.Thousands(int64(len(names)-n)))
 		if n <= 1 || displaywidth.String(line) <= width {
 			return line
 		}

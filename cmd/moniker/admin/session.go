@@ -32,10 +32,10 @@ type sessionJSON struct {
 
 func (c *call) sessionCommand() *cobra.Command {
 	kick := cli.Command("kick ID", "end a session; its user can log in again", c.runSessionKick)
-	kick.Long = "End a session. ID is the first column of `session list`. The owner keeps the name for\n" +
-		"the grace period, or longer if it is registered. To free the name:\n" +
-		"moniker admin nick release NAME"
-	return cli.Group("session", "connected users", queryCommand("list", "list all sessions", c.runSessionList), kick)
+	kick.Long = "End a session. ID is the first column of `session list`. The owner keeps the\n" +
+		"nickname for the grace period, or longer if it is registered. To free the\n" +
+		"nickname: moniker admin nick release NAME"
+	return cli.Group("session", "list and end sessions", queryCommand("list", "list all sessions", c.runSessionList), kick)
 }
 
 func (c *call) runSessionList(cmd *cobra.Command, _ []string) error {
@@ -102,7 +102,7 @@ func (c *call) runSessionKick(cmd *cobra.Command, args []string) error {
 	found, suggestions := c.findSessions(arg)
 	switch {
 	case len(found) > 1:
-		return cli.Failf("Free the name instead: moniker admin nick release NAME", "%d sessions have the id %s.", len(found), arg)
+		return cli.Failf("Free the nickname instead: moniker admin nick release NAME", "%d sessions have the id %s.", len(found), arg)
 	case len(found) == 0 && len(suggestions) > 0:
 		return cli.Failf("Did you mean "+strings.Join(suggestions, ", ")+"?", "there is no session %s.", arg)
 	case len(found) == 0:
@@ -140,11 +140,11 @@ func describeNickAfterKick(k sessionKickJSON, nodes []string, registered bool, g
 	case k.State == "held":
 		return fmt.Sprintf("%s has another session on %s.", k.Nick, strings.Join(nodes, ", "))
 	case registered:
-		return fmt.Sprintf("The name %s stays registered.", k.Nick)
+		return fmt.Sprintf("The nickname %s stays registered.", k.Nick)
 	case k.State == "grace" && grace > 0:
-		return fmt.Sprintf("The name %s is kept for its owner for %s.", k.Nick, formatDuration(grace))
+		return fmt.Sprintf("The nickname %s is kept for its owner for %s.", k.Nick, formatDuration(grace))
 	}
-	return fmt.Sprintf("The name %s is free.", k.Nick)
+	return fmt.Sprintf("The nickname %s is free.", k.Nick)
 }
 
 // findSessions returns the sessions whose ID equals arg. If arg is instead a nickname, or a session ID without its

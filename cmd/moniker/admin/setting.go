@@ -29,10 +29,10 @@ type settingJSON struct {
 }
 
 func (c *call) settingCommand() *cobra.Command {
-	return cli.Group("setting", "durations and limits of the cluster",
+	return cli.Group("setting", "show and change the cluster's settings",
 		queryCommand("list", "list all settings", c.runSettingList),
 		queryCommand("get NAME", "print the value of a setting", c.runSettingGet),
-		c.withYesFlag(cli.Command("set NAME VALUE", "change a setting; deadlines that are running stay as they are", c.runSettingSet)))
+		c.withYesFlag(cli.Command("set NAME VALUE", "change a setting; existing deadlines do not move", c.runSettingSet)))
 }
 
 // readSettings returns the settings that are available at the cluster's feature level.

@@ -27,7 +27,7 @@ func TestSettingsAcceptHumanReadableValues(t *testing.T) {
 func TestDurationFlagsEchoParsedValue(t *testing.T) {
 	f := newAuditedCluster(t)
 	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for 1w1min"), 0, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
-	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This ban is permanent.\n")
 	for _, since := range []string{"1w", "2 hours ago", "2001-01-31", "2001-01-31 08:00", "forever"} {
 		if got := f.runRequest(Request{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
 			t.Errorf("--since %s: %+v", since, got)

@@ -149,9 +149,9 @@ func (c *call) statusCommand() *cobra.Command {
 		}
 		return degradedError(s)
 	})
-	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
+	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
 	cmd.Flags().BoolVar(&strict, "strict", false,
-		"as --check, and exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
+		"like --check, but also exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
@@ -166,7 +166,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
 	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
-		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
+		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost permanently: moniker recover --help\n", strings.Join(gone, " and "))
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func degradedError(s cluster.Status) error {
 		case n.IsBehind():
 			problems = append(problems, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
 		case !n.Serves():
-			problems = append(problems, n.Name+" accepts no lines ("+n.State()+")")
+			problems = append(problems, n.Name+" accepts no messages ("+n.State()+")")
 		case n.Disk.IsLow():
 			problems = append(problems, "the disk of "+n.Name+" is "+describeLowDisk(n.Disk))
 		case n.Archive.Trouble != "":
@@ -227,9 +227,9 @@ func noQuorumError(s cluster.Status) error {
 		what += ", and not " + strings.Join(silent, ", ")
 	}
 	if up > all/2 {
-		what += ". It is in touch with no leader"
+		what += ". It has no contact with a leader"
 	}
-	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users read what is there, and what they type waits. To see more: moniker admin status"}
+	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users can still read, and their new messages are queued. To see more: moniker admin status"}
 }
 
 // recoveryHintDelay is how long a quorum must be unreachable before `status` suggests disaster recovery.
@@ -356,7 +356,7 @@ func formatElectionStatus(s cluster.Status) (lines string) {
 	}
 	for _, n := range s.Nodes {
 		if n.Stale {
-			lines += fmt.Sprintf("%s has lost a change of members, so it does not stand for election.\n  %s.\n", n.Name, cluster.StaleConfigurationAdvice)
+			lines += fmt.Sprintf("%s has lost a membership change, so it does not stand for election.\n  %s.\n", n.Name, cluster.StaleConfigurationAdvice)
 		}
 	}
 	return lines
@@ -367,7 +367,7 @@ func formatBottleneck(s cluster.Status) string {
 	if s.Slow == nil {
 		return ""
 	}
-	return fmt.Sprintf("Lines take long to be accepted, because %s.\n", s.Slow)
+	return fmt.Sprintf("Messages take long to be accepted, because %s.\n", s.Slow)
 }
 
 // formatClockSkewWarnings returns a line for each node whose clock is far from the others'.

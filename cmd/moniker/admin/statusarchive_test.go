@@ -32,7 +32,7 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 	}{
 		{func(*cluster.ArchiveReport) {}, cli.Done, "",
 			`"archive":{"messages":4312,"file_bytes":2000000000,"unindexed":0,"queue_percent":0,"complete":true,"gaps":[],"lost":[],"waits":null,"trouble":null`},
-		{func(a *cluster.ArchiveReport) { a.Gaps = gap }, cli.Degraded, "The archive of n1 is being filled", `"complete":false,"gaps":[{"after":0,"through":500}]`},
+		{func(a *cluster.ArchiveReport) { a.Gaps = gap }, cli.Degraded, "The archive of n1 is backfilling", `"complete":false,"gaps":[{"after":0,"through":500}]`},
 		{func(a *cluster.ArchiveReport) { a.Gaps, a.Waits = gap, "for n4" }, cli.Degraded, "It waits: for n4.\n", `"waits":"for n4"`},
 		{func(a *cluster.ArchiveReport) { a.Trouble = "the disk is full" }, cli.Degraded, "The archive of n1 cannot be written: the disk is full.\n", `"trouble":"the disk is full"`},
 		{func(a *cluster.ArchiveReport) { a.Queued = 70 }, cli.Done, "The archive of n1 does not keep up", `"queue_percent":70`},

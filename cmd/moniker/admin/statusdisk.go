@@ -43,7 +43,7 @@ func formatLowDiskWarnings(s cluster.Status) (lines string) {
 		}
 	}
 	if s.RefusesMessages {
-		lines += "New messages are refused until a majority of the voters has room.\n"
+		lines += "New messages are refused until a majority of the voters has free space.\n"
 	}
 	if lines == "" {
 		return ""

@@ -24,7 +24,7 @@ func (c *call) formatArchiveGaps(ctx context.Context, nodes ...cluster.NodeStatu
 		}
 		switch {
 		case a.Filling() && a.Waits == "":
-			lines += fmt.Sprintf("%s is being filled, and has %s so far.\n", of, render.Plural(int(a.Messages), "message"))
+			lines += fmt.Sprintf("%s is backfilling, and has %s so far.\n", of, render.Plural(int(a.Messages), "message"))
 		case a.Filling():
 			lines += of + " has a gap that cannot be filled yet.\n"
 		}
@@ -35,13 +35,13 @@ func (c *call) formatArchiveGaps(ctx context.Context, nodes ...cluster.NodeStatu
 			lines += "  It waits: " + safe.Line(a.Waits) + ".\n"
 		}
 		if gaps := a.Gaps.Within(a.Unfillable); len(gaps) > 0 {
-			lines += fmt.Sprintf("%s has a gap that no member can fill: messages %s.\n", of, c.describeTimeRanges(ctx, gaps))
+			lines += fmt.Sprintf("%s has a gap that no node can fill: messages %s.\n", of, c.describeTimeRanges(ctx, gaps))
 		}
 		if holes := a.Holes.Within(a.Unfillable); len(holes) > 0 {
-			lines += fmt.Sprintf("%s lacks damaged messages that no member has, %s.\n", of, c.describeTimeRanges(ctx, holes))
+			lines += fmt.Sprintf("%s lacks damaged messages that no node has, %s.\n", of, c.describeTimeRanges(ctx, holes))
 		}
 		if len(a.Gaps) > 0 {
-			lines += "  Users of " + n.Name + " see only the messages after the gap, and the newest of each place.\n"
+			lines += "  Users of " + n.Name + " see only the messages after the gap, and the newest of each room or DM.\n"
 		} else {
 			lines += "  Users of " + n.Name + " see all other messages.\n"
 		}

@@ -37,29 +37,30 @@ type teamChangeJSON struct {
 
 func (c *call) teamCommand() *cobra.Command {
 	var dry bool
-	sync := withOperand(Team, cli.Command("sync FILE", "let in exactly the names and keys of a file", func(cmd *cobra.Command, args []string) error {
+	sync := withOperand(Team, cli.Command("sync FILE", "admit exactly the nicknames and keys in a file", func(cmd *cobra.Command, args []string) error {
 		users, err := c.readTeamFile(cmd, args)
 		if err != nil {
 			return err
 		}
 		return c.runTeamSync(cmd.Context(), users, dry)
 	}))
-	sync.Long = `Let in exactly the users of a file, with its keys and under its names:
+	sync.Long = `Admit exactly the users in a file, with the nicknames and keys that it lists:
 
   alice ssh-ed25519 AAAA... laptop
   alice ssh-ed25519 AAAA... phone
   bob   ssh-ed25519 AAAA...
 
-The command turns the allowlist on. A key that leaves the file is out at once.
-A user whose keys are replaced keeps name, rooms and conversations. A name that
-leaves the file loses access and an operator's rights, and keeps its messages.
+The command turns the allowlist on. A key that is removed from the file is
+locked out at once. A user whose keys are replaced keeps their nickname, rooms
+and DMs. A user who is removed from the file loses access and operator rights,
+but their messages stay.
 
 Nothing is changed if a line is refused. The command asks before it gives an
 account from outside the team to a new key, renames a user, lets a user back in,
 or locks you out. Over SSH, give the file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
-	return cli.Group("team", "a closed team, kept in one file", sync)
+	return cli.Group("team", "manage a closed team from one file", sync)
 }
 
 func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.User, err error) {
@@ -137,7 +138,7 @@ func (c *call) confirmTeamPlan(ctx context.Context, users []*team.User, plan tea
 		return nil
 	}
 	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Confirmations, "\n")}
-	if err := c.requireConfirmation(ctx, warning, "Go on? [y/N] ", "y", "yes"); err != nil {
+	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {
 		return err
 	}
 	now, err := c.planTeamSync(ctx, users)
@@ -247,5 +248,5 @@ func teamFileReminder(s *fsm.State, who id.Identity) []string {
 
 // teamNickError returns the error for a command that would release or reassign a nickname that the team file manages.
 func teamNickError(name string) error {
-	return cli.Failf("Change the team's file, and run: moniker admin team sync FILE", "%s is a name of the team.", name)
+	return cli.Failf("Change the team's file, and run: moniker admin team sync FILE", "%s is a nickname of the team.", name)
 }

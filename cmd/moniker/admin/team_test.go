@@ -75,7 +75,7 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	f.mustApply(0, fsm.Tick{})
 	expectOutputContains(t, f.run(0, "nick show ann --json"), 0, `"expires_in_ms":7776000000,`, `"team":true`)
 	for _, line := range []string{"nick release ann", "nick unregister ann", "nick rename ann anna", "nick reserve ann " + newKey} {
-		expectOutputContains(t, f.run(0, line), 1, "ann is a name of the team", "team sync")
+		expectOutputContains(t, f.run(0, line), 1, "ann is a nickname of the team", "team sync")
 	}
 	expectOutputContains(t, f.run(0, "key add ann "+newKey), 0, "Change its file too")
 }
@@ -109,15 +109,15 @@ func TestTeamSyncToleratesFileEncodingAndFormatting(t *testing.T) {
 func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
 	f, key := newAuditedCluster(t), generateKey("desk")
 	for line, wantMessage := range map[string]string{
-		key.line:        "does not begin with a name",
-		key.fingerprint: "does not begin with a name",
-		"256 " + key.fingerprint + " x (ED25519)": "does not begin with a name",
-		"no-pty " + key.line:                      "does not begin with a name",
+		key.line:        "does not begin with a nickname",
+		key.fingerprint: "does not begin with a nickname",
+		"256 " + key.fingerprint + " x (ED25519)": "does not begin with a nickname",
+		"no-pty " + key.line:                      "does not begin with a nickname",
 		"ben":                                     "has no key",
 		"ben # soon":                              "has no key",
-		"Ben Smith " + key.line:                   "a name of one word",
+		"Ben Smith " + key.line:                   "a nickname of one word",
 		"ben " + key.line[:40]:                    "damaged",
-		"ben! " + key.line:                        "not a valid name",
+		"ben! " + key.line:                        "not a valid nickname",
 		"bi1l " + key.line:                        "looks like bill",
 		`ben from="192.0.2.1" ` + key.line:        "option from",
 		"ben " + key.line + " " + newKey:          "has another key",
@@ -153,11 +153,11 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		pair    string
 		account id.Identity
 	}{
-		"existing account of mallory": {"mallory new", mallory},
-		"existing account of ben":     {"ben new", keyFingerprint("desk").Own()},
-		"of ben gets the name cat":    {"cat desk", keyFingerprint("desk").Own()},
-		"of ann gets the name anna":   {"anna phone", keyFingerprint("lost").Own()},
-		"on line 1 is locked out":     {"ann lost", keyFingerprint("lost").Own()},
+		"existing account of mallory":   {"mallory new", mallory},
+		"existing account of ben":       {"ben new", keyFingerprint("desk").Own()},
+		"of ben gets the nickname cat":  {"cat desk", keyFingerprint("desk").Own()},
+		"of ann gets the nickname anna": {"anna phone", keyFingerprint("lost").Own()},
+		"on line 1 is locked out":       {"ann lost", keyFingerprint("lost").Own()},
 	} {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")
@@ -181,7 +181,7 @@ func TestOutdatedTeamFileDoesNotReadmitLockedOutKey(t *testing.T) {
 	expectOutputContains(t, f.runRequest(teamRequest("", old)), 0)
 	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "left")
 	f.expectNoChange(teamRequest("", old), 1, "The key of mallory on line 1 is locked out")
-	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another person: moniker admin nick release mallory")
+	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another user: moniker admin nick release mallory")
 }
 
 func TestReadmittingKeyNeedsConfirmationEvenIfUserHasNoRooms(t *testing.T) {
@@ -212,7 +212,7 @@ func TestTeamSyncRejectsSecondaryNickOfAnotherUser(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
 	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
-	f.expectNoChange(teamRequest("--yes", teamFile("cat new")), 1, "cat is a further name of ben", "nick release cat")
+	f.expectNoChange(teamRequest("--yes", teamFile("cat new")), 1, "cat is another nickname of ben", "nick release cat")
 	expectOutputContains(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
 }
 

@@ -36,12 +36,12 @@ type tokenCreateJSON struct {
 }
 
 func (c *call) tokenCommand() *cobra.Command {
-	return cli.Group("token", "tokens with which new nodes join, each once, and the secret of --peers",
+	return cli.Group("token", "manage single-use join tokens and the secret of --peers",
 		c.tokenCreateCommand(), c.secretCommand(),
-		queryCommand("list", "list all tokens that have not expired", c.runTokenList),
-		cli.Command("revoke ID", "revoke a token; a node that has used it stays", func(cmd *cobra.Command, args []string) error {
+		queryCommand("list", "list all join tokens that have not expired", c.runTokenList),
+		cli.Command("revoke ID", "revoke a join token; a node that has used it stays", func(cmd *cobra.Command, args []string) error {
 			if recorded := transport.HideSecrets(args[0]); cli.Redact(recorded) != recorded { // the argument looks like a secret, which must stay out of the audit log
-				return cli.Failf("To revoke the secret of --peers: moniker admin token secret revoke", "this is not the ID of a token.")
+				return cli.Failf("To revoke the secret of --peers: moniker admin token secret revoke", "this is not the ID of a join token.")
 			}
 			if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 				return err
@@ -53,7 +53,7 @@ func (c *call) tokenCommand() *cobra.Command {
 func (c *call) tokenCreateCommand() *cobra.Command {
 	var ttl string
 	var nonVoter bool
-	cmd := cli.Command("create", "print a new token; it is not shown again", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("create", "print a new join token; it is not shown again", func(cmd *cobra.Command, _ []string) error {
 		span, err := parseDurationFlag(cmd, "--ttl", ttl, 30*id.Day)
 		if err != nil {
 			return err
@@ -64,7 +64,7 @@ func (c *call) tokenCreateCommand() *cobra.Command {
 		}
 		return c.runTokenCreate(cmd.Context(), role, span)
 	})
-	cmd.Flags().StringVar(&ttl, "ttl", "1h", "how long it is valid")
+	cmd.Flags().StringVar(&ttl, "ttl", "1h", "how long the join token is valid")
 	cmd.Flags().BoolVar(&nonVoter, "non-voter", false, "let the node join as a non-voter")
 	return cmd
 }
@@ -131,7 +131,7 @@ type secretJSON struct {
 }
 
 func (c *call) secretCommand() *cobra.Command {
-	set := cli.Command("set", "let nodes join by the --secret of this node, and by no other", func(cmd *cobra.Command, _ []string) error {
+	set := cli.Command("set", "let nodes join with this node's --secret, and no other", func(cmd *cobra.Command, _ []string) error {
 		if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 			return err
 		}
@@ -141,16 +141,17 @@ func (c *call) secretCommand() *cobra.Command {
 		return c.changeJoinSecret(cmd, fsm.SetSecret{Fingerprint: c.config.Secret, By: c.Who}, "the secret",
 			"Nodes can join by the secret of "+c.config.Self+" now.")
 	})
-	set.Long = "Register the secret with which this node was started. To replace a secret, give all nodes the\n" +
-		"new one, restart them one after the other, and run this. Members stay members in any case."
-	return cli.Group("secret", "the secret by which nodes with --peers join",
+	set.Long = "Register the secret with which this node was started. To replace a secret, give\n" +
+		"all nodes the new one, restart them one after the other, and run this. Nodes\n" +
+		"that have joined stay in the cluster."
+	return cli.Group("secret", "manage the secret that nodes with --peers use to join",
 		queryCommand("show", "show whether nodes can join by the secret", c.runSecretShow),
 		set,
-		cli.Command("revoke", "let no node join by a secret; members stay", func(cmd *cobra.Command, _ []string) error {
-			return c.changeJoinSecret(cmd, fsm.SetSecret{By: c.Who}, "the secret", "No node can join by a secret now, also not one that has lost its disk.")
+		cli.Command("revoke", "stop nodes from joining by a secret; current nodes stay", func(cmd *cobra.Command, _ []string) error {
+			return c.changeJoinSecret(cmd, fsm.SetSecret{By: c.Who}, "the secret", "No node can join by a secret now, not even one that has lost its disk.")
 		}),
-		cli.Command("permit NAME", "let a node that was removed return by the secret", func(cmd *cobra.Command, args []string) error {
-			return c.changeJoinSecret(cmd, fsm.PermitNode{Name: args[0]}, "removed node "+args[0], args[0]+" can join by the secret now, with an empty folder.")
+		cli.Command("permit NAME", "let a removed node rejoin by the secret", func(cmd *cobra.Command, args []string) error {
+			return c.changeJoinSecret(cmd, fsm.PermitNode{Name: args[0]}, "removed node "+args[0], args[0]+" can join by the secret now, with an empty data directory.")
 		}))
 }
 

@@ -27,7 +27,7 @@ type upgradeJSON struct {
 // upgradeCommand returns the command that finalizes an upgrade by raising the feature level. Older releases cannot
 // read the cluster's data afterwards.
 func (c *call) upgradeCommand() *cobra.Command {
-	return cli.Command("upgrade", "use what is new in a release, once all nodes run it; older releases cannot come back",
+	upgrade := cli.Command("upgrade", "enable a new release's features; this cannot be undone",
 		func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			if err := c.beginChangeWithoutState(ctx); err != nil {
@@ -49,12 +49,15 @@ func (c *call) upgradeCommand() *cobra.Command {
 			case c.json:
 				return c.showJSON(upgradeJSON{OldLevel: s.Level, NewLevel: possible})
 			case possible > s.Level:
-				fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
+				fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at feature level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
 			default:
 				fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
 			}
 			return nil
 		})
+	upgrade.Long = "Raise the cluster's feature level, which enables the features of a new release.\n" +
+		"All nodes must run that release first. Older releases cannot run afterwards."
+	return upgrade
 }
 
 // archiveEnabledNotice returns a notice about message retention if the upgrade from oldLevel enabled the archive.
@@ -78,7 +81,7 @@ func (c *call) archiveEnabledNotice(oldLevel uint64) string {
 	if bytes > 0 {
 		kept += ", up to " + archivetext.FormatSize(bytes) + " in all"
 	}
-	return "From now on every node archives all messages, private ones too. They are kept\n" + kept + ", so the nodes' folders and the backups grow.\n" +
+	return "From now on every node archives all messages, including direct messages. They are kept\n" + kept + ", so the data directories and the backups grow.\n" +
 		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
 }
 
@@ -126,7 +129,7 @@ func (c *call) raiseLevel(ctx context.Context, level uint64) error {
 	}
 	return &cli.Error{
 		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: the cluster may or may not be at feature level %d now.", render.Ago(callTimeout), level),
-		Do: "To see the level: moniker admin status. You can repeat the command.",
+		Do: "To see the feature level: moniker admin status. You can repeat the command.",
 	}
 }
 

@@ -21,7 +21,7 @@ func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
 
 func TestUpgradeSelectsFeatureLevelSupportedByAllNodes(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 2, Release: "v1.5.0"})
-	expectExactOutput(t, f.run(80, "upgrade"), 0, "The cluster is at feature level 2 now. It was at level 1.\n", "")
+	expectExactOutput(t, f.run(80, "upgrade"), 0, "The cluster is at feature level 2 now. It was at feature level 1.\n", "")
 	expectExactOutput(t, f.run(80, "upgrade --json"), 0, `{"was_feature_level":1,"feature_level":2}`+"\n", "")
 	if len(f.raiseLevelCalls) != 2 || f.raiseLevelCalls[0] != 2 {
 		t.Errorf("it was raised to %v", f.raiseLevelCalls)
@@ -59,7 +59,7 @@ func TestUpgradeErrorsMapToExitStatuses(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 2})
 	f.raiseErr = errors.Join(cluster.ErrUnknown, cluster.ErrNoLeader)
 	expectExactOutput(t, f.run(80, "upgrade"), 4, "",
-		"moniker: no answer within 5 s: the cluster may or may not be at feature level 2 now.\n  To see the level: moniker admin status. You can repeat the command.\n")
+		"moniker: no answer within 5 s: the cluster may or may not be at feature level 2 now.\n  To see the feature level: moniker admin status. You can repeat the command.\n")
 	f.raiseErr = cluster.ErrNoLeader
 	if got := f.run(80, "upgrade"); got.exit != 3 {
 		t.Errorf("without a leader: %+v", got)

@@ -24,19 +24,23 @@ const (
 )
 
 func (c *call) watchCommand() *cobra.Command {
-	cmd := queryCommand("watch", "show changes of ownership as they happen, until Ctrl-C", func(cmd *cobra.Command, args []string) error {
+	cmd := queryCommand("watch", "show events as they happen, until Ctrl-C", func(cmd *cobra.Command, args []string) error {
 		return c.runWatch(cmd.Context(), args)
 	})
 	cmd.Use = "watch [NAME...]"
-	cmd.Long = "Show events as this node applies them, one line each, until Ctrl-C or the end of the\n" +
-		"connection. With NAMEs, show only events of these names. The events are:\n" +
-		"  names       claimed, attached, detached, in grace, freed, renamed, registered, reserved\n" +
-		"  keys        added to a user, removed from a user\n" +
-		"  moderation  bans, mutes, kicks, deleted messages, the allowlist, operators of rooms\n" +
-		"  cluster     nodes that start and stop, new leaders, changed settings, upgrades\n" +
-		"Messages are not shown. With -o json each line is an object with the fields time,\n" +
-		"index, event, nick, old, token, owner, node, session, setting, value, by, why, room,\n" +
-		"network, for_ms and reason. Fields that an event does not have are null."
+	cmd.Long = `Show events as this node applies them, one line each, until Ctrl-C or the end of
+the connection. With NAMEs, show only the events of these nicknames.
+
+  nicknames   claimed, attached, detached, in grace, freed, renamed,
+              registered, reserved
+  keys        added to a user, removed from a user
+  moderation  bans, mutes, kicks, deleted messages, the allowlist, moderators
+  cluster     nodes that start and stop, new leaders, changed settings, upgrades
+
+Messages are not shown. With -o json each line is an object with the fields
+time, index, event, nick, old, token, owner, node, session, setting, value, by,
+why, room, network, for_ms and reason. Fields that an event does not have are
+null. Only events of the allowlist have the field key.`
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.Annotations[annotationStreaming] = "yes"
 	return cmd
@@ -140,7 +144,7 @@ func (w *watcher) start(nicks []string) error {
 		return err
 	}
 	for _, n := range missing {
-		fmt.Fprintf(w.Stderr, "no user has the name %s, but %s looks similar\n", n.requested.Display, n.similar)
+		fmt.Fprintf(w.Stderr, "no user has the nickname %s, but %s looks similar\n", n.requested.Display, n.similar)
 	}
 	return nil
 }

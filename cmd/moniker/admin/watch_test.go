@@ -183,8 +183,8 @@ func TestWatchShowsRegistration(t *testing.T) {
 			"10:31:00    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       1  SHA256:JKd708Me  -     -\n"+
 			"10:31:00    reserved  carol         2  SHA256:cccccccc  -     an operator\n"+
-			"10:31:00    detached  alice         1  SHA256:JKd708Me  n1    /quit\n"+
-			"10:31:00    reserved  alice         1  SHA256:JKd708Me  n1    /quit\n"+
+			"10:31:00    detached  alice         1  SHA256:JKd708Me  n1    /quit or /release\n"+
+			"10:31:00    reserved  alice         1  SHA256:JKd708Me  n1    /quit or /release\n"+
 			"10:31:00    freed     alice         1  SHA256:JKd708Me  -     unregistered\n"+
 			"10:31:00    claimed   alice         3  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       3  SHA256:JKd708Me  -     -\n"+
@@ -457,7 +457,7 @@ func TestNumberOfWatchesIsLimited(t *testing.T) {
 		w = f.startWatch(commands, Request{}, "--stale")
 		expectExactOutput(t, w.stop(), 2, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
 		w = f.startWatch(commands, Request{}, "a:b")
-		expectExactOutput(t, w.stop(), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+		expectExactOutput(t, w.stop(), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 		all[0] = f.startWatch(commands, Request{}, "alice")
 		for _, w := range all {
 			if got := w.stop(); got.exit != 0 {
