@@ -56,7 +56,7 @@ func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Autho
 	}
 	key, err := newEd25519(rand)
 	if err != nil {
-		return nil, fmt.Errorf("make a cluster authority: %w", err)
+		return nil, fmt.Errorf("create a cluster authority: %w", err)
 	}
 	template := newCertTemplate(clusterID, key.Public().(ed25519.PublicKey))
 	template.URIs = []*url.URL{{Scheme: uriScheme, Host: clusterID}}
@@ -68,11 +68,11 @@ func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Autho
 	template.KeyUsage = x509.KeyUsageCertSign
 	der, err := signCertificate(template, template, key.Public().(ed25519.PublicKey), key)
 	if err != nil {
-		return nil, fmt.Errorf("make a cluster authority: %w", err)
+		return nil, fmt.Errorf("create a cluster authority: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("make a cluster authority: %w", err)
+		return nil, fmt.Errorf("create a cluster authority: %w", err)
 	}
 	return &Authority{clusterID: clusterID, key: key, cert: cert}, nil
 }

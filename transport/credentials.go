@@ -144,13 +144,13 @@ func (i *tlsIdentity) memberClientConfig(proto, addr, wantID string, denied func
 		case other != "" && other != i.clusterID:
 			return OtherClusterError{addr, other}
 		case err != nil:
-			return fmt.Errorf("%s is no node of this cluster. Correct the address: it answered with %w", addr, err)
+			return fmt.Errorf("%s is not a node of this cluster. Correct the address: it answered with %w", addr, err)
 		case wantID != "" && id != wantID:
 			return fmt.Errorf("%s answered as %s, not %s: %w. Correct the address if the node has moved", addr, id, wantID, ErrWrongPeer)
 		case denied(id):
 			return fmt.Errorf("%s is node %s, which was removed from this cluster. Stop that node or correct the address", addr, id)
 		case !roster.Knows(id) && i.verifyCert(s.PeerCertificates[0]) != nil:
-			return fmt.Errorf("%s belongs to another cluster, or is an unknown node with another CA. Use the address of a member that this node knows, or join anew with an empty folder", addr)
+			return fmt.Errorf("%s belongs to another cluster, or is an unknown node with another CA. Use the address of a node that this node knows, or rejoin with an empty data directory", addr)
 		case !slices.Contains(offered, s.NegotiatedProtocol):
 			return fmt.Errorf("%s does not support the protocol %s", addr, proto)
 		}

@@ -19,7 +19,7 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 
 // ErrStranger means that the remote node refused the connection because it does not know this node as a member. The
 // remote node may just be lagging, so the caller should retry.
-var ErrStranger = errors.New("this node is not known there as a member yet")
+var ErrStranger = errors.New("this node is not known there yet")
 
 // StrangerError is an ErrStranger that also reports which version of the remote node's member list lacks this node
 // (Roster.AbsentAt). If this node became a member before that version, replication lag on the remote node cannot
@@ -138,7 +138,7 @@ func explainHandshakeError(addr string, err error) error {
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)
 	case errors.As(err, &alert), isRemoteAlert(err):
-		return fmt.Errorf("%s refused the connection. It has an empty folder, belongs to another cluster, or does not support this protocol: %w", addr, err)
+		return fmt.Errorf("%s refused the connection. It has an empty data directory, belongs to another cluster, or does not support this protocol: %w", addr, err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%s accepted the connection but did not complete the handshake in time: %w", addr, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

@@ -25,7 +25,7 @@ const (
 // ErrTokenRefused means that a join token is unknown, used or expired, or that its secret is wrong. The server does
 // not reveal which case applies. The refusal is not authenticated, because without a valid token the two sides share
 // no key for a MAC.
-var ErrTokenRefused = errors.New("the join token was refused. It is unknown, used or expired, or the connection is intercepted. Make a new token with: moniker admin token create")
+var ErrTokenRefused = errors.New("the join token was refused. It is unknown, used or expired, or the connection is intercepted. Create a new token with: moniker admin token create")
 
 // ErrServerUnproven means that the server did not prove that it knows the token, so its response was ignored.
 var ErrServerUnproven = errors.New("the other side did not prove that it knows the join token. It belongs to another cluster, or the connection is intercepted")

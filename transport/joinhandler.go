@@ -115,7 +115,7 @@ func authenticateJoinRequest(
 // requestAdmission runs the admit callback and returns the frame kind and body of the response.
 func (d *joinHandler) requestAdmission(ctx context.Context, request JoinRequest) (kind byte, body []byte) {
 	if d.port.config.Denied(request.PeerID) {
-		return kindRefused, fmt.Appendf(nil, "this node (%s) was removed from the cluster and cannot return. Start it with an empty folder, so that it gets a new key", request.PeerID)
+		return kindRefused, fmt.Appendf(nil, "this node (%s) was removed from the cluster and cannot return. Start it with an empty data directory, so that it gets a new key", request.PeerID)
 	}
 	select {
 	case d.slots <- struct{}{}:

@@ -23,7 +23,7 @@ type NodeKey struct {
 func NewNodeKey(rand io.Reader) (NodeKey, error) {
 	private, err := newEd25519(rand)
 	if err != nil {
-		return NodeKey{}, fmt.Errorf("make a node key: %w", err)
+		return NodeKey{}, fmt.Errorf("create a node key: %w", err)
 	}
 	return NodeKey{private: private}, nil
 }

@@ -55,7 +55,7 @@ func clusterIDFromCert(cert *x509.Certificate) string {
 type OtherClusterError struct{ Addr, Cluster string }
 
 func (e OtherClusterError) Error() string {
-	return fmt.Sprintf("%s belongs to another cluster, %s. The node there has lost its folder, or the address is wrong", e.Addr, e.Cluster)
+	return fmt.Sprintf("%s belongs to another cluster, %s. The node there has lost its data directory, or the address is wrong", e.Addr, e.Cluster)
 }
 
 // Observer is notified of contacts with other clusters. Its methods are called concurrently and must not block.

@@ -28,7 +28,7 @@ func (p *Port) Reaches(ctx context.Context, addr, nodeID string) error {
 		VerifyConnection: func(s tls.ConnectionState) error {
 			pub, err := peerKey(s)
 			if err == nil && s.NegotiatedProtocol != reachProto {
-				err = errors.New("it is no node that joins")
+				err = errors.New("it is not a joining node")
 			}
 			if err == nil && NodeID(pub) != nodeID {
 				err = fmt.Errorf("%s answered as %s: %w", addr, NodeID(pub), ErrWrongPeer)

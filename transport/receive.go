@@ -76,9 +76,9 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 		// refuse an unknown peer temporarily before checking its CA, because it may be a new member whose certificate
 		// comes from a newer CA
 	case err == nil && p.config.Stranger(id):
-		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member", id)
+		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is an unknown peer", id)
 	case !p.roster.Knows(id) && p.identity.Load().verifyCert(state.PeerCertificates[0]) != nil:
-		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)
+		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is an unknown peer, and has a certificate of another CA", id)
 	}
 	answer := []byte{greeting}
 	if greeting == greetUnknownPeer {

@@ -32,7 +32,7 @@ type JoinToken struct {
 func NewJoinToken(rand io.Reader) (JoinToken, error) {
 	var b [tokenIDRandom + 32]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return JoinToken{}, fmt.Errorf("make a join token: %w", err)
+		return JoinToken{}, fmt.Errorf("create a join token: %w", err)
 	}
 	t := JoinToken{ID: hex.EncodeToString(b[:tokenIDRandom])}
 	copy(t.Secret[:], b[tokenIDRandom:])

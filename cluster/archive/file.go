@@ -87,7 +87,7 @@ func (m *meta) Code(x *wire.Coder) {
 	wire.Int(x, &m.generation)
 }
 
-var errNewerFormat = errors.New("a newer release of moniker has written it: run that release, or delete the file so that the other nodes fill a new one")
+var errNewerFormat = errors.New("a newer release of moniker has written it: run that release, or delete the file to backfill a new one from the other nodes")
 
 func readMeta(c *conn) (m meta) {
 	data := c.queryRow("SELECT data FROM meta WHERE n = 1").blob(0)

@@ -131,7 +131,7 @@ func (v *readTx) placeByHash(placeHash int64) string {
 			return name
 		}
 	}
-	v.setDamageError("a row has no place")
+	v.setDamageError("a row has no room or DM")
 	return ""
 }
 

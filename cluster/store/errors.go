@@ -26,11 +26,11 @@ func (e *Error) Unwrap() error { return e.Err }
 // JoinAnew advises the operator to rejoin a node that has lost data. It warns against restoring an older copy of the
 // data directory. A node restored from a copy would forget the votes and entries that it acknowledged after the copy
 // was made, and the cluster could lose accepted messages.
-const JoinAnew = `Let the node join anew with an empty folder. With --peers it then replaces itself. Without, on another node:
+const JoinAnew = `Let the node rejoin with an empty data directory. With --peers it then replaces itself. Without, on another node:
   moniker admin node remove NAME
   moniker admin token create
-Do not put back an older copy of the folder: messages that were accepted since could be lost.
-If too few other nodes are left for a majority, make the one with the newest data a new cluster:
+Do not put back an older copy of the data directory: messages that were accepted since could be lost.
+If too few other nodes are left for a majority, create a new cluster from the one with the newest data:
   moniker recover --dir DIR
 If none has its data, restore a backup: moniker restore`
 
@@ -63,7 +63,7 @@ func explainError(path string, err error) error {
 		e.What = path + " is in use by another process"
 	case errors.Is(err, fs.ErrPermission):
 		e.What = fmt.Sprintf("%s belongs to another user: this process, of user %d, may not use it", path, os.Geteuid())
-		e.Do = fmt.Sprintf("Start it as that user, or give the folder to this one: sudo chown -R %d %s", os.Geteuid(), findDataDir(path))
+		e.Do = fmt.Sprintf("Start it as that user, or give the data directory to this user: sudo chown -R %d %s", os.Geteuid(), findDataDir(path))
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		e.Do = "Free some space on that disk and start the node again."
 	case errors.Is(err, bolterrors.ErrInvalid), errors.Is(err, bolterrors.ErrChecksum), errors.Is(err, bolterrors.ErrVersionMismatch):

@@ -134,7 +134,7 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 			if c.wantErr == "" {
 				f.must(err)
 				if kept, err := f.Snapshots.List(); err != nil || len(f.snapshotDirs()) != len(kept) {
-					t.Errorf("%d folders hold %d snapshots, %v", len(f.snapshotDirs()), len(kept), err)
+					t.Errorf("%d directories hold %d snapshots, %v", len(f.snapshotDirs()), len(kept), err)
 				}
 				return
 			}
@@ -143,7 +143,7 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 				t.Errorf("%v, want %q", err, c.wantErr)
 			}
 			if after := len(f.snapshotDirs()); after != before {
-				t.Errorf("a folder that was refused has %d snapshots now, had %d", after, before)
+				t.Errorf("a directory that was refused has %d snapshots now, had %d", after, before)
 			}
 		})
 	}

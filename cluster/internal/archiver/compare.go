@@ -67,6 +67,6 @@ func (f *backfiller) repairFromPeer(ctx context.Context, from peerReport, v vers
 		return
 	}
 	if now, err := f.a.computeDigest(ctx, v); err == nil && now.Count > mine.Count {
-		f.a.env.Log.Warn("the archive lacked rows that another node has, and has taken them", "from", f.nodeName(from.node), "rows", now.Count-mine.Count)
+		f.a.env.Log.Warn("the archive lacked rows that another node has, and has copied them", "from", f.nodeName(from.node), "rows", now.Count-mine.Count)
 	}
 }

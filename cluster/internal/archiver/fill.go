@@ -151,7 +151,7 @@ func (f *backfiller) pollPeersForSnapshots(ctx context.Context) {
 func (f *backfiller) backfillUntilComplete(ctx context.Context) {
 	var logged base.WarningLimiter
 	began, log := time.Now(), f.a.env.Log
-	log.Info("filling the archive")
+	log.Info("backfilling the archive")
 	for pause := fillPause; ctx.Err() == nil; pause = min(pause+fillPause/4, maxFillPause) {
 		if f.repairGen != f.a.repairGeneration() {
 			pause = fillPause
@@ -168,7 +168,7 @@ func (f *backfiller) backfillUntilComplete(ctx context.Context) {
 			return
 		}
 		if err != nil && ctx.Err() == nil && time.Since(began) > pageTimeout && logged.ShouldWarn(f.a.env.Clock.Boot(), false) {
-			log.Warn("the archive cannot be filled yet", "reason", err)
+			log.Warn("the archive cannot be backfilled yet", "reason", err)
 		}
 		base.Sleep(ctx, fillPause) // always pause, because a full queue signals a new gap for every entry
 		select {

@@ -113,7 +113,7 @@ func (f *backfiller) findUnfillable(ctx context.Context) error {
 	}
 	slices.Sort(awaitedNodes)
 	if len(awaitedNodes) > 0 {
-		return fmt.Errorf("only %s may have what it lacks: start that node, or remove it if it is gone for good", strings.Join(awaitedNodes, " or "))
+		return fmt.Errorf("only %s may have what it lacks: start that node, or remove it if it is permanently lost", strings.Join(awaitedNodes, " or "))
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ var (
 	ErrBusy     = errors.New("too much is waiting for the leader")
 	ErrDiskFull = errors.New("the disks have no room for new messages")
 	ErrNotVoter = errors.New("it does not count for the majority")
-	ErrRemoved  = errors.New("this node was removed from the cluster; its folder is of no use any more")
+	ErrRemoved  = errors.New("this node was removed from the cluster; its data directory cannot be used again")
 	ErrHeldBack = errors.New("a node does not know this feature level")
 	ErrNotTaken = errors.New("it is not up, or did not take over in time")
 )

@@ -39,7 +39,7 @@ func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 				return w.isFollowerInTerm(term) && w.isBlockingElection(o.Data.(raft.RequestPreVoteRequest))
 			}
 			if due() && w.majorityHasNoLeader(ctx) && w.trans.Campaign(ctx, due) {
-				w.env.Log.Warn("this node stands for election without a vote, because the others lack the entry that has taken it away")
+				w.env.Log.Warn("this node stands for election without a vote, because the others lack the entry that has removed its vote")
 			}
 		}
 	}

@@ -314,12 +314,12 @@ func (m *HealthMonitor) logHealthChange(t loggedHealth, now healthSample) logged
 	}
 	switch now.state {
 	case Waiting:
-		m.env.Log.Warn("no answer from the other nodes: what users type waits", "leader", leader)
+		m.env.Log.Warn("no answer from the other nodes: users' input is queued", "leader", leader)
 	case ReadOnly:
 		m.env.Log.Warn("read-only: the lease of this node may have ended, so it must not act for its users", "leader", leader)
 	case Lost:
 		if !now.removed { // membership.RemovalWatcher logs a removal
-			m.env.Log.Warn("lost: the names of its users may belong to others by now", "leader", leader)
+			m.env.Log.Warn("lost: the nicknames of its users may belong to others by now", "leader", leader)
 		}
 	case Serving:
 		if t.logged != Starting {

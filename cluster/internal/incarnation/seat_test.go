@@ -147,7 +147,7 @@ func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		if err := <-claimErr; !errors.Is(err, base.ErrUnknown) {
-			t.Errorf("who gave up was told %v", err)
+			t.Errorf("the caller that gave up got %v", err)
 		}
 		if a, err := claimAndApply(t, n, s, "alicia"); err != nil || a.Code != fsm.OK {
 			t.Errorf("%+v, %v", a, err)
@@ -303,14 +303,14 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 		}
 		n.seats.detachStraySessions(n.renewer.incarnation)
 		if _, _, pending := n.stream.Counts(); pending != people {
-			t.Errorf("%d commands wait, for %d people", pending, people)
+			t.Errorf("%d commands wait, for %d users", pending, people)
 		}
 		if log.Len() > 0 {
 			t.Errorf("logged: %s", log)
 		}
 		n.drainStream()
 		if left := n.renewer.readLease().sessions; left != 0 || n.seats.countPendingDetaches() != 0 {
-			t.Errorf("%d sessions are left, %d ends under way", left, n.seats.countPendingDetaches())
+			t.Errorf("%d sessions are left, %d ends in progress", left, n.seats.countPendingDetaches())
 		}
 	})
 }
@@ -328,7 +328,7 @@ func TestLeaderlessNodeProposesOnlyOneDetachPerStraySession(t *testing.T) {
 	}
 	n.seats.detachStraySessions(n.renewer.incarnation)
 	if _, _, pending := n.stream.Counts(); pending != outbox.MaxQueued || n.seats.countPendingDetaches() != 0 || log.Len() > 0 {
-		t.Errorf("%d commands wait, %d ends under way; logged: %s", pending, n.seats.countPendingDetaches(), log)
+		t.Errorf("%d commands wait, %d ends in progress; logged: %s", pending, n.seats.countPendingDetaches(), log)
 	}
 	n.drainStream()
 	for range 100 * sweepEvery {
@@ -342,7 +342,7 @@ func TestLeaderlessNodeProposesOnlyOneDetachPerStraySession(t *testing.T) {
 	}
 	n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation}) // the end of the incarnation completes unsent commands
 	if left := n.seats.countPendingDetaches(); left != 0 {
-		t.Errorf("%d ends are under way, and the incarnation has ended", left)
+		t.Errorf("%d ends are in progress, and the incarnation has ended", left)
 	}
 }
 
@@ -393,7 +393,7 @@ func TestRestoredSnapshotUpdatesSeats(t *testing.T) {
 		n.drainStream()
 		n.renewer.OnRestored()
 		if h := s.Holds(); h.Attached || h.Refused == nil {
-			t.Errorf("her session is gone and she holds %+v", h)
+			t.Errorf("her session has ended and she holds %+v", h)
 		}
 	})
 }
@@ -426,7 +426,7 @@ func TestPendingCommandsCompleteOnceWhenIncarnationEnds(t *testing.T) {
 	n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 	n.renewer.registerOrRenew(t.Context())
 	if len(errs) != 3 || errs[0] != nil || !errors.Is(errs[1], base.ErrUnsent) || !errors.Is(errs[2], base.ErrUnsent) {
-		t.Errorf("told: %v", errs)
+		t.Errorf("reported: %v", errs)
 	}
 }
 

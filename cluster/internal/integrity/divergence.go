@@ -178,7 +178,7 @@ func (c *DivergenceChecker) logHashMismatch(local fsm.Check, hashes map[id.Node]
 		return false
 	}
 	slices.Sort(differ)
-	c.env.Log.Error("the state of this node differs from that of others, and there are too few voters to tell which is right: remove one with 'moniker admin node remove' and let it join anew with an empty folder",
+	c.env.Log.Error("the state of this node differs from that of others, and there are too few voters to decide which is right: remove one with 'moniker admin node remove' and let it rejoin with an empty data directory",
 		"others", strings.Join(differ, ", "), "entry", local.Index)
 	return true
 }

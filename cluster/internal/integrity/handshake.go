@@ -98,8 +98,8 @@ func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 	case err != nil:
 		return err
 	case kind == frameRolledBack:
-		h.env.Log.Warn("a node stops because its folder is an older copy: unless the original still runs, remove it and let it join anew with an empty folder", "node", name)
-		return fmt.Errorf("the folder of %s is an older copy of itself", name)
+		h.env.Log.Warn("a node stops because its data directory is an older copy: unless the original still runs, remove it and let it rejoin with an empty data directory", "node", name)
+		return fmt.Errorf("the data directory of %s is an older copy of itself", name)
 	}
 	return conn.SetDeadline(time.Time{})
 }
@@ -112,7 +112,7 @@ type RolledBack struct {
 }
 
 func (r RolledBack) Error() string {
-	return fmt.Sprintf("the folder of this node is an older copy of itself: its data ends at entry %d, and %s knows that this node had entry %d",
+	return fmt.Sprintf("the data directory of this node is an older copy of itself: its data ends at entry %d, and %s knows that this node had entry %d",
 		r.Has, r.Witness, r.Had)
 }
 

@@ -86,6 +86,6 @@ func (w *Witness) SavePeriodically(ctx context.Context, isMember func(id.Node) b
 	for ended := false; !ended; {
 		base.Sleep(ctx, witnessSaveInterval)
 		ended = ctx.Err() != nil
-		_ = write("save how far other nodes are", func() error { return w.save(isMember) })
+		_ = write("save the progress of other nodes", func() error { return w.save(isMember) })
 	}
 }

@@ -100,7 +100,7 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	if err := ad.checkReachable(ctx, r.PeerID, a); err != nil && bySecret {
 		return nil, err
 	} else if err != nil {
-		return nil, fmt.Errorf("%w, and use the same token", err)
+		return nil, fmt.Errorf("%w, and use the same join token", err)
 	}
 	answer, err := ad.cluster.Propose(ctx, command)
 	if err != nil {
@@ -136,7 +136,7 @@ func (ad *admitter) checkReachable(ctx context.Context, node string, a Applicant
 // outdatedReleaseError returns the error for a new node whose release does not support the cluster's feature level.
 // Such a node would halt while applying the log.
 func (ad *admitter) outdatedReleaseError(a Applicant, level uint64) error {
-	return fmt.Errorf("the cluster is at feature level %d, and the moniker of %s knows only up to %d: install the release of %s there, %s, and start it again with the same token",
+	return fmt.Errorf("the cluster is at feature level %d, and the moniker of %s knows only up to %d: install the release of %s there, %s, and start it again with the same join token",
 		level, a.Name, a.Level, ad.env.Name, cmp.Or(ad.env.Release, "of unknown version"))
 }
 
@@ -149,7 +149,7 @@ func admissionError(a fsm.Answer, name string) error {
 	case fsm.Exists:
 		return fmt.Errorf("the cluster has a node called %s already: choose another --name, or if that node is lost: moniker admin node remove %[1]s", name)
 	case fsm.Denied:
-		return errors.New("this node was removed from the cluster, for good: start with an empty folder")
+		return errors.New("this node was removed from the cluster permanently: start with an empty data directory")
 	case fsm.InUse, fsm.Unwanted, fsm.LastVoter:
 		return fmt.Errorf("%s cannot be replaced now", name)
 	case fsm.TooMany:

@@ -18,7 +18,7 @@ func (ad *admitter) checkLeader() error {
 	if _, _, known := ad.view.Leader(); known {
 		return nil
 	}
-	return fmt.Errorf("%s knows no leader. Start the other members. If a majority of them has lost its disks: moniker recover --help", ad.env.Name)
+	return fmt.Errorf("%s knows no leader. Start the other nodes. If a majority of them has lost its disks: moniker recover --help", ad.env.Name)
 }
 
 // buildSharedSecretJoinCommand returns the command that admits a node by the shared secret, or an error that explains
@@ -31,7 +31,7 @@ func (ad *admitter) checkLeader() error {
 func (ad *admitter) buildSharedSecretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
 	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemovedMember()}
 	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
-		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a member: moniker admin upgrade", answer.Refusal.Limit)
+		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a node of the cluster: moniker admin upgrade", answer.Refusal.Limit)
 	}
 	var answer fsm.Answer
 	var other member.Member
@@ -49,17 +49,17 @@ func (ad *admitter) buildSharedSecretJoinCommand(ctx context.Context, node id.No
 	case code == fsm.NoSuchToken:
 		return nil, fmt.Errorf("the cluster has registered another secret. To register this one, on %s: moniker admin token secret set", ad.env.Name)
 	case code == fsm.Unwanted:
-		return nil, fmt.Errorf("an operator has removed %s. To let it return, on a member: moniker admin token secret permit %[1]s", a.Name)
+		return nil, fmt.Errorf("an operator has removed %s. To let it return, on a node of the cluster: moniker admin token secret permit %[1]s", a.Name)
 	case code == fsm.InUse:
-		return nil, fmt.Errorf("%s is a member, and is replaced when its lease has ended", a.Name)
+		return nil, fmt.Errorf("%s is still in the cluster, and is replaced when its lease has ended", a.Name)
 	case code == fsm.Exists && other.Name != a.Name:
-		return nil, fmt.Errorf("the member at %s is called %s. To replace it: --name %[2]s", other.Peer, other.Name)
+		return nil, fmt.Errorf("the node at %s is called %s. To replace it: --name %[2]s", other.Peer, other.Name)
 	case code == fsm.Exists:
-		return nil, fmt.Errorf("a member is called %s and is at %s, not at %s. Choose another --name, or if that one is lost, on a member: "+
+		return nil, fmt.Errorf("a node is called %s and is at %s, not at %s. Choose another --name, or if that node is lost, on a node of the cluster: "+
 			"moniker admin node remove %[1]s && moniker admin token secret permit %[1]s", a.Name, other.Peer, a.Peer)
 	case code == fsm.OK && other.ID != "" && len(ad.cluster.Status(ctx).OnlyOn(other.ID)) > 0:
-		return nil, fmt.Errorf("no node that answers has all messages, and the old folder of %s may have the rest. Mount that folder, or start the other nodes. "+
-			"If it is lost, on a member: moniker admin node remove --accept-loss %[1]s && moniker admin token secret permit %[1]s", a.Name)
+		return nil, fmt.Errorf("no node that answers has all messages, and the old data directory of %s may have the rest. Mount that data directory, or start the other nodes. "+
+			"If it is lost, on a node of the cluster: moniker admin node remove --accept-loss %[1]s && moniker admin token secret permit %[1]s", a.Name)
 	}
 	return c, admissionError(answer, a.Name)
 }

@@ -53,10 +53,10 @@ func TestTickCommandsAreProposedOneAtATimeAtEndOfEntry(t *testing.T) {
 	}
 	l.enqueue([][]byte{encodePost(2, 10)}, false, false)
 	if ks, tick := nextEntryCommandKinds(t, l, 200); tick || len(ks) != 1 {
-		t.Errorf("while a Tick is under way: %v", ks)
+		t.Errorf("while a Tick is in progress: %v", ks)
 	}
 	if l.hasWork(200) {
-		t.Error("there is work, while a Tick is under way")
+		t.Error("there is work, while a Tick is in progress")
 	}
 	l.inFlight = []time.Duration{0}
 	l.finishEntry(true)

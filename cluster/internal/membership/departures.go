@@ -90,7 +90,7 @@ func (dl *departureLogger) logCompletedDepartures() {
 			continue
 		}
 		delete(dl.pending, inc)
-		level, what := hclog.Warn, dl.view.NameOf(d.node)+" is gone: "
+		level, what := hclog.Warn, dl.view.NameOf(d.node)+" is offline: "
 		switch {
 		case d.node == dl.env.Self:
 			what = "this node's incarnation has ended: "

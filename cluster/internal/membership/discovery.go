@@ -329,7 +329,7 @@ func (s *Discovery) noLeaderLogLevel(answers []discoveryResponse, waited time.Du
 // explainNoLeader describes why this node has no leader. The result is phrased to complete a sentence in the log.
 func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 	if s.configuration.CheckNotStale() != nil {
-		return "it has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
+		return "it has lost a membership change, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
 	}
 	answered, majority := s.respondingNodes(answers)
 	var up []string
@@ -338,7 +338,7 @@ func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 		switch {
 		case w.err != nil && answered[w.node]: // the node responded at another address
 		case errors.Is(w.err, transport.ErrStranger) && w.node != "" && !majority:
-			return fmt.Sprintf("%[1]s runs, and does not know this node as a member, because it has missed a change of members. Start %[1]s again with %[2]s in its --peers or --join",
+			return fmt.Sprintf("%[1]s runs, and does not know this node, because it has missed a membership change. Start %[1]s again with %[2]s in its --peers or --join",
 				s.view.NameOf(w.node), s.env.Peer)
 		case w.err != nil:
 			failed = append(failed, w)
@@ -364,7 +364,7 @@ func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 	case len(up) == 0:
 		return "no other node answers: " + strings.Join(silent, ", ") + startThem
 	case majority && s.configuration.IsLostByPeer():
-		return "another node has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
+		return "another node has lost a membership change, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
 	case majority || len(silent) == 0:
 		return strings.Join(up, ", ") + " answer, and no node leads yet"
 	}

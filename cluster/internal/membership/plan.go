@@ -73,5 +73,5 @@ func planNextChange(members []member.Member, servers []raft.Server, caughtUp, ca
 
 func (k changeKind) String() string {
 	return [...]string{"none", "added as non-voter", "promoted to voter", "made a non-voter", "removed",
-		"address changed", "repeated for a node that has lost them"}[k]
+		"address changed", "repeated for a node that has lost it"}[k]
 }

@@ -109,10 +109,10 @@ func (r *Reconciler) reconcileOnce(ctx context.Context) bool {
 	}
 	err := r.applyChange(c).Error() // ignores ctx, because raft completes the future at the latest when leadership is lost; see batcher.start in package leader
 	if err != nil {
-		r.env.Log.Warn("changing raft's members failed", "node", r.view.NameOf(c.id), "why", err)
+		r.env.Log.Warn("changing raft's configuration failed", "node", r.view.NameOf(c.id), "why", err)
 		return false
 	}
-	r.env.Log.Info("changed raft's members", "node", r.view.NameOf(c.id), "change", c.kind.String())
+	r.env.Log.Info("changed raft's configuration", "node", r.view.NameOf(c.id), "change", c.kind.String())
 	return true
 }
 

@@ -206,7 +206,7 @@ func (p *Peers) PersistAddresses(ctx context.Context, write func(what string, wr
 		case <-ctx.Done():
 			return
 		case <-p.book.changed:
-			_ = write("save where other nodes are", func() error { return p.book.save(addressesKey, p.book.verified) })
+			_ = write("save the addresses of other nodes", func() error { return p.book.save(addressesKey, p.book.verified) })
 			_ = write("save the IP addresses of other nodes", func() error { return p.book.save(ipsKey, p.book.ips) })
 		case <-p.newMembers:
 			_ = write("save the names of the nodes", func() error { return saveNames(p.book.stable, p.view) })

@@ -92,7 +92,7 @@ func (c *ConfigurationGuard) CompareWithPeer(index, lost uint64) {
 	}
 	c.mu.Unlock()
 	if found && c.CheckNotStale() != nil {
-		c.log.Error("this node does not stand for election, because it has lost a change of raft's members. "+StaleConfigurationAdvice, "entry", index)
+		c.log.Error("this node does not stand for election, because it has lost a membership change. "+StaleConfigurationAdvice, "entry", index)
 	}
 }
 

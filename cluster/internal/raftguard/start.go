@@ -70,7 +70,7 @@ func bootstrap(c *raft.Config, s store.Store, trans raft.Transport, addr string)
 	}
 	first := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: c.LocalID, Address: raft.ServerAddress(addr)}}}
 	if err := raft.BootstrapCluster(c, s.Log, s.Stable, s.Snapshots, trans, first); err != nil {
-		return fmt.Errorf("make the cluster: %w", err)
+		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
 	return nil
 }

@@ -178,7 +178,7 @@ func (u *dedupDecoder) readBackReference() error {
 		if _, err := u.in.ReadByte(); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: it goes on after its end", errMalformedDedup)
+		return fmt.Errorf("%w: it continues after its end", errMalformedDedup)
 	}
 	from := u.length - int64(distance)
 	ident, ok := u.identityAt[from]

@@ -181,7 +181,7 @@ func TestSnapshotRecordsLogIndexAtWhichItWasTaken(t *testing.T) {
 		}
 	})
 	if _, _, skipped := other.feed.Next(at, 1); skipped == 0 {
-		t.Error("readers are not told that they missed something")
+		t.Error("readers are not notified that they missed something")
 	}
 	select {
 	case <-changed:

@@ -38,7 +38,7 @@ func TestUnknownPeerCanBeAcceptedAndLaterRevoked(t *testing.T) {
 	_, _, r := newTestRoster(t, "me")
 	for range 2 * maxQueuedUnknownPeers { // a full queue does not block
 		if !r.IsUnknownPeer("x") {
-			t.Fatal("a stranger may connect")
+			t.Fatal("an unknown peer may connect")
 		}
 	}
 	r.Accept(<-r.unknownPeers)

@@ -164,7 +164,7 @@ func (s *Scrubber) runRounds(ctx context.Context, target *scrubTarget) error {
 					return err
 				}
 				if warning.ShouldLogRecovery() {
-					s.env.Log.Info("erased text has left " + target.name)
+					s.env.Log.Info("erased text was removed from " + target.name)
 				}
 			case ctx.Err() == nil && !s.env.IsStopping():
 				if warning.ShouldWarn(s.env.Clock.Boot(), false) {
@@ -185,7 +185,7 @@ func (s *Scrubber) saveProgress(target *scrubTarget, p progress) error {
 	}
 	var e wire.Encoder
 	p.serialize(e.Coder())
-	err := s.hooks.Write("save how far it has scrubbed", func() error { return s.store.Stable.Set([]byte(target.key), e.Bytes()) })
+	err := s.hooks.Write("save the progress of scrubbing", func() error { return s.store.Stable.Set([]byte(target.key), e.Bytes()) })
 	if err == nil {
 		target.progress.Store(&p)
 	}

@@ -23,7 +23,7 @@ type IssuedCredentials struct {
 // IssueCredentials issues credentials to the member with the public key pub.
 func IssueCredentials(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g IssuedCredentials, err error) {
 	if len(pub) != ed25519.PublicKeySize || transport.NodeID(pub) != string(m.ID) {
-		return g, errors.New("the key is not that of the member")
+		return g, errors.New("the key is not that of the node")
 	}
 	g.CA = a.Cert()
 	if g.Cert, err = a.Sign(pub, m.Name); err == nil && m.Role == member.Voter {
@@ -44,7 +44,7 @@ func (sy *Syncer) installCredentials(g IssuedCredentials) error {
 		return err
 	}
 	if version.Generation > uint64(sy.view.Applied()) { // a CA with a future generation could not be replaced by a rotation
-		return fmt.Errorf("the CA was made at entry %d, which the log does not have", version.Generation)
+		return fmt.Errorf("the CA was created at entry %d, which the log does not have", version.Generation)
 	}
 	var authority *transport.Authority
 	if len(g.Authority) > 0 {

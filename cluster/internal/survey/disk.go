@@ -39,7 +39,7 @@ func (d *DiskMonitor) Run(ctx context.Context) {
 		s, now := d.measure(), d.env.Clock.Boot()
 		d.last.Store(&s)
 		if s.IsLow() && low.ShouldWarn(now, false) {
-			d.env.Log.Warn("the disk is almost full; make room before only its reserve is left", "free_bytes", s.Free, "reserve_bytes", s.Reserve())
+			d.env.Log.Warn("the disk is almost full; free some space before only its reserve is left", "free_bytes", s.Free, "reserve_bytes", s.Reserve())
 		}
 		if s.IsFull() && full.ShouldWarn(now, false) {
 			d.env.Log.Error("the disk is full except for its reserve; see admin status", "free_bytes", s.Free, "reserve_bytes", s.Reserve())

@@ -53,16 +53,16 @@ func foreignCallerWarning(c transport.Caller, self string) Warning {
 		other += " (" + c.Cluster + ")"
 	}
 	return Warning{
-		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same names", other, self, c.Host),
-		Do: fmt.Sprintf(checkMountsAdvice+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
-			"If %s was their member and has made this cluster with --init, %s", self, rejoinAdvice(self, "one of them")),
+		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same nicknames", other, self, c.Host),
+		Do: fmt.Sprintf(checkMountsAdvice+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty data directory.\n"+
+			"If %s was in their cluster and has created this cluster with --init, %s", self, rejoinAdvice(self, "one of them")),
 	}
 }
 
 func (t TakenAddress) warning() Warning {
 	return Warning{
-		What: fmt.Sprintf("another cluster (%s) answers at %s, the address of %s, so there may be two chats with the same names", t.Cluster, t.Addr, t.Node),
-		Do: fmt.Sprintf(checkMountsAdvice+"If %s has lost its folder and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty folder.",
+		What: fmt.Sprintf("another cluster (%s) answers at %s, the address of %s, so there may be two chats with the same nicknames", t.Cluster, t.Addr, t.Node),
+		Do: fmt.Sprintf(checkMountsAdvice+"If %s has lost its data directory and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty data directory.",
 			t.Node, rejoinAdvice(t.Node, "this node")),
 	}
 }
@@ -70,8 +70,8 @@ func (t TakenAddress) warning() Warning {
 // rejoinAdvice tells the operator how to return a node that bootstrapped a second cluster to its original cluster.
 // member describes the node of the original cluster on which to run the commands.
 func rejoinAdvice(node, member string) string {
-	return fmt.Sprintf("stop it and empty its folder again.\nOn %s run 'moniker admin node remove %s', or see 'moniker recover --help' if there is no majority.\n"+
-		"Then start %[2]s with --join and a new token in place of --init.", member, node)
+	return fmt.Sprintf("stop it and empty its data directory again.\nOn %s run 'moniker admin node remove %s', or see 'moniker recover --help' if there is no majority.\n"+
+		"Then start %[2]s with --join and a new join token in place of --init.", member, node)
 }
 
 // Observer records the connections to and from other clusters that this node's port sees. It implements

@@ -59,7 +59,7 @@ func (s *Survey) logProblems(t *loggedProblems) {
 	switch {
 	case slow && t.slow.ShouldWarn(now, cause.Node != t.cause.Node || cause.Link != t.cause.Link):
 		t.cause = cause
-		s.env.Log.Warn("lines take long to be accepted, because " + cause.String())
+		s.env.Log.Warn("messages take long to be accepted, because " + cause.String())
 	case cause.Took < timing.SlowThreshold/2 && t.slow.ShouldLogRecovery():
 		s.env.Log.Info("disks and links are fast again")
 	}

@@ -83,7 +83,7 @@ func TestRestoreAndRecoverCommandsPrintDataLossWarningFirst(t *testing.T) {
 	t.Parallel()
 	first, _ := startNodeWithMessages(t)
 	partial, output := restoreBackup(t, mustRunAdmin(t, first, "backup", "--without-archive"))
-	if !strings.HasPrefix(output, "The backup was made without the archive.") {
+	if !strings.HasPrefix(output, "The backup was created without the archive.") {
 		t.Errorf("restore says:\n%s", output)
 	}
 	damaged, _ := restoreBackup(t, mustRunAdmin(t, first, "backup"))
@@ -94,7 +94,7 @@ func TestRestoreAndRecoverCommandsPrintDataLossWarningFirst(t *testing.T) {
 	wantContains(t, recoverFromCopy(t, damaged), "The archive of n5 lacks messages ", "That gap stays", "may come back")
 	startAndWait(t, partial)
 	startAndWait(t, damaged)
-	awaitStatus(t, damaged, "no member can fill")
+	awaitStatus(t, damaged, "no node can fill")
 	mustRunAdmin(t, damaged, "archive", "accept-loss", "--yes")
 	for _, c := range []Config{partial, damaged} {
 		wantContains(t, awaitArchive(t, c, 20), acceptedLossNotice)
@@ -125,7 +125,7 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	startAllAndWait(t, n1, n2) // existing members serve users even without their archives
 
 	_, stopThird := startNode(t, n3)
-	awaitStandbyReason(t, n3, "the old folder of n3 may have the rest")
+	awaitStandbyReason(t, n3, "the old data directory of n3 may have the rest")
 	must(t, stopThird())
 	if exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" ||
 		!strings.Contains(errs, "n3 may have messages that no other running node has") {

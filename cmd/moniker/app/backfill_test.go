@@ -62,7 +62,7 @@ func TestRestoredClusterBackfillsNewNodeFromOriginalBackup(t *testing.T) {
 	c, _ := restoreBackup(t, fullBackup)
 	must(t, os.Remove(filepath.Join(c.Dir, archive.File)))
 	startAndWait(t, c)
-	awaitStatus(t, c, "no member can fill")
+	awaitStatus(t, c, "no node can fill")
 	runOverSSH(t, c, "alice", "send lobby since", "")
 	wantContains(t, runOverSSH(t, c, "alice", "export", ""), "lacks a part of its archive")
 	_, output := restoreBackup(t, mustRunAdmin(t, c, "backup"))
@@ -75,7 +75,7 @@ func TestRestoredClusterBackfillsNewNodeFromOriginalBackup(t *testing.T) {
 		t.Errorf("a later backup: exit status %d: %s", exit, errs)
 	}
 	wantContains(t, mustRunAdmin(t, n2, "archive", "fill", "--from", writeTempFile(t, fullBackup)), "Filled the messages", "now has 51")
-	awaitStatus(t, n2, "n2 has a gap that no member can fill") // no backup covers the log entries that the restore itself created
+	awaitStatus(t, n2, "n2 has a gap that no node can fill") // no backup covers the log entries that the restore itself created
 	mustRunAdmin(t, n2, "archive", "accept-loss", "--yes")
 	awaitArchive(t, c, 51)
 	if got := mustRunAdmin(t, c, "room", "export", "lobby"); strings.Count(got, "\n") != 51 {

@@ -29,24 +29,24 @@ func TestScheduledBackupsStartOnceBackupDirExists(t *testing.T) {
 	c := newBootstrapConfig(t, "n1")
 	c.Metrics, c.BackupDir, c.BackupEvery, c.BackupKeep = ports.FreeAddr(t), filepath.Join(t.TempDir(), "backups"), "1s", "1"
 	log, stop := startAndWait(t, c)
-	log.Await(t, "the backup failed: create or mount the folder of --backup-dir")
+	log.Await(t, "the backup failed: create or mount the directory of --backup-dir")
 	if last, failures := backupMetrics(t, c); last != "0" || failures == "0" {
-		t.Errorf("without a folder: last backup %s, %s failures", last, failures)
+		t.Errorf("without a directory: last backup %s, %s failures", last, failures)
 	}
 	if err := os.Mkdir(c.BackupDir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	rig.Eventually(t, time.Minute, "two backups", func() bool { return strings.Count(log.String(), "made a backup") >= 2 })
+	rig.Eventually(t, time.Minute, "two backups", func() bool { return strings.Count(log.String(), "created a backup") >= 2 })
 	if last, _ := backupMetrics(t, c); last == "0" {
 		t.Error("the metric has no backup")
 	}
 	stop()
 	files, _ := filepath.Glob(filepath.Join(c.BackupDir, "*"))
 	if len(files) != 1 {
-		t.Fatalf("the folder has %q", files)
+		t.Fatalf("the directory has %q", files)
 	}
 	_, out, errs := runMoniker(t, "restore", "--check", files[0])
-	wantContains(t, out+errs, "The backup is whole", clusterID(t, c))
+	wantContains(t, out+errs, "The backup is complete", clusterID(t, c))
 }
 
 func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {

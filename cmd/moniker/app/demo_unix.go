@@ -15,7 +15,7 @@ import (
 
 func demoCommand(s Streams) *cobra.Command {
 	c := demo.Config{Dir: config.DemoDir, Stdin: s.In, Stdout: s.Out}
-	cmd := cli.Command("demo", "run a cluster on this machine to try moniker", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("demo", "run a local cluster to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()
 		if err != nil {
 			return cli.Failf("", "cannot find the file of this program: %s.", cli.Reason(err))
@@ -29,9 +29,16 @@ func demoCommand(s Streams) *cobra.Command {
 		}
 		return demo.Run(cmd.Context(), c)
 	})
+	cmd.Long = "Run a cluster on this machine, and show how to log in. Ctrl-C or quit stops it.\n" +
+		"Nicknames, messages and the host key are kept for the next run.\n\n" +
+		"In a terminal, the demo has a prompt with these commands:\n\n" +
+		demo.CommandList("  ") +
+		"\nTo repeat a run of chaos, add its seed: chaos 30s 4711"
+	cmd.Example = "  moniker demo\n" +
+		"  moniker demo --dir demo5 --nodes 5 --ssh-port 2301"
 	flags := cmd.Flags()
-	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the nodes")
-	flags.IntVar(&c.Nodes, "nodes", 0, "number of nodes (default 3, or as last time)")
-	flags.IntVar(&c.SSHPort, "ssh-port", 0, "SSH port of the first node; the other nodes use the next ports (default 2201, or as last time)")
+	cli.PathVar(flags, &c.Dir, "dir", "directory for the data of the nodes")
+	flags.IntVar(&c.Nodes, "nodes", 0, "number of nodes (default 3, or that of the last run)")
+	flags.IntVar(&c.SSHPort, "ssh-port", 0, "SSH port of the first node; the other nodes use the next ports (default 2201, or that of the last run)")
 	return cmd
 }

@@ -98,17 +98,17 @@ func TestRestoreRejectsInvalidBackupOrDataDir(t *testing.T) {
 		{"half a file", fresh, write("half", valid[:len(valid)/2]), 1, "it ends in the middle"},
 		{"a damaged file", fresh, write("bad", string(damaged)), 1, "it is damaged"},
 		{"another file", fresh, write("text", "hello\n"), 1, "it is not a backup of moniker.\n  Nothing was changed.\n"},
-		{"a newer file", fresh, write("new", strings.Replace(valid, "\n\x02", "\n\x03", 1)), 1, "it was made by a newer release"},
-		{"a folder with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
+		{"a newer file", fresh, write("new", strings.Replace(valid, "\n\x02", "\n\x03", 1)), 1, "it was created by a newer release"},
+		{"a data directory with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
 		{"no --from", fresh, "", 2, "the value of --from is empty.\n"},
-		{"no folder", "", good, 2, "the value of --dir is empty.\n"},
+		{"no data directory", "", good, 2, "the value of --dir is empty.\n"},
 	} {
 		exit, out, errs := runMoniker(t, "restore", "--dir", c.dir, "--from", c.from, "--name", "n1", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2")
 		if exit != c.exit || !strings.Contains(errs, c.says) || out != "" {
 			t.Errorf("%s: exit status %d, %s%s", c.name, exit, out, errs)
 		}
 		if _, err := os.Stat(fresh); err == nil {
-			t.Fatalf("%s: it left a folder", c.name)
+			t.Fatalf("%s: it left a data directory", c.name)
 		}
 	}
 	wantUsageError(t, "--from is missing.\n", "restore", "--dir", fresh)
@@ -135,7 +135,7 @@ func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 	}
 	out := new(rig.Output)
 	line := []string{"restore", "--dir", filepath.Join(dir, "n2"), "--from", "-", "--name", "n2", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2"}
-	if exit := Main(t.Context(), line, Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 made") {
+	if exit := Main(t.Context(), line, Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 created") {
 		t.Errorf("exit status %d: %s", exit, out)
 	}
 }
@@ -167,7 +167,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 
 func TestHelpOfRecoverCommandExplainsWhichNodeToChoose(t *testing.T) {
 	_, help, _ := runMoniker(t, "recover", "--help")
-	wantContains(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
+	wantContains(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and among those the highest entry")
 }
 
 // restoreBackup restores a backup into a new data directory. It returns the new node's configuration and the output

@@ -170,12 +170,12 @@ func explainJoinError(addr string, err error) *cli.Error {
 	var refused *transport.RefusedError
 	switch {
 	case errors.Is(err, transport.ErrTokenRefused), errors.Is(err, transport.ErrServerUnproven):
-		return cli.Failf("It may be used, expired or of another cluster. To make a new one: moniker admin token create",
-			"%s does not accept this token.", addr)
+		return cli.Failf("It may be used, expired or of another cluster. To create a new one: moniker admin token create",
+			"%s does not accept this join token.", addr)
 	case errors.As(err, &refused):
 		return cli.Failf("", "%s refused the join: %s.", addr, refused.Text)
 	case errors.Is(err, context.Canceled):
-		return cli.Failf("The same command continues.", "interrupted while joining.")
+		return cli.Failf("To continue, run the same command again.", "interrupted while joining.")
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Failf("", "no answer from %s within 5 s.", addr)
 	}

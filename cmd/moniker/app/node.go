@@ -31,7 +31,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "how long it took to write entries to the log, with fsync")
+	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "time to write entries to the log, with fsync")
 	host := nodekeys.ExtractHostKeys(p.keys)
 	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
@@ -55,7 +55,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
 		Space:     func() store.Space { return diskspace.MeasureDataDirDisk(dir, diskspace.Measure) },
-		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
+		Committed: p.metrics.Durations("moniker_commit_seconds", "time to commit and apply a command of this node"),
 	})
 	if err != nil {
 		disk.Close()

@@ -106,7 +106,7 @@ func TestMalformedOptionsGetSpecificErrors(t *testing.T) {
 		"serve|--init|false":                          "write --init=false.",
 		"admin|watch|--json|True":                     "write --json=true.",
 		"admin|ban|add|mal|--address|false":           "write --address=false.",
-		"admin|audit|--last|010":                      "without zeros before it",
+		"admin|audit|--last|010":                      "without leading zeros",
 		"serve|-dir|n1":                               "-dir has the wrong dashes. Type --dir",
 		"serve|–dir|n1":                               "–dir has the wrong dashes. Type --dir",
 		"admin|—dir=n1|status":                        "—dir has the wrong dashes. Type --dir",
@@ -148,7 +148,7 @@ func TestCommandLineToleratesWindowsLineEnding(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, errs := runMoniker(t, "recover", "--dir", dir+"\r"); !strings.Contains(errs, dir+"\r is not") {
-		t.Errorf("the folder that the script has made is not used: %q", errs)
+		t.Errorf("the data directory that the script has made is not used: %q", errs)
 	}
 }
 
@@ -176,7 +176,7 @@ func TestTildeExpandsToHomeDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := cli.ExpandPath("~/old"); got != "~/old" {
-		t.Errorf("a folder of that name is passed over for %s", got)
+		t.Errorf("a data directory of that name is passed over for %s", got)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestEnvVarsTolerateQuotesAndTrailingWhitespace(t *testing.T) {
 	t.Setenv("MONIKER_JOIN", "'n1:7201'")
 	t.Setenv("MONIKER_INIT", "Yes")
 	wantUsageError(t, "--init and --join exclude each other.", "serve")
-	wantUsageError(t, "--join requires a token.", "serve", "--init=false")
+	wantUsageError(t, "--join requires a join token.", "serve", "--init=false")
 	t.Setenv("MONIKER_INIT", "perhaps")
 	wantUsageError(t, "invalid MONIKER_INIT: perhaps.", "serve")
 }
@@ -296,8 +296,8 @@ func TestUsageErrorListsAllMissingOptions(t *testing.T) {
 	for line, wantText := range map[string]string{
 		"serve --init":                       "--dir is missing.\n",
 		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
-		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a token.\n",
-		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a token; other nodes cannot connect to :1.\n",
+		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a join token.\n",
+		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a join token; other nodes cannot connect to :1.\n",
 		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",
 		"restore":                            "--dir is missing; --from is missing.\n",
 	} {

@@ -33,7 +33,7 @@ func (e enroller) newDiscoverer(r folder.Record, key transport.NodeKey) peers.Di
 // discoverCluster contacts the nodes in --peers on behalf of a new node, and either joins their cluster or bootstraps
 // one.
 func (e enroller) discoverCluster(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
-	e.standby.out.Announce("%s is starting. Its folder is empty.", r.Name)
+	e.standby.out.Announce("%s is starting. Its data directory is empty.", r.Name)
 	found, err := e.newDiscoverer(r, keys.Node).Discover(ctx)
 	switch {
 	case err != nil:
@@ -72,7 +72,7 @@ func withRejoinHint(err error, r folder.Record) error {
 	}
 	return &cli.Error{
 		Exit: cli.Removed, What: cluster.ErrRemoved.Error() + ".",
-		Do: "An operator has removed it, or a node with an empty folder has replaced it, for example while this disk was not mounted.\n" +
-			"To let it join again, empty the folder and start it. It then says if it needs an operator's permission.",
+		Do: "An operator has removed it, or a node with an empty data directory has replaced it, for example while this disk was not mounted.\n" +
+			"To let it join again, empty the data directory and start it. It then says if it needs an operator's permission.",
 	}
 }

@@ -81,7 +81,7 @@ func TestNodeWaitingForPeersServesProbesButNotSSH(t *testing.T) {
 	out, stop := startNode(t, c)
 	reason := "waiting for " + all[1].Peer + " (connection refused): a new cluster needs all 2 peers"
 	awaitStandbyReason(t, c, reason)
-	out.Await(t, "n1 is starting. Its folder is empty.\n"+reason+"\n")
+	out.Await(t, "n1 is starting. Its data directory is empty.\n"+reason+"\n")
 	wantContains(t, httpGet(t, "http://"+c.Metrics+"/healthz"), "ok")
 	if conn, err := net.Dial("tcp", c.SSH); err == nil {
 		conn.Close()
@@ -146,7 +146,7 @@ func TestRemovedNodeNeedsOperatorPermissionToRejoinWithSecret(t *testing.T) {
 	stopAndWipeNode(t, all[2], func() error { return nil })
 
 	out, _ := startNode(t, all[2])
-	awaitStandbyReason(t, all[2], "an operator has removed n3. To let it return, on a member: moniker admin token secret permit n3")
+	awaitStandbyReason(t, all[2], "an operator has removed n3. To let it return, on a node of the cluster: moniker admin token secret permit n3")
 	wantContains(t, mustRunAdmin(t, all[0], "token", "secret", "show", "--json"), `"barred_nodes":["n3"]`)
 	mustRunAdmin(t, all[0], "token", "secret", "revoke")
 	mustRunAdmin(t, all[0], "token", "secret", "permit", "n3")
@@ -191,7 +191,7 @@ func TestNodeDoesNotBootstrapWhileExistingClusterDialsIt(t *testing.T) {
 	lost, n2, _, _ := startClusterWithWipedMember(t)
 	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, cmdtest.Secret, time.Minute
 	startNode(t, lost)
-	awaitStandbyReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
+	awaitStandbyReason(t, lost, `no cluster is bootstrapped while "cluster `+clusterID(t, n2))
 }
 
 // The node cannot reach itself at the only address in --peers, as happens behind NAT. It bootstraps only after --init
@@ -285,7 +285,7 @@ func TestInvalidPeersAndSecretOptionsGetSpecificErrors(t *testing.T) {
 	for line, wantText := range map[string]string{
 		"--peers a:1,b:1": "--peers requires a secret",
 		"--peers a:1,b:1 --secret " + cmdtest.Secret:          "--secret requires a file: --secret @FILE.\n",
-		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To make one, once for all nodes: head -c 32 /dev/urandom | base64\n",
+		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To create one, once for all nodes: head -c 32 /dev/urandom | base64\n",
 		"--peers a:1,b:1 --secret @raw":                       "A secret is text.",
 		"--peers a:1,b:1 --secret @command":                   "that no shell has replaced",
 		"--peers a:1,b:1 --secret @good --init":               "--peers excludes --init and --join.",

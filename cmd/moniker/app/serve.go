@@ -92,7 +92,7 @@ func serve(ctx context.Context, c config.Config) (err error) {
 		out.Log.Warn(warning)
 	}
 	if dropped := c.DroppedOptions(prev, r); len(dropped) > 0 {
-		out.Log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(dropped, " "))
+		out.Log.Warn("options of the last start are ignored, because a command line with --peers is complete: " + strings.Join(dropped, " "))
 	}
 	return withRejoinHint(serveDataDir(ctx, c, f, prev, r, out), r)
 }
@@ -153,7 +153,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	p.metricsListener = metricsListener
 	f.Remove(folder.InitRefusedFile)
 	if p.record.Founder && r.Cluster != p.record.Cluster {
-		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
+		p.log.Info("created a new cluster", "cluster", p.record.Cluster)
 	}
 	p.hints = c.JoinTargets(p.record)
 	join, err := startJoinTargetCheck(ctx, p.hints, p)

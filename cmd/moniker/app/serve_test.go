@@ -195,7 +195,7 @@ func TestJoinFailsWhenTargetIsUnreachable(t *testing.T) {
 
 func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 	const addr = "10.0.0.1:7201"
-	const want = addr + " does not accept this token."
+	const want = addr + " does not accept this join token."
 	for _, err := range []error{
 		transport.ErrTokenRefused, transport.ErrServerUnproven,
 	} {

@@ -55,19 +55,19 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 		}
 		return initRefusedError(f, r, reason)
 	case ctx.Err() != nil:
-		return cli.Failf("The same command continues.", "interrupted before a cluster was made.")
+		return cli.Failf("To continue, run the same command again.", "interrupted before a cluster was created.")
 	}
 	return nil
 }
 
 // initRefusedError returns the error for a refused --init. Its exit status prevents systemd from restarting the node.
 func initRefusedError(f *folder.Folder, r folder.Record, reason string) error {
-	return clierror.Usage("--init makes no second cluster: "+reason+".", fmt.Sprintf(
-		"If %s belongs to that cluster, its folder is lost or not mounted. If it is lost, run on another node:\n"+
+	return clierror.Usage("--init does not create a second cluster: "+reason+".", fmt.Sprintf(
+		"If %s belongs to that cluster, its data directory is lost or not mounted. If it is lost, run on another node:\n"+
 			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
 			"Then start %[1]s with --join ADDR --token @FILE in place of --init.\n"+
 			"If the other nodes have no majority: moniker recover --help\n"+
-			"To make a new cluster all the same, stop those nodes and delete %s",
+			"To create a new cluster anyway, stop those nodes and delete %s",
 		r.Name, cli.Path(f.Path(folder.InitRefusedFile))))
 }
 
@@ -99,7 +99,7 @@ func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joi
 	}
 	err := j.queryTargets(ctx, func() bool { return true })
 	if len(j.addrs) > 0 {
-		p.log.Warn("--join has no effect so far: this folder is a cluster of its own, and no node answers there", "join", strings.Join(addrs, ","))
+		p.log.Warn("--join has no effect so far: this data directory has a cluster of its own, and no node answers there", "join", strings.Join(addrs, ","))
 	}
 	return j, err
 }
@@ -143,9 +143,9 @@ func (j *joinTargetCheck) checkClusterID(addr, other string, isOnlyMember func()
 		return clierror.Usage(
 			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.",
 				p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
-			"To join, start with an empty folder. What users did in this folder's cluster does not come along.\nTo keep the two clusters apart, leave --join out.")
+			"To join, start with an empty data directory. The data of this node's own cluster is not carried over.\nTo keep the two clusters apart, leave --join out.")
 	default:
-		p.log.Warn("--join is ignored, because it names a node of another cluster. This node stays in its own: 'moniker admin status' shows whether a member's address is taken",
+		p.log.Warn("--join is ignored, because it names a node of another cluster. This node stays in its own: 'moniker admin status' shows whether a node's address is taken",
 			"join", addr, "other_cluster", other, "cluster", p.record.Cluster)
 	}
 	return nil

@@ -72,15 +72,15 @@ func TestWipedMemberRefusesToCreateSecondClusterDespiteInitFlag(t *testing.T) {
 	lost, n2, _, stop := startClusterWithWipedMember(t)
 	lost.InitWait = time.Minute
 	call := "a node of cluster " + clusterID(t, n2) + " dialled " + lost.Peer + " from 127.0.0.1."
-	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init makes no second cluster: "+call)
+	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init does not create a second cluster: "+call)
 	if err := folder.CheckEmpty(lost.Dir); err != nil {
-		t.Errorf("restore cannot use the folder: %v", err)
+		t.Errorf("restore cannot use the data directory: %v", err)
 	}
 
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
+	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init does not create a second cluster: at an earlier start, "+call)
 
 	startAndWait(t, n2)
 	mustRunAdmin(t, n2, "node", "remove", "n1")
@@ -94,14 +94,14 @@ func TestWipedMemberRefusesToCreateSecondClusterDespiteInitFlag(t *testing.T) {
 
 func TestNodeListensForExistingClusterBeforeBootstrapping(t *testing.T) {
 	t.Parallel()
-	if _, help, _ := runMoniker(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 2s\)`).MatchString(help) {
+	if _, help, _ := runMoniker(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*(\n {10,}.*)*\(default\s+2s\)`).MatchString(help) {
 		t.Errorf("the help is\n%s", help)
 	}
 	c := newBootstrapConfig(t, "n1")
 	c.InitWait, c.Metrics = 50*time.Millisecond, ports.FreeAddr(t)
 	log, stop := startAndWait(t, c)
 	id := clusterID(t, c)
-	log.Await(t, "made a new cluster: cluster="+id)
+	log.Await(t, "created a new cluster: cluster="+id)
 	wantContains(t, mustRunAdmin(t, c, "status"), "\ncluster id "+id+"\n")
 	wantContains(t, mustRunAdmin(t, c, "status", "--json"), `"cluster_id":"`+id+`"`)
 	wantContains(t, httpGet(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_cluster_info{cluster_id=\""+id+"\"} 1\n")
@@ -110,7 +110,7 @@ func TestNodeListensForExistingClusterBeforeBootstrapping(t *testing.T) {
 	}
 	c.InitWait = time.Hour // has no effect, because the data directory is not empty
 	log, _ = startAndWait(t, c)
-	if strings.Contains(log.String(), "made a new cluster") {
+	if strings.Contains(log.String(), "created a new cluster") {
 		t.Errorf("the second start logs\n%s", log)
 	}
 }

@@ -40,7 +40,7 @@ const (
 var (
 	ErrNoBackup = errors.New("it is not a backup of moniker")
 	ErrCutShort = errors.New("it ends in the middle: the backup was interrupted, or a copy of the file was")
-	ErrDamaged  = errors.New("it is damaged: its checksum does not fit")
+	ErrDamaged  = errors.New("it is damaged: its checksum does not match")
 )
 
 // ErrUnreadable is wrapped in the error that Write returns if the backup fails read-back verification, which means
@@ -54,9 +54,9 @@ type NewerError struct {
 
 func (e NewerError) Error() string {
 	if e.Release == "" {
-		return "it was made by a newer release"
+		return "it was created by a newer release"
 	}
-	return "it was made by a newer release, " + e.Release
+	return "it was created by a newer release, " + e.Release
 }
 
 // Header holds a backup's metadata and SSH host keys. Later releases may add fields.

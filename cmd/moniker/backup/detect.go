@@ -91,7 +91,7 @@ const (
 	compressedTwice = "it is compressed twice. Unpack it first"
 	encrypted       = "it is encrypted. Decrypt it first"
 	savedAsUTF16    = "it was saved as UTF-16 text, as by > in Windows PowerShell. " + useOriginal
-	useOriginal     = "Use a copy that is unchanged, or make a new backup"
+	useOriginal     = "Use a copy that is unchanged, or create a new backup"
 )
 
 // notBackupError returns the error for a file that does not start with the backup magic. It guesses the actual format
@@ -146,7 +146,7 @@ func (f *secrecyWarningDetector) Write(p []byte) (int, error) {
 // Otherwise it returns its argument unchanged.
 func (f *secrecyWarningDetector) refineError(damage error) error {
 	if f.found && (damage == ErrDamaged || damage == ErrCutShort) {
-		return formatError{ErrDamaged, "it is damaged: messages of standard error are mixed into it, as by 2>&1. Make backups without that"}
+		return formatError{ErrDamaged, "it is damaged: messages of standard error are mixed into it, as by 2>&1. Create backups without that redirection"}
 	}
 	return damage
 }

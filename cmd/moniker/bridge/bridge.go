@@ -44,5 +44,5 @@ func toCLIError(err error) error {
 	case errors.As(err, &bye) && error(bye) == err:
 		return cli.Failf("", "%s", bye.Text)
 	}
-	return &cli.Error{Exit: cli.NoLeader, What: "No node lets you in.", Do: err.Error()}
+	return &cli.Error{Exit: cli.NoLeader, What: "No node accepts your login.", Do: err.Error()}
 }

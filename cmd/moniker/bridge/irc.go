@@ -28,7 +28,7 @@ type ircOptions struct {
 // IRC returns the command moniker irc.
 func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 	var o ircOptions
-	cmd := cli.Command("irc USER@HOST,HOST,...", "chat with an IRC client, under your SSH key", func(cmd *cobra.Command, args []string) error {
+	cmd := cli.Command("irc USER@HOST,HOST,...", "chat from an IRC client, with your SSH key", func(cmd *cobra.Command, args []string) error {
 		if err := o.validate(cmd); err != nil {
 			return err
 		}
@@ -44,14 +44,16 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 		}
 		return o.serve(cmd.Context(), srv, nodes, in, out, errs)
 	})
-	cmd.Long = "Run an IRC server for you alone, on this machine. Your IRC client stays connected while nodes die.\n" +
-		"Nodes, keys and known_hosts are as for moniker chat. Without USER@, your name is the nick of the\n" +
-		"IRC client. On a TCP port the client needs a password, which is made at the first start.\n\n" +
-		"  moniker irc alice@chat1,chat2,chat3\n" +
-		"  moniker irc --socket ~/.moniker-irc alice@chat1"
+	cmd.Long = "Run a personal IRC server on this machine, so that you can chat from an IRC\n" +
+		"client. The client stays connected when a node fails.\n\n" +
+		"Nodes, keys and known_hosts work as in moniker chat. Without USER@, the IRC\n" +
+		"client sets your nickname. On a TCP port the client needs a password, which is\n" +
+		"created at the first start."
+	cmd.Example = "  moniker irc -p 2222 alice@chat1,chat2,chat3\n" +
+		"  moniker irc --socket ~/.moniker-irc alice@chat1:2222"
 	flags := cmd.Flags()
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:6667", "loopback address and port to listen on")
-	cli.PathVar(flags, &o.passwordFile, "password-file", "file with the password; default: moniker/irc-password in your configuration folder")
+	cli.PathVar(flags, &o.passwordFile, "password-file", "file with the password; by default moniker/irc-password in your configuration directory")
 	cli.PathVar(flags, &o.socket, "socket", "listen on a Unix socket that only you can use, without a password")
 	flags.BoolVar(&o.stdio, "stdio", false, "serve one client on standard input and output, without a password")
 	o.ssh.AddFlags(flags)
@@ -83,7 +85,7 @@ func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclien
 		l, err = listenOnSocket(o.socket)
 	} else if srv.Password, o.passwordFile, err = loadOrCreateSecret(o.passwordFile, "irc-password"); err == nil {
 		if l, err = net.Listen("tcp", o.listen); err != nil {
-			return cli.Failf("--listen names another port.", "cannot listen on %s: %v.", o.listen, cli.Reason(err))
+			return cli.Failf("Choose another port with --listen.", "cannot listen on %s: %v.", o.listen, cli.Reason(err))
 		}
 		where = fmt.Sprintf("%s, without TLS. The password is in %s", l.Addr(), cli.Path(o.passwordFile))
 	}

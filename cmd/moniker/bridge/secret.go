@@ -27,7 +27,7 @@ func loadOrCreateSecret(path, defaultName string) (secret, _ string, err error) 
 	if path == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
-			return "", "", cli.Failf("Name a file for it.", "There is no folder for the file %s: %v.", defaultName, err)
+			return "", "", cli.Failf("Name a file for it.", "There is no directory for the file %s: %v.", defaultName, err)
 		}
 		path = filepath.Join(dir, "moniker", defaultName)
 	}

@@ -33,14 +33,14 @@ type webhookCommand struct {
 func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	var o sshclient.Options
 	h := webhookCommand{in: in, out: out, errs: errs}
-	cmd := cli.Command("webhook USER@HOST,HOST,...", "say in a room what programs post to a Slack webhook", func(cmd *cobra.Command, args []string) (err error) {
+	cmd := cli.Command("webhook USER@HOST,HOST,...", "relay Slack-style webhook posts to a room", func(cmd *cobra.Command, args []string) (err error) {
 		if len(h.rooms) == 0 {
 			return cli.UsageErrorf(cmd, "--room is missing.")
 		}
 		if o.Key == "" {
 			return &cli.Error{
 				Exit: cli.Usage, What: "-i KEY is missing. The webhook needs a key of its own, because its user becomes a bot.",
-				Do: "To make one: ssh-keygen -t ed25519 -N '' -f alerts.key",
+				Do: "To create one: ssh-keygen -t ed25519 -N '' -f alerts.key",
 			}
 		}
 		for i, typed := range h.rooms {
@@ -60,15 +60,17 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 		}
 		return nil
 	})
-	cmd.Long = "Take Slack's incoming-webhook JSON at a secret path, and say it in a room as plain text. The answer is\n" +
-		"200 when the cluster has accepted the message. When a node dies, the bot continues at another one.\n" +
-		"It needs a key of its own. known_hosts and ~/.ssh/config are those of OpenSSH.\n\n" +
-		"  moniker webhook -i alerts.key alerts@chat1,chat2,chat3 --room ops"
+	cmd.Long = "Accept Slack's incoming-webhook JSON at a secret path, and send it to a room as\n" +
+		"plain text. The HTTP status is 200 when the cluster has accepted the message.\n" +
+		"When a node fails, the bot continues on another node.\n\n" +
+		"The bot needs a key of its own. It uses OpenSSH's known_hosts and ~/.ssh/config."
+	cmd.Example = "  ssh-keygen -t ed25519 -N '' -f alerts.key\n" +
+		"  moniker webhook -i alerts.key -p 2222 alerts@chat1,chat2,chat3 --room ops"
 	o.AddFlags(cmd.Flags())
-	cmd.Flags().StringSliceVar(&h.rooms, "room", nil, "room to post in; a post's channel can pick a further one")
-	cmd.Flags().StringVar(&h.listen, "listen", "127.0.0.1:8065", "address for HTTP")
+	cmd.Flags().StringSliceVar(&h.rooms, "room", nil, "room to post in; if there are several, a post's channel selects one, and the first is the default")
+	cmd.Flags().StringVar(&h.listen, "listen", "127.0.0.1:8065", "HOST:PORT to listen on for HTTP")
 	cli.PathVar(cmd.Flags(), &h.secretFile, "secret-file",
-		"file with the secret path, made if missing (default moniker/webhook-secret in your configuration folder)")
+		"file with the secret path, created if missing (default moniker/webhook-secret in your configuration folder)")
 	return cmd
 }
 
@@ -119,7 +121,7 @@ func (w *webhookCommand) serve(ctx context.Context, c *client.Client, l net.List
 	// Register the nickname before joining, because invitations and registered-only rooms both require a registered
 	// nickname.
 	if err := registerBotNick(ctx, c, hello); isRefusal(err) {
-		fmt.Fprintf(w.errs, "The name %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
+		fmt.Fprintf(w.errs, "The nickname %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
 	}
 	for _, room := range w.rooms {
 		if _, err := c.Do(ctx, client.Request{Do: "join", Room: room}); err != nil {

@@ -35,7 +35,7 @@ func registerBotNick(ctx context.Context, c requester, hello client.Event) error
 		case bot.SpareNames == nil:
 			return tooOld
 		case *bot.SpareNames == 0:
-			return &client.Error{Text: "Its key has reached limit.names. Raise that setting, or log in with the key and /release an old name."}
+			return &client.Error{Text: "Its key has reached limit.names. Raise that setting, or log in with the key and /release an old nickname."}
 		}
 		_, err = c.Do(ctx, client.Request{Do: "command", Text: "/register"})
 		if !hasErrorCode(err, "unknown") { // if a failover left the outcome unknown, loop and try again, because the client library does not retry slash commands
@@ -47,7 +47,7 @@ func registerBotNick(ctx context.Context, c requester, hello client.Event) error
 // joinError returns the error for a room that the bot cannot join.
 func joinError(nick, room string, err error) error {
 	if hasErrorCode(err, "private room") {
-		do := fmt.Sprintf("Ask an operator of %s to type /invite %s there. Then start the webhook again.", room, nick)
+		do := fmt.Sprintf("Ask a moderator of %s to type /invite %s there. Then start the webhook again.", room, nick)
 		return cli.Failf(do, "%s cannot join %s: the room is private.", nick, room)
 	}
 	return cli.Failf("", "%s cannot join %s: %v", nick, room, err)

@@ -93,13 +93,13 @@ func (o *operatorPromoter) promoteOldestMember(ctx context.Context, p client.Pla
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
 	}
 	if p.Members == 1 && p.Room != room.Lobby {
-		return fmt.Sprintf("%s is open to every user, and the bot is its only member. The first person who joins will run it.", p.Room)
+		return fmt.Sprintf("%s is open to every user, and the bot is its only member. The first user who joins becomes its moderator.", p.Room)
 	}
 	if p.Heir == "" {
 		return ""
 	}
 	if _, err := o.cluster.Do(ctx, client.Request{Do: "op", Room: p.Room, Owner: p.Heir}); isRefusal(err) {
-		return fmt.Sprintf("The bot is the only operator of %s, and cannot add another. %v", p.Room, err)
+		return fmt.Sprintf("The bot is the only moderator of %s, and cannot add another. %v", p.Room, err)
 	}
 	return ""
 }

@@ -12,7 +12,7 @@ import (
 func TestNodeAtCapacityIsNotReportedAsUnreachable(t *testing.T) {
 	err := toCLIError(lang.English, &resume.NodeError{Node: "n1", Err: resume.DisconnectError("full")}, "")
 	var e *cli.Error
-	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "No node lets you in." || e.Do != "n1: full" {
+	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "No node accepts your login." || e.Do != "n1: full" {
 		t.Errorf("%#v", err)
 	}
 }

@@ -49,9 +49,9 @@ func CheckOptions(root *cobra.Command, args []string) error {
 		switch {
 		case o.overridden:
 		case o.value == "" && o.flag.Annotations[annotationAllowEmpty] == nil:
-			return &Error{Exit: Usage, What: "the value of --" + o.flag.Name + " is empty.", Do: "If it comes from a variable, that is not set."}
+			return &Error{Exit: Usage, What: "the value of --" + o.flag.Name + " is empty.", Do: "If it comes from a variable, that variable is not set."}
 		case o.flag.Value.Type() == "int" && octalPattern.MatchString(o.value):
-			return UsageErrorf(cmd, "--%s takes a number without zeros before it, not %s.", o.flag.Name, Redact(o.value))
+			return UsageErrorf(cmd, "--%s takes a number without leading zeros, not %s.", o.flag.Name, Redact(o.value))
 		}
 	}
 	return nil

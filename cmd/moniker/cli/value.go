@@ -30,7 +30,7 @@ func CheckPlaceholder(label, value string) error {
 		if _, err := os.Lstat(strings.Join(names[:i+1], "/")); errors.Is(err, fs.ErrNotExist) {
 			return &Error{
 				Exit: Usage, What: label + " has a placeholder that no tool has replaced: " + Redact(value) + ".",
-				Do: "Write the value itself. If a file or a folder shall have this very name, create it first.",
+				Do: "Write the value itself. If a file or a directory really has this name, create it first.",
 			}
 		}
 	}

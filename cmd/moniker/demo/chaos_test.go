@@ -72,7 +72,7 @@ func TestCtrlCStopsChaosButNotDemo(t *testing.T) {
 		})
 		c.runChaos(t.Context(), time.Hour, cutsFirst)
 		if !regexp.MustCompile(`n3 cut off\n.* n3 reconnected\nchaos is over\.`).MatchString(output.String()) {
-			t.Errorf("chaos said\n%s", output.String())
+			t.Errorf("chaos printed\n%s", output.String())
 		}
 	})
 }

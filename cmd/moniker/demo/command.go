@@ -49,13 +49,17 @@ func commands() []command {
 	}
 }
 
-func helpText() string {
+// CommandList returns one line for each command of the demo's prompt. Each line begins with indent.
+func CommandList(indent string) string {
 	var out strings.Builder
 	for _, c := range commands() {
-		fmt.Fprintf(&out, "%-11s %s\n", c.example, c.summary)
+		fmt.Fprintf(&out, "%s%-11s %s\n", indent, c.example, c.summary)
 	}
-	out.WriteString("Ctrl-C stops the demo. Tab completes. For long tests: go run ./test/chaos\n")
 	return out.String()
+}
+
+func helpText() string {
+	return CommandList("") + "Ctrl-C stops the demo. Tab completes. For long tests: go run ./test/chaos\n"
 }
 
 // parse parses a non-blank command line for a demo with the given number of nodes. errMsg is the error message for

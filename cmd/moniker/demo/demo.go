@@ -50,7 +50,7 @@ const maxNodes = 9
 func (c Config) Validate() error {
 	switch {
 	case c.Dir == "":
-		return &cli.Error{Exit: cli.Usage, What: "--dir requires a value.", Do: "The folder for the data of the nodes: --dir DIR"}
+		return &cli.Error{Exit: cli.Usage, What: "--dir requires a value.", Do: "The directory for the data of the nodes: --dir DIR"}
 	case c.Nodes < 0 || c.Nodes > maxNodes:
 		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("--nodes is between 1 and %d, not %d.", maxNodes, c.Nodes),
 			Do: "With three nodes, the cluster survives the loss of one."}

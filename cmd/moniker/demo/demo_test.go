@@ -60,7 +60,7 @@ func TestNodesExitWhenDemoIsKilled(t *testing.T) {
 			}
 			cmd.Wait()
 			if printed := strings.Contains(out.String(), "stopped. To continue, run the same command again.\n"); printed != (sig == syscall.SIGTERM) {
-				t.Errorf("it said %q", out.String())
+				t.Errorf("it printed %q", out.String())
 			}
 		})
 	}
@@ -105,7 +105,7 @@ func TestRestartedDemoReusesItsPorts(t *testing.T) {
 	for _, c := range []struct {
 		port  int
 		state string
-	}{{port, "(new)"}, {0, "(2 names, 1,212 messages, since "}} {
+	}{{port, "(new)"}, {0, "(2 nicknames, 1,212 messages, since "}} {
 		ctx, cancel := context.WithCancel(t.Context())
 		out := new(rig.Output)
 		done := make(chan error, 1)
@@ -144,7 +144,7 @@ func TestStartupFailuresAreReported(t *testing.T) {
 	}
 	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
 	checkCLIError(t, err, fmt.Sprintf("%s is in use by a running demo (pid %d).", dir, os.Getpid()),
-		"Stop it with Ctrl-C there, or use another folder: --dir OTHER")
+		"Stop it with Ctrl-C there, or use another directory: --dir OTHER")
 	busy.Close()
 
 	if err := os.MkdirAll(filepath.Join(dir, "n2"), 0o700); err != nil {
@@ -179,7 +179,7 @@ func TestDirWithConflictingFilesIsRejected(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := runWithFakeNodes(ctx, Config{Dir: filepath.Dir(path), Nodes: 1, SSHPort: ports.Free(t)})
-		checkCLIError(t, err, path+" exists and was not made by a demo.", "Nothing was changed. Use another folder: --dir OTHER")
+		checkCLIError(t, err, path+" exists and was not created by a demo.", "Nothing was changed. Use another directory: --dir OTHER")
 		if data, _ := os.ReadFile(path); string(data) != "precious" {
 			t.Errorf("%s is %q now", path, data)
 		}

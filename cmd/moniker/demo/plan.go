@@ -72,7 +72,7 @@ func makePlan(c Config, f *folder.Folder) (plan, error) {
 		p = plan{Made: time.Now().UTC().Truncate(time.Second), isNew: true}
 	}
 	if c.Nodes > 0 && c.Nodes < len(p.Nodes) {
-		return p, cli.Failf("Start without --nodes, or use another folder: --dir OTHER",
+		return p, cli.Failf("Start without --nodes, or use another directory: --dir OTHER",
 			"%s has %d nodes, and --nodes cannot reduce that to %d.", cli.Path(c.Dir), len(p.Nodes), c.Nodes)
 	}
 	if err := p.assignNodesAndPorts(c, f); err != nil {
@@ -123,8 +123,8 @@ func (p plan) suggestSSHPort() int {
 func checkNoConflictingFiles(f *folder.Folder) error {
 	for _, name := range []string{configFile, hostsFile, keysDir, folder.RecordFile} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
-			return cli.Failf("Nothing was changed. Use another folder: --dir OTHER",
-				"%s exists and was not made by a demo.", cli.Path(f.Path(name)))
+			return cli.Failf("Nothing was changed. Use another directory: --dir OTHER",
+				"%s exists and was not created by a demo.", cli.Path(f.Path(name)))
 		}
 	}
 	return nil

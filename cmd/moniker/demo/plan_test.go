@@ -62,7 +62,7 @@ func TestSSHPortFlagResolvesPortConflictBetweenDemos(t *testing.T) {
 	checkCLIError(t, err, was.Nodes[0].sshAddr()+" is in use by another program.", "")
 	is, err := makePlanInDir(t, dir, Config{SSHPort: ports.Free(t)})
 	if err != nil || is.Nodes[1].Peer == was.Nodes[1].Peer {
-		t.Errorf("with other ports for people: %v, %v", is.Nodes, err)
+		t.Errorf("with other ports for users: %v, %v", is.Nodes, err)
 	}
 	for i, n := range is.Nodes {
 		if checkPortFree(n.SSH) != nil || checkPortFree(n.Peer) != nil {

@@ -55,8 +55,8 @@ func TestStartupSkipsRemovedNodes(t *testing.T) {
 	simulateRemoval("n2")
 	simulateRemoval("n3")
 	_, err := runWithFakeNodes(t.Context(), Config{Dir: dir})
-	checkCLIError(t, err, "all nodes of "+dir+" were removed from their cluster.", "To make a new cluster, use another folder: --dir OTHER")
+	checkCLIError(t, err, "all nodes of "+dir+" were removed from their cluster.", "To create a new cluster, use another directory: --dir OTHER")
 	if _, err := runWithFakeNodes(t.Context(), Config{Dir: dir}); err == nil {
-		t.Error("a cluster was made anew in a folder that had one")
+		t.Error("a cluster was bootstrapped again in a data directory that had one")
 	}
 }

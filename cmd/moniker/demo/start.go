@@ -58,7 +58,7 @@ func (d *demo) start(ctx context.Context) (string, error) {
 	}()
 	old = slices.DeleteFunc(old, func(i int) bool { return d.nodes[i].removed })
 	if len(old) == 0 {
-		return "", cli.Failf("To make a new cluster, use another folder: --dir OTHER", "all nodes of %s were removed from their cluster.", cli.Path(d.Dir))
+		return "", cli.Failf("To create a new cluster, use another directory: --dir OTHER", "all nodes of %s were removed from their cluster.", cli.Path(d.Dir))
 	}
 	viaNode := old[0]
 	err := d.startNodes(ctx, fresh, func(i int) ([]string, error) { return d.prepareJoin(ctx, viaNode, i) })

@@ -122,7 +122,7 @@ func (s welcomeScreen) String() string {
 		line("  %s   %s   pid %d%s", n.name, sshCommand, n.pid, end)
 	}
 	if s.hasUserKeys {
-		line("Talk   any name will do; your key makes it yours. Open two terminals.")
+		line("Talk   any nickname works; your key makes it yours. Open two terminals.")
 		line("Look   %-48s  (your keys may do this)", fmt.Sprintf("ssh -p %d 127.0.0.1 admin nick list", s.nodes[0].port))
 		line("       moniker admin --dir %s status", dir)
 	} else {
@@ -130,7 +130,7 @@ func (s welcomeScreen) String() string {
 		line("Look   moniker admin --dir %s status", dir)
 	}
 	line("Break  %-20s  %s", fmt.Sprintf("kill -9 %d", first.pid), s.faultHint(first.name))
-	line("Stop   %-20s  names, history and host key stay for next time", "Ctrl-C")
+	line("Stop   %-20s  nicknames, history and host key are kept", "Ctrl-C")
 	line("Check  %s  %s", s.hostKey, s.hostKeyLabel())
 	return out.String()
 }
@@ -155,7 +155,7 @@ func (s welcomeScreen) dataSummary() string {
 		return "(new)"
 	}
 	since := render.Style{Zone: s.zone}.Clock(s.created, s.now)
-	return fmt.Sprintf("(%s, %s, since %s)", render.Plural(s.names, "name"), render.Plural(s.messages, "message"), since)
+	return fmt.Sprintf("(%s, %s, since %s)", render.Plural(s.names, "nickname"), render.Plural(s.messages, "message"), since)
 }
 
 func numberWord(n int) string {

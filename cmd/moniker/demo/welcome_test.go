@@ -26,16 +26,16 @@ func TestWelcomeScreenMatchesExpectedText(t *testing.T) {
 	const rest = `  n1   ssh -p 2201 alice@127.0.0.1   pid 48211   leader
   n2   ssh -p 2202 alice@127.0.0.1   pid 48212
   n3   ssh -p 2203 alice@127.0.0.1   pid 48213
-Talk   any name will do; your key makes it yours. Open two terminals.
+Talk   any nickname works; your key makes it yours. Open two terminals.
 Look   ssh -p 2201 127.0.0.1 admin nick list             (your keys may do this)
        moniker admin --dir moniker-demo status
 Break  kill -9 48211         and back: moniker serve --dir moniker-demo/n1
-Stop   Ctrl-C                names, history and host key stay for next time
+Stop   Ctrl-C                nicknames, history and host key are kept
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of all three
 `
 	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (new), ready in 1.4 s.\n"+rest)
 	v.isNew = false
-	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (4 names, 212 messages, since Tue 10:31), ready in 1.4 s.\n"+rest)
+	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (4 nicknames, 212 messages, since Tue 10:31), ready in 1.4 s.\n"+rest)
 }
 
 func TestWelcomeScreenOffersSampleUsersIfUserHasNoKey(t *testing.T) {
@@ -46,7 +46,7 @@ func TestWelcomeScreenOffersSampleUsersIfUserHasNoKey(t *testing.T) {
 Talk   as alice, bob or mallory: their keys are ready, as you have none.
 Look   moniker admin --dir 'my demo' status
 Break  kill -9 48211         and back: moniker serve --dir 'my demo/n1'
-Stop   Ctrl-C                names, history and host key stay for next time
+Stop   Ctrl-C                nicknames, history and host key are kept
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  its host key
 `)
 }

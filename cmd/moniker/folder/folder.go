@@ -168,9 +168,9 @@ func inUseError(dir string, kind Kind) error {
 	if n, ok := PID(dir); ok {
 		pid = fmt.Sprintf(" (pid %d)", n)
 	}
-	hint := "Stop it first, or use another folder: --dir OTHER"
+	hint := "Stop it first, or use another data directory: --dir OTHER"
 	if kind == Demo {
-		hint = "Stop it with Ctrl-C there, or use another folder: --dir OTHER"
+		hint = "Stop it with Ctrl-C there, or use another directory: --dir OTHER"
 	}
 	return cli.Failf(hint, "%s is in use by a running %s%s.", cli.Path(dir), kind, pid)
 }
@@ -273,14 +273,14 @@ func Damaged(path, reason string) error {
 
 // DamagedDemo returns the error for a corrupt file in a demo's data directory.
 func DamagedDemo(path, reason string) error {
-	return cli.Failf("Nothing was changed. Delete the folder of the demo, or use another one: --dir OTHER", "%s is damaged: %s.", cli.Path(path), reason)
+	return cli.Failf("Nothing was changed. Delete the directory of the demo, or use another one: --dir OTHER", "%s is damaged: %s.", cli.Path(path), reason)
 }
 
 // fsErrorHint returns advice on how to fix a file system error, or "" if there is none.
 func fsErrorHint(dir string, err error) string {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Sprintf("Start moniker as the owner of the folder, or change the owner: sudo chown -R %d %s", os.Geteuid(), cli.QuoteArg(dir))
+		return fmt.Sprintf("Start moniker as the owner of the data directory, or change the owner: sudo chown -R %d %s", os.Geteuid(), cli.QuoteArg(dir))
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return "Free some space on this disk first."
 	}

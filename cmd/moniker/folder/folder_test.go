@@ -64,7 +64,7 @@ func TestOpenLocksDataDirExclusively(t *testing.T) {
 	}
 	again.Close()
 	if _, ok := PID(f.Dir()); ok {
-		t.Error("the pid stays after the folder was given back")
+		t.Error("the pid stays after the data directory was given back")
 	}
 }
 
@@ -77,7 +77,7 @@ func TestFilesArePrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if info, _ := os.Stat(f.Dir()); info.Mode().Perm() != 0o700 {
-		t.Errorf("the folder is %v", info.Mode())
+		t.Errorf("the data directory is %v", info.Mode())
 	}
 	files, err := os.ReadDir(f.Dir())
 	if err != nil || len(files) < 7 {
@@ -220,7 +220,7 @@ func TestNodeConfigStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T
 		t.Fatal(err)
 	}
 	if _, _, err := ReadRecord(f.Dir()); err == nil || !strings.Contains(err.Error(), "newer version of moniker") {
-		t.Errorf("a folder of a newer level is read: %v", err)
+		t.Errorf("a data directory of a newer level is read: %v", err)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestWriteIsAtomic(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := f.Write("dir", []byte("new")); err == nil { // renaming a file onto a directory fails
-		t.Error("a folder was replaced by a file")
+		t.Error("a data directory was replaced by a file")
 	}
 	if err := f.Write("absent/x", []byte("new")); err == nil || !strings.Contains(err.Error(), "cannot write "+f.Path("absent/x")+": no such file or directory.") {
 		t.Errorf("got %v", err)
@@ -298,13 +298,13 @@ func TestOpenRestrictsPermissionsOfExistingDir(t *testing.T) {
 		t.Errorf("a file that was not finished is still there: %v", err)
 	}
 	if folder, file := open(0o777); folder != 0o777 || file != 0o777 {
-		t.Errorf("a folder for everybody is %v and %v now", folder, file)
+		t.Errorf("a data directory for all users is %v and %v now", folder, file)
 	}
 	if err := os.Mkdir(paths[4], 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if folder, file := open(0o755); folder != 0o755 || file != 0o755 {
-		t.Errorf("a folder that holds another is %v and %v now", folder, file)
+		t.Errorf("a data directory that holds another is %v and %v now", folder, file)
 	}
 }
 

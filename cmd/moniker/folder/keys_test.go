@@ -34,7 +34,7 @@ func TestSetCAReplacesOnlyCertificatesAndCAKey(t *testing.T) {
 		must(err)
 		must(k.Credentials(cluster).Validate())
 		if !bytes.Equal(k.CA, next.Cert()) || !bytes.Equal(k.HostPEM, old.HostPEM) || (k.Authority == nil) != (c.gets == nil) {
-			t.Errorf("%s: the folder has the wrong keys", name)
+			t.Errorf("%s: the data directory has the wrong keys", name)
 		}
 	}
 }

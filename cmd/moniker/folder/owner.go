@@ -40,7 +40,7 @@ func CheckUser(dir, command, input string) error {
 	hint := fmt.Sprintf("Nothing was changed. Run the command as that user:\n  %s\nOnly if %s shall run the node from now on: sudo chown -R %d %s",
 		line, userName(self), self, cli.QuoteArg(dir))
 	if owner == 0 && CheckEmpty(dir) == nil { // an empty, root-owned directory typically comes from sudo mkdir or a new volume
-		hint = fmt.Sprintf("Nothing was changed. To give the folder to %s: sudo chown -R %d %s", userName(self), self, cli.QuoteArg(dir))
+		hint = fmt.Sprintf("Nothing was changed. To give the data directory to %s: sudo chown -R %d %s", userName(self), self, cli.QuoteArg(dir))
 	}
 	return cli.Failf(hint, "%s belongs to the user %s, and this command runs as %s.", cli.Path(dir), userName(owner), userName(self))
 }

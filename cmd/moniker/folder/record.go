@@ -94,7 +94,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 	}
 	var k recordFile
 	if json.Unmarshal(data, &k) == nil { // check the format before strict decoding, because another format may have other fields
-		const hint = "Start the node with that version, or use another folder: --dir OTHER"
+		const hint = "Start the node with that version, or use another data directory: --dir OTHER"
 		switch {
 		case k.Format < formatLevel1 || k.Format > formatWithLevel:
 			return Record{}, false, cli.Failf(hint,

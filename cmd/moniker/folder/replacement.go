@@ -101,7 +101,7 @@ func CheckEmpty(dir string) error {
 	leftovers := []string{lockFile, pidFile, LogFile, LogFile + ".old", SocketFile, SocketName, nodeKeyFile, InitRefusedFile, "lost+found"}
 	for _, e := range entries {
 		if !slices.Contains(leftovers, e.Name()) && !strings.HasPrefix(e.Name(), tempPrefix) {
-			return cli.Failf("Use an empty folder or a new one: --dir OTHER", "%s is not empty.", cli.Path(dir))
+			return cli.Failf("Use an empty directory or a new one: --dir OTHER", "%s is not empty.", cli.Path(dir))
 		}
 	}
 	return nil

@@ -30,20 +30,20 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 <div><dt>leader</dt><dd>{{if .Leader}}{{.Leader}}{{else}}<span class="bad">none</span>{{end}}</dd></div>
 <div><dt>voters up</dt><dd{{if or (not .Quorum) (lt .Up .Voters)}} class="bad"{{end}}>{{.Up}} of {{.Voters}}</dd></div>
 <div><dt>users connected</dt><dd>{{.Sessions}}</dd></div>
-<div><dt>lines a second</dt><dd>{{.Lines}}</dd></div>
+<div><dt>messages a second</dt><dd>{{.Lines}}</dd></div>
 </dl>
 <h2>Nodes</h2>
 <table>
 <tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th class="number">archive</th><th>release</th></tr>
 {{range .Nodes}}<tr><td>{{.Name}}</td><td{{if not .Up}} class="bad"{{end}}>{{.State}}</td><td>{{if .Voter}}yes{{else}}no{{end}}</td><td class="number">{{.Sessions}}</td><td class="number">{{.Applied}}</td><td class="number{{if .ArchiveIsUnwell}} bad{{end}}">{{or .Archive "-"}}</td><td>{{.Release}}</td></tr>
 {{end}}</table>
-<h2>Names</h2>
-{{if .NamesHidden}}<p>Names are private. An operator can show them here to everybody who reaches this page: <code>moniker admin setting set page.names 1</code></p>
+<h2>Nicknames</h2>
+{{if .NamesHidden}}<p>Nicknames are private. An operator can show them here to every visitor of this page: <code>moniker admin setting set page.names 1</code></p>
 {{else}}<table>
-<tr><th>name</th><th>state</th><th>node</th><th class="number">lease ends in</th></tr>
+<tr><th>nickname</th><th>state</th><th>node</th><th class="number">lease ends in</th></tr>
 {{range .Names}}<tr><td>{{.Name}}</td><td>{{.State}}</td><td>{{.Nodes}}</td><td class="number">{{.Left}}</td></tr>
 {{end}}</table>
-{{if .More}}<p>There are more names. To list all: <code>moniker admin nick list</code></p>
+{{if .More}}<p>There are more nicknames. To list all: <code>moniker admin nick list</code></p>
 {{end}}{{end}}</body>
 </html>
 `

@@ -202,7 +202,7 @@ func Any(dir string) (net.Conn, error) {
 		return nil, notReadableError(dir)
 	}
 	if err != nil || !info.IsDir() {
-		return nil, notRunningError("there is no folder %s.", cli.Path(dir))
+		return nil, notRunningError("there is no directory %s.", cli.Path(dir))
 	}
 	if conn, ok := Dial(dir); ok {
 		return conn, nil
@@ -221,7 +221,7 @@ func Any(dir string) (net.Conn, error) {
 		if !isReadable(dir) {
 			return nil, notReadableError(dir)
 		}
-		return nil, notRunningError("%s is not the folder of a node or a demo.", cli.Path(dir))
+		return nil, notRunningError("%s is not the data directory of a node or a demo.", cli.Path(dir))
 	case 1:
 		return nil, notRunningError("the only node in %s, %s, is not running.", cli.Path(dir), nodes[0])
 	}
@@ -244,14 +244,14 @@ func Other(dir string, exclude map[string]bool) (conn net.Conn, name string, ok 
 
 // notReadableError returns the error for a data directory that belongs to another user.
 func notReadableError(dir string) error {
-	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its folder: sudo moniker admin ...",
+	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its data directory: sudo moniker admin ...",
 		"cannot read %s: permission denied.", cli.Path(dir))
 }
 
 func notRunningError(format string, args ...any) error {
 	return &cli.Error{
 		Exit: cli.NoLeader, What: fmt.Sprintf(format, args...),
-		Do: "Nothing was changed. To start a node: moniker demo, or moniker serve --dir DIR\nTo use another folder: --dir OTHER",
+		Do: "Nothing was changed. To start a node: moniker demo, or moniker serve --dir DIR\nTo use another data directory: --dir OTHER",
 	}
 }
 

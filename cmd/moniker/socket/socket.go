@@ -114,7 +114,7 @@ func makeShortTempDir() (string, error) {
 		}
 		os.Remove(dir)
 	}
-	return "", errors.New("no temporary folder with a short path")
+	return "", errors.New("no temporary directory with a short path")
 }
 
 // ListenPrivate listens on a Unix socket with mode 0600. It sets the mode both before and after binding, because some

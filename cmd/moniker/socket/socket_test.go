@@ -174,7 +174,7 @@ func TestLongSocketPathFallsBackToTempDir(t *testing.T) {
 		t.Errorf("the socket is at %s", path)
 	}
 	if info, err := os.Stat(filepath.Dir(path)); err != nil || info.Mode().Perm() != 0o700 {
-		t.Errorf("its folder: %v, %v", info, err)
+		t.Errorf("its directory: %v, %v", info, err)
 	}
 	var out bytes.Buffer
 	if exit, err := Do(t.Context(), dial(t, dir), Call{}, Streams{Out: &out, Err: &out}); err != nil || exit != 4 {
@@ -377,9 +377,9 @@ func TestDialingDemoDirFindsRunningNode(t *testing.T) {
 	_, err = Any(filepath.Join(dir, "n2"))
 	checkNotRunningError(t, err, "the node of "+dir+"/n2 is not running.")
 	_, err = Any(filepath.Join(dir, "absent"))
-	checkNotRunningError(t, err, "there is no folder "+dir+"/absent.")
+	checkNotRunningError(t, err, "there is no directory "+dir+"/absent.")
 	_, err = Any(t.TempDir())
-	if err == nil || !strings.Contains(err.Error(), "is not the folder of a node or a demo.") {
+	if err == nil || !strings.Contains(err.Error(), "is not the data directory of a node or a demo.") {
 		t.Errorf("got %v", err)
 	}
 	startServer(t, filepath.Join(dir, "n10"), Server{Run: echoHandler})

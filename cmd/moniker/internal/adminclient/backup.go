@@ -75,7 +75,7 @@ func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s std
 	}
 	succeeded := err == nil && exit == cli.Done
 	if succeeded && regular && info.Mode().Perm()&0o044 != 0 && runtime.GOOS != "windows" {
-		fmt.Fprintf(&stderrBuf, "moniker: other users may read this file, because it has mode %03o.\n  Run chmod 600 on it. To make a private file at once: moniker admin backup --to FILE\n", info.Mode().Perm())
+		fmt.Fprintf(&stderrBuf, "moniker: other users may read this file, because it has mode %03o.\n  Run chmod 600 on it. To create a private file: moniker admin backup --to FILE\n", info.Mode().Perm())
 	}
 	if !succeeded || !sameFile {
 		stderrBuf.WriteTo(s.Err)

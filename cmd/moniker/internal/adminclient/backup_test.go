@@ -43,7 +43,7 @@ func TestBackupFileIsReplacedOnlyOnSuccess(t *testing.T) {
 		exit, out, errs := adminOutput(t, "--dir", startLegacyNode(t, status), "backup", "--to", file)
 		got, _ := os.ReadFile(file)
 		if left, _ := os.ReadDir(filepath.Dir(file)); exit != status || out+errs != "" || string(got) != want || len(left) != 1 {
-			t.Errorf("exit status %d, the file has %q, its folder %v\n%s%s", exit, got, left, out, errs)
+			t.Errorf("exit status %d, the file has %q, its directory %v\n%s%s", exit, got, left, out, errs)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestSIGHUPLeavesNoPartialBackup(t *testing.T) {
 	})
 	exit, _, errs := adminOutput(t, "--dir", dir, "backup", "--to", filepath.Join(to, "backup"))
 	if left, _ := os.ReadDir(to); exit != cli.Failed || len(left) > 0 {
-		t.Errorf("exit status %d, and the folder has %v: %s", exit, left, errs)
+		t.Errorf("exit status %d, and the directory has %v: %s", exit, left, errs)
 	}
 }
 

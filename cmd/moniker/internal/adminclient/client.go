@@ -208,7 +208,7 @@ func runWatch(ctx context.Context, dir string, call socket.Call, s stdio.Streams
 // extractDirOption removes --dir from args and returns its value. The value defaults to MONIKER_DIR, which may be
 // empty.
 func extractDirOption(args []string) (dir string, rest []string, err error) {
-	dir, rest, err = extractPathOption(args, "--dir", "The folder of a node or a demo: --dir DIR")
+	dir, rest, err = extractPathOption(args, "--dir", "The data directory of a node or a demo: --dir DIR")
 	return cmp.Or(dir, cli.ExpandPath(config.Getenv("MONIKER_DIR"))), rest, err
 }
 

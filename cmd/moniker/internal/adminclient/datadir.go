@@ -41,7 +41,7 @@ func selectDataDir(w io.Writer, dirs ...string) string {
 			others = append(others, "--dir "+cli.QuoteArg(dir))
 		}
 	}
-	fmt.Fprintf(w, "Using %s. For another folder: %s\n", chosen, strings.Join(others, " or "))
+	fmt.Fprintf(w, "Using %s. For another data directory: %s\n", chosen, strings.Join(others, " or "))
 	return chosen
 }
 

@@ -23,9 +23,9 @@ func TestAdminSelectsFirstDirWithRunningNode(t *testing.T) {
 	for dirs, want := range map[string][2]string{
 		"none,":              {"none", ""},
 		"none,stopped,":      {"stopped", ""},
-		"none,stopped,old":   {"stopped", "Using stopped. For another folder: --dir old\n"},
-		"stopped,old,server": {"server", "Using server. For another folder: --dir stopped or --dir old\n"},
-		"demo,none,server":   {"demo", "Using demo. For another folder: --dir server\n"},
+		"none,stopped,old":   {"stopped", "Using stopped. For another data directory: --dir old\n"},
+		"stopped,old,server": {"server", "Using server. For another data directory: --dir stopped or --dir old\n"},
+		"demo,none,server":   {"demo", "Using demo. For another data directory: --dir server\n"},
 	} {
 		var notice strings.Builder
 		if got := selectDataDir(&notice, strings.Split(dirs, ",")...); got != want[0] || notice.String() != want[1] {

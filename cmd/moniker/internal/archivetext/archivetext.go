@@ -28,20 +28,20 @@ type Archive interface {
 // MissingMessagesHint lists the commands that an operator can run when messages are missing from every member's
 // archive.
 const MissingMessagesHint = "To take the messages from a backup: moniker admin archive fill --from FILE\n" +
-	"To go on without them: moniker admin archive accept-loss"
+	"To continue without them: moniker admin archive accept-loss"
 
 // DescribeProblem describes the most severe problem of an incomplete archive. The result is a verb phrase, such as
 // "has a gap that no member can fill".
 func DescribeProblem(a cluster.ArchiveReport) string {
 	switch {
 	case len(a.Gaps.Within(a.Unfillable)) > 0:
-		return "has a gap that no member can fill"
+		return "has a gap that no node can fill"
 	case a.Filling() && a.Waits != "":
 		return "has a gap that cannot be filled yet"
 	case a.Filling():
-		return "is being filled"
+		return "is backfilling"
 	case len(a.Unfillable) > 0:
-		return "lacks damaged messages that no member has"
+		return "lacks damaged messages that no node has"
 	}
 	return "lacks damaged messages"
 }

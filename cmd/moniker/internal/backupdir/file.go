@@ -28,7 +28,7 @@ type File struct {
 // link, because another user could use a link to make root replace an arbitrary file.
 func Create(path string) (*File, error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, errors.New("it is a symbolic link, a folder, a device or a pipe")
+		return nil, errors.New("it is a symbolic link, a directory, a device or a pipe")
 	}
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+tempInfix+"*")
 	if err != nil {

@@ -47,7 +47,7 @@ func TestExistingFileIsReplacedOnlyBySuccessfulCommit(t *testing.T) {
 		err = c.end(f)
 		f.Discard()
 		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(fileNames(t, dir), []string{"backup"}) {
-			t.Errorf("%s: the file has %q, the folder has %v, and the error is %v", name, got, fileNames(t, dir), err)
+			t.Errorf("%s: the file has %q, the directory has %v, and the error is %v", name, got, fileNames(t, dir), err)
 		}
 		if info, _ := os.Stat(path); c.want == "new" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: the mode is %v", name, info.Mode())

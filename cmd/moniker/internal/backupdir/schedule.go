@@ -82,7 +82,7 @@ func (s *Schedule) loop(ctx context.Context) {
 		case errors.Is(err, archival.ErrIncomplete): // not counted as a failure, because the backfill finishes on its own
 			wait = min(backfillRetryDelay, s.Interval)
 			if !backfilling {
-				s.Log.Warn("a backup is due, and waits until the archive of this node is filled")
+				s.Log.Warn("a backup is due, and waits until the archive of this node is backfilled")
 			}
 			backfilling = true
 		case ctx.Err() == nil:
@@ -117,9 +117,9 @@ func (s *Schedule) startupDelay() time.Duration {
 func failureHint(err error) string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return ": create or mount the folder of --backup-dir"
+		return ": create or mount the directory of --backup-dir"
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return ": let the node's user write to the folder of --backup-dir. Under systemd it must be in ReadWritePaths"
+		return ": let the node's user write to the directory of --backup-dir. Under systemd it must be in ReadWritePaths"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return ": free some space for --backup-dir. Old backups are deleted only after a good one"
 	}
@@ -158,7 +158,7 @@ func (s *Schedule) backUpIfDue(ctx context.Context) (wait time.Duration, err err
 	if err := file.Commit(); err != nil {
 		return 0, err
 	}
-	s.Log.Info("made a backup", "file", path, "bytes", out.written)
+	s.Log.Info("created a backup", "file", path, "bytes", out.written)
 	if len(coverage.Lacks()) > 0 {
 		s.Log.Warn("the backup lacks messages, as the archive does: see moniker admin status", "file", path)
 	}

@@ -72,7 +72,7 @@ func advanceTime(d time.Duration) { <-time.After(d) }
 func checkFiles(t *testing.T, dir string, want ...string) {
 	t.Helper()
 	if got := fileNames(t, dir); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("the folder has %q, want %q", got, want)
+		t.Errorf("the directory has %q, want %q", got, want)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestNodesSharingDirWriteOneBackupPerInterval(t *testing.T) {
 			n.stop()
 		}
 		if got := fileNames(t, dir); len(got) != 6 {
-			t.Errorf("after five and a half intervals the folder has %q", got)
+			t.Errorf("after five and a half intervals the directory has %q", got)
 		}
 		for _, n := range all {
 			if last, failures := n.Stats.Values(); last == 0 || failures > 0 {
@@ -155,7 +155,7 @@ func TestHungBackupBlocksNeitherShutdownNorOtherNodes(t *testing.T) {
 		n.stop()
 		synctest.Wait()
 		if got := fileNames(t, dir); len(got) != 1 || !strings.HasSuffix(got[0], "-n1.backup") {
-			t.Errorf("the folder has %q", got)
+			t.Errorf("the directory has %q", got)
 		}
 	})
 }
@@ -187,7 +187,7 @@ func TestStartJitterStaggersBackups(t *testing.T) {
 			files = append(files, fileNames(t, n.Dir)...)
 		}
 		if len(files) != len(all) || slices.Min(files) == slices.Max(files) {
-			t.Errorf("the folders have %q", files)
+			t.Errorf("the directories have %q", files)
 		}
 	})
 }

@@ -36,7 +36,7 @@ func WithExitStatus(err error) error {
 	}
 	var twin cluster.TwinError
 	if errors.As(err, &twin) {
-		return cli.Failf("A folder is one node and runs once. For another node, use an empty folder and a new token: moniker admin token create", "%s.", twin.Error())
+		return cli.Failf("Only one process may run with a node's data directory. For another node, use an empty data directory and a new join token: moniker admin token create", "%s.", twin.Error())
 	}
 	var unusable *store.Error
 	if errors.As(err, &unusable) {
@@ -45,7 +45,7 @@ func WithExitStatus(err error) error {
 	if errors.Is(err, cluster.ErrRemoved) {
 		return &cli.Error{
 			Exit: cli.Removed, What: cluster.ErrRemoved.Error() + ".",
-			Do: "To let this machine join again, use an empty folder and a new token: moniker admin token create",
+			Do: "To let this machine join again, use an empty data directory and a new join token: moniker admin token create",
 		}
 	}
 	return cli.Failf("", "%s.", strings.TrimRight(err.Error(), "."))

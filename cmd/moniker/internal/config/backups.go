@@ -21,7 +21,7 @@ const (
 func checkBackupIntervalFlag(flag, value string) error {
 	if every, err := amount.Span(value); err != nil || every < time.Second || every == amount.Forever {
 		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)),
-			"It is a time such as 24h or 30m. To make no backups: --backup-dir off")
+			"It is a duration such as 24h or 30m. To turn backups off: --backup-dir off")
 	}
 	return nil
 }

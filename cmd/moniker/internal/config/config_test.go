@@ -74,10 +74,10 @@ func TestConfigIsMergedWithSavedOptions(t *testing.T) {
 		{Config{Dir: "x", AdvertiseSSH: "chat.example:22"}, was, true, behindNAT, ""},
 		{Config{Dir: "x"}, behindNAT, true, behindNAT, ""},
 		{Config{Dir: "x", AdvertiseSSH: "off"}, behindNAT, true, was, ""},
-		{Config{Dir: "x", Name: "n1"}, was, true, folder.Record{}, "./x is the folder of n2."},
+		{Config{Dir: "x", Name: "n1"}, was, true, folder.Record{}, "./x is the data directory of n2."},
 		{Config{Dir: "x"}, folder.Record{}, false, folder.Record{}, "the node of ./x is not in a cluster yet."},
 		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2"}, folder.Record{}, false, folder.Record{}, "n1 is not in a cluster yet."},
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2", Join: "b:2"}, folder.Record{}, false, folder.Record{}, "--join requires a token."},
+		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2", Join: "b:2"}, folder.Record{}, false, folder.Record{}, "--join requires a join token."},
 		{Config{Dir: "x", Join: "b:2"}, was, true, was, ""}, // an existing member needs no token
 		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: ":2", Init: true}, folder.Record{}, false, folder.Record{}, "other nodes cannot connect to :2."},
 	} {

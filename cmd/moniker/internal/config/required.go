@@ -16,7 +16,7 @@ func (c Config) checkRequiredOptions(r folder.Record) error {
 	}
 	var all []error
 	for _, o := range []struct{ flag, value, hint string }{
-		{"--dir", c.Dir, "A node stores its data in a folder: --dir DIR"},
+		{"--dir", c.Dir, "A node needs a data directory: --dir DIR"},
 		{"--name", r.Name, "Each node has a name of its own, such as n2: --name NAME"},
 		{"--ssh", r.SSH, "This node's address for users: --ssh HOST:PORT"},
 		{"--peer", r.Peer, "This node's address for other nodes: --peer HOST:PORT"},
@@ -43,7 +43,7 @@ func (c Config) isSecretMissing() bool {
 
 // MissingTokenError returns the error for --join without a token.
 func MissingTokenError() error {
-	return clierror.Usage("--join requires a token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
+	return clierror.Usage("--join requires a join token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
 }
 
 // NotInClusterError returns the error for a new node that was started without --init, --join or --peers. Its hint
@@ -56,5 +56,5 @@ func (c Config) NotInClusterError(r folder.Record) error {
 			"Three nodes to try out: moniker demo")
 	}
 	return clierror.Usage(cmp.Or(r.Name, "the node of "+cli.Path(c.Dir))+" is not in a cluster yet.",
-		"To make a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE\nFor both, the same on all nodes: --peers ADDR,ADDR,ADDR --secret @FILE")
+		"To create a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE\nFor both, the same on all nodes: --peers ADDR,ADDR,ADDR --secret @FILE")
 }

@@ -21,7 +21,7 @@ const (
 	minSecretLen      = 32 // minimum length of the shared secret, in characters
 	maxSecretFileSize = 4 << 10
 
-	generateSecretHint = "To make one, once for all nodes: head -c 32 /dev/urandom | base64"
+	generateSecretHint = "To create one, once for all nodes: head -c 32 /dev/urandom | base64"
 )
 
 // checkSecretOption checks that the value of --secret has the form @FILE. Its errors never include the value, which
@@ -89,7 +89,7 @@ func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, err
 	case err != nil || secret.BootstrapErr == nil:
 		return secret, err
 	case secret.Token.ID != "":
-		log.Warn(secret.BootstrapErr.Error() + " It founds no cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
+		log.Warn(secret.BootstrapErr.Error() + " It cannot bootstrap a cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
 	case IsNewNode(r):
 		return secret, secret.BootstrapErr
 	default:

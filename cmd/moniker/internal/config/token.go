@@ -31,7 +31,7 @@ func NewTokenLoader(value, environment string, read func(path string) ([]byte, e
 		return func() (transport.JoinToken, error) {
 			data, err := read(path)
 			if err != nil && mayBeSecret(path) {
-				return transport.JoinToken{}, cli.Failf("After @ comes the name of a file, and not the token.", "cannot read the file of the token: %s.", cli.Reason(err))
+				return transport.JoinToken{}, cli.Failf("After @ comes the name of a file, and not the join token.", "cannot read the file of the join token: %s.", cli.Reason(err))
 			}
 			if err != nil {
 				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", stdio.InputName(path), cli.Reason(err))
@@ -40,7 +40,7 @@ func NewTokenLoader(value, environment string, read func(path string) ([]byte, e
 		}, nil
 	case value != "":
 		return nil, clierror.Usage("--token requires a file: --token @FILE.",
-			"Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
+			"Every user of this machine can read command lines. The join token can also be in MONIKER_TOKEN.")
 	case environment == "":
 		return nil, nil
 	}
@@ -53,7 +53,7 @@ var tokenPattern = regexp.MustCompile(`monik1\.[\w-]*\.?[\w-]*`)
 // of `token create`, a comment or JSON. Errors mention the source of the data but never quote the data, which may be
 // secret.
 func findToken(data []byte, source string) (token transport.JoinToken, err error) {
-	const createHint = "To make a token, on a node of the cluster: moniker admin token create > FILE"
+	const createHint = "To create a join token, on a node of the cluster: moniker admin token create > FILE"
 	if len(data) > maxTokenFileSize {
 		return token, cli.Failf(createHint, "%s is too large for a join token.", source)
 	}
@@ -65,7 +65,7 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 		switch {
 		case err != nil:
 		case token.ID != "" && t != token:
-			return transport.JoinToken{}, cli.Failf("Each node needs one token of its own. Delete the others.", "%s has more than one join token.", source)
+			return transport.JoinToken{}, cli.Failf("Each node needs one join token of its own. Delete the others.", "%s has more than one join token.", source)
 		default:
 			token = t
 		}
@@ -80,7 +80,7 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 	case bytes.HasPrefix(text, []byte("moniker: ")):
 		return token, cli.Failf(createHint, "%s has an error message in place of a join token.", source)
 	}
-	return token, cli.Failf("A token begins with monik1, and @FILE names a file with one.\n"+createHint, "%s has no join token.", source)
+	return token, cli.Failf("A join token begins with monik1, and @FILE names a file with one.\n"+createHint, "%s has no join token.", source)
 }
 
 // ReadTokenFile reads a token file, or standard input if path is "-". It stops one byte past maxTokenFileSize, so

@@ -182,7 +182,7 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 	}
 	if hasKey && !s.roomExists(channel) {
 		s.reply("475", channel, "Not joined, because moniker has no channel keys. A private room needs an invitation, and a new room is open to every user. "+
-			"To make a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
+			"To create a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
 		return
 	}
 	_, joined := s.requestAndCatchUp(l, client.Request{Do: "join", Room: channel})
@@ -192,7 +192,7 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 }
 
 // partReasonNotSent is the prefix of the notice that a PART or QUIT reason was dropped.
-const partReasonNotSent = "Your parting words were not sent, because moniker shows none: "
+const partReasonNotSent = "Your part message was not sent, because moniker shows none: "
 
 // handlePart handles PART. It warns the user that the parting message is not forwarded. It warns only once per
 // distinct text, because many clients add a default message to every PART.

@@ -136,11 +136,11 @@ func (s *session) checkNeedsConfirmation(r client.Request) error {
 	case (name == "kick" || name == "ban") && !s.lookUpRoom(r.Room).Joined:
 		return removalPrompt(r.Room)
 	case name == "keep" && args != "":
-		return newPromptError("This may erase messages of " + r.Room + ", for good." + repeatToConfirm)
+		return newPromptError("This may erase messages of " + r.Room + " permanently." + repeatToConfirm)
 	case name == "open":
-		return newPromptError("This lets everybody enter " + r.Room + " and read all that was said while it was private." + repeatToConfirm)
+		return newPromptError("This lets every user enter " + r.Room + " and read all that was sent while it was private." + repeatToConfirm)
 	case name == "delete" && len(strings.Fields(args)) > 1:
-		return newPromptError("This deletes messages of a user in " + r.Room + ", for good." + repeatToConfirm)
+		return newPromptError("This deletes messages of a user in " + r.Room + " permanently." + repeatToConfirm)
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func TestErasingMessagesOrMakingRoomPublicNeedsConfirmation(t *testing.T) {
 			alice.checkPrivateRoomsIntact()
 		}
 		alice.sendAndExpect("MODE #notes -i", ":alice MODE #notes -i")
-		alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :...for good...")
+		alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :...permanently...")
 		alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :#notes keeps nothing.", "NOTICE #notes :Keeping nothing erases 1 message now.")
 	})
 }

@@ -137,7 +137,7 @@ func (s *session) actorHostmask(e client.Event) string {
 // exist because the node does not announce logouts in some rooms.
 func (s *session) evictPreviousNickOwner(e client.Event, name, owner string) {
 	if previous := s.roster.owners[foldName(name)]; previous != "" && previous != owner && previous != s.owner {
-		s.showQuit(e, previous, "the name has another owner now")
+		s.showQuit(e, previous, "the nickname has another owner now")
 	}
 }
 
@@ -237,14 +237,14 @@ func (s *session) showOperatorChange(e client.Event, isOperator bool) {
 // reportLostEvents notifies the user of lost events and resynchronizes the client. Messages are still delivered after
 // a gap, but channels and member lists may have changed.
 func (s *session) reportLostEvents(e client.Event) {
-	s.sendNotice("", "You were away for long, so reactions of that time are not shown, and edits and deletions only of recent messages.")
+	s.sendNotice("", "You were offline for a long time, so reactions of that time are not shown, and edits and deletions only of recent messages.")
 	s.syncChannels()
 	s.showMissedChanges(s.shown)
 	if e.Incomplete {
 		s.sendNotice("", "Messages may be missing here, because no node can read the older ones now.")
 	}
 	for _, p := range e.Places {
-		s.sendNotice(p.Room, "Messages in "+cmp.Or(p.Room, "a private conversation")+" from before "+p.Time.Format(time.DateTime)+" UTC are no longer kept.")
+		s.sendNotice(p.Room, "Messages in "+cmp.Or(p.Room, "a DM")+" from before "+p.Time.Format(time.DateTime)+" UTC are no longer kept.")
 	}
 }
 

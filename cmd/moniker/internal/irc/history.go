@@ -132,7 +132,7 @@ func (s *session) handleChatHistory(l line) {
 		s.showHistory(subcommand, target, found)
 		// warn the user about the remaining messages, because some clients never request a second page
 		if subcommand == "AFTER" && found.more && limit == maxHistory {
-			s.sendNotice(foldName(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
+			s.sendNotice(foldName(target), "Later messages of "+target+" are missing here, unless your client asks for them. To get the messages for you: /quote MONIKER mentions")
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestChannelCommandsReturnStandardReplies(t *testing.T) {
 		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.sendAndExpect("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
 	bob.sendAndExpect("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :Not sent: You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
-		"NOTICE bob :Nobody has the name ghost...")
+		"NOTICE bob :No user has the nickname ghost...")
 	bob.sendAndExpect("PART #ops", "442 bob #ops ...")
 	bob.sendAndExpect("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
 	bob.sendAndExpect("JOIN #ops", ":bob JOIN #ops", "332 bob #ops :cake", "333 bob #ops alice ...", "353 bob = #ops :@alice bob", "366 ...")
@@ -371,13 +371,13 @@ func TestChannelsAreResyncedAfterLostEvents(t *testing.T) {
 	alice.sync("JOIN #ops,#old,#vault", "MODE #vault +i")
 	bob.sync("NICK bob", "USER u 0 * :u", "JOIN #ops,#old")
 	alice.sync("PRIVMSG #ops :gap begins", "TOPIC #ops :cake", "MODE #ops +o bob", "KICK #old bob", "INVITE bob #vault", "NICK ali", "PRIVMSG #ops :gap ends")
-	bob.expect("NOTICE bob :You were away for long...", ":bob PART #old", ":alice NICK :ali", "MODE #ops +o bob", "TOPIC #ops :cake",
+	bob.expect("NOTICE bob :You were offline for a long time...", ":bob PART #old", ":alice NICK :ali", "MODE #ops +o bob", "TOPIC #ops :cake",
 		"NOTICE bob :You are invited to #vault.", ":ali PRIVMSG #ops :gap ends")
 
 	alice.sync("PRIVMSG #ops :deploy at 10:00", "PRIVMSG bob :oops")
 	bob.sync()
 	alice.sync("PRIVMSG #lobby :gap begins", "MONIKER #ops edit CANCELLED", "MONIKER @bob delete", "PRIVMSG #lobby :gap ends")
-	bob.expect("NOTICE bob :You were away for long...", "NOTICE bob :You are invited to #vault.", "NOTICE bob :A message of ali was deleted.",
+	bob.expect("NOTICE bob :You were offline for a long time...", "NOTICE bob :You are invited to #vault.", "NOTICE bob :A message of ali was deleted.",
 		":ali NOTICE #ops :CANCELLED (edited)", ":ali PRIVMSG #lobby :gap ends")
 }
 

@@ -28,7 +28,7 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 	}
 	name, host, isSingleUser := parseBanMask(c.param)
 	if !isSingleUser {
-		refuse("Name one user, by their nick or their host. moniker has no patterns and no addresses.")
+		refuse("Name one user, by their nickname or their host. moniker has no patterns and no addresses.")
 		return
 	}
 	r.Nick = name
@@ -52,9 +52,9 @@ func (s *session) changeMemberMode(l line, channel string, c modeChange) {
 		r.Nick = cmp.Or(name, host) // set the nickname only so that the error reply can show it
 		s.reportRefusal(l, r, err)
 	case code == "no such name" && host != "":
-		refuse("No user is known by that host. Try their nick.")
+		refuse("No user is known by that host. Try their nickname.")
 	case code == "no such name" && c.isAdd():
-		refuse(reason + " A ban or a mute holds for a user, so there is none for a name in advance.")
+		refuse(reason + " A ban or a mute applies to a user, so it cannot be set for a nickname in advance.")
 	default:
 		s.reportRefusal(l, r, err)
 	}
@@ -135,7 +135,7 @@ func (s *session) handleKick(l line) {
 	reason, _, _ := parseMessageBody(l.param(2))
 	for i, user := range users {
 		if user == "" {
-			s.reply("461", "KICK", "The nick of a user is missing")
+			s.reply("461", "KICK", "The nickname of a user is missing")
 			continue
 		}
 		s.forEachChannel(channels[min(i, len(channels)-1)], func(channel string) {

@@ -94,11 +94,11 @@ func unsupportedModeReason(c modeChange, channel string) string {
 		if c.isAdd() {
 			return "only a private room is secret." + privateHint
 		}
-		return "a private room is always secret. To open it and its messages to everybody: /mode " + channel + " -i"
+		return "a private room is always secret. To open it and its messages to all users: /mode " + channel + " -i"
 	case "v", "h":
-		return "moniker has no rank below operator. Under +m only operators write. To mute one user: /mode " + channel + " +q NICK"
+		return "moniker has no rank below moderator. Under +m only moderators write. To mute one user: /mode " + channel + " +q NICK"
 	case "t":
-		return "only operators can set a topic in moniker."
+		return "only moderators can set a topic in moniker."
 	case "n":
 		return "only members can write in a room."
 	case "l":
@@ -142,9 +142,9 @@ func (s *session) changeModes(l line, p client.Place) {
 			}
 			s.sendNotice(p.Room, c.mode+" was not done, because "+unsupportedModeReason(c, p.Room))
 		case isUserAction(l) && s.consent.hasPrompted(): // skip the remaining mode changes, so that the node cannot mistake them for the answer to its confirmation prompt
-			s.sendNotice(p.Room, notDone+"of that question.")
+			s.sendNotice(p.Room, notDone+"an earlier change needs your confirmation.")
 		case c.mode == "-i" && !mayOpen:
-			s.sendNotice(p.Room, notDone+"it opens the room to everybody, and the rest of the line may be meant to prevent that.")
+			s.sendNotice(p.Room, notDone+"it opens the room to all users, and the rest of the line may be meant to prevent that.")
 		case slashCommandForMode(c.mode) != "":
 			s.changeRoomMode(l, p, c)
 		case c.param != "":

@@ -47,5 +47,5 @@ func (o *outageNotifier) sendNotice() {
 	o.mu.Lock()
 	w, reason := o.wire, o.reason
 	o.mu.Unlock()
-	w.write(serverLine("NOTICE", "*", "No node serves now, so what you send waits. "+reason))
+	w.write(serverLine("NOTICE", "*", "No node is available, so your messages are queued. "+reason))
 }

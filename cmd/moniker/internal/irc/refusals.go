@@ -60,7 +60,7 @@ func (s *session) refusalReason(r client.Request, err error) string {
 		s.roster.bindNickToIdentity(r.To, r.ToOwner)
 		text = toIRCNick(r.To) + " is another user now."
 		if u, found := s.lookUpUser(r.To); found && u.Owner != s.owner {
-			text += " To reach that user, use the nick " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
+			text += " To reach that user, use the nickname " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
 		}
 	}
 	return text

@@ -161,7 +161,7 @@ func (s *session) tryRegister() {
 	case s.server.Cluster.Nick == "" && nickErrorNumeric(code) != "":
 		s.refuseLoginNick(nickErrorNumeric(code), reason)
 	case nickErrorNumeric(code) != "":
-		s.sendNotice("", "To log in under another name, start moniker irc with that before the @.")
+		s.sendNotice("", "To log in under another nickname, start moniker irc with NICKNAME@HOST.")
 		fallthrough
 	default:
 		s.end(err)
@@ -176,7 +176,7 @@ func (s *session) refuseLoginNick(numeric, reason string) {
 	if numeric == "433" {
 		r.takenNick = r.nick
 	} else if r.takenNick != "" && strings.HasPrefix(r.nick, r.takenNick) {
-		reason = "The name " + r.takenNick + " is taken. Choose another nick. " + reason
+		reason = "The nickname " + r.takenNick + " is taken. Choose another one. " + reason
 	}
 	s.reply(numeric, r.nick, reason)
 	s.repeatReasonAsNotice(numeric, r.nick, reason)

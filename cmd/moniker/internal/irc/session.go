@@ -166,7 +166,7 @@ func (s *session) enforceTimeouts(closed <-chan struct{}) {
 	defer s.wire.conn.Close()
 	select {
 	case <-time.After(passwordTimeout):
-		s.end(errors.New("no password came"))
+		s.end(errors.New("no password was sent"))
 	case <-s.wire.authenticated:
 	case <-s.ctx.Done():
 	}

@@ -55,9 +55,9 @@ func (s *session) handleMonikerCommand(l line) {
 	case name == "reply" && args != "" && strings.HasPrefix(place, "@"):
 		s.postMessage(l, place[1:], args)
 	case name == "msg", name == "reply":
-		s.sendNotice(foldName(place), "Not sent, because a private message needs a nick and a text: /msg NICK TEXT")
+		s.sendNotice(foldName(place), "Not sent, because a direct message needs a nickname and a text: /msg NICK TEXT")
 	case name == "query", name == "next", name == "focus", name == "join" && strings.ContainsAny(args, "@＠"):
-		s.sendNotice(foldName(place), "Not done, because your IRC client chooses the window. To open a conversation: /query NICK. "+
+		s.sendNotice(foldName(place), "Not done, because your IRC client chooses the window. To open a DM: /query NICK. "+
 			"To run a command in one: /quote MONIKER @NICK COMMAND")
 	case name == "mentions" && args == "":
 		if !s.showMentions() {
@@ -79,7 +79,7 @@ func (s *session) handleMonikerCommand(l line) {
 }
 
 func (s *session) reportMissingPlace(command string) {
-	s.sendNotice("", "Not done, because IRC does not say in which window you have typed. Name the place as #ROOM or @NICK: /quote MONIKER PLACE "+command[1:])
+	s.sendNotice("", "Not done, because IRC does not say in which window you have typed. Name the room or DM: /quote MONIKER #ROOM|@NICK "+command[1:])
 }
 
 func (s *session) runSlashPart(l line, place, room, parting string) {

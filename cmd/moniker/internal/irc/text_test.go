@@ -90,7 +90,7 @@ func TestClientStaysConnectedDuringOutage(t *testing.T) {
 		go func() { ended <- srv.ServeConn(t.Context(), theirs) }()
 		fmt.Fprint(ours, "NICK alice\r\nUSER a 0 * :a\r\nPRIVMSG #lobby :waits\r\nPING early\r\n")
 		seen, began := "", time.Now()
-		for lines := bufio.NewScanner(ours); (!strings.Contains(seen, "PONG") || !strings.Contains(seen, "No node serves now")) && lines.Scan(); {
+		for lines := bufio.NewScanner(ours); (!strings.Contains(seen, "PONG") || !strings.Contains(seen, "No node is available")) && lines.Scan(); {
 			seen += lines.Text() + "\n"
 		}
 		if time.Since(began) > 2*maxPongDelay || strings.Contains(seen, "ERROR") {

@@ -91,7 +91,7 @@ func (s *session) whoisNick(l line, nick string) {
 	for _, u := range found.Users {
 		s.sendWhoisReply(toIRCNick(u.Nick), u)
 		if shown := s.displayNick(u); shown != toIRCNick(u.Nick) {
-			s.reply("320", toIRCNick(u.Nick), "is another user than the one whom you know by this nick, and is shown as "+shown)
+			s.reply("320", toIRCNick(u.Nick), "is another user than the one whom you know by this nickname, and is shown as "+shown)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (s *session) sendWhoisReply(nick string, u client.User) {
 	case u.NoAccess:
 		s.reply("301", nick, "has no access to this server")
 	case len(u.Sessions) == 0:
-		s.reply("301", nick, "not connected, and reads private messages at the next login")
+		s.reply("301", nick, "offline, and reads direct messages at the next login")
 	case u.AwayMS != nil:
 		s.reply("301", nick, cmp.Or(u.Away, "away"))
 		fallthrough
@@ -140,7 +140,7 @@ func (s *session) handleWhowas(l line) {
 		if u, found := s.lookUpUser(fromIRCNick(nick)); found && len(u.Sessions) == 0 {
 			s.reply("314", toIRCNick(u.Nick), userName, hostForIdentity(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 		} else {
-			s.reply("406", nick, "No user who has left owns this name")
+			s.reply("406", nick, "No offline user owns this nickname")
 		}
 	}
 	s.reply("369", l.param(0), "End of WHOWAS")
@@ -223,7 +223,7 @@ func (s *session) handleUserMode(l line) {
 	u, found := s.lookUpUser(name)
 	switch {
 	case !found && s.roster.aliasOwner(name) == "":
-		s.reply("401", l.param(0), "Nobody has the name "+name+".")
+		s.reply("401", l.param(0), "No user has the nickname "+name+".")
 		return
 	case u.Owner != s.owner:
 		s.reply("502", "Cannot see or change the modes of other users")

@@ -127,11 +127,11 @@ func TestStatusPageAndMetricsDistinguishKindsOfArchiveGap(t *testing.T) {
 	some := archival.Ranges{{Through: 9}}
 	gap := archival.Coverage{Gaps: some}
 	for want, a := range map[string]cluster.ArchiveReport{
-		"being filled: gaps": {Coverage: gap},
-		"has a gap that cannot be filled yet: gaps waiting":         {Coverage: gap, Waits: "for n3"},
-		"has a gap that no member can fill: gaps unfillable_ranges": {Coverage: gap, Unfillable: some},
-		"lacks damaged messages: holes":                             {Coverage: archival.Coverage{Holes: some}},
-		"0, after a loss: lost_ranges":                              {Coverage: archival.Coverage{Lost: some}},
+		"backfilling: gaps": {Coverage: gap},
+		"has a gap that cannot be filled yet: gaps waiting":       {Coverage: gap, Waits: "for n3"},
+		"has a gap that no node can fill: gaps unfillable_ranges": {Coverage: gap, Unfillable: some},
+		"lacks damaged messages: holes":                           {Coverage: archival.Coverage{Holes: some}},
+		"0, after a loss: lost_ranges":                            {Coverage: archival.Coverage{Lost: some}},
 	} {
 		a.Kept = true
 		got := formatArchiveStatus(&a) + ":"

@@ -42,7 +42,7 @@ func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 				close(ended)
 				<-done
 				if !slices.Equal(notifications, c.want) {
-					t.Errorf("told %q\nwant %q", notifications, c.want)
+					t.Errorf("reported %q\nwant %q", notifications, c.want)
 				}
 			})
 		})
@@ -74,7 +74,7 @@ func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
 		}
 		if want := []string{"STATUS=serving", "READY=1", "STATUS=waiting for the leader",
 			"STATUS=read-only: no majority", "STATUS=serving"}; !slices.Equal(got, want) {
-			t.Errorf("told %q\nwant %q", got, want)
+			t.Errorf("reported %q\nwant %q", got, want)
 		}
 	})
 }
@@ -91,7 +91,7 @@ func TestSystemdStartTimeoutIsExtendedWhileNodeCopiesData(t *testing.T) {
 		<-notifications // skip the initial STATUS notification
 		for range time.Hour / readyTimeout {
 			if got := <-notifications; got != "EXTEND_TIMEOUT_USEC=120000000" {
-				t.Fatalf("told %q", got)
+				t.Fatalf("reported %q", got)
 			}
 		}
 		close(state.ready)

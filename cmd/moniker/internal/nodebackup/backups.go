@@ -108,7 +108,7 @@ func (b Service) RunSchedule(ctx context.Context) {
 	}
 	every, keep, err := config.BackupSchedule(r)
 	if err != nil {
-		log.Error("this node makes no backups", "error", err)
+		log.Error("this node creates no backups", "error", err)
 		return
 	}
 	select {

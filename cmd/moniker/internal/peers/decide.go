@@ -21,7 +21,7 @@ func (n nodeInfo) dialedByClusterReason(addr string) string {
 	if n.DialedBy == "" {
 		return ""
 	}
-	return fmt.Sprintf("no cluster is founded while %q dials %s. If that node has the only data that is left, run moniker recover there. Otherwise add the cluster's voters to --peers, or stop it", n.DialedBy, addr)
+	return fmt.Sprintf("no cluster is bootstrapped while %q dials %s. If that node has the only data that is left, run moniker recover there. Otherwise add the cluster's voters to --peers, or stop it", n.DialedBy, addr)
 }
 
 // probeResult is the result of dialing one address in the peer list.
@@ -75,7 +75,7 @@ func bootstrapBlocker(selfID string, local nodeInfo, probes []probeResult) strin
 		names[d.Name] = s.addr
 	}
 	if local.Peer != local.Peers[0] {
-		return fmt.Sprintf("waiting for %s to found the cluster", local.Peers[0])
+		return fmt.Sprintf("waiting for %s to bootstrap the cluster", local.Peers[0])
 	}
 	return ""
 }

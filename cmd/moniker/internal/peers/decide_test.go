@@ -42,7 +42,7 @@ func TestOnlyFirstPeerBootstrapsAndOnlyIfAllPeersAgree(t *testing.T) {
 
 	first, probes := threeUninitializedPeers()
 	probes[0].info = first
-	if got := bootstrapBlocker("key of b:1", probes[1].info, probes); got != "waiting for a:1 to found the cluster" {
+	if got := bootstrapBlocker("key of b:1", probes[1].info, probes); got != "waiting for a:1 to bootstrap the cluster" {
 		t.Errorf("the second node: %q", got)
 	}
 	if got := bootstrapBlocker("key of a:1", first, slices.Replace(probes, 0, 1, probeResult{addr: "a:1", errText: "no answer"})); got != "" {

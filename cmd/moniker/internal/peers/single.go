@@ -49,14 +49,14 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 	foreign := slices.DeleteFunc(probes, func(s probeResult) bool { return s.node == e.Key.ID() || isLocal(s.addr) })
 	switch {
 	case e.otherNodeAt != "":
-		return fmt.Sprintf("no cluster is founded, because %s has led to another node, at %s. %s. Correct that, and start this node again",
+		return fmt.Sprintf("no cluster is bootstrapped, because %s has led to another node, at %s. %s. Correct that, and start this node again",
 			entry, e.otherNodeAt, listAll)
 	case e.Confirmed:
 		return ""
 	case err != nil:
-		return fmt.Sprintf("no cluster is founded until %s resolves (%s). %s", entry, e.describeError(err), confirm)
+		return fmt.Sprintf("no cluster is bootstrapped until %s resolves (%s). %s", entry, e.describeError(err), confirm)
 	case len(foreign) > 0 && len(foreign) < len(addrs):
-		return fmt.Sprintf("no cluster is founded, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
+		return fmt.Sprintf("no cluster is bootstrapped, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
 	case !reached && e.Peer != "" && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
 		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s",
 			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)

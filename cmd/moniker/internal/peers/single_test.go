@@ -121,7 +121,7 @@ func TestNodeDoesNotBootstrapAfterFindingAnotherNodeBehindLoadBalancer(t *testin
 		network.to["chat:1"] = s.Listener
 	}
 	if _, err := s.Discover(ctx); err == nil {
-		t.Error("it founds a cluster")
+		t.Error("it bootstraps a cluster")
 	}
 }
 

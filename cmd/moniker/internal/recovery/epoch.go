@@ -168,7 +168,7 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, owner string) (lines string) {
 	if len(c.Gaps) > 0 {
 		lines = fmt.Sprintf("The archive of %s lacks messages %s.\nThat gap stays, and hides older messages, until you fill it or accept the loss on the running node.\n"+
-			"Text that was deleted or erased in a lost time may come back.\n", owner, archivetext.FormatPeriods(ctx, a, c.Gaps))
+			"Text that was deleted or erased during the lost period may come back.\n", owner, archivetext.FormatPeriods(ctx, a, c.Gaps))
 	}
 	if len(c.Holes) > 0 {
 		lines += fmt.Sprintf("The archive of %s lacks damaged messages %s.\n", owner, archivetext.FormatPeriods(ctx, a, c.Holes))
@@ -184,7 +184,7 @@ func printNextSteps(out io.Writer, dir string, r folder.Record) {
 	arg := cli.QuoteArg(dir)
 	fmt.Fprintf(out, "APPLIED in `admin status` jumps to about 16 digits, so that no event id is given out twice.\n"+
 		"%s is a cluster of its own now. Start its service as usual, or:\n  moniker serve --dir %s\n"+
-		"Other nodes join with an empty folder: by --peers and --secret, or with a token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
+		"Other nodes join with an empty data directory: by --peers and --secret, or with a join token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
 }
 
 // summarizeContents returns a summary such as "57 names, 1 room, 4,312 messages", given a state and the number of

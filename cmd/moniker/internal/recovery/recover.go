@@ -32,29 +32,34 @@ import (
 func RecoverCommand(s stdio.Streams) *cobra.Command {
 	var dir string
 	var yes, fromCopy bool
-	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("recover", "create a new cluster from a node after losing the majority", func(cmd *cobra.Command, _ []string) error {
 		if err := config.ReadEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
 			return err
 		}
 		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, fromCopy, s))
 	})
-	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +
-		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
-		"If several nodes are left, look at each. Recover the one whose last entry has the highest\n" +
-		"term, and of those the one with the highest entry. A longer log of a lower term can lack\n" +
-		"what was accepted. But prefer a node whose archive is whole to one that reports a gap or damage.\n\n" +
-		"It is also the safe way to go on with a copy of a folder: add --from-copy.\n\n" +
-		"The command shows what the node has and asks before it changes anything. Interrupt it at\n" +
-		"any moment: it can be run again. All other nodes join anew, with an empty folder."
-	cli.PathVar(cmd.Flags(), &dir, "dir", "folder of the node")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&fromCopy, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
+	cmd.Long = "Create a new cluster of one node from all the data of a stopped node. Use it\n" +
+		"when a majority of the nodes is permanently lost, so that the rest cannot commit\n" +
+		"anything. With --from-copy, it is also the safe way to start a copy of a data\n" +
+		"directory.\n\n" +
+		"If several nodes are left, check each. Recover the node whose last entry has the\n" +
+		"highest term, and among those the highest entry: a longer log of a lower term\n" +
+		"can lack accepted messages. But prefer a node with a complete archive to one\n" +
+		"that reports a gap or damage.\n\n" +
+		"The command shows what the node has, and asks before it changes anything. You\n" +
+		"can interrupt it at any time and run it again. All other nodes rejoin with an\n" +
+		"empty data directory."
+	cmd.Example = "  moniker recover --dir data\n" +
+		"  moniker recover --dir data --from-copy"
+	cli.PathVar(cmd.Flags(), &dir, "dir", "data directory of the node")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&fromCopy, "from-copy", false, "the data directory is an older copy: create a new cluster even if the node is the only voter")
 	return cmd
 }
 
 func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.Streams) error {
 	if dir == "" {
-		return clierror.Usage("--dir is missing.", "The folder of the node that is left: --dir DIR")
+		return clierror.Usage("--dir is missing.", "The data directory of the node that is left: --dir DIR")
 	}
 	command := "recover"
 	if fromCopy {
@@ -71,7 +76,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	case err != nil:
 		return err
 	case !known:
-		return cli.Failf("The folder of the node that is left: --dir DIR", "%s is not the folder of a node.", cli.Path(dir))
+		return cli.Failf("The data directory of the node that is left: --dir DIR", "%s is not the data directory of a node.", cli.Path(dir))
 	case !r.Initialised:
 		return cli.Failf("", "%s has never been in a cluster, so there is nothing to recover.", r.Name)
 	}
@@ -93,7 +98,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	}
 	if stored.Alone && !fromCopy {
 		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
-			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
+			"If the data directory is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
 			r.Name, cli.QuoteArg(dir))
 		return nil
 	}
@@ -102,7 +107,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 		return err
 	}
 	io.WriteString(s.Out, warning+formatRecoveryPreview(r, stored, archived, time.Now()))
-	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
+	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to continue: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
 	later, err := readNewerArchiveChanges(ctx, f, r, stored)
@@ -170,15 +175,15 @@ func formatRecoveryPreview(r folder.Record, stored cluster.Remains, archived int
 	}
 	out.WriteString("What was accepted later is lost.")
 	if ahead != "" {
-		fmt.Fprintf(&out, " %s had entry %s at least: if its folder is left, recover %s instead.", ahead, render.Thousands(int64(aheadIndex)), ahead)
+		fmt.Fprintf(&out, " %s had entry %s at least: if its data directory is left, recover %s instead.", ahead, render.Thousands(int64(aheadIndex)), ahead)
 	}
 	if len(others) == 0 {
-		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this folder stays stopped.\n", r.Name)
+		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this data directory stays stopped.\n", r.Name)
 		return out.String()
 	}
 	fmt.Fprintf(&out, "\nIf other nodes are left, recover the one with the highest term. The entry decides only\nbetween equal terms.\n"+
-		"\nThis makes %s a new cluster of one node. Do it only if the majority is lost for good:\n"+
-		"the old cluster cannot go on with this folder, and %s can join the new one only\nwith an empty folder.\n", r.Name, strings.Join(others, ", "))
+		"\nThis makes %s a new cluster of one node. Do it only if the majority is permanently lost:\n"+
+		"the old cluster cannot continue with this data directory, and %s can join the new one only\nwith an empty data directory.\n", r.Name, strings.Join(others, ", "))
 	return out.String()
 }
 

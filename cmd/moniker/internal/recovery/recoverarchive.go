@@ -53,13 +53,13 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, stor
 		return "", 0, err
 	}
 	if warning != "" {
-		warning += "If a node with a whole archive is left, recover that one, even if its term is lower: it lacks\n" +
-			"only the last entries. Its archive.db is of no use in this folder.\n\n"
+		warning += "If a node with a complete archive is left, recover that one, even if its term is lower: it lacks\n" +
+			"only the last entries. Its archive.db is of no use in this data directory.\n\n"
 	}
 	if later.Messages > 0 || later.Undo.Len() > 0 {
 		when := archivetext.FormatPeriods(ctx, db, archival.Ranges{{After: stored.State.Applied(), Through: max(coverage.Through, stored.State.Applied()+1)}})
 		warning += fmt.Sprintf("The archive of %s is newer than its log. This erases %s and %s %s,\n"+
-			"because it is not known who may read them. To keep them, recover a newer folder or restore a newer backup.\n\n",
+			"because it is not known who may read them. To keep them, recover a newer data directory or restore a newer backup.\n\n",
 			r.Name, render.Plural(int(later.Messages), "message"), render.Plural(later.Undo.Len(), "edit"), when)
 	}
 	return warning, messages - later.Messages, nil

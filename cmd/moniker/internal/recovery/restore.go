@@ -40,7 +40,7 @@ import (
 func RestoreCommand(s stdio.Streams) *cobra.Command {
 	c := config.Config{Init: true}
 	var from, check string
-	cmd := cli.Command("restore", "make a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("restore", "create a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case check != "" && from != "":
 			return clierror.Usage("--check and --from exclude each other.", "--check FILE only reads a backup, and --from FILE restores it.")
@@ -52,18 +52,21 @@ func RestoreCommand(s stdio.Streams) *cobra.Command {
 		}
 		return clierror.WithExitStatus(restore(cmd.Context(), c, from, s))
 	})
-	cmd.Long = "Make a new cluster of one node from a backup: moniker restore --dir DIR --from FILE\n" +
-		"The folder must be empty. Start the node with `moniker serve` then, and let other nodes\n" +
-		"join it. The node keeps its --name, which is this host's name by default. Its addresses are\n" +
+	cmd.Long = "Create a new cluster of one node from a backup, in an empty data directory. Then\n" +
+		"start the node with `moniker serve`, and let other nodes join it. With --check,\n" +
+		"only verify that a backup is complete, and show its contents.\n\n" +
+		"The node keeps its --name, which is the host name by default. Its addresses are\n" +
 		":2222 and HOST:7201 unless restore or serve is given others.\n\n" +
-		"Users find the same server as before: its SSH host key, their names, rooms, messages and\n" +
-		"settings. What was accepted after the backup is lost. Nodes of the old cluster can join\n" +
-		"with an empty folder. Stop those that still run, because users would be on two clusters.\n\n" +
-		"To see whether a backup is whole, and what it has: moniker restore --check FILE"
+		"Users find the same server as before: its SSH host key, their nicknames, rooms,\n" +
+		"messages and settings. Changes after the backup are lost. Nodes of the old\n" +
+		"cluster can rejoin with an empty data directory. Stop those that still run, or\n" +
+		"users will be split between two clusters."
+	cmd.Example = "  moniker restore --check chat.backup\n" +
+		"  moniker restore --dir data --from chat.backup"
 	flags := cmd.Flags()
-	cli.PathVar(flags, &c.Dir, "dir", "empty folder for the data of the node")
-	cli.PathVar(flags, &from, "from", "file with the backup, which may be compressed with gzip or zstd; -: standard input")
-	cli.PathVar(flags, &check, "check", "only read the backup in this file and show what it has; it needs no other option")
+	cli.PathVar(flags, &c.Dir, "dir", "data directory of the new node; must be empty")
+	cli.PathVar(flags, &from, "from", "file with the backup, which may be compressed with gzip or zstd; \"-\" reads standard input")
+	cli.PathVar(flags, &check, "check", "only verify this backup file and show its contents; needs no other option")
 	c.DefineOptions(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh")
 	cli.AllowEmpty(flags, "advertise-peer", "advertise-ssh")
 	return cmd
@@ -79,7 +82,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	usageErr := c.Validate()
 	if from == "" {
 		usageErr = clierror.CombineUsageErrors(usageErr,
-			clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+			clierror.Usage("--from is missing.", "To create a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
 	if usageErr != nil {
 		return usageErr
@@ -119,7 +122,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	}, s.Err); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node),
+	fmt.Fprintf(s.Out, "%sRestored the backup that %s created on %s: %s.\n", warning, safe.Line(b.Node),
 		formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")
 	printNextSteps(s.Out, c.Dir, r)
@@ -226,9 +229,9 @@ func lossWarning(ctx context.Context, b backup.Contents) string {
 	case !b.State.HasArchive():
 		return ""
 	case b.Coverage.Through == 0:
-		return "The backup was made without the archive. It has only the newest messages of each room and\nconversation. The others count as lost.\n" + fillLater
+		return "The backup was created without the archive. It has only the newest messages of each room and\nDM. The others count as lost.\n" + fillLater
 	case len(b.Coverage.Lacks()) == 0 && len(b.Coverage.Lost) > 0:
-		return "Its cluster had lost messages before the backup was made.\n" + fillLater
+		return "Its cluster had lost messages before the backup was created.\n" + fillLater
 	}
 	return gapWarning(ctx, nil, b.Coverage, "the backup")
 }
@@ -299,7 +302,7 @@ func checkBackup(ctx context.Context, from string, s stdio.Streams) error {
 	row := func(label, format string, args ...any) {
 		fmt.Fprintf(&out, "%-14s %s\n", label, safe.Line(fmt.Sprintf(format, args...)))
 	}
-	out.WriteString("The backup is whole, and this release can restore it.\n" + lossWarning(ctx, b))
+	out.WriteString("The backup is complete, and this release can restore it.\n" + lossWarning(ctx, b))
 	row("made", "%s (%s ago) by %s, release %s", formatTimestamp(h.Made), render.Ago(max(time.Since(h.Made), 0)), h.Node, h.Release)
 	row("cluster id", "%s", state.Cluster())
 	row("nodes", "%s", strings.Join(nodes, ", "))

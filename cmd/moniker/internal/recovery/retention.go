@@ -48,8 +48,8 @@ func (c retentionCommands) reapplyInstructions(dir string) string {
 		return ""
 	}
 	var out strings.Builder
-	out.WriteString("The new cluster has no ages, so that old messages do not expire at its start. To set them again\n" +
-		"when it runs (each command says what it erases):\n")
+	out.WriteString("The new cluster has no retention periods, so that old messages do not expire at its start.\n" +
+		"To set them again when it runs (each command shows what it erases):\n")
 	for _, args := range c {
 		fmt.Fprintf(&out, "  moniker admin --dir %s %s\n", cli.QuoteArg(dir), args)
 	}

@@ -30,7 +30,7 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&o.Key, "identity", "i", "", "key file to log in with")
 	flags.StringVarP(&o.Config, "config", "F", "", "ssh_config to use in place of ~/.ssh/config")
 	flags.StringVarP(&o.Port, "port", "p", "", "port of each HOST that has no :PORT")
-	flags.StringVarP(&o.User, "login", "l", "", "name to log in as, in place of USER@")
+	flags.StringVarP(&o.User, "login", "l", "", "nickname to log in as, in place of USER@")
 }
 
 // Nodes holds the nodes given on the command line and their SSH configuration.
@@ -105,11 +105,11 @@ func parseNodeList(list string, o Options) ([]target, error) {
 		port, err := strconv.ParseUint(t.port, 10, 16)
 		switch {
 		case !ok:
-			return nil, usage("This is no list of nodes: %s.", list)
+			return nil, usage("This is not a list of nodes: %s.", list)
 		case t.port != "" && (err != nil || port == 0):
-			return nil, usage("%q is no port.", t.port)
+			return nil, usage("%q is not a port.", t.port)
 		case t.user != "" && user != "" && t.user != user:
-			return nil, usage("There are two names to log in as: %s and %s.", user, t.user)
+			return nil, usage("There are two nicknames to log in as: %s and %s.", user, t.user)
 		}
 		user, t.user = cmp.Or(user, t.user), ""
 		if !slices.Contains(targets, t) {
@@ -117,7 +117,7 @@ func parseNodeList(list string, o Options) ([]target, error) {
 		}
 	}
 	if o.Port != "" && !slices.ContainsFunc(targets, func(t target) bool { return t.port == o.Port }) {
-		return nil, usage("-p %s is for no node, because each has another port.", o.Port)
+		return nil, usage("-p %s applies to no node, because each has another port.", o.Port)
 	}
 	for i := range targets {
 		targets[i].user = user

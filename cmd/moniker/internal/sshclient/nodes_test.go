@@ -20,12 +20,12 @@ func TestParseNodeListAcceptsSSHSyntaxAndRejectsInvalidLists(t *testing.T) {
 		{"chat1,chat2:22", Options{Port: "2222", User: "al"}, "[{al chat1 2222} {al chat2 22}]"},
 		{"ssh://al%40home@chat1:2222/,ssh://[::1]", Options{}, "[{al@home chat1 2222} {al@home ::1 }]"},
 
-		{"", Options{}, "no list"}, {"alice@", Options{}, "no list"}, {"a,,b", Options{}, "no list"}, {"a b", Options{}, "no list"},
-		{"-oProxyCommand=x", Options{}, "no list"}, {"-x@chat1", Options{}, "no list"},
-		{"ssh://chat1/lobby", Options{}, "no list"}, {"https://alice@chat1", Options{}, "no list"},
-		{"alice@chat1,bob@chat2", Options{}, "two names"}, {"alice@chat1", Options{User: "bob"}, "two names"},
-		{"chat1:ssh", Options{}, "no port"}, {"chat1", Options{Port: "70000"}, "no port"},
-		{"chat1:22", Options{Port: "2222"}, "-p 2222 is for no node"},
+		{"", Options{}, "not a list"}, {"alice@", Options{}, "not a list"}, {"a,,b", Options{}, "not a list"}, {"a b", Options{}, "not a list"},
+		{"-oProxyCommand=x", Options{}, "not a list"}, {"-x@chat1", Options{}, "not a list"},
+		{"ssh://chat1/lobby", Options{}, "not a list"}, {"https://alice@chat1", Options{}, "not a list"},
+		{"alice@chat1,bob@chat2", Options{}, "two nicknames"}, {"alice@chat1", Options{User: "bob"}, "two nicknames"},
+		{"chat1:ssh", Options{}, "not a port"}, {"chat1", Options{Port: "70000"}, "not a port"},
+		{"chat1:22", Options{Port: "2222"}, "-p 2222 applies to no node"},
 	} {
 		targets, err := parseNodeList(c.list, c.o)
 		if got := fmt.Sprint(targets, err); !strings.Contains(got, c.want) {

@@ -144,7 +144,7 @@ func hostKeyCases(t *testing.T) []compatCase {
 		{name: "no global file", config: strict + "GlobalKnownHostsFile none", files: files{"global": knownNodeLine}, want: refused},
 		{name: "the second file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": knownNodeLine}, want: wantLogin},
 		{name: "recorded in the first file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": ""}, want: wantPromptAndLogin},
-		{name: "a blank in the folder", config: `UserKnownHostsFile "DIR/Ann Lee/kh" "DIR/Ann Lee/kh2"`,
+		{name: "a space in the directory", config: `UserKnownHostsFile "DIR/Ann Lee/kh" "DIR/Ann Lee/kh2"`,
 			files: files{"Ann Lee/kh": knownNodeLine, "Ann": ""}, want: wantLogin},
 		{name: "changed behind a blank", config: `UserKnownHostsFile "DIR/Ann  Lee/kh";StrictHostKeyChecking accept-new`,
 			files: files{"Ann  Lee/kh": "NODE OTHER\n"}, want: refused},

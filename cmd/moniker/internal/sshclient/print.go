@@ -66,7 +66,7 @@ func (n *Nodes) SSHConfig() string {
 	for _, option := range h.fileOptions(n.key) {
 		line("  %s", option)
 	}
-	line("  # A node that is gone is noticed within seconds.")
+	line("  # A node that is offline is noticed within seconds.")
 	line("  ConnectTimeout 2")
 	line("  ServerAliveInterval 2")
 	line("  ServerAliveCountMax 2")

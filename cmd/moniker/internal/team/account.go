@@ -68,18 +68,18 @@ func (a account) validate(s *fsm.State) error {
 	teamName, ofTeam := s.TeamName(a.identity)
 	switch answer := s.MayReserve(a.identity, a.name); {
 	case a.identity.Guest():
-		return a.errorf(releaseNickHint(a.name.Display), "a guest has the name %s.", a.name.Display)
+		return a.errorf(releaseNickHint(a.name.Display), "a guest has the nickname %s.", a.name.Display)
 	case ofTeam && !a.isInTeam(s) && !a.ownsAnyListedKey(s):
-		return a.errorf(releaseNickHint(a.name.Display), "%s is a further name of %s.", a.name.Display, teamName.Display)
+		return a.errorf(releaseNickHint(a.name.Display), "%s is another nickname of %s.", a.name.Display, teamName.Display)
 	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
-		return a.errorf("Spell the name as before, or choose one that looks different.",
-			"the name %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
+		return a.errorf("Spell the nickname as before, or choose one that looks different.",
+			"the nickname %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
 	case answer.Code == fsm.Taken:
 		conflict := answer.Refusal.Rival.Display
-		return a.errorf(releaseNickHint(conflict), "the name %s looks like %s, who is another user.", a.name.Display, conflict)
+		return a.errorf(releaseNickHint(conflict), "the nickname %s looks like %s, who is another user.", a.name.Display, conflict)
 	case answer.Code != fsm.OK:
 		return a.errorf("Raise the setting limit.names or limit.all.names.",
-			"%s cannot be reserved, because the limit of %d names is reached.", a.name.Display, answer.Refusal.Limit)
+			"%s cannot be reserved, because the limit of %d nicknames is reached.", a.name.Display, answer.Refusal.Limit)
 	}
 	for _, k := range a.keys {
 		if err := a.validateKey(s, k); err != nil {
@@ -99,7 +99,7 @@ func (a account) validateKey(s *fsm.State, k pubkey.NamedKey) error {
 		return cli.Failf(a.keyConflictHint(s, owner), "line %d: this key belongs to %s, and %s is another account.", k.Line, describeUser(s, owner), a.name.Display)
 	case s.IsOperator(owner) && !s.IsOperator(a.identity):
 		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(k.Print),
-			"line %d: this is the key of an operator, and %s is none.", k.Line, a.name.Display)
+			"line %d: this is the key of an operator, and %s is not an operator.", k.Line, a.name.Display)
 	case banned:
 		return cli.Failf("To lift the ban: moniker admin ban remove "+string(k.Print), "line %d: this key is banned.", k.Line)
 	}
@@ -123,14 +123,14 @@ func (a account) nickOwnerHint(s *fsm.State) string {
 	if n.Owner == "" || n.Team {
 		return ""
 	}
-	return fmt.Sprintf("\nIf the %s who has the name now is another person: moniker admin nick release %[1]s", n.Display)
+	return fmt.Sprintf("\nIf the %s who has the nickname now is another user: moniker admin nick release %[1]s", n.Display)
 }
 
 // sharedAccountError returns the error for two nicknames in the file that resolve to the same account.
 func sharedAccountError(s *fsm.State, first, second account) error {
-	hint := "A key stays with the account that it was added to, even by mistake. Another person needs a new key." +
+	hint := "A key stays with the account that it was added to, even by mistake. Another user needs a new key." +
 		first.nickOwnerHint(s) + second.nickOwnerHint(s)
-	return second.errorf(hint, "%s and %s would be one account, because their names or keys belong to %s.",
+	return second.errorf(hint, "%s and %s would be one account, because their nicknames or keys belong to %s.",
 		first.name.Display, second.name.Display, describeUser(s, first.identity))
 }
 
@@ -138,14 +138,14 @@ func sharedAccountError(s *fsm.State, first, second account) error {
 // user access to another user's messages.
 func (a account) changesToConfirm(s *fsm.State) (all []string) {
 	if a.isRenamed(s) {
-		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", describeUser(s, a.identity), a.name.Display))
+		all = append(all, fmt.Sprintf("The account of %s gets the nickname %s, and keeps its rooms and direct messages.", describeUser(s, a.identity), a.name.Display))
 	}
 	for _, k := range a.keys {
 		switch owner, valid := s.Keys().Who(k.Print); {
 		case !valid, owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s):
 			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
 		case owner != a.identity && accountExists(s, a.identity) && !a.isInTeam(s):
-			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.",
+			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and direct messages.",
 				k.Line, describeUser(s, a.identity))
 			if !a.ownsAnyListedKey(s) {
 				question += a.nickOwnerHint(s)
@@ -195,7 +195,7 @@ func (a account) errorf(hint, format string, args ...any) error {
 }
 
 func releaseNickHint(name string) string {
-	return "To free the name: moniker admin nick release " + name
+	return "To free the nickname: moniker admin nick release " + name
 }
 
 // accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or

@@ -54,7 +54,7 @@ func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
 		user.Keys = append(user.Keys, k)
 	case user:
 	default:
-		return &pubkey.Error{What: fmt.Sprintf("%s has a key that %s has too", user.Name.Display, other.Name.Display), Do: "A key belongs to one name."}
+		return &pubkey.Error{What: fmt.Sprintf("%s has a key that %s has too", user.Name.Display, other.Name.Display), Do: "A key belongs to one nickname."}
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
 func (f *fileParser) findOrAddUser(typed string) (*User, *pubkey.Error) {
 	name, err := nick.Parse(typed)
 	if err != nil {
-		return nil, &pubkey.Error{What: "the first word is not a valid name", Do: err.Error()}
+		return nil, &pubkey.Error{What: "the first word is not a valid nickname", Do: err.Error()}
 	}
 	if user := f.byName[name.Key]; user != nil {
 		return user, nil
@@ -71,8 +71,8 @@ func (f *fileParser) findOrAddUser(typed string) (*User, *pubkey.Error) {
 	user := &User{Name: name}
 	for _, skeleton := range name.Skeletons {
 		if other := f.bySkeleton[skeleton]; other != nil && other != user {
-			return nil, &pubkey.Error{What: fmt.Sprintf("the name %s looks like %s", name.Display, other.Name.Display),
-				Do: "Spell one user's name alike on each line, and give another user another name."}
+			return nil, &pubkey.Error{What: fmt.Sprintf("the nickname %s looks like %s", name.Display, other.Name.Display),
+				Do: "Spell one user's nickname alike on each line, and give another user another nickname."}
 		}
 		f.bySkeleton[skeleton] = user
 	}

@@ -41,11 +41,11 @@ func checkLimits(s *fsm.State, accounts []account) error {
 	currentNames, _ := s.Lease().Counts()
 	return cmp.Or(
 		checkLimit(s, setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries),
-		checkLimit(s, setting.LimitAllNames, "names", currentNames, names),
+		checkLimit(s, setting.LimitAllNames, "nicknames", currentNames, names),
 		// existing users without a nickname are not counted, because they can be evicted
 		checkLimit(s, setting.LimitPeople, "users", min(currentNames, s.People().Len()), users),
 		checkLimit(s, setting.LimitAllKeys, "keys", s.Keys().Len()+s.Keys().Codes(), keyRows),
-		checkLimit(s, setting.LimitPeopleBytes, "bytes about users", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
+		checkLimit(s, setting.LimitPeopleBytes, "bytes of user data", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
 	)
 }
 

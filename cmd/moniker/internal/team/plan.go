@@ -169,7 +169,7 @@ func (p *planner) removeDepartedMembers() {
 		}
 		p.Removals = append(p.Removals, change.withCommands(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Identity}))
 		if name.Owner == p.caller.Identity {
-			p.Confirmations = append(p.Confirmations, "Your own name is not in the file, so you are locked out and are no operator any more.")
+			p.Confirmations = append(p.Confirmations, "Your own nickname is not in the file, so you are locked out and are no longer an operator.")
 		}
 	}
 }

@@ -137,12 +137,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
 	case err != nil:
-		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is no Slack message: %v.", err))
+		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is not a Slack message: %v.", err))
 		return
 	}
 	room, ok := h.roomForChannel(channel)
 	if !ok {
-		h.refuse(w, r, http.StatusBadRequest, "Not said, because the channel names a user, and this webhook posts only in rooms.")
+		h.refuse(w, r, http.StatusBadRequest, "Not sent, because the channel names a user, and this webhook posts only in rooms.")
 		return
 	}
 	h.enqueueAndRespond(w, r, h.workers[room], text)

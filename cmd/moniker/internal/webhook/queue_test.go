@@ -128,7 +128,7 @@ func TestRefusalNoticesCountEveryRefusalWithoutStarvingPosts(t *testing.T) {
 		reported += n
 	}
 	if reported != refused || sent < 50 || q.bytes != 0 {
-		t.Errorf("%d of %d refusals are told, %d of the first 100 messages are posts, and %d bytes are left", reported, refused, sent, q.bytes)
+		t.Errorf("%d of %d refusals are reported, %d of the first 100 messages are posts, and %d bytes are left", reported, refused, sent, q.bytes)
 	}
 }
 

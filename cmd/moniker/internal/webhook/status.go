@@ -12,7 +12,7 @@ import (
 // statusForError returns the HTTP status and reason for a post that was not delivered. All temporary failures map to
 // 503, because Alertmanager does not retry after a 429.
 func statusForError(err error) (status int, reason string) {
-	const stillQueued = "The post waits in the webhook. If you send it again, it may be said twice."
+	const stillQueued = "The post waits in the webhook. If you send it again, it may appear twice."
 	var refusal *client.Error
 	switch {
 	case err == errFull:
