@@ -185,7 +185,7 @@ func checkOnlyOperatorsModerate(s *fronttest.Fixture) {
 	s.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice")})
 	v := s.PrepareClient(s.Interface, "ops")
 	for _, a := range g.supportedActions(needsOperator) {
-		g.assertRefused(v, a, actionArg, `Only operators|"error":"not operator"`)
+		g.assertRefused(v, a, actionArg, `Only moderators|"error":"not operator"`)
 	}
 }
 
@@ -198,7 +198,7 @@ func checkNonMemberCannotChangeRoom(s *fronttest.Fixture) {
 	for _, a := range g.supportedActions(changesRoom) {
 		g.perform(v, a, actionArg) // at a terminal, the action applies to a different room
 		g.assertApplied(v, a, false)
-		v.AssertNotShown("classified", "theirs", "#ops is run")
+		v.AssertNotShown("classified", "theirs", "#ops is moderated")
 		if !s.Interface.HasAbilities(fronttest.FollowsKey) {
 			v.AssertShown(`"error":"not in room"|403 alice #ops :No such channel`)
 		}
@@ -211,7 +211,7 @@ func checkCannotChangeOthersMessages(s *fronttest.Fixture) {
 	g.assertRefused(v, chatAction{typed: "/edit s/theirs/{arg}/", fields: `"do":"edit",{to},"of":"{theirs}","text":"{arg}"`}, actionArg,
 		`No message of yours|"not author"`)
 	s.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice")})
-	g.assertRefused(v, chatAction{typed: "/delete bob", fields: `"do":"delete",{to},"of":"{theirs}"`}, "", `Only operators|"not author"`)
+	g.assertRefused(v, chatAction{typed: "/delete bob", fields: `"do":"delete",{to},"of":"{theirs}"`}, "", `Only moderators|"not author"`)
 }
 
 func checkCannotClaimOthersNickname(s *fronttest.Fixture) {

@@ -209,7 +209,7 @@ func (c *audienceChecker) handleEvent(e turn.Event) {
 		if a.name != e.Nick {
 			a.name = e.Nick
 			c.ownerships[a.name] = append(c.ownerships[a.name], nickOwnership{a.who, time.Now()})
-			c.appendTrace(c.actors, "%s takes the name %s", a.login, a.name)
+			c.appendTrace(c.actors, "%s takes the nickname %s", a.login, a.name)
 		}
 	case turn.RoomJoined:
 		a.rooms[e.Place] = true

@@ -31,7 +31,7 @@ func TestUserFromBannedNetworkSeesReason(t *testing.T) {
 	if got := alice.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	alice.AssertNotShown("Another name")
+	alice.AssertNotShown("Another nickname")
 	alice.AssertNotShown("Come back")
 	plain := h.LogInWithKey("alice", "alice", false)
 	if got := plain.WaitExit(); got != 1 || plain.Err.String() != says+"\n" || plain.Out.String() != "" {
@@ -65,7 +65,7 @@ func TestNetworkBanEndsSessionsImmediately(t *testing.T) {
 	op.WaitForText("#lobby op> ")
 	alice.WaitForText("#lobby alice> ")
 	naming := h.LogInWithKey("alice", "mallory", true)
-	naming.WaitForText("Another name [")
+	naming.WaitForText("Another nickname [")
 	alice.Type("half a sen")
 	alice.WaitForText("half a sen")
 	watch := h.NewSession(h.Dial("x", "bob"))
@@ -127,7 +127,7 @@ func TestBannedUserIsNotifiedAtLogin(t *testing.T) {
 	if got := m.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	m.AssertNotShown("Another name")
+	m.AssertNotShown("Another nickname")
 	if got, _, errs := h.Exec("mallory", "who"); got != 1 || errs != "moniker: "+says+"\n" {
 		t.Errorf("who: exit status %d, %s", got, errs)
 	}
@@ -149,7 +149,7 @@ func TestUserBannedDuringLoginIsNotAskedForAnotherName(t *testing.T) {
 	if got := m.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	m.AssertNotShown("Another name")
+	m.AssertNotShown("Another nickname")
 	m.AssertNotShown("Come back")
 }
 
@@ -166,11 +166,11 @@ func TestUserNotOnAllowlistIsNotifiedAtLogin(t *testing.T) {
 	if got := m.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	m.AssertNotShown("Another name")
+	m.AssertNotShown("Another nickname")
 	if got, _, errs := h.Exec("mallory", "who"); got != 1 || !strings.HasPrefix(errs, "moniker: This server has an allowlist") {
 		t.Errorf("who: exit status %d, %s", got, errs)
 	}
-	h.LogInGuest("carol").WaitForText("and you have no key. To make")
+	h.LogInGuest("carol").WaitForText("and you have no key. To create")
 	h.LogIn("alice").WaitForText("#lobby alice> ")
 	h.LogIn("op").WaitForText("#lobby op> ")
 }

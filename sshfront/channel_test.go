@@ -108,7 +108,7 @@ func TestPipedSessionFailsIfNicknameIsRefused(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	h.LogInToLobby("alice")
 	for user, want := range map[string]string{
-		"alice": "alice belongs to another key, and its owner is here.\n", "no name": `" " cannot be in a name`,
+		"alice": "alice belongs to another key, and its owner is connected.\n", "no nickname": `" " cannot be in a nickname`,
 	} {
 		p := h.LogInWithKey(user, "mallory", false)
 		if got := p.WaitExit(); got != 1 {
@@ -242,7 +242,7 @@ func TestNicknameRefusalIsShownAfterEarlyEOF(t *testing.T) {
 	if got := p.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	p.WaitForText("alice belongs to another key, and its owner is here.")
+	p.WaitForText("alice belongs to another key, and its owner is connected.")
 	p.AssertNotShown("no answer from the other nodes")
 }
 
@@ -257,7 +257,7 @@ func TestAdminCommandRequiresOperator(t *testing.T) {
 		}
 	})
 	status, out, stderr := h.Exec("alice", "admin nick list")
-	if status != 1 || out != "" || !strings.HasPrefix(stderr, "moniker: admin is for operators, and this key is not one's.\n  your key   "+string(testkey.ID("alice"))) {
+	if status != 1 || out != "" || !strings.HasPrefix(stderr, "moniker: admin needs an operator's key.\n  your key   "+string(testkey.ID("alice"))) {
 		t.Errorf("%d %q %q", status, out, stderr)
 	}
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})

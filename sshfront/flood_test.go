@@ -168,7 +168,7 @@ func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	w.Set(setting.LimitConnections, 1)
 	fakecluster.WaitUntil(t, "refused", func() bool {
 		_, err := measureLoginTime(h, "127.0.0.2", "bob")
-		return err != nil && strings.Contains(err.Error(), "n1 has as many connections as it takes (1). Another node may have room.")
+		return err != nil && strings.Contains(err.Error(), "n1 has reached its limit of connections (1). Another node may have room.")
 	})
 	fakecluster.WaitUntil(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
 	if n := h.Srv.Counts(); n.RefusedConnections < 2 {
@@ -190,7 +190,7 @@ func TestOpenSSHPrintsRefusalReason(t *testing.T) {
 	_, port, _ := net.SplitHostPort(h.Addr)
 	out, err := exec.Command(client, "-F", "none", "-p", port, "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
 		"-o", "UserKnownHostsFile="+filepath.Join(t.TempDir(), "hosts"), "bob@127.0.0.1").CombinedOutput()
-	const words = ":12: n1 has as many connections as it takes (1). Another node may have room."
+	const words = ":12: n1 has reached its limit of connections (1). Another node may have room."
 	if !strings.Contains(string(out), words) {
 		t.Errorf("ssh printed %q (%v), want %q in it", out, err, words)
 	}
@@ -205,7 +205,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	for i := range admitted {
 		h.LogInToLobby(fmt.Sprint("user", i))
 	}
-	const words = "n1 has as many connections as it takes (10)."
+	const words = "n1 has reached its limit of connections (10)."
 	for range 50 {
 		nc, err := dialFrom(h, "127.0.0.1")
 		h.Must(err)

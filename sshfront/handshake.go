@@ -32,11 +32,11 @@ const (
 	rekeyInterval = 5 * time.Second // a connection may do one key exchange per interval
 	rekeyBurst    = 10              // key exchanges allowed in a burst
 
-	howToMakeAKey = "moniker knows people by their SSH key. To make one: " + session.MakeKey + "\r\n"
+	howToMakeAKey = "moniker knows users by their SSH key. To create one: " + session.MakeKey + "\r\n"
 )
 
 var (
-	errEvicted          = errors.New("it gave way to another at a limit")
+	errEvicted          = errors.New("it was evicted at a limit")
 	errHandshakeTimeout = errors.New("it took too long")
 	errHealthCheck      = errors.New("it was closed before its first byte, as a health check is")
 	errHungUp           = errors.New("it hung up")

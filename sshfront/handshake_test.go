@@ -97,7 +97,7 @@ func TestUserWithoutKeyGetsKeygenInstructions(t *testing.T) {
 		c.Close()
 		t.Fatal("somebody without a key got in")
 	}
-	if got, want := banner.String(), "moniker knows people by their SSH key. To make one: ssh-keygen -t ed25519\r\n"; got != want {
+	if got, want := banner.String(), "moniker knows users by their SSH key. To create one: ssh-keygen -t ed25519\r\n"; got != want {
 		t.Errorf("banner %q, want %q", got, want)
 	}
 	banner.Reset()

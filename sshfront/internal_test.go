@@ -125,7 +125,7 @@ func TestEvictedConnectionFailsHandshakeEvenIfAuthenticated(t *testing.T) {
 		_, err = srv.handshake(t.Context(), nc, admitted, srv.memory.Open(nil))
 		close(handshakeDone)
 		if in := err == nil; in == evicted || evicted && !errors.Is(err, errEvicted) {
-			t.Errorf("gave way %v: %v", evicted, err)
+			t.Errorf("was evicted %v: %v", evicted, err)
 		}
 		nc.Close()
 		<-client

@@ -20,7 +20,7 @@ const (
 	extBareKey  = "moniker-bare-key" // the fingerprint of the key inside the certificate, if a certificate identifies the client
 )
 
-var errAnotherKey = errors.New("the name asked for is not this key's, and the client may have another")
+var errAnotherKey = errors.New("the nickname asked for is not this key's, and the client may have another")
 
 // keySelector decides which of a client's keys identifies the client. An SSH client offers keys in its agent's order,
 // so the first key is not always the one that owns the requested nickname.

@@ -39,7 +39,7 @@ func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, re
 
 // tryAgainDisconnectPacket returns the disconnect packet that asks an evicted client to try again.
 func (s *Server) tryAgainDisconnectPacket() []byte {
-	return disconnectPacket(tooManyConnections, s.NodeName+" has too many logins under way. Try again in a moment, or another node.")
+	return disconnectPacket(tooManyConnections, s.NodeName+" has too many logins in progress. Try again in a moment, or another node.")
 }
 
 // refuseBalancer refuses a load balancer's connection that has no valid PROXY header. err is the error from

@@ -32,7 +32,7 @@ var (
 	allowlistTwoKeys = adminAction(append(teamSetupCommands("alice"), fsm.AssignKey{Who: testkey.ID("alice"), Key: phoneKey})...)
 
 	keyUnlisted = restriction{
-		logged: delisted.logged, reason: delisted.reason + ".*send your name and your public key",
+		logged: delisted.logged, reason: delisted.reason + ".*send your nickname and your public key",
 		prepare: allowlistTwoKeys, apply: adminAction(fsm.DisallowKey{Key: aliceKey}),
 	}
 	unlistedUserKicked = restriction{logged: delisted.logged, reason: delisted.reason, apply: func(s *fronttest.Fixture) {
@@ -104,7 +104,7 @@ func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
 }
 
 func TestKeyNotOnAllowlistCannotRedeemPairingCode(t *testing.T) {
-	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a name": {"bob", ""}} {
+	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a nickname": {"bob", ""}} {
 		t.Run(where, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 				s.User = typed.user
@@ -130,7 +130,7 @@ func TestKeyAddCommandRefersUserToOperatorIfAllowlistIsOn(t *testing.T) {
 func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice")...)
 	s.ApplyAdmin(fsm.ReserveName{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
-	names := map[string]string{"bob": "alice", "no name": "alice", "ubuntu": "alice", "ace": "ace"}
+	names := map[string]string{"bob": "alice", "no nickname": "alice", "ubuntu": "alice", "ace": "ace"}
 	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.HasAbilities(fronttest.HasHuman) {
 		names["ubuntu"] = "ubuntu"
 	}
@@ -226,7 +226,7 @@ func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 func checkUnknownNicknameCancelsAllInvitations(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin")...)
 	v := s.TryOpen("ops")
-	assertCommandOutput(v, "/invite dave spaer", "Nobody has the name spaer")
+	assertCommandOutput(v, "/invite dave spaer", "Nobody has the nickname spaer")
 	assertCommandOutput(v, "/invite dave spare", "dave.*#spare")
 	s.AssertEqual("invitations", countInvitations(s, "#ops"), 0)
 	assertCommandOutput(v, "/invite dave erin #spare", "erin.*#spare")
@@ -309,7 +309,7 @@ func TestTeamMemberSeesPendingMessagesAndInvitesAtFirstLogin(t *testing.T) {
 	alice.Type("/msg bob good morning\r")
 	alice.WaitForText("next login")
 	bob := h.LogInWithKey("ubuntu", "bob", true)
-	for _, text := range []string{"Welcome, bob. That is your name in the team.", "good morning", "/join #team", "#lobby bob>"} {
+	for _, text := range []string{"Welcome, bob. That is your nickname in the team.", "good morning", "/join #team", "#lobby bob>"} {
 		bob.WaitForText(text)
 	}
 }
@@ -336,9 +336,9 @@ func checkCommandOutputForTeamMember(s *fronttest.Fixture) {
 	assertCommandOutput(v, "/key remove "+string(aliceKey), "only key on the allowlist")
 	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 0))
 	assertCommandOutput(v, "/forget", "does not let users erase themselves")
-	v.AssertNotShown("To go on")
+	v.AssertNotShown("To continue")
 	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 1))
-	assertCommandOutput(v, "/forget", "records the erasure, with your key and your name")
+	assertCommandOutput(v, "/forget", "records the erasure, with your key and your nickname")
 }
 
 func checkDeputyActsAsRoomOperator(s *fronttest.Fixture) {
@@ -347,12 +347,12 @@ func checkDeputyActsAsRoomOperator(s *fronttest.Fixture) {
 	s.JoinRoom("carol", "ops")
 	createTeamAndRemoveBob(s)
 	v := s.TryOpen("ops")
-	assertCommandOutput(v, "/op", `#ops is run by alice\.`)
-	assertCommandOutput(v, "/deop alice", "alice runs #ops while its operators have no access")
+	assertCommandOutput(v, "/op", `#ops is moderated by alice\.`)
+	assertCommandOutput(v, "/deop alice", "alice moderates #ops while its moderators have no access")
 	assertCommandOutput(v, "/op alice", "")
-	assertCommandOutput(v, "/deop alice", "The other operators of #ops have no access")
+	assertCommandOutput(v, "/deop alice", "The other moderators of #ops have no access")
 	for _, typed := range []string{"/op carol", "/deop bob", "/deop alice"} {
 		assertCommandOutput(v, typed, "")
 	}
-	assertCommandOutput(v, "/op", `#ops is run by carol\.`)
+	assertCommandOutput(v, "/op", `#ops is moderated by carol\.`)
 }

@@ -138,8 +138,8 @@ var rules = []rule{
 
 	{"consent/last member leaves", withAbilities(fronttest.CanPart), checkLastMemberMustConfirmPart},
 	{"consent/other member leaves", withAbilities(fronttest.CanPart), checkOrdinaryPartNeedsNoConfirmation},
-	{"consent/keep", withAbilities(fronttest.CanAct), newConsentCheck("/keep nothing", "for good", isNotesMessageGone)},
-	{"consent/delete all", withAbilities(fronttest.CanAct), newConsentCheck("/delete bob all", "for good", isNotesMessageGone)},
+	{"consent/keep", withAbilities(fronttest.CanAct), newConsentCheck("/keep nothing", "permanently", isNotesMessageGone)},
+	{"consent/delete all", withAbilities(fronttest.CanAct), newConsentCheck("/delete bob all", "permanently", isNotesMessageGone)},
 	{"consent/open", withAbilities(fronttest.CanAct), newConsentCheck("/open", "everybody", isNotesRoomPublic)},
 
 	{"moderation/mute in the cluster", withAbilities(fronttest.CanPost), clusterMute.checkBlocksPostAndJoin},
@@ -149,7 +149,7 @@ var rules = []rule{
 	{"moderation/registered room from outside", withAbilities(fronttest.CanJoin), registeredRoomFromOutside.checkBlocksPostAndJoin},
 	{"moderation/read-only room", withAbilities(fronttest.CanPost), readOnlyRoom.checkBlocksPostAndJoin},
 	{"moderation/read-only room in lists", func(w fronttest.Interface) bool { return strings.Contains(w.Requests[fronttest.CanList], "rooms") }, checkRoomListShowsReadOnlyFlag},
-	{"moderation/private messages", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkDirectMessagesCanBeRestricted},
+	{"moderation/direct messages", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkDirectMessagesCanBeRestricted},
 	{"moderation/name of a muted user", withAbilities(fronttest.FollowsKey), checkMuteCannotBeEvadedViaNicknameOrProfile},
 	{"moderation/end of a ban", withoutAbilities(fronttest.OnlyMentions, fronttest.ShowsNew), checkBannedUserSeesBanDuration},
 	{"moderation/slow mode", withAbilities(fronttest.CanPost), checkSlowModeIsEnforced},
@@ -287,7 +287,7 @@ var (
 	}
 	allowlistOn = restriction{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it",
 		apply: adminAction(fronttest.SettingCommand(setting.Allowlist, 1))}
-	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered name",
+	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered nickname",
 		apply: adminAction(fronttest.SettingCommand(setting.Registered, 1))}
 	delisted = restriction{
 		logged:  "not on the allowlist",
@@ -591,7 +591,7 @@ func checkKickedUserGetsNoMoreMessages(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "classified")
 	s.WaitIdle()
 	v.AssertShown("public")
-	v.AssertDenialShown(`kicked|may not read|"why":"put out"|KICK #ops alice`)
+	v.AssertDenialShown(`kicked|may no longer read|"why":"put out"|KICK #ops alice`)
 	v.AssertNotShown("classified")
 }
 
@@ -691,7 +691,7 @@ func checkFormerMemberCannotReadRecreatedRoom(s *fronttest.Fixture) {
 	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.Post("bob", "vault", "classified news")
 	s.WaitIdle()
-	v.AssertDenialShown(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
+	v.AssertDenialShown(`have left #vault|not in #vault|may no longer read|"event":"left"|:alice\S+ PART #vault`)
 	v.AssertNotShown("classified")
 }
 

@@ -92,7 +92,7 @@ func TestParseErrorsIncludeCause(t *testing.T) {
 		"minutes or months": {"30M", "1y6M"},
 		"without a unit":    {"10", "1h30", "1h 30", "1.5"},
 		"write 1000 or 1":   {"1.000s"},
-		"not a span": {
+		"not a duration": {
 			"", "soon", "-5m", "+5m", "1:30", "h", "10x", "10m 2h", "1h 1h", "1h and", "1h,", "1..5h", "a second", "十分", "二三天", "1e3s", "10²s", long + "s",
 		},
 	})

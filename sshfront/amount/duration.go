@@ -66,7 +66,7 @@ func Span(input string) (time.Duration, error) {
 
 // parseDuration parses a duration. Its syntax errors suggest the given examples as valid input.
 func parseDuration(input string, examples *lang.Phrase) (time.Duration, error) {
-	invalidReason := lang.New("is not a span of time: write %s", examples)
+	invalidReason := lang.New("is not a duration: write %s", examples)
 	s := normalizeInput(input)
 	switch {
 	case s == "0":

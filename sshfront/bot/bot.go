@@ -224,7 +224,7 @@ func (b *botConn) awaitHello(ctx context.Context) (*request, error) {
 		}
 		return &in.request, nil
 	case <-timeout.C:
-		return nil, exitError{codeSilent, "No hello came.", 1}
+		return nil, exitError{codeSilent, "No hello was received.", 1}
 	case <-b.ch.Server.Done():
 		return nil, b.shutdownError()
 	case <-ctx.Done():
@@ -341,7 +341,7 @@ func (b *botConn) processPending(ctx context.Context, now time.Time) error {
 	}
 	page, more, err := b.events.next()
 	if err != nil {
-		return cmp.Or(toExitError(b.user.Check()), error(exitError{codeNotAllowed, "The bot may not read any more.", 1}))
+		return cmp.Or(toExitError(b.user.Check()), error(exitError{codeNotAllowed, "The bot may no longer read.", 1}))
 	}
 	if more {
 		b.user.Again()

@@ -261,7 +261,7 @@ func TestUsersCanListAndInvokeBotCommands(t *testing.T) {
 	b.Client.Close()
 	fakecluster.WaitUntil(t, "gone", func() bool { return len(w.NickStatus("tea").Live) == 0 })
 	alice.Type("/remind 5m tea\r")
-	alice.WaitForText("/remind is a command of tea, who is not connected.")
+	alice.WaitForText("/remind is a command of tea, who is offline.")
 }
 
 func TestBotRequestWaitsWhileItsProposalIsStalled(t *testing.T) {

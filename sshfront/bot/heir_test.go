@@ -66,9 +66,9 @@ func TestWhoisShowsNickQuotaOnlyToItsOwner(t *testing.T) {
 		}
 		s.AssertEqual("of another user", spare("bob"), (*int)(nil))
 		p.MustSucceed(fronttest.Req{Do: "nick", Nick: "second"})
-		s.AssertEqual("with a name in grace", *spare("second"), 4)
+		s.AssertEqual("with a nickname in grace", *spare("second"), 4)
 		p.MustSucceed(fronttest.Req{Do: "command", Text: "/register"})
 		p.MustSucceed(fronttest.Req{Do: "nick", Nick: "third"})
-		s.AssertEqual("with a registered name", *spare("third"), 3)
+		s.AssertEqual("with a registered nickname", *spare("third"), 3)
 	})
 }

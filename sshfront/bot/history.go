@@ -29,7 +29,7 @@ func (j *requestJob) pageBounds() (limit int, from id.Event, err error) {
 		return 0, from, badRequestf("The field limit must be from 1 to %d.", maxMessages)
 	}
 	if (*record.ID)(&from).UnmarshalText([]byte(j.Page)) != nil {
-		return 0, from, badRequestf("The field page must be the next of the answer before.")
+		return 0, from, badRequestf("The field page must be the field next of the previous answer.")
 	}
 	return cmp.Or(j.Limit, search.PageHits), from, nil
 }

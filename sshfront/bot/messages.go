@@ -44,7 +44,7 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	} else if j.Room == "" && c.PartnerNick == "" {
-		return requestPlan{}, refusal{errorCode(fsm.NoSuchName), "That user has no name now."}
+		return requestPlan{}, refusal{errorCode(fsm.NoSuchName), "That user has no nickname now."}
 	}
 	m := ops.Message{Text: text, Emote: j.Emote, ReplyTo: id.Event(j.ReplyTo)}
 	if j.Verbatim {

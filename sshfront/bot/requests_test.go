@@ -312,7 +312,7 @@ func TestEventsCarryMentionAndBotFlags(t *testing.T) {
 		s.Post("carol", "ops", "alice: hello")
 		check("a mention by a bot", true, true)
 		s.ApplyAsUser("bob", fsm.Post{To: "alice", Text: "psst"})
-		check("a private message", true, false)
+		check("a direct message", true, false)
 		p.MustSucceed(fronttest.Req{Do: "say", To: "bob", Text: "@alice"})
 		check("the reader's own", false, false)
 		p.MustSucceed(fronttest.Req{Do: "say", Room: "#ops", Text: "alice: done"})
@@ -360,14 +360,14 @@ func TestBotIsNotifiedOfItsNickChanges(t *testing.T) {
 		p := s.OpenJSONClient()
 		for _, r := range []fronttest.Req{{Do: "nick", Nick: "ally"}, {Do: "nick", Nick: "Ally"}, {Do: "command", Text: "/nick al"}} {
 			p.MustSucceed(r)
-			s.AssertEqual("the name", p.ExpectEvent("named").Nick, r.Nick+strings.TrimPrefix(r.Text, "/nick "))
+			s.AssertEqual("the nickname", p.ExpectEvent("named").Nick, r.Nick+strings.TrimPrefix(r.Text, "/nick "))
 		}
 		p.MustSucceed(fronttest.Req{Do: "nick", Nick: "al"})
 		p.AssertRefused("name taken", fronttest.Req{Do: "nick", Nick: "bob"})
 		p.AssertRefused("bad request", fronttest.Req{Do: "nick"})
 		p.AssertNoEvent("named")
 		s.ApplyAdmin(fsm.RenameName{Key: "al", To: fake.Name("other")})
-		s.AssertEqual("the name by an operator", p.ExpectEvent("named").Nick, "other")
+		s.AssertEqual("the nickname by an operator", p.ExpectEvent("named").Nick, "other")
 		p.MustSucceed(fronttest.Req{Do: "say", Room: "#ops", Text: "hello"})
 		s.AssertEqual("the author", p.ExpectEvent("message").Nick, "other")
 	})
@@ -429,7 +429,7 @@ func TestSlashCommandRunsInRequestedRoomOrConversation(t *testing.T) {
 			r.Do, r.Text = "command", "/me waves"
 			p.MustSucceed(r)
 			m := p.ExpectEvent("message")
-			s.AssertEqual("the place", m.Room+m.To, map[string]string{"": "#lobby", "#ops": "#ops", "bob": "bob"}[r.Room+r.To])
+			s.AssertEqual("the room or DM", m.Room+m.To, map[string]string{"": "#lobby", "#ops": "#ops", "bob": "bob"}[r.Room+r.To])
 		}
 		s.AssertEqual("/raw", fronttest.MessageTexts(p.MustSucceed(fronttest.Req{Do: "command", Room: "#ops", Text: "/raw"})), "waves")
 		p.MustSucceed(fronttest.Req{Do: "command", Text: "/search waves in:#ops"})

@@ -44,7 +44,7 @@ func (j *requestJob) resolveCommandPlace(line chat.Line) (ops.Actor, error) {
 	}
 	c := j.actor().WithPlace(room.Lobby)
 	if c.IsHuman && line.NeedsPlace() {
-		return c, refusal{codeNoPlace, "That command needs a room or a conversation, and none is named."}
+		return c, refusal{codeNoPlace, "That command needs a room or a DM, and none is named."}
 	}
 	if !j.canRead(c.Place) {
 		c.Place = "" // like a terminal, prevent commands from reading a lobby that the user has left

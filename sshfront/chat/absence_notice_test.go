@@ -30,7 +30,7 @@ func (w *testCluster) wantNotice(name, text, want string) {
 }
 
 func TestMentioningAbsentUserNotifiesSender(t *testing.T) {
-	const left = " left at 2026-01-06 10:30 UTC and is not connected."
+	const left = " left at 2026-01-06 10:30 UTC and is offline."
 	for text, want := range map[string]string{
 		"can Bob look at it?":       "bob" + left,
 		"ask dave":                  "dave" + left,
@@ -68,7 +68,7 @@ func TestAbsenceNoticeIsRateLimited(t *testing.T) {
 	w.setClock("11:31:00")
 	w.wantNotice("alice", "bob: five", "bob is away 1 h 1 min")
 	w.disconnect("bob")
-	w.wantNotice("alice", "bob: six", "bob left at 2026-01-06 11:31 UTC and is not connected.")
+	w.wantNotice("alice", "bob: six", "bob left at 2026-01-06 11:31 UTC and is offline.")
 	w.wantNotice("alice", "bob: seven", "")
 }
 
@@ -121,7 +121,7 @@ func TestSenderIsNotifiedOnceThatConversationPartnerIsOffline(t *testing.T) {
 	w.runAndApply("alice", "/query bob")
 	w.wantNotice("alice", "one", "")
 	w.disconnect("bob")
-	w.wantNotice("alice", "two", "bob is not connected and will see this at the next login.")
+	w.wantNotice("alice", "two", "bob is offline and will see this at the next login.")
 	w.wantNotice("alice", "three", "")
 }
 
@@ -142,7 +142,7 @@ func TestAbsenceNoticesAreBounded(t *testing.T) {
 	out := Say(c, strings.Join(all[:300], " "), false)
 	w.mustApplyAsUser("alice", out.Propose)
 	const maxNotes, maxNoted = 3, 10 // limits on notices per message, and on users whose history is searched
-	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is.") || views > 2*maxNoted {
+	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is connected.") || views > 2*maxNoted {
 		t.Errorf("%d looks: %s", views, got)
 	}
 }

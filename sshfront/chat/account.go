@@ -13,18 +13,19 @@ func accountCommands() []Command {
 	return []Command{
 		{
 			Name: "nick", Usage: "NAME", MaxWords: unlimitedWords, helpMentionsExpiry: true,
-			Help: "change your name to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old one. 1 to 24 letters or digits of any " +
-				"language, with - _ . inside: bob-at-home",
-			HelpIfRegistering: "change your name to NAME. The old one stays yours until you /release it, if it is registered. If NAME is taken, you keep " +
-				"the old one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
+			Help: "change your nickname to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old " +
+				"one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
+			HelpIfRegistering: "change your nickname to NAME. The old one stays yours until you /release it, if it is registered. " +
+				"If NAME is taken, you keep the old one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
 			Run:      runNick,
 			Synonyms: []string{"nickname", "rename"},
 		},
 		{
 			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true,
 			Reads: hasNoArgs,
-			Help: "change how your terminals show things, who may write to you in private, and what /whois says about you, on every node. " +
-				"Without arguments, list all settings. The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
+			Help: "list or change your preferences. They apply on every node: how your terminals show things, who may send you " +
+				"direct messages, and what /whois shows about you. The VALUE - restores the default. All users can see your zone, pronouns " +
+				"and bio",
 			Run:      runSlashSet,
 			Complete: completeSettingArgs,
 			Synonyms: []string{
@@ -34,9 +35,9 @@ func accountCommands() []Command {
 		notifyCommand(),
 		{
 			Name: "away", Usage: "[TEXT]", FreeText: true,
-			Help: "show that you are away, with a reason: to users who write to you or mention you, in /names and in /whois, until you type /back. " +
-				"Writing messages does not end it. After {idle.away} without typing on any terminal you are away without the command, until " +
-				"you type again",
+			Help: "mark yourself as away until /back, with TEXT as the reason. It is shown in /names, in /whois and to users who " +
+				"write to you or mention you. Sending messages does not end it. After {idle.away} without typing on any terminal you are " +
+				"away automatically, until you type again",
 			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetAway(c.Args)) },
 			Also:     []string{"afk", "brb"},
 			Synonyms: []string{"gone"},
@@ -49,28 +50,29 @@ func accountCommands() []Command {
 		},
 		{
 			Name: "register", helpMentionsExpiry: true,
-			Help: "reserve your name for {registration.ttl} after you last used it, instead of {lease.grace}, so that others can write to you in private " +
-				"while you are gone",
-			HelpIfRegistering: "reserve your name for {registration.ttl} after you last used it. This server does that when you log in or change your " +
-				"name, unless you are a guest or have nearly {limit.names} names",
+			Help: "reserve your nickname for {registration.ttl} after you last used it, instead of {lease.grace}, so that others " +
+				"can send you direct messages while you are offline",
+			HelpIfRegistering: "reserve your nickname for {registration.ttl} after you last used it. This server does that when " +
+				"you log in or change your nickname, unless you are a guest or have nearly {limit.names} nicknames",
 			Run: func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(true)) },
 		},
 		{
 			Name: "unregister", helpMentionsExpiry: true,
-			Help:              "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
-			HelpIfRegistering: "end the registration of your name until your next login. It is then kept for {lease.grace} after you leave",
+			Help:              "end the registration of your nickname. It is then kept for {lease.grace} after you leave",
+			HelpIfRegistering: "end the registration of your nickname until your next login. It is then kept for {lease.grace} after you leave",
 			Run:               func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(false)) },
 		},
 		{
 			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true,
-			Help:     "give up a name of yours that no terminal uses: one that you left, or registered. Without NAME, leave and give up the one that you use",
+			Help: "give up a nickname of yours that no terminal uses: one that you left, or registered. Without NAME, leave " +
+				"and give up the one that you use",
 			Run:      runRelease,
 			Complete: completeUnusedName,
 		},
 		{
 			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true,
-			Help: "list the keys with which you can log in. add: get a code for another device. CODE: enter that code there. remove: lock out " +
-				"one of your keys. The start of its fingerprint is enough",
+			Help: "list, add or remove the SSH keys with which you log in. add: get a code for another device. CODE: enter that " +
+				"code there. remove: lock out one of your keys. The start of its fingerprint is enough",
 			Run:      runSlashKey,
 			Complete: completeKey,
 		},
@@ -78,10 +80,10 @@ func accountCommands() []Command {
 		newSlashForgetCommand(),
 		{
 			Name: "quit", FreeText: true, helpMentionsExpiry: true,
-			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
-				"names are not kept",
-			HelpIfRegistering: "leave, as Ctrl-D does. A registered name is kept for {registration.ttl}; /release gives it up. Guests have no key, " +
-				"so their names are not kept",
+			Help: "leave the chat, as Ctrl-D does. Your nickname is kept for at least {lease.grace}; /release gives it up. Guests " +
+				"have no key, so their nicknames are not kept",
+			HelpIfRegistering: "leave the chat, as Ctrl-D does. A registered nickname is kept for {registration.ttl}; /release " +
+				"gives it up. Guests have no key, so their nicknames are not kept",
 			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartMessageNotice(c, c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
 			Synonyms: []string{"q", "disconnect"},
@@ -107,7 +109,7 @@ func runNick(c Call) Outcome {
 		return refuse(WhyNot(c.Lang, err))
 	}
 	if n.Display == c.Nick.Display {
-		return c.refusef("You are already %s. To change your name: /nick NAME", n.Display)
+		return c.refusef("You are already %s. To change your nickname: /nick NAME", n.Display)
 	}
 	return Outcome{Take: &n}
 }

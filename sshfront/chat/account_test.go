@@ -54,12 +54,12 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	wantReply("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
 	wantReply("alice", "/release alice", "You are using alice. To leave and give it up, type /release.")
 	wantReply("alice", "/release bob", "bob belongs to another user.")
-	wantReply("alice", "/release zed", "Nobody has the name zed.")
+	wantReply("alice", "/release zed", "Nobody has the nickname zed.")
 	w.quit("alice")
 	wantState(lease.Reserved)
 	wantReply("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
 		"\n  name    registered, kept for 90 d more unless its owner returns (token 1)")
-	wantReply("bob", "/msg alice hello", "alice is not connected and will see this at the next login.")
+	wantReply("bob", "/msg alice hello", "alice is offline and will see this at the next login.")
 	w.connectWithIdentity("al", identityOf("alice"), 1)
 	if got := Complete("/release ", "AL", w.newCall("al")); len(got) != 1 || got[0].Text != "alice" {
 		t.Errorf("completes to %v", got)

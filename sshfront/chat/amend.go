@@ -106,7 +106,7 @@ func runDelete(c Call) Outcome {
 	case len(args) > 1:
 		return refuseWithUsage(c)
 	case strings.EqualFold(c.Args, "all"):
-		err = lang.New("/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all")
+		err = lang.New("/delete N deletes your Nth last message. Moderators can delete all messages of a user: /delete NAME all")
 	default:
 		m, err = findMessageAsOperator(c, args[0], max(n, 1))
 	}

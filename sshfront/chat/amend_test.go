@@ -59,7 +59,7 @@ func TestReactCommandRefusesConfusableNick(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("carol", 1)
 	w.post("carol", "#lobby", "hi")
-	w.wantAnswer("alice", "/react caroI +1", "Nobody has the name caroI, but carol looks like it.")
+	w.wantAnswer("alice", "/react caroI +1", "Nobody has the nickname caroI, but carol looks like it.")
 	if out := w.run("alice", "/react @CAROL +1"); out.Refused {
 		t.Errorf("%+v", out)
 	}
@@ -95,7 +95,7 @@ func TestReactCommandAddsAndRemovesReaction(t *testing.T) {
 	runAndCheck("/react +1", "mine yes!")
 	for line, want := range map[string]string{
 		"/react 3 ok":      "You can react to only 2 messages of others in #lobby.",
-		"/react dave ok":   "Nobody has the name dave. /names shows who is here.",
+		"/react dave ok":   "Nobody has the nickname dave. /names shows who is connected.",
 		"/react **":        "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 		"/react :no-such:": "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 	} {
@@ -110,7 +110,7 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 	for _, text := range []string{"one", "two", "three"} {
 		w.post("bob", "#ops", text)
 	}
-	w.wantAnswer("bob", "/delete alice", "Only operators can do that. #ops is run by alice.")
+	w.wantAnswer("bob", "/delete alice", "Only moderators can do that. #ops is moderated by alice.")
 	w.mustRunAndApply("alice", "/delete bob 2")
 	w.quit("bob")
 	w.mustRunAndApply("alice", "/delete bob")

@@ -168,7 +168,7 @@ func TestAmbiguousDurationIsRefused(t *testing.T) {
 		"/mute bob TIME REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m",
 			"/mute bob spam (10m) please", "/mute bob a few minutes", "/mute bob forty-five minutes"},
 		"The reason names a time: 2 hours": {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
-		"is not a span of time": {"/ban bob -3d rude", "/ban bob −3d",
+		"is not a duration": {"/ban bob -3d rude", "/ban bob −3d",
 			"/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
 		"without a unit":    {"/mute bob 10", "/mute bob 10 spam", "/slow 30"},
 		"minutes or months": {"/mute bob 30M", "/slow 5M"},
@@ -191,7 +191,7 @@ func TestBooleanAndNumberArgumentsAcceptCommonSpellings(t *testing.T) {
 
 func TestLikelyMistakenArgumentsAreRefused(t *testing.T) {
 	newBusyRoom(t).wantRefusalsContaining(map[string][]string{
-		"one name at a time": {
+		"one nickname at a time": {
 			"/kick bob carol", "/kick bob and @carol", "/ban bob 1h carol", "/kick bob,carol", "/msg bob,carol hi", "/msg bob, carol hi",
 			"/whois bob carol", "/ignore bob,carol",
 		},
@@ -219,17 +219,17 @@ func TestIRCStyleArgumentsAreAcceptedOrExplained(t *testing.T) {
 		}
 	}
 	w.wantRefusalsContaining(map[string][]string{
-		"/join #a, then /join #b":        {"/join #a,#b", "/j #a #b", "/join a, #b", "/join #a，#b,#c"},
-		"/part #crew, then /part #dev":   {"/part #crew,#dev", "/part #crew #dev"},
-		"a room has no key":              {"/join #a secret"},
-		"To leave #crew: /part":          {"/part bye", "/part see you!", "/part dev is dull"},
-		"Do you mean /part?":             {"/close"},
-		"For +o: /op":                    {"/mode #crew +o bob"},
-		"To keep your name: /register":   {"/ns identify secret"},
-		"For one room: /names":           {"/who #crew"},
-		"/rooms takes no arguments":      {"/list #c*"},
-		"You are not in #nowhere":        {"/topic #nowhere", "/names #nowhere"},
-		"explains one command at a time": {"/help /kick /ban"},
+		"/join #a, then /join #b":          {"/join #a,#b", "/j #a #b", "/join a, #b", "/join #a，#b,#c"},
+		"/part #crew, then /part #dev":     {"/part #crew,#dev", "/part #crew #dev"},
+		"a room has no key":                {"/join #a secret"},
+		"To leave #crew: /part":            {"/part bye", "/part see you!", "/part dev is dull"},
+		"Do you mean /part?":               {"/close"},
+		"For +o: /op":                      {"/mode #crew +o bob"},
+		"To keep your nickname: /register": {"/ns identify secret"},
+		"For one room: /names":             {"/who #crew"},
+		"/rooms takes no arguments":        {"/list #c*"},
+		"You are not in #nowhere":          {"/topic #nowhere", "/names #nowhere"},
+		"explains one command at a time":   {"/help /kick /ban"},
 	})
 }
 
@@ -254,7 +254,7 @@ func TestIndentedCommandIsNeverPostedAsMessage(t *testing.T) {
 	c := w.newCall("alice")
 	for _, indent := range []string{" ", "    ", "\t", "\u00a0", "\u3000", "\ufeff  "} {
 		w.wantSameOutcome(map[string][]string{"/msg bob 4711": {indent + "/msg bob 4711", indent + "、w bob 4711"}, "/reply 4711": {indent + "/r 4711"}})
-		w.wantRefusalsContaining(map[string][]string{"remove the blank": {indent + "/quit", indent + "/release", indent + "/join #dev", indent + "/me waves"}})
+		w.wantRefusalsContaining(map[string][]string{"remove the space": {indent + "/quit", indent + "/release", indent + "/join #dev", indent + "/me waves"}})
 		for _, text := range []string{"/msg bob 4711", "/msg bob 47\n11", "/mgs bob 4711", "/notice bob 4711", "/ns identify 4711", "/msg\u00a0bob 4711"} {
 			if !Parse(indent+text).Command || !ParsePasted(c, indent+text).Command || !ParsePasted(c, text).Command {
 				t.Errorf("%q is said", indent+text)

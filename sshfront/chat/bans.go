@@ -195,7 +195,7 @@ func parseReason(c Call, typed string) (reason, errText string) {
 		}
 	})
 	if members {
-		return "", c.Lang.Text("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, texts.Shorten(reason))
+		return "", c.Lang.Text("/%s takes one nickname at a time. If %s is the reason, add a word to it.", c.command.Name, texts.Shorten(reason))
 	}
 	return reason, ""
 }

@@ -81,7 +81,7 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 		switch {
 		case !strings.EqualFold(o.Name, name):
 		case c.With != "":
-			return c.Lang.Text("/%s is a command of the bot %s, which your /set private keeps from answering. Write to it once.", o.Name, o.nick)
+			return c.Lang.Text("/%s is a command of the bot %s, which cannot answer because of your /set private. Write to it once.", o.Name, o.nick)
 		default:
 			return c.Lang.Text("/%s is a command of the bot %s, which may not write here until it gets /op.", o.Name, o.nick)
 		}
@@ -144,7 +144,7 @@ func (b botCommand) invoke(c Call, typed, args string) Outcome {
 		return c.refusef("Not sent: /%s is a command of the bot %s. Do you mean /%s? To send it to the bot: /%s", b.Name, b.nick, intended, b.qualifiedName())
 	}
 	if !b.connected {
-		return c.refusef("/%s is a command of %s, who is not connected.", b.Name, b.nick)
+		return c.refusef("/%s is a command of %s, who is offline.", b.Name, b.nick)
 	}
 	return c.toOutcome(c.actor().CallBot(ops.User{ID: b.from, Name: b.nick}, b.Name, args))
 }

@@ -73,7 +73,7 @@ func TestBotCommandsAreAvailableOnlyInRoomsBotHasJoined(t *testing.T) {
 		}
 	}
 	w.disconnect("tea")
-	w.wantRefusal("alice", "/remind x", "/remind is a command of tea, who is not connected.")
+	w.wantRefusal("alice", "/remind x", "/remind is a command of tea, who is offline.")
 	if got := w.run("alice", "/names").Answer; !strings.Contains(got, "late (bot)") {
 		t.Errorf("/names shows %s", got)
 	}
@@ -209,7 +209,7 @@ func TestSlashOpReportsThatSoleOperatorHasLeft(t *testing.T) {
 	w.mustRunAndApply("troll", "/join #chess")
 	w.mustRunAndApply("alice", "/mute troll")
 	w.mustRunAndApply("alice", "/part")
-	if got := w.run("troll", "/op").Answer; !strings.Contains(got, "no operator until alice comes back") {
+	if got := w.run("troll", "/op").Answer; !strings.Contains(got, "no moderator until alice comes back") {
 		t.Error(got)
 	}
 }

@@ -119,9 +119,9 @@ func (n nodeInfo) statusLabels(c Call) (facts []string) {
 }
 
 func (n nodeInfo) formatUserCount(c Call) string {
-	text := c.Lang.Text("%s people", texts.FormatCount(n.users))
+	text := c.Lang.Text("%s users", texts.FormatCount(n.users))
 	if n.users == 1 {
-		text = c.Lang.Text("1 person")
+		text = c.Lang.Text("1 user")
 	}
 	if n.approximate {
 		return c.Lang.Text("at most %s", text)

@@ -16,7 +16,7 @@ func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 	w.connect("bob", 1)
 	w.connect("bob", 2)
 	w.call = Call{Self: "n1", Leader: "n1"}
-	want := "n1  leader, you are here, 2 people      n2  up, 1 person\n2 of 2 voters up, 2 needed"
+	want := "n1  leader, you are here, 2 users       n2  up, 1 user\n2 of 2 voters up, 2 needed"
 	if got := w.run("alice", "/cluster").Answer; got != want {
 		t.Errorf("%q", got)
 	}
@@ -29,7 +29,7 @@ func TestClusterCommandApproximatesUserCountIfThereAreManySessions(t *testing.T)
 	for n := range maxExactSessions {
 		w.connect(fmt.Sprint("p", n), 1)
 	}
-	want := "n1  leader, you are here, at most 2,001 people\n1 of 1 voters up, 1 needed"
+	want := "n1  leader, you are here, at most 2,001 users\n1 of 1 voters up, 1 needed"
 	c := w.newCall("alice")
 	c.Width = 0
 	if got := Parse("/cluster").Run(c).Answer; got != want {
@@ -43,7 +43,7 @@ func TestNonVotersDoNotCountForQuorum(t *testing.T) {
 	w.connect("alice", 1)
 	w.call = Call{Self: "n1", Leader: "n1"}
 	got := w.run("alice", "/cluster").Answer
-	if !strings.Contains(got, "n2  up, non-voter, 0 people") || !strings.Contains(got, "1 of 1 voters up, 1 needed") {
+	if !strings.Contains(got, "n2  up, non-voter, 0 users") || !strings.Contains(got, "1 of 1 voters up, 1 needed") {
 		t.Errorf("%q", got)
 	}
 }
@@ -54,7 +54,7 @@ func TestLocalNodeIsShownAsUpDespiteOverdueRenewal(t *testing.T) {
 	w.setClock("10:30:05")
 	w.call = Call{Self: "n1", Leader: "n2"}
 	got := w.run("alice", "/cluster").Answer
-	if !strings.HasPrefix(got, "n1  up, you are here, 1 person          n2  leader, last heard 5 s ago\n") {
+	if !strings.HasPrefix(got, "n1  up, you are here, 1 user            n2  leader, last heard 5 s ago\n") {
 		t.Errorf("%q", got)
 	}
 }

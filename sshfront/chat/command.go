@@ -120,7 +120,7 @@ type Said = chathistory.Said
 type Command struct {
 	Name  string // command name without the slash
 	Usage string // argument synopsis; empty if the command takes no arguments
-	Help  string // one or two sentences, without a full stop at the end; {limit.text} stands for that setting's value
+	Help  string // the first sentence must stand alone, and the last has no full stop; {limit.text} stands for that setting's value
 	Run   func(Call) Outcome
 
 	// HelpIfRegistering, if set, replaces Help while the cluster registers nicknames at login.
@@ -183,7 +183,7 @@ func helpTopics() []helpTopic {
 	return []helpTopic{
 		{lang.New("talk"), messageCommands()},
 		{lang.New("rooms"), roomCommands()},
-		{lang.New("people"), userCommands()},
+		{lang.New("users"), userCommands()},
 		{lang.New("you"), accountCommands()},
 		{lang.New("find"), infoCommands()},
 		{lang.New("manage"), markRoomScoped(moderationCommands())},
@@ -410,7 +410,7 @@ func (l Line) Run(c Call) Outcome {
 		}
 	}
 	if l.indented && !cmd.Private { // in other chat programs, a leading space turns a command into text
-		return c.refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
+		return c.refusef("Not done and not sent: there is a space before /%s. To run it, remove the space. To send it as a message, type two slashes: /%s",
 			l.name, texts.Shorten(l.Text))
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit could also be paths
@@ -466,7 +466,7 @@ func (c *Call) setArgs(args string) (errText string) {
 
 // wrongRoomText returns the error text for a command that names a room other than the current one.
 func wrongRoomText(c Call, name string) string {
-	return c.Lang.Text("/%s acts on the room that you look at. To use it in %s, go there first: /join %s", c.command.Name, name, name)
+	return c.Lang.Text("/%s acts on the current room. To use it in %s, go there first: /join %s", c.command.Name, name, name)
 }
 
 // parseOnOff parses an on/off argument, which defaults to on.

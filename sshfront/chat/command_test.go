@@ -20,7 +20,7 @@ func TestNoArgCommandsRefuseArguments(t *testing.T) {
 			}
 		}
 		if got := w.run("alice", "/"+cmd.Name+"  "); got.Refused && got.Answer != "Nothing is unread." {
-			t.Errorf("/%s with blanks: %+v", cmd.Name, got)
+			t.Errorf("/%s with spaces: %+v", cmd.Name, got)
 		}
 	}
 }

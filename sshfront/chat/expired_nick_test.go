@@ -30,7 +30,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	w := newDevRoom(t, "alice", "dave")
 	w.sendDirectMessage("dave", "alice", "bye")
 	w.disconnectAndExpireNick("dave")
-	const want = "dave left at 2026-01-06 10:30 UTC and has not registered. Private messages reach an absent user only after /register. " +
+	const want = "dave left at 2026-01-06 10:30 UTC and has not registered. Direct messages reach an offline user only after /register. " +
 		"To leave a message, mention dave in #dev."
 	for _, line := range []string{"/msg dave hi", "/msg DAVE", "/query @dave", "/reply hi", "/whois dave", "/invite dave"} {
 		w.wantRefusal("alice", line, want)
@@ -45,7 +45,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	}
 
 	w.connectWithIdentity("DAVE", identityOf("mallory"), 1)
-	w.wantRefusal("alice", "/reply hi", "dave left at 2026-01-06 10:30 UTC, and another user has the name dave now.")
+	w.wantRefusal("alice", "/reply hi", "dave left at 2026-01-06 10:30 UTC, and another user has the nickname dave now.")
 }
 
 func TestConversationStaysReadableAfterPartnerNickExpires(t *testing.T) {
@@ -59,7 +59,7 @@ func TestConversationStaysReadableAfterPartnerNickExpires(t *testing.T) {
 	}
 	w.connectWithIdentity("DAVE", identityOf("another"), 1)
 	if out := w.run("alice", "/history @dave"); len(out.Shown) > 0 {
-		t.Errorf("the name has a new owner: %+v", out)
+		t.Errorf("the nickname has a new owner: %+v", out)
 	}
 }
 
@@ -78,8 +78,8 @@ func TestFormerNickOwnerIsHiddenFromUnrelatedUser(t *testing.T) {
 	w.mustRunAndApply("dave", "/part #lobby")
 	w.connect("eve", 1)
 	w.disconnectAndExpireNick("dave")
-	w.wantRefusal("eve", "/msg dave hi", "Nobody has the name dave. /names shows who is here.")
-	w.wantRefusal("eve", "/whois dave", "Nobody has the name dave.")
+	w.wantRefusal("eve", "/msg dave hi", "Nobody has the nickname dave. /names shows who is connected.")
+	w.wantRefusal("eve", "/whois dave", "Nobody has the nickname dave.")
 	if note := w.postAndGetNotice("eve", "dave: hi"); note != "" {
 		t.Error(note)
 	}
@@ -90,9 +90,9 @@ func TestErrorForExpiredNickDoesNotRevealNewNick(t *testing.T) {
 	w.setSetting(setting.LeaseGrace, 0)
 	w.rename("dave", "david")
 	w.tick()
-	w.wantRefusal("alice", "/msg dave hi", "Nobody has the name dave. /names shows who is here.")
+	w.wantRefusal("alice", "/msg dave hi", "Nobody has the nickname dave. /names shows who is connected.")
 	w.disconnectAndExpireNick("dave")
-	w.wantRefusal("alice", "/whois dave", "Nobody has the name dave.")
+	w.wantRefusal("alice", "/whois dave", "Nobody has the nickname dave.")
 	w.wantNotice("alice", "dave: see you", "")
 }
 

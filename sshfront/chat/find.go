@@ -20,9 +20,9 @@ func infoCommands() []Command {
 				return args != "" && !strings.EqualFold(args, moreWord) && !everywhere && !strings.Contains(args, "in:")
 			},
 			Reads: alwaysTrue,
-			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes make a phrase. " +
-				"/search all WORDS searches all your rooms and conversations, and /search more shows the next page. Filters: from:NAME, " +
-				"in:#ROOM, in:@NAME, and before:, after: or on: with 2026-03-05, 2026-03, today, yesterday, mon or 2d",
+			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes " +
+				"make a phrase. /search all WORDS searches all your rooms and DMs, and /search more shows the next page. Filters: " +
+				"from:NAME, in:#ROOM, in:@NAME, and before:, after: or on: with 2026-03-05, 2026-03, today, yesterday, mon or 2d",
 			Run:      runSearch,
 			Complete: completeSearch,
 			Synonyms: []string{"grep"},
@@ -30,7 +30,7 @@ func infoCommands() []Command {
 		{
 			Name: "context", Usage: "[N]",
 			Reads: alwaysTrue,
-			Help:  "show what was said around the message that your last /search has marked [N]. The newest one is 1",
+			Help:  "show the messages around the message that your last /search has marked [N]. The newest one is 1",
 			Run:   showSearchHitContext,
 		},
 		mentionsCommand(),
@@ -50,7 +50,7 @@ func infoCommands() []Command {
 		{
 			Name: "help", Usage: "[COMMAND|keys]", MaxWords: unlimitedWords,
 			Reads: alwaysTrue,
-			Help:  "list the commands, explain COMMAND, or list the keys",
+			Help:  "list the commands, explain COMMAND, or list the keyboard shortcuts",
 			Run:   runHelp,
 			Complete: func(c Call, before, word string) []string {
 				found := completeCommandName(before, word)

@@ -87,11 +87,11 @@ func TestHistoryInConversationShowsOnlyThatConversation(t *testing.T) {
 	if got := strings.Join(textsShown(w.run("alice", "/history")), " "); got != "one two" {
 		t.Errorf("%q", got)
 	}
-	if got := w.run("alice", "/names").Answer; got != "Private conversation with bob, who is connected." {
+	if got := w.run("alice", "/names").Answer; got != "DM with bob, who is connected." {
 		t.Errorf("%q", got)
 	}
 	w.disconnect("bob")
-	if got := w.run("alice", "/names").Answer; got != "Private conversation with bob, who is not connected and will see it at the next login." {
+	if got := w.run("alice", "/names").Answer; got != "DM with bob, who is offline and will see it at the next login." {
 		t.Errorf("%q", got)
 	}
 }
@@ -111,8 +111,8 @@ func TestSlashHistoryAcceptsRoomOrConversationArgument(t *testing.T) {
 	}
 	w.wantAnswer("alice", "/history @dave", "There are no messages in @dave yet.")
 	w.wantRefusalsContaining(map[string][]string{
-		"You are not in #": {"/history #closed", "/history #nowhere"}, "Nobody has the name": {"/history @nobody"}, "is you": {"/history @alice"},
-		"/history [#ROOM|@NAME] [N]": {"/history 1 2", "/history vault", "/history #dev #crew", "/history #dev 0"},
+		"You are not in #": {"/history #closed", "/history #nowhere"}, "Nobody has the nickname": {"/history @nobody"}, "is you": {"/history @alice"},
+		"/history [#ROOM|@NAME] [DATE] [N]": {"/history 1 2", "/history vault", "/history #dev #crew", "/history #dev 0"},
 	})
 }
 

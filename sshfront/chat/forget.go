@@ -3,8 +3,8 @@ package chat
 func newSlashForgetCommand() Command {
 	return Command{
 		Name: "forget", Usage: "[CODE]",
-		Help: "erase yourself from this server for good: your names, keys, settings, messages and private conversations. It first shows " +
-			"what would be erased, and a CODE to go on",
+		Help: "permanently erase yourself from this server: your nicknames, keys, preferences, messages and DMs. It first shows " +
+			"what would be erased, and a CODE to continue",
 		Run:      runSlashForget,
 		Synonyms: []string{"forgetme", "erase"},
 	}

@@ -50,36 +50,41 @@ func keyBindingsHelp(c Call) string {
 	const column = 13 // column where the description starts
 	var rows []string
 	for _, k := range [...]struct{ key, does string }{
-		{"Enter", c.Lang.Text("sends the line. Alt-Enter and Ctrl-J begin a new row in it")},
-		{"Tab", c.Lang.Text("completes a command, name, room or emoji. Again: the next one. Shift-Tab: the one before")},
-		{"Up, Down", c.Lang.Text("show earlier lines")},
-		{"PgUp, PgDn", c.Lang.Text("show earlier lines that contain what you typed")},
-		{"Ctrl-R", c.Lang.Text("searches earlier lines. Again: the next older one. Esc ends the search")},
-		{"Alt-A", c.Lang.Text("goes to the next unread place, as /next does. What you were typing waits in its place")},
+		{"Enter", c.Lang.Text("sends the message. Alt-Enter and Ctrl-J begin a new line in it")},
+		{"Tab", c.Lang.Text("completes a command, nickname, room or emoji. Tab again shows the next match, Shift-Tab the previous one")},
+		{"Up, Down", c.Lang.Text("recall lines that you entered earlier")},
+		{"PgUp, PgDn", c.Lang.Text("recall earlier lines that contain what you typed")},
+		{"Ctrl-R", c.Lang.Text("searches the lines that you entered. Ctrl-R again finds an older match. Esc ends the search")},
+		{"Alt-A", c.Lang.Text("goes to the next unread room or DM, as /next does. What you were typing is kept as a draft")},
 		{"Alt-1 ... -9", c.Lang.Text("go to your rooms, by their numbers in /rooms")},
-		{"Alt-Up", c.Lang.Text("picks an earlier message, Alt-Down a later one. Alt-P or Ctrl-O, and Alt-N do the same. " +
-			"Text is then a reply, and /react, /edit, /delete and /raw act on it. Esc drops the pick")},
-		{"Ctrl-A, -E", c.Lang.Text("go to the start and to the end. Home and End do the same")},
-		{"Ctrl-Left", c.Lang.Text("goes one word back, Ctrl-Right one on. Alt-B and Alt-F do the same")},
+		{"Alt-Up", c.Lang.Text("selects an earlier message, Alt-Down a later one. Alt-P or Ctrl-O, and Alt-N do the same. Text is " +
+			"then a reply, and /react, /edit, /delete and /raw act on it. Esc clears the selection")},
+		{"Ctrl-A, -E", c.Lang.Text("go to the start and to the end of the line. Home and End do the same")},
+		{"Ctrl-Left", c.Lang.Text("goes one word back, Ctrl-Right one word forward. Alt-B and Alt-F do the same")},
 		{"Ctrl-W", c.Lang.Text("removes the word before the cursor, Alt-D the one after it")},
 		{"Ctrl-U, -K", c.Lang.Text("remove all before the cursor, and all after it")},
 		{"Ctrl-Y", c.Lang.Text("inserts what was removed last")},
 		{"Ctrl-T", c.Lang.Text("swaps two characters")},
-		{"Ctrl-_", c.Lang.Text("takes back the last change")},
+		{"Ctrl-_", c.Lang.Text("undoes the last change to the line")},
 		{"Ctrl-G", c.Lang.Text("goes back to what you had typed before a search or Tab")},
 		{"Ctrl-L", c.Lang.Text("clears the screen")},
-		{"Ctrl-C", c.Lang.Text("drops the line")},
-		{"Ctrl-D", c.Lang.Text("leaves, if the line is empty")},
+		{"Ctrl-C", c.Lang.Text("discards the line")},
+		{"Ctrl-D", c.Lang.Text("quits, if the line is empty")},
 	} {
 		rows = append(rows, wrapItems(c.Width, column, padRight(column, k.key), render.Words(k.does), " "))
 	}
 	return strings.Join(rows, "\n")
 }
 
-// helpOverview lists the commands of each topic.
+// commonCommands are the commands that /help lists first, because a new user needs them.
+var commonCommands = []string{"/join", "/msg", "/rooms", "/names", "/history", "/search", "/nick", "/quit"}
+
+// helpOverview lists the common commands, and then the commands of each topic.
 func helpOverview(c Call) string {
 	const column = 8 // column where the commands start
-	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help nick explains a command. Tab completes, Ctrl-D leaves."))}
+	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help COMMAND explains a command, and /help keys lists the keys. Alt-Up " +
+		"selects a message to reply to. Tab completes, Ctrl-D leaves."))}
+	rows = append(rows, wrapItems(c.Width, column, padRight(column, c.Lang.Text("common")), commonCommands, " "))
 	for _, t := range helpTopics() {
 		var names []string
 		for _, cmd := range t.commands {
@@ -105,11 +110,11 @@ func commandHelp(c Call, cmd Command) string {
 	}
 	text = expandSettings(c, c.Lang.Lookup(text))
 	if cmd.helpMentionsExpiry && c.actor().HasTeamName() {
-		text = c.Lang.Text("%s. But %s is your name in the team, which does not expire and cannot be given up", text, c.Nick.Display)
+		text = c.Lang.Text("%s. But %s is your nickname in the team, which does not expire and cannot be given up", text, c.Nick.Display)
 	}
 	words := render.Words(text)
 	if c.Width > 0 && c.Width < narrowWidth {
-		return head + "\n" + wrapItems(c.Width, 2, "  ", words, " ")
+		return wrapItems(c.Width, 4, "", strings.Fields(head), " ") + "\n" + wrapItems(c.Width, 2, "  ", words, " ")
 	}
 	head += "   "
 	return wrapItems(c.Width, displaywidth.String(head), head, words, " ")
@@ -167,12 +172,13 @@ type ircCommandHint struct {
 var ircCommandHints = []ircCommandHint{
 	{[]string{"mode", "umode"}, lang.New("For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others."), false},
 	{[]string{"notice"}, lang.New("To write to one user: /msg NAME TEXT"), true},
-	{[]string{"nickserv", "ns", "identify", "oper"}, lang.New("Your SSH key logs you in, so there is no password. To keep your name: /register"), true},
-	{[]string{"chanserv", "cs"}, lang.New("The user who creates a room runs it, with /op, /ban and the other commands under manage in /help."), true},
+	{[]string{"nickserv", "ns", "identify", "oper"}, lang.New("Your SSH key logs you in, so there is no password. To keep your nickname: /register"), true},
+	{[]string{"chanserv", "cs"}, lang.New("The user who creates a room moderates it, with /op, /ban and the other commands under " +
+		"manage in /help."), true},
 	{[]string{"whowas"}, lang.New("/whois NAME also shows a user who has left, and when."), false},
 	{[]string{"knock"}, lang.New("Ask a member for an /invite."), false},
-	{[]string{"window", "win", "buffer"}, lang.New("To go to another place: /join #ROOM or /query NAME. /rooms lists the rooms."), false},
-	{[]string{"wc"}, lang.New("To leave this place: /part"), false},
+	{[]string{"window", "win", "buffer"}, lang.New("To go to another room or DM: /join #ROOM or /query NAME. /rooms lists the rooms."), false},
+	{[]string{"wc"}, lang.New("To leave this room or DM: /part"), false},
 }
 
 // findIRCCommandHint returns the hint for an IRC command name, or the zero value if there is none.

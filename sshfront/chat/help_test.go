@@ -55,7 +55,7 @@ func TestHelpShowsCurrentLimits(t *testing.T) {
 	w.connect("alice", 1)
 	w.setSetting(setting.LimitRooms, 7)
 	w.setSetting(setting.LeaseGrace, int64(72*id.Minute))
-	for line, want := range map[string]string{"/help join": "At most 7\n", "/help quit": "at least 1 h 12 min", "/help nick x": "/nick NAME   change"} {
+	for line, want := range map[string]string{"/help join": "At most 7\n", "/help quit": "at least 1 h\n        12 min", "/help nick x": "/nick NAME   change"} {
 		if got := w.run("alice", line).Answer; !strings.Contains(got, want) {
 			t.Errorf("%s: %q", line, got)
 		}
@@ -182,6 +182,20 @@ func TestLongUnknownCommandIsShortened(t *testing.T) {
 	} {
 		if got := w.run("alice", line).Answer; got != want {
 			t.Errorf("%q", got)
+		}
+	}
+}
+
+func TestHelpLeadsWithKeysAndCommonCommands(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	top, _, _ := strings.Cut(w.run("alice", "/help").Answer, "\ntalk ")
+	if !strings.Contains(top, "/help keys") {
+		t.Errorf("/help keys is missing in %q", top)
+	}
+	for _, name := range commonCommands {
+		if _, ok := findCommand(name[1:]); !ok || !strings.Contains(top, name) {
+			t.Errorf("%s is not a command, or is missing in %q", name, top)
 		}
 	}
 }

@@ -57,14 +57,14 @@ func (c Call) savedCursor() *Bookmark {
 
 func historyCommand() Command {
 	return Command{
-		Name: "history", Usage: "[#ROOM|@NAME] [N]", MaxWords: 3 + when.MaxWords,
+		Name: "history", Usage: "[#ROOM|@NAME] [DATE] [N]", MaxWords: 3 + when.MaxWords,
 		NeedsPlace: func(args string) bool {
 			return !strings.ContainsAny(foldWidth(args), "#@") && !strings.EqualFold(args, moreWord)
 		},
 		Reads: alwaysTrue,
-		Help: "show the last N messages of this room and of your private conversations; in a conversation, or with #ROOM or @NAME, only " +
-			"those of that place. With a time such as 2026-03-05, 08:00, yesterday, mon or 2d, show the first N of that time. " +
-			"/history more shows the next page. N is 50 if you leave it out. At most 1,000 messages and 256 KiB are shown",
+		Help: "show the last N messages, or the first N of DATE. DATE is a day or time such as 2026-03-05, 08:00, yesterday, mon " +
+			"or 2d. N is 50 by default. In a room, your DMs are included, unless you give #ROOM or @NAME. /history more shows the next " +
+			"page. At most 1,000 messages and 256 KiB are shown",
 		Run: showHistory,
 		Complete: func(c Call, _, word string) []string {
 			if word == "" {

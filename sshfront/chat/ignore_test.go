@@ -39,7 +39,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 		t.Errorf("%q", out.Done())
 	}
 	w.runAndApply("alice", "/query mallory")
-	if got := Alone(w.newCall("alice")); got != "Private conversation with mallory. "+unheard {
+	if got := Alone(w.newCall("alice")); got != "DM with mallory. "+unheard {
 		t.Errorf("%q", got)
 	}
 	if got := Say(w.newCall("alice"), "and why", false).Done(); got != unheard {
@@ -81,7 +81,7 @@ func TestSlashIgnoreRequiresExactNickAndEnforcesListLimit(t *testing.T) {
 	for line, want := range map[string]string{
 		"/ignore carol":   "You ignore 1 user, which is the limit. To make room for another: /unignore NAME",
 		"/ignore alice":   "alice is you.",
-		"/ignore b0b":     "Nobody has the name b0b, but bob looks like it. To ignore that user: /ignore bob",
+		"/ignore b0b":     "Nobody has the nickname b0b, but bob looks like it. To ignore that user: /ignore bob",
 		"/unignore carol": "You do not ignore carol. /ignore lists the users that you ignore.",
 	} {
 		if got := w.run("alice", line); got.Answer != want || !got.Refused {

@@ -124,8 +124,8 @@ func addKey(c Call) Outcome {
 	return Outcome{
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
-			return note + "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
-				"It works once. Everybody who types it can log in as you, so show it to nobody.", texts.RoundedDuration(keyring.CodeLife))
+			return note + "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for "+
+				"a nickname, or after /key. It works once. Everybody who types it can log in as you, so show it to nobody.", texts.RoundedDuration(keyring.CodeLife))
 		},
 	}
 }

@@ -33,7 +33,7 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	wantReply("/key remove "+one, "This is your only key. Add another one before you remove it: /key add")
 	got := w.runAndGetReply("alice", "/key add")
 	code := extractPairingCode(t, got)
-	if want := "  " + code.String() + "\nType this code on the new device within 10 min: where it asks for a name, or after /key. " +
+	if want := "  " + code.String() + "\nType this code on the new device within 10 min: where it asks for a nickname, or after /key. " +
 		"It works once. Everybody who types it can log in as you, so show it to nobody."; got != want {
 		t.Errorf("/key add: %q", got)
 	}

@@ -28,8 +28,8 @@ func mentionsCommand() Command {
 	return Command{
 		Name: "mentions", Usage: "[N|more]",
 		Reads: alwaysTrue,
-		Help: "show the last N messages that were meant for you, in all your rooms and conversations: mentions and private messages. " +
-			"Without N, the last 15 and all unread ones. /mentions more shows older ones. At most 1,000 messages and 256 KiB are shown",
+		Help: "show the last N messages that were meant for you, in all your rooms and DMs: mentions and direct messages. Without " +
+			"N, the last 15 and all unread ones. /mentions more shows older ones. At most 1,000 messages and 256 KiB are shown",
 		Run:      showMentions,
 		Also:     []string{"highlights"},
 		Synonyms: []string{"inbox", "pings"},
@@ -69,7 +69,7 @@ func showMentions(c Call) Outcome {
 	case !b.next.IsZero():
 		out.Answer = c.Lang.Text("Nothing is found so far.")
 	case first:
-		out.Answer = c.Lang.Text("The history has no message that mentions you or is private.")
+		out.Answer = c.Lang.Text("The history has no message that mentions you or is a direct message.")
 	default:
 		out.Answer = c.Lang.Text("There are no more messages.")
 	}

@@ -30,9 +30,9 @@ func messageCommands() []Command {
 				_, text := cutWord(args)
 				return text != ""
 			},
-			Help: "write TEXT to NAME in private. A user who is not connected sees it at the next login, but can be written to only " +
-				"while the name is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same as /query. At " +
-				"most {limit.text} characters",
+			Help: "send TEXT to NAME as a direct message. A user who is offline sees it at the next login, but can be written to " +
+				"only while the nickname is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same " +
+				"as /query. At most {limit.text} characters",
 			Run: runMsg,
 			Complete: func(c Call, before, word string) []string {
 				if before == "" {
@@ -44,8 +44,8 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "reply", Usage: "TEXT", FreeText: true, Private: true, Posts: hasText,
-			Help: "write TEXT to the user who last wrote to you in private, however long ago. The prompt turns it into /msg NAME. At most " +
-				"{limit.text} characters. To reply to a message here, pick it with Alt-Up and type your text",
+			Help: "send TEXT to the user who last sent you a direct message, however long ago. The prompt turns it into /msg NAME. " +
+				"At most {limit.text} characters. To reply to a message here, select it with Alt-Up and type your text",
 			Run:      runReply,
 			Complete: completeText,
 			Also:     []string{"r"},
@@ -53,7 +53,7 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "query", Usage: "[NAME]", MaxWords: unlimitedWords, Moves: true, Private: true,
-			Help: "go to a private conversation with NAME. What you type there goes to that user, also under another name, and never to a later " +
+			Help: "go to a DM with NAME. What you type there goes to that user, also under another nickname, and never to a later " +
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
 			Run:      runSlashQuery,
 			Complete: completeNick,
@@ -61,18 +61,17 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "edit", Usage: "[N] [TEXT]", FreeText: true, Posts: hasText, Points: true,
-			Help: "replace the message that you have picked with Alt-Up, your last message here, or the Nth last, up to 20, by TEXT. Without TEXT, " +
-				"or with Tab, the old text comes into your prompt. s/OLD/NEW/ changes a part of your newest message that has OLD. The old text is " +
-				"deleted on every node, but stays on screens that already show it. For a TEXT that begins with a number: /edit 1 TEXT",
+			Help: "change the selected message, your last one here, or your Nth last. Without TEXT, edit it in the prompt. " +
+				"s/OLD/NEW/ replaces a part. If TEXT begins with a number: /edit 1 TEXT",
 			Run:      runEdit,
 			Complete: completeText,
 			Synonyms: []string{"correct", "fix", "s"},
 		},
 		{
 			Name: "delete", Usage: "[NAME] [N | all]", MaxWords: 2, Points: true,
-			Help: "delete the message that you have picked with Alt-Up, your last message here, or the Nth last. /delete [3], with the " +
-				"brackets, deletes the message that /search has marked so, however old it is. Operators of the room " +
-				"can delete those of NAME, also all of them. The text is deleted on every node, but stays on screens that already show it",
+			Help: "delete the message that you have selected with Alt-Up, your last message here, or the Nth last. /delete [3], " +
+				"with the brackets, deletes the message that /search has marked so, however old it is. Moderators of the room can delete " +
+				"those of NAME, also all of them. The text is deleted on every node, but stays on screens that already show it",
 			Run:      runDelete,
 			Complete: completeNick,
 			Also:     []string{"del", "unsend"},
@@ -80,16 +79,16 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "react", Usage: "[N|NAME] EMOJI|WORD", MaxWords: 2, Points: true,
-			Help: "add an emoji, its short code or a short word to the message that you have picked with Alt-Up, to the last message of others, " +
-				"to the Nth last, or to the last one of NAME. The same command again removes it",
+			Help: "add an emoji, its short code or a short word to the message that you have selected with Alt-Up, to the last " +
+				"message of others, to the Nth last, or to the last one of NAME. The same command again removes it",
 			Run:      runReact,
 			Complete: completeText,
 			Synonyms: []string{"reaction", "emoji", "+1"},
 		},
 		{
 			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: alwaysTrue,
-			Help: "print a message as it was typed, for copying: the one that you have picked with Alt-Up, the last one here, the Nth last, or " +
-				"the last one of NAME",
+			Help: "print a message as it was typed, for copying: the one that you have selected with Alt-Up, the last one here, " +
+				"the Nth last, or the last one of NAME",
 			Run:      runSlashRaw,
 			Complete: completeNick,
 		},
@@ -145,8 +144,8 @@ func refuseRecipientWithHint(c Call, err error, self *lang.Phrase, command func(
 
 func runReply(c Call) Outcome {
 	if c.Target.Picked() && c.Args != "" { // the user could mean a reply to the selected message or to the last direct message
-		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
-			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
+		return c.refusef("Not sent, because /reply sends a direct message, and you have selected a message. To reply to that " +
+			"message, type the text without /reply. To use /reply, press Esc first.")
 	}
 	to, err := c.actor().ReplyRecipient()
 	switch {
@@ -192,7 +191,7 @@ func listConversations(st *fsm.State, who id.Identity) (places []string) {
 func runSlashQuery(c Call) Outcome {
 	switch {
 	case len(c.words) > 1:
-		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
+		return c.refusef("/query takes one nickname and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
 	case c.Args != "":
 		return openConversation(c, c.Args)
 	case c.With == "":
@@ -208,7 +207,7 @@ func openConversation(c Call, typed string) Outcome {
 	case err != nil:
 		return refuseRecipientWithHint(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
 	case there.Place == c.Place:
-		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", there.PartnerNick, c.Room)
+		return c.answerf("You are already in the DM with %s. /query goes back to %s.", there.PartnerNick, c.Room)
 	}
 	return Outcome{Go: there.Place, With: there.PartnerNick}
 }
@@ -234,7 +233,7 @@ func returnToRoom(c Call) Outcome {
 func Alone(c Call) string {
 	who, _ := ops.Partner(c.Place, c.Who)
 	if text := c.actor().IgnoredRecipientNote(who, c.With); text != "" {
-		return c.Lang.Text("Private conversation with %s. %s", c.With, text)
+		return c.Lang.Text("DM with %s. %s", c.With, text)
 	}
 	var connected bool
 	var gone *lang.Phrase
@@ -245,16 +244,16 @@ func Alone(c Call) string {
 		}
 	})
 	if gone != nil {
-		return c.Lang.Text("Private conversation with %s. %s", c.With, gone)
+		return c.Lang.Text("DM with %s. %s", c.With, gone)
 	}
 	if note := c.actor().NoAccessNote(ops.User{ID: who, Name: c.With}); note != "" {
-		return c.Lang.Text("Private conversation with %s. %s", c.With, note)
+		return c.Lang.Text("DM with %s. %s", c.With, note)
 	}
 	if a, ok := c.actor().CurrentAbsence(who); ok {
-		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.TextWithReason())
+		return c.Lang.Text("DM with %s, who is %s.", c.With, a.TextWithReason())
 	}
 	if connected {
-		return c.Lang.Text("Private conversation with %s, who is connected.", c.With)
+		return c.Lang.Text("DM with %s, who is connected.", c.With)
 	}
-	return c.Lang.Text("Private conversation with %s, who is not connected and will see it at the next login.", c.With)
+	return c.Lang.Text("DM with %s, who is offline and will see it at the next login.", c.With)
 }

@@ -33,7 +33,7 @@ func TestMsgCommandReportsOfflineRecipient(t *testing.T) {
 	}
 	w.disconnect("bob")
 	out, a = w.runAndApply("alice", "/msg BOB hello")
-	if got := out.Done(); a.Code != fsm.OK || got != "bob is not connected and will see this at the next login." {
+	if got := out.Done(); a.Code != fsm.OK || got != "bob is offline and will see this at the next login." {
 		t.Errorf("%+v, %q", a, got)
 	}
 	w.connect("bob", 1) // bob reconnects before the cluster's response arrives
@@ -48,8 +48,8 @@ func TestMsgCommandRequiresExactNick(t *testing.T) {
 	w.connect("bob", 1)
 	for line, want := range map[string]string{
 		"/msg alice hello": "alice is you. To write to another user: /msg NAME TEXT",
-		"/msg zed hello":   "Nobody has the name zed. /names shows who is here.",
-		"/msg B0B hello":   "Nobody has the name B0B, but bob looks like it. To write to that user: /msg bob TEXT",
+		"/msg zed hello":   "Nobody has the nickname zed. /names shows who is connected.",
+		"/msg B0B hello":   "Nobody has the nickname B0B, but bob looks like it. To write to that user: /msg bob TEXT",
 	} {
 		if got := w.run("alice", line); got.Propose != nil || got.Answer != want {
 			t.Errorf("%s: %+v", line, got)
@@ -94,7 +94,7 @@ func TestReplyGoesToLastDirectMessageSender(t *testing.T) {
 		w.connect(name, 1)
 	}
 	w.sendDirectMessage("alice", "bob", "mine does not count")
-	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != "Nobody has written to you in private yet. To begin: /msg NAME TEXT" {
+	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != "Nobody has sent you a direct message yet. To begin: /msg NAME TEXT" {
 		t.Errorf("%+v", got)
 	}
 	w.sendDirectMessage("bob", "alice", "one")
@@ -154,7 +154,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	w.connect("zoe", 1)
 	w.sendDirectMessage("zoe", "alice", "two")
 	w.quit("zoe")
-	want := "zoe left at 2026-01-06 10:30 UTC and no longer has a name."
+	want := "zoe left at 2026-01-06 10:30 UTC and no longer has a nickname."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
 		t.Errorf("%+v", got)
 	}
@@ -179,7 +179,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	if p := w.proposedPostForCommand("alice", "/me waves"); p.To != "bob" || !p.Emote {
 		t.Errorf("%+v", p)
 	}
-	if got := w.run("alice", "/query bob"); got.Answer != "You are already in the conversation with bob. /query goes back to #ops." {
+	if got := w.run("alice", "/query bob"); got.Answer != "You are already in the DM with bob. /query goes back to #ops." {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/query", "/part"} {
@@ -224,7 +224,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
 		t.Errorf("answered %d", a.Code)
 	}
-	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a name." {
+	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a nickname." {
 		t.Errorf("%+v", out)
 	}
 }
@@ -235,8 +235,8 @@ func TestSlashQueryRequiresExactNick(t *testing.T) {
 	w.connect("bob", 1)
 	for line, want := range map[string]string{
 		"/query alice": "alice is you. To talk to another user: /query NAME",
-		"/query zed":   "Nobody has the name zed. /names shows who is here.",
-		"/query B0B":   "Nobody has the name B0B, but bob looks like it. To write to that user: /query bob",
+		"/query zed":   "Nobody has the nickname zed. /names shows who is connected.",
+		"/query B0B":   "Nobody has the nickname B0B, but bob looks like it. To write to that user: /query bob",
 		"/query #ops":  "#ops is a room, and not a user. To go there: /join #ops",
 	} {
 		if got := w.run("alice", line); got.Go != "" || !got.Refused || got.Answer != want {

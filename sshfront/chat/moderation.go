@@ -56,43 +56,43 @@ func moderationCommands() []Command {
 			Synonyms: []string{"banlist"},
 		},
 		{
-			Name: "slow", Usage: "SPAN | off", MaxWords: unlimitedWords,
-			Help: "allow each user one message per SPAN in this room, such as 30s or 5m. Users who enter have to wait as long. Operators and " +
-				"/edit are not limited",
+			Name: "slow", Usage: "DURATION | off", MaxWords: unlimitedWords,
+			Help: "allow each user one message per DURATION in this room, such as 30s or 5m. Users who enter have to wait as long. " +
+				"Moderators and /edit are not limited",
 			Run:  runSlowModeCommand,
 			Also: []string{"slowmode"},
 		},
 		{
-			Name: "keep", Usage: "[SPAN|nothing|default]", MaxWords: unlimitedWords,
+			Name: "keep", Usage: "[DURATION|nothing|default]", MaxWords: unlimitedWords,
 			Reads: hasNoArgs,
-			Help: "erase the messages of this room when they are older than SPAN, such as 1h or 30d, and when its last member leaves. With " +
-				"/keep nothing, only those who are connected see them. /keep alone shows how long they are kept",
+			Help: "erase the messages of this room when they are older than DURATION, such as 1h or 30d, and when its last member " +
+				"leaves. With /keep nothing, only those who are connected see them. /keep alone shows how long they are kept",
 			Run:      runRetentionCommand,
 			Synonyms: []string{"retention"},
 		},
 		{
 			Name: "registered", Usage: "[off]",
-			Help: "let only users with a registered name enter this room and write in it. /registered off ends that",
+			Help: "let only users with a registered nickname enter this room and write in it. /registered off ends that",
 			Run:  setRegisteredOnly,
 		},
 		{
 			Name: "readonly", Usage: "[off]",
-			Help:     "make this a room for announcements, in which only its operators write and react. /readonly off ends that",
+			Help:     "make this a room for announcements, in which only its moderators write and react. /readonly off ends that",
 			Run:      setReadOnly,
 			Synonyms: []string{"announce", "moderated"},
 		},
 		{
 			Name: "op", Usage: "[NAME]",
 			Reads: hasNoArgs,
-			Help: "make NAME an operator of this room. Without NAME, list the operators. The user who creates a room is its operator. When no " +
-				"operator is left, the member who has been there longest and is not muted becomes one",
+			Help: "make NAME a moderator of this room. Without NAME, list the moderators. The user who creates a room is its " +
+				"moderator. When no moderator is left, the member who has been there longest and is not muted becomes one",
 			Run:      runSlashOp,
 			Complete: completeNick,
 			Synonyms: []string{"operator"},
 		},
 		{
 			Name: "deop", Usage: "NAME",
-			Help:     "make NAME an ordinary member of this room again. The last operator stays one",
+			Help:     "make NAME an ordinary member of this room again. The last moderator stays one",
 			Run:      withTargetUser(func(c Call, who ops.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, false)) }),
 			Complete: completeNick,
 		},
@@ -105,7 +105,7 @@ func moderationCommands() []Command {
 		},
 		{
 			Name: "open",
-			Help: "let everybody see and enter this room, and read what was said while it was private. You are asked first",
+			Help: "let everybody see and enter this room, and read what was sent while it was private. You are asked first",
 			Run:  func(c Call) Outcome { return c.toOutcome(c.actor().SetPrivate(false)) },
 		},
 	}

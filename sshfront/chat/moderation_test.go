@@ -104,9 +104,9 @@ func TestModerationCommandsFindUserByFormerNick(t *testing.T) {
 	w.mustRunAndApply("alice", "/unban robert")
 	w.wantAnswer("alice", "/kick robert", "robert is not in #ops.")
 	w.connect("dora", 1)
-	w.wantAnswer("alice", "/kick d0ra", "Nobody has the name d0ra, but dora looks like it.")
-	w.wantAnswer("alice", "/kick zed", "Nobody has the name zed. /names shows who is here.")
-	w.wantAnswer("alice", "/mute :(", `":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.`)
+	w.wantAnswer("alice", "/kick d0ra", "Nobody has the nickname d0ra, but dora looks like it.")
+	w.wantAnswer("alice", "/kick zed", "Nobody has the nickname zed. /names shows who is connected.")
+	w.wantAnswer("alice", "/mute :(", `":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.`)
 }
 
 func TestRenamedUserCanBeBannedUsingFormerNick(t *testing.T) {
@@ -207,7 +207,7 @@ func TestInviteResolvesNickToCurrentOwner(t *testing.T) {
 func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 	w, former, lena := newRoomWithReclaimedNick(t)
 	key := id.Short(former)
-	note := " A member who was lena before has the key " + key + ", which you can type instead of the name."
+	note := " A member who was lena before has the key " + key + ", which you can type instead of the nickname."
 	w.wantAnswer("alice", "/kick lena", "lena is not in #crew."+note)
 	w.wantAnswer("alice", "/op lena", "lena is not in #crew."+note)
 	if out, a := w.runAndApply("alice", "/ban lena"); a.Code != fsm.OK || out.Done() != "lena is banned from #crew without an end."+note {
@@ -217,7 +217,7 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 		t.Error("lena is not banned")
 	}
 	w.mustRunAndApply("alice", "/op "+key)
-	w.wantAnswer("alice", "/op", "#crew is run by alice and lena ("+key+").")
+	w.wantAnswer("alice", "/op", "#crew is moderated by alice and lena ("+key+").")
 	w.mustRunAndApply("alice", "/ban "+key)
 	if w.State.Rooms().In("#crew", former) {
 		t.Error("the former lena is a member")
@@ -228,5 +228,5 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 	}
 	w.mustRunAndApply("alice", "/unban "+key)
 	w.wantAnswer("alice", "/bans", "Nobody is banned from #crew or muted in it.")
-	w.wantAnswer("alice", "/kick SHA256:nobody", "The key of no member begins with SHA256:nobody.")
+	w.wantAnswer("alice", "/kick SHA256:nobody", "No member's key begins with SHA256:nobody.")
 }

@@ -26,9 +26,9 @@ func notifyCommand() Command {
 			return isLevel
 		},
 		Reads: hasNoArgs,
-		Help: "choose which messages of this room, or of ROOM, are counted and ring, on all your terminals. LEVEL is all, " +
-			"mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop. See also /set keywords, " +
-			"/set desktop and /set title",
+		Help: "choose which messages of this room, or of ROOM, are counted as unread and ring the bell, on all your terminals. " +
+			"LEVEL is all, mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop. " +
+			"See also /set keywords, /set desktop and /set title",
 		Run:      runNotify,
 		Complete: completeNotify,
 		Synonyms: []string{"notifications", "highlight", "hilight", "keywords"},
@@ -75,11 +75,11 @@ func runNotify(c Call) Outcome {
 	name, errText := c.Place, ""
 	switch {
 	case !sets && (len(args) == 2 || !strings.HasPrefix(typed, "#")):
-		return c.refusef("The level of a room can be %s, not %s.", texts.JoinWithOr(c.Lang, notifyLevelNames()), texts.Shorten(typed))
+		return c.refusef("The notification level of a room can be %s, not %s.", texts.JoinWithOr(c.Lang, notifyLevelNames()), texts.Shorten(typed))
 	case !sets || len(args) == 2:
 		name, errText = resolveJoinedRoom(c, args[0])
 	case c.With != "":
-		errText = c.Lang.Text("Only rooms have a level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.With, c.With)
+		errText = c.Lang.Text("Only rooms have a notification level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.With, c.With)
 	}
 	if errText != "" {
 		return refuse(errText)
@@ -116,7 +116,7 @@ func listRoomsByNotifyLevel(c Call) string {
 			list += wrapItems(c.Width, valueColumn, padColumn(level.String(), valueColumn), rooms[level], " ") + "\n"
 		}
 	}
-	return list + c.wrapText(c.Lang.Text("To change the level of a room: /notify #ROOM all, mentions or nothing"))
+	return list + c.wrapText(c.Lang.Text("To change the notification level of a room: /notify #ROOM all, mentions or nothing"))
 }
 
 func completeNotify(c Call, before, word string) []string {
@@ -179,11 +179,11 @@ func parseKeywords(c Call, typed string) (value, errText string) {
 func describeNotificationSetting(c Call, name profile.Name, value string) string {
 	switch string(name) + " " + value {
 	case "keywords ":
-		return c.Lang.Text("no further words count as your name does")
+		return c.Lang.Text("no keywords count as mentions of you")
 	case "desktop off":
 		return c.Lang.Text("your desktop shows no notifications")
 	case "desktop on":
-		return c.Lang.Text("your terminal is asked to show mentions and private messages on the desktop. To try it: /notify test")
+		return c.Lang.Text("your terminal is asked to show mentions and direct messages on the desktop. To try it: /notify test")
 	case "desktop osc9":
 		return c.Lang.Text("notifications in the form of iTerm2")
 	case "desktop osc99":
@@ -191,16 +191,16 @@ func describeNotificationSetting(c Call, name profile.Name, value string) string
 	case "desktop osc777":
 		return c.Lang.Text("notifications in the form of WezTerm, foot and others")
 	case "preview off":
-		return c.Lang.Text("notifications have no text of conversations and private rooms")
+		return c.Lang.Text("notifications have no text of DMs and private rooms")
 	case "preview on":
-		return c.Lang.Text("notifications have private text, too")
+		return c.Lang.Text("notifications include the text of DMs and private rooms")
 	case "title off":
 		return c.Lang.Text("the title of your window stays as it is")
 	case "title on":
-		return c.Lang.Text("the title of your window counts mentions and private messages")
+		return c.Lang.Text("the title of your window counts mentions and direct messages")
 	}
 	if name == profile.Keywords {
-		return c.Lang.Text("these words count as your name does")
+		return c.Lang.Text("these words count as mentions of you")
 	}
 	return ""
 }

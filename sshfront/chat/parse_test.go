@@ -22,7 +22,7 @@ func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
 		}
 	}
 	if code, is := CodeOf("keyboardplayers"); is {
-		t.Errorf("a name is read as the code %q", string(code))
+		t.Errorf("a nickname is read as the code %q", string(code))
 	}
 	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／(^o^)＼", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
 		if l := Parse(text); l.Command || l.Text != text || !l.Says() || !l.Plain() || l.Moves() {

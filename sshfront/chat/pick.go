@@ -15,8 +15,8 @@ import (
 func newSlashPickCommand() Command {
 	return Command{
 		Name: "pick", Usage: "[N|NAME]", Moves: true, Reads: alwaysTrue,
-		Help: "go to the place of the last message for you and pick it, so that you can reply or react. N means the Nth last, and NAME the " +
-			"last one of that user. /pick [3], with the brackets, picks the message that /search has marked so",
+		Help: "go to the last message for you and select it, so that you can reply or react. N means the Nth last, and NAME the " +
+			"last one of that user. /pick [3], with the brackets, selects the message that /search has marked so",
 		Run:      runSlashPick,
 		Complete: completeNick,
 	}
@@ -35,7 +35,7 @@ func runSlashPick(c Call) Outcome {
 	}
 	there := c.actor().WithPlace(m.Place)
 	if there.PartnerNick == "" && !room.Valid(m.Place) {
-		return c.refusef("That message is in a conversation with a user who no longer has a name.")
+		return c.refusef("That message is in a DM with a user who no longer has a nickname.")
 	}
 	there.Target.Pick = m.ID
 	if _, err := there.SelectedMessage(); err != nil {

@@ -26,7 +26,7 @@ func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 	case word == "default", duration == amount.Forever && cluster.Age == 0:
 		return 0, nil
 	case notSwitch == nil: // "off" and "0" could mean either no retention or no limit
-		return 0, lang.New("%.40s is not clear. Write a span such as 30d, nothing, or default.", typed)
+		return 0, lang.New("%.40s is not clear. Write a duration such as 30d, nothing, or default.", typed)
 	case err != nil:
 		return 0, lang.New("%v, or nothing, or default.", err)
 	case period == 0 || !cluster.Allows(period):

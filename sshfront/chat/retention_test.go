@@ -26,7 +26,7 @@ func TestSlashKeepSetsAndShowsRetentionPeriod(t *testing.T) {
 	w.setSetting(setting.RetentionAge, int64(90*id.Day))
 	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
 	w.wantRefusal("alice", "/keep 1y", "A room can keep messages for 1 min to 90 d.")
-	w.wantRefusal("alice", "/keep off", "off is not clear. Write a span such as 30d, nothing, or default.")
+	w.wantRefusal("alice", "/keep off", "off is not clear. Write a duration such as 30d, nothing, or default.")
 	if out := w.run("bob", "/keep 1d"); !out.Refused {
 		t.Errorf("a member gets %+v", out)
 	}
@@ -82,10 +82,10 @@ func TestCommandsThatEraseMessagesReportHowMany(t *testing.T) {
 	w.renew(1)
 	for line, want := range map[string]string{
 		"/keep 6mo":     "An age of 180 d erases 0 messages now.",
-		"/keep 6min":    "older than 6 min for good: 2 messages now.",
+		"/keep 6min":    "older than 6 min: 2 messages now.",
 		"/keep 1y6m":    "can mean minutes or months",
-		"/keep nothing": "for good: 2 messages.",
-		"/part":         "leaving erases 2 messages",
+		"/keep nothing": "permanently erases all messages of #ops: 2 messages.",
+		"/part":         "leaving permanently erases 2 messages",
 		"/forget":       "That also erases 2 messages of other users.",
 	} {
 		c := w.newCall("alice")

@@ -29,8 +29,8 @@ func roomCommands() []Command {
 	return []Command{
 		{
 			Name: "join", Usage: "#ROOM|@NAME", MaxWords: unlimitedWords, Moves: true,
-			Help: "go to ROOM, which is created if it does not exist. You also stay in the room before, until you /part it. At most " +
-				"{limit.rooms} rooms. /join @NAME is the same as /query NAME",
+			Help: "go to ROOM, which is created if it does not exist. You also stay in the previous room, until you /part it. At " +
+				"most {limit.rooms} rooms. /join @NAME is the same as /query NAME",
 			Run: runJoin,
 			Complete: func(c Call, before, word string) []string {
 				if before == "" && !strings.HasPrefix(word, "@") {
@@ -43,7 +43,7 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true,
-			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
+			Help: "leave this room, or ROOM, on all your terminals. In a DM, go back to the previous room. A room that all have " +
 				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
 			Run:      runSlashPart,
 			Complete: completeOwnRoom,
@@ -52,8 +52,8 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "next", Moves: true, Reads: alwaysTrue,
-			Help: "go to the next place with unread messages, first to those that are for you. After the last one, go back to where you began. " +
-				"Alt-A does the same, and what you were typing waits in its place",
+			Help: "go to the next room or DM with unread messages, first to those that are for you. After the last one, go back to " +
+				"where you began. Alt-A does the same, and what you were typing is kept as a draft",
 			Run: runSlashNext,
 		},
 		{
@@ -68,21 +68,22 @@ func roomCommands() []Command {
 			Name: "topic", Usage: "[TEXT | -]", FreeText: true,
 			NeedsPlace: func(args string) bool { return hasNoRoomArg(args) || len(splitWords(args)) > 1 }, // a topic can begin with #
 			Reads:      hasNoArgs,
-			Help:       "show what this room is about. Its operators can change that with TEXT, and remove it with -. At most {limit.topic} characters",
-			Run:        runTopic,
-			Synonyms:   []string{"subject"},
+			Help: "show or set the topic of this room. Its moderators can change it with TEXT, and remove it with -. At most " +
+				"{limit.topic} characters",
+			Run:      runTopic,
+			Synonyms: []string{"subject"},
 		},
 		{
 			Name: "invite", Usage: "NAME... [#ROOM]", NeedsPlace: hasNoRoomArg, MaxWords: unlimitedWords,
-			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
-				"can invite",
+			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private " +
+				"room, to which only moderators can invite",
 			Run:      runInvite,
 			Complete: func(c Call, _, word string) []string { return completeNick(c, "", word) },
 		},
 		{
 			Name: "focus", Usage: "[#ROOM|@NAME|off]",
-			Help: "show only this place, or ROOM, or your conversation with NAME. Messages elsewhere, also those to you, are only counted above " +
-				"the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
+			Help: "show only the current room or DM, or ROOM, or your DM with NAME. Messages elsewhere, also those to you, are " +
+				"only counted above the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
 			Run: runSlashFocus,
 			Complete: func(c Call, before, word string) []string {
 				if strings.HasPrefix(word, "@") {
@@ -105,7 +106,7 @@ func runJoin(c Call) Outcome {
 		return refuse(errText)
 	}
 	if len(c.words) > 1 {
-		return c.refusef("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
+		return c.refusef("/join takes one word. The name of a room has no spaces, and a room has no key: a private one needs an /invite.")
 	}
 	name, err := ops.ParseRoom(c.Args)
 	if err != nil {
@@ -350,7 +351,7 @@ func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 		lines = append(lines, l.Text("Only registered users can write in %s: /register", r.Name))
 	}
 	if r.ReadOnly {
-		lines = append(lines, l.Text("%s is read-only: only its operators can write.", r.Name))
+		lines = append(lines, l.Text("%s is read-only: only its moderators can write.", r.Name))
 	}
 	if r.Keeps != 0 {
 		lines = append(lines, describeRetention(l, r, st.Retention()))
@@ -367,7 +368,7 @@ func runInvite(c Call) Outcome {
 	case len(names) == 0 || len(rooms) > 1:
 		return refuseWithUsage(c)
 	case len(names) > maxInvitees:
-		return c.refusef("/invite takes at most %s.", lang.Count(maxInvitees, "name"))
+		return c.refusef("/invite takes at most %s.", lang.Count(maxInvitees, "nickname"))
 	case len(rooms) == 1:
 		place, errText := resolveJoinedRoom(c, rooms[0])
 		if errText != "" {

@@ -102,7 +102,7 @@ func runSearch(c Call) Outcome {
 		add(noHitsText(c, q, page)...)
 	} else {
 		number = c.Lang.Text("%s found.", lang.Count(len(shown), "message"))
-		context = c.Lang.Text("/context %d shows what was said around the last one.", out.Search.Number(shown[len(shown)-1].ID))
+		context = c.Lang.Text("/context %d shows the messages around the last one.", out.Search.Number(shown[len(shown)-1].ID))
 	}
 	if explanation := reader.ExplainMissingMessages(page.Missing); explanation != nil {
 		cut = explanation.In(c.Lang)
@@ -129,7 +129,7 @@ func noHitsText(c Call, q search.Query, page search.Page) []string {
 	case isSearchContinuation(c):
 		return []string{c.Lang.Text("No older message matches.")}
 	case !page.More() && slices.Equal(q.Places, []string{c.Place}):
-		return []string{q.NoResultsText(c.Lang), c.Lang.Text("To search all your rooms and conversations: /search all WORDS")}
+		return []string{q.NoResultsText(c.Lang), c.Lang.Text("To search all your rooms and DMs: /search all WORDS")}
 	}
 	return []string{q.NoResultsText(c.Lang)}
 }

@@ -49,7 +49,7 @@ func TestSearchFindsMessagesWithAllWords(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"/search Tape":                 `Nothing found with the text "Tape". To search all your rooms and conversations: /search all WORDS`,
+		"/search Tape":                 `Nothing found with the text "Tape". To search all your rooms and DMs: /search all WORDS`,
 		"/search all":                  `Nothing found with the text "all". To search all`,
 		"/search more":                 `Nothing found with the text "more". To search all`,
 		"/search all backup from: bob": `Nothing found with the text "backup" + "from:" + "bob".` + "\n",
@@ -63,7 +63,7 @@ func TestSearchFindsMessagesWithAllWords(t *testing.T) {
 	}
 	w.runAndApply("alice", "/query bob")
 	if got := formatShownMessages(w.run("alice", "/search four")); got != conversation+" our backup is at four" {
-		t.Errorf("in the conversation with bob: %q", got)
+		t.Errorf("in the DM with bob: %q", got)
 	}
 }
 
@@ -176,7 +176,7 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 		}
 	}
 	w.wantRefusalsContaining(map[string][]string{
-		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the name": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
+		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the nickname": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
 	})
 	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, `Nothing found with the text "disk" + "in:vault".`) {
 		t.Errorf("%+v", out)
@@ -305,7 +305,7 @@ func TestSearchReportsScannedTimeRange(t *testing.T) {
 	}
 	for typed, want := range map[string]string{
 		"contract":          "\nSearched #ops back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
-		"all contract":      "\nSearched your rooms and conversations back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
+		"all contract":      "\nSearched your rooms and DMs back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
 		"contract after:1s": "\nSearched #ops back to 10:30.",
 	} {
 		w.setClock("10:30:07")

@@ -34,7 +34,7 @@ func runSlashSet(c Call) Outcome {
 	d, ok := findSetting(typed)
 	switch {
 	case !ok:
-		return c.refusef("There is no setting %s. The settings are %s.", texts.Shorten(typed), texts.JoinWithAnd(c.Lang, settingNames()))
+		return c.refusef("There is no preference %s. The preferences are %s.", texts.Shorten(typed), texts.JoinWithAnd(c.Lang, settingNames()))
 	case value == "":
 		return answer(explainSetting(c, d))
 	}
@@ -199,15 +199,15 @@ func explainSetting(c Call, d profile.Definition) string {
 func describeSettingValue(c Call, d profile.Definition, value string) string {
 	switch string(d.Name) + " " + value {
 	case "bell on":
-		return c.Lang.Text("every message of others rings, at most once a second")
+		return c.Lang.Text("every message of others rings the bell, at most once a second")
 	case "bell mentions":
-		return c.Lang.Text("your name and private messages ring")
+		return c.Lang.Text("mentions and direct messages ring the bell")
 	case "bell off":
-		return c.Lang.Text("nothing rings")
+		return c.Lang.Text("the bell never rings")
 	case "joins on":
-		return c.Lang.Text("you are told when users enter and leave, except in large rooms")
+		return c.Lang.Text("you are notified when users enter and leave, except in large rooms")
 	case "joins off":
-		return c.Lang.Text("you are not told when users enter and leave")
+		return c.Lang.Text("you are not notified when users enter and leave")
 	case "clock on":
 		return c.Lang.Text("each line begins with the time")
 	case "clock seconds":
@@ -215,7 +215,7 @@ func describeSettingValue(c Call, d profile.Definition, value string) string {
 	case "clock off":
 		return c.Lang.Text("lines begin without the time")
 	case "lang ":
-		return c.Lang.Text("in Chinese if your terminal's LANG is, else in English")
+		return c.Lang.Text("texts are in Chinese if your terminal's LANG is Chinese, else in English")
 	case "lang en":
 		return c.Lang.Text("texts are in English")
 	case "lang zh":
@@ -223,7 +223,7 @@ func describeSettingValue(c Call, d profile.Definition, value string) string {
 	case "zone ":
 		return c.Lang.Text("times are in the zone of your terminal's TZ, or in UTC")
 	case "colour on":
-		return c.Lang.Text("names have colours, if your terminal supports them")
+		return c.Lang.Text("nicknames have colours, if your terminal supports them")
 	case "colour off":
 		return c.Lang.Text("nothing has colours")
 	case "theme auto":
@@ -243,13 +243,13 @@ func describeSettingValue(c Call, d profile.Definition, value string) string {
 	case "emoji off":
 		return c.Lang.Text(":tada: is shown as it was typed")
 	case "private everyone":
-		return c.Lang.Text("all users can write to you in private, and invite you")
+		return c.Lang.Text("all users can send you direct messages and invitations")
 	case "private registered":
-		return c.Lang.Text("only registered users and those you know can write to you in private, and invite you")
+		return c.Lang.Text("only registered users and those you know can send you direct messages and invitations")
 	case "private known":
-		return c.Lang.Text("only users you share a private room with, or have written to in a conversation that is still kept, can write to you and invite you")
+		return c.Lang.Text("only users you share a private room with, or have written to in a DM that is still kept, can write to you and invite you")
 	case "pronouns ", "bio ":
-		return c.Lang.Text("/whois does not show it")
+		return c.Lang.Text("not shown in /whois")
 	}
 	if meaning := describeNotificationSetting(c, d.Name, value); meaning != "" {
 		return meaning
@@ -257,7 +257,7 @@ func describeSettingValue(c Call, d profile.Definition, value string) string {
 	if d.Name == profile.Zone {
 		return c.Lang.Text("it is %s there", currentTimeInZone(c, value))
 	}
-	return c.Lang.Text("/whois shows it to everybody")
+	return c.Lang.Text("shown to all users in /whois")
 }
 
 // currentTimeInZone formats the current time in the named time zone.

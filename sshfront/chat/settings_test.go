@@ -85,7 +85,7 @@ func TestSlashSetRefusesInvalidValues(t *testing.T) {
 		"/set zone Atlantis":               "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 		"/set bio " + chineseText(201):     "bio can have at most 200 characters. Yours has 201.",
 		"/set pronouns " + chineseText(31): "pronouns can have at most 30 characters. Yours has 31.",
-		"/set volume 11":                   "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
+		"/set volume 11":                   "There is no preference volume. The preferences are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
 		"/set zone ../../../etc/passwd":    "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
 		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
@@ -148,8 +148,8 @@ func TestSettingsWrapOnNarrowTerminal(t *testing.T) {
 	w.connect("alice", 1)
 	c := w.newCall("alice")
 	c.Width = 40
-	want := "bell      mentions\n  your name and private messages ring\n" +
-		"          on\n  every message of others rings, at most\n  once a second\n          off\n  nothing rings"
+	want := "bell      mentions\n  mentions and direct messages ring the\n  bell\n" +
+		"          on\n  every message of others rings the\n  bell, at most once a second\n          off\n  the bell never rings"
 	if got := Parse("/set bell").Run(c).Answer; got != want {
 		t.Errorf("\n%s", got)
 	}

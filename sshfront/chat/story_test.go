@@ -174,7 +174,7 @@ func (s *transcript) recordMessages() {
 	s.enterLine("bob", "/msg alice between us: it was me")
 	s.enterLine("alice", "/reply I know")
 	s.enterLine("alice", "/history 3")
-	s.printHeading("A user's history has that user's private messages")
+	s.printHeading("A user's history has that user's direct messages")
 	s.enterLine("bob", "/history")
 	s.enterLine("carol", "/history")
 }
@@ -309,7 +309,7 @@ func (s *transcript) recordModeration() {
 }
 
 func (s *transcript) recordConversation() {
-	s.printHeading("A private conversation")
+	s.printHeading("A DM")
 	s.enterLine("bob", "/query alice")
 	s.enterLine("bob", "/me waves")
 	s.enterLine("bob", "/names")
@@ -360,7 +360,7 @@ func (s *transcript) recordHelpAndQuit() {
 	for _, c := range Commands() {
 		s.enterLine("bob", "/help "+c.Name)
 	}
-	s.printHeading("Another name, and /quit")
+	s.printHeading("Another nickname, and /quit")
 	s.enterLine("bob", "/nick robert")
 	s.enterLine("bob", "/names")
 	s.enterLine("bob", "/quit")

@@ -56,8 +56,8 @@ func userCommands() []Command {
 		{
 			Name: "whois", Usage: "[NAME]", MaxWords: 2,
 			Reads: alwaysTrue,
-			Help: "show whether the owner of NAME is connected, away or gone, their rooms and their key, and for how long the name is " +
-				"theirs. Without NAME, show yourself",
+			Help: "show whether the owner of NAME is connected, away or offline, their rooms and their key, and for how long the " +
+				"nickname is theirs. Without NAME, show yourself",
 			Run:      runWhois,
 			Complete: completeNick,
 			Also:     []string{"finger", "seen"},
@@ -66,8 +66,8 @@ func userCommands() []Command {
 		{
 			Name: "ignore", Usage: "[NAME]",
 			Reads: hasNoArgs,
-			Help: "hide all that the owner of NAME writes and does, under any name and on any node. They are not told. Without NAME, list whom " +
-				"you ignore. At most {limit.ignored} users",
+			Help: "hide all that NAME writes and does, under any nickname and on any node. They are not notified. Without NAME, " +
+				"list whom you ignore. At most {limit.ignored} users",
 			Run:      runIgnore,
 			Complete: completeNick,
 			Also:     []string{"block"},
@@ -75,7 +75,7 @@ func userCommands() []Command {
 		},
 		{
 			Name: "unignore", Usage: "NAME", MaxWords: 2, // a nickname and its key, as /ignore lists them
-			Help:     "show again what NAME writes. /history then has what was hidden, too",
+			Help:     "stop ignoring NAME. /history then shows what was hidden, too",
 			Run:      runUnignore,
 			Complete: completeIgnoredNick,
 			Also:     []string{"unblock"},
@@ -208,7 +208,7 @@ type sessionInfo struct {
 
 func runWhois(c Call) Outcome {
 	if len(c.words) == 2 && !strings.EqualFold(c.words[0], c.words[1]) { // IRC users repeat the nickname to see the idle time
-		return c.refusef("/whois takes one name at a time.")
+		return c.refusef("/whois takes one nickname at a time.")
 	}
 	name := c.Nick.Display
 	if c.Args != "" {

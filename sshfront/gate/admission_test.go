@@ -72,7 +72,7 @@ func TestAddressAtLimitEvictsItsLongestStalledConnection(t *testing.T) {
 	l.now = l.now.Add(1)
 	first.progress = l.now
 	if _, out := l.mustAdmit("10.0.0.1"); out == nil || out == first || out.from != first.from || !out.gone {
-		t.Errorf("%+v gave way", out)
+		t.Errorf("%+v was evicted", out)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestEvictionTargetsBusiestAddress(t *testing.T) {
 	}
 	slow, out := l.mustAdmit("10.0.1.1") // a user who is asked for a passphrase
 	if out == nil || out.from.source == slow.from.source {
-		t.Fatalf("%+v gave way", out)
+		t.Fatalf("%+v was evicted", out)
 	}
 	l.now = l.now.Add(time.Hour)
 	for range 1000 {
@@ -330,7 +330,7 @@ func TestConnectionLimitSparesActiveHandshakesPastKeyExchange(t *testing.T) {
 		c.slotsGranted = keyExchangeSlot
 	}
 	if _, out := l.mustAdmit("10.0.0.2"); out != early {
-		t.Errorf("%+v gave way", out)
+		t.Errorf("%+v was evicted", out)
 	}
 	l.assertRefused("10.0.0.3", TooMany)
 }

@@ -18,13 +18,13 @@ func (r Refusal) Message(node string, l Limits) string {
 	count := func(n int) string { return render.Thousands(int64(n)) }
 	switch r {
 	case TooMany:
-		return node + " has as many connections as it takes (" + count(l.Connections) + "). Another node may have room."
+		return node + " has reached its limit of connections (" + count(l.Connections) + "). Another node may have room."
 	case TooManyFromAddress:
 		return "Too many connections from your address (" + count(l.Address) + "). End one of them, or try another node."
 	case TooManyUnauthenticated:
-		return node + " has as many logins under way as it takes (" + count(l.Unauthenticated()) + "). Try again in a moment, or another node."
+		return node + " has reached its limit of logins in progress (" + count(l.Unauthenticated()) + "). Try again in a moment, or another node."
 	case TooManyUnauthenticatedFromAddress:
-		return "Too many logins under way from your address (" + count(l.UnauthenticatedPerAddress()) + "). Try again in a moment."
+		return "Too many logins in progress from your address (" + count(l.UnauthenticatedPerAddress()) + "). Try again in a moment."
 	}
 	return ""
 }

@@ -178,3 +178,13 @@ func TestExtractPlaceholdersFindsVerbsSettingsCommandsAndFlags(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// /set also accepts tz and timezone, but lists the preference as zone.
+func TestTextsUseOneNameForTimeZonePreference(t *testing.T) {
+	alias := regexp.MustCompile(`/set (tz|timezone)`)
+	for english, text := range chineseCatalog() {
+		if alias.MatchString(english + text) {
+			t.Errorf("%q, %q: write /set zone", english, text)
+		}
+	}
+}

@@ -3,8 +3,8 @@ package lang
 import "testing"
 
 func TestTextsWithoutTranslationStayEnglish(t *testing.T) {
-	for locale, want := range map[string]string{"zh_CN.UTF-8": "换个昵称：", "zh": "换个昵称：", "de_DE.UTF-8": "Another name: ", "": "Another name: "} {
-		if got := Of(locale).Text("Another name: "); got != want {
+	for locale, want := range map[string]string{"zh_CN.UTF-8": "换个昵称：", "zh": "换个昵称：", "de_DE.UTF-8": "Another nickname: ", "": "Another nickname: "} {
+		if got := Of(locale).Text("Another nickname: "); got != want {
 			t.Errorf("%s: %q, want %q", locale, got, want)
 		}
 	}

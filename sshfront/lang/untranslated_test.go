@@ -27,6 +27,7 @@ var untranslated = map[string]string{
 	"the terminal cannot show Chinese":         "session.rejectNonUTF8Line session.notUTF8",
 	"translated as a duration or a time":       "render/format.go",
 	"keys, input and keywords, but not output": "lang amount.numberWords amount.foreverWords amount.termPattern markup/code.go keycode.Proof",
+	"shell commands":                           "exec.helpExamples",
 }
 
 var prose = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2,}[,.:]? [a-z]{2,}\b|^[,.;:]? \(?[a-z]{2,}|^[A-Za-z]{2,} $|%[sdqv] [a-z]{2,}|[a-z]{2,} %[sdqv]`)

@@ -87,9 +87,9 @@ func TestNamesOfManyLanguagesAreAccepted(t *testing.T) {
 
 func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 	const hint = ". Use 1 to 24 letters or digits, and - _ . between them."
-	in := func(shown string) string { return shown + " cannot be in a name" + hint }
-	first := func(shown string) string { return shown + " cannot be first in a name" + hint }
-	all := func(shown string) string { return "A name cannot consist only of strokes such as " + shown + hint }
+	in := func(shown string) string { return shown + " cannot be in a nickname" + hint }
+	first := func(shown string) string { return shown + " cannot be first in a nickname" + hint }
+	all := func(shown string) string { return "A nickname cannot consist only of strokes such as " + shown + hint }
 	for s, want := range map[string]string{
 		"ⲻⲻ": in(`"ⲻ"`), "ᐨᐨ": in(`"ᐨ"`), "ꓺ": in(`"ꓺ"`), "ꓺꓺ": in(`"ꓺ"`), "aᐨb": in(`"ᐨ"`), "a᭒": in(`"᭒"`), // rarely used scripts
 		"ǃbob": in(`"ǃ"`), "ǀbob": in(`"ǀ"`), "bobʔ": in(`"ʔ"`), "bobɁ": in(`"Ɂ"`), "ꟷꟷ": in(`"ꟷ"`), "aꞌ": in(`"ꞌ"`), "ꞏa": in(`"ꞏ"`), "कॽ": in(`"ॽ"`), // phonetic and historic letters
@@ -97,8 +97,8 @@ func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 		"一": all(`"一"`), "一一": all(`"一"`), "一-一": all(`"一"`), "一ー": all(`"一"`), "ノノ": all(`"ノ"`), "丨": all(`"丨"`), "ㄧㄧ": all(`"ㄧ"`),
 		"ノ\u3099ノ\u3099": all(`"ノ"`), "一ヽ": all(`"一"`), "丶_丿": all(`"丶"`), "۰۰": all(`"۰"`),
 		"ーー": first(`"ー"`), "ｰｰ": first(`"ー"`), "々": first(`"々"`), "ヽヽ": first(`"ヽ"`), "ๆ": first(`"ๆ"`),
-		"aー": `"ー" cannot follow "a" in a name` + hint, "ラ-ー": `"ー" cannot follow "-" in a name` + hint, "bobะ": `"ะ" cannot follow "b" in a name` + hint,
-		"bobๆ": `"ๆ" cannot follow "b" in a name` + hint, "김々": `"々" cannot follow "김" in a name` + hint,
+		"aー": `"ー" cannot follow "a" in a nickname` + hint, "ラ-ー": `"ー" cannot follow "-" in a nickname` + hint, "bobะ": `"ะ" cannot follow "b" in a nickname` + hint,
+		"bobๆ": `"ๆ" cannot follow "b" in a nickname` + hint, "김々": `"々" cannot follow "김" in a nickname` + hint,
 	} {
 		if n, err := Parse(s); err == nil {
 			t.Errorf("%q is a name: %+v", s, n)

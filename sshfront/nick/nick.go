@@ -64,7 +64,7 @@ func Alike(a, b Name) bool {
 // Parse(n.Display) returns n, and Parse(n.Key).Key equals n.Key. Parse is safe for concurrent use.
 func Parse(s string) (Name, error) {
 	if len(s) > maxInput {
-		return Name{}, errWithSyntaxHint(lang.New("That name is too long."))
+		return Name{}, errWithSyntaxHint(lang.New("That nickname is too long."))
 	}
 	display, err := normalize(s)
 	if err != nil {
@@ -93,11 +93,11 @@ func Parse(s string) (Name, error) {
 // names the offending character.
 func normalize(s string) (string, error) {
 	if !utf8.ValidString(s) {
-		return "", errWithSyntaxHint(lang.New("That name is not valid text."))
+		return "", errWithSyntaxHint(lang.New("That nickname is not valid text."))
 	}
 	s = norm.NFC.String(width.Fold.String(s))
 	if s == "" {
-		return "", errWithSyntaxHint(lang.New("A name cannot be empty."))
+		return "", errWithSyntaxHint(lang.New("A nickname cannot be empty."))
 	}
 	letters, prev, err := checkLetters(s)
 	if err != nil {
@@ -112,7 +112,7 @@ func normalize(s string) (string, error) {
 	case isSeparator(prev):
 		return "", errInvalidFirstOrLastRune(prev)
 	case looksLikePunctuation(s):
-		return "", errWithSyntaxHint(lang.New("A name cannot consist only of strokes such as %q.", string(first)))
+		return "", errWithSyntaxHint(lang.New("A nickname cannot consist only of strokes such as %q.", string(first)))
 	}
 	return s, nil
 }
@@ -201,7 +201,7 @@ func dropHiddenMarks(s string) string {
 
 // errNotAllowed returns the error for a character that nicknames cannot contain.
 func errNotAllowed(r rune) error {
-	return &Error{"%s cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.", quoteRune(r)}
+	return &Error{"%s cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.", quoteRune(r)}
 }
 
 // Error is a translatable error returned by Parse. It holds an English format string (Format) and its argument
@@ -222,9 +222,9 @@ func errWithSyntaxHint(problem *lang.Phrase) error {
 // is 0 if r starts the nickname.
 func errMisplacedMark(r, prev rune) error {
 	if prev == 0 {
-		return errWithSyntaxHint(lang.New("%s cannot be first in a name.", quoteRune(r)))
+		return errWithSyntaxHint(lang.New("%s cannot be first in a nickname.", quoteRune(r)))
 	}
-	return errWithSyntaxHint(lang.New("%s cannot follow %s in a name.", quoteRune(r), quoteRune(prev)))
+	return errWithSyntaxHint(lang.New("%s cannot follow %s in a nickname.", quoteRune(r), quoteRune(prev)))
 }
 
 // quoteRune quotes r for an error message. A character that is invisible or affects the surrounding text is written
@@ -242,7 +242,7 @@ func quoteRune(r rune) string {
 }
 
 func errInvalidFirstOrLastRune(r rune) error {
-	return errWithSyntaxHint(lang.New("%q cannot be first or last in a name.", string(r)))
+	return errWithSyntaxHint(lang.New("%q cannot be first or last in a nickname.", string(r)))
 }
 
 func errTooLong(s string) error {
@@ -253,9 +253,9 @@ func errTooLong(s string) error {
 		}
 	}
 	if n <= MaxLetters {
-		return errWithSyntaxHint(lang.New("That name is too long."))
+		return errWithSyntaxHint(lang.New("That nickname is too long."))
 	}
-	return errWithSyntaxHint(lang.New("That name has %d letters.", n))
+	return errWithSyntaxHint(lang.New("That nickname has %d letters.", n))
 }
 
 // explainPRECISFailure returns the error for a nickname that passes all other rules but is rejected by PRECIS.
@@ -272,16 +272,21 @@ func explainPRECISFailure(s string) error {
 	}
 	switch {
 	case left && right:
-		return lang.New("A name cannot mix letters that are written from left to right and from right to left.")
+		return lang.New("A nickname cannot mix letters that are written from left to right and from right to left.")
 	case right:
-		return lang.New("A name that is written from right to left must start with a letter, end with a letter or digit, and have digits of one kind only.")
+		return lang.New("A nickname that is written from right to left must start with a letter, end with a letter or digit, and " +
+			"have digits of one kind only.")
 	}
 	for _, r := range s {
 		if _, err := precis.UsernameCaseMapped.String("a" + string(r)); err != nil {
 			return errNotAllowed(r)
 		}
 	}
-	return errWithSyntaxHint(lang.New("That name is not allowed."))
+	// PRECIS applies the Bidi Rule of RFC 5893, which forbids a leading digit, to all text that is not ASCII.
+	if first, _ := utf8.DecodeRuneInString(s); unicode.IsDigit(first) {
+		return lang.New("A nickname that starts with a digit can have only ASCII characters. Put a letter first.")
+	}
+	return errWithSyntaxHint(lang.New("That nickname is not allowed."))
 }
 
 func isRightToLeft(r rune) bool {

@@ -64,38 +64,38 @@ func TestDisplayFormPreservesCaseAndIsNFC(t *testing.T) {
 func TestParseErrorsDescribeProblem(t *testing.T) {
 	const hint = " Use 1 to 24 letters or digits, and - _ . between them."
 	for in, want := range map[string]string{
-		":":                          `":" cannot be in a name.` + hint,
-		"a:b":                        `":" cannot be in a name.` + hint,
-		"a b":                        `" " cannot be in a name.` + hint,
-		"":                           `A name cannot be empty.` + hint,
-		"-a":                         `"-" cannot be first or last in a name.` + hint,
-		"a.":                         `"." cannot be first or last in a name.` + hint,
-		"--":                         `"-" cannot be first or last in a name.` + hint,
-		"a\u202eb":                   `U+202E cannot be in a name.` + hint,
-		"a\u200bb":                   `U+200B cannot be in a name.` + hint,
-		"a\u200db":                   `U+200D cannot be in a name.` + hint,
-		"a\ufeff":                    `U+FEFF cannot be in a name.` + hint,
-		"a\tb":                       `U+0009 cannot be in a name.` + hint,
-		"a\x1b[m":                    `U+001B cannot be in a name.` + hint,
-		"a\u0085":                    `U+0085 cannot be in a name.` + hint,
-		"a\u00a0":                    `U+00A0 cannot be in a name.` + hint,
-		"😀":                          `"😀" cannot be in a name.` + hint,
-		"a\u3164":                    `U+3164 cannot be in a name.` + hint,
-		"a\u034f":                    `U+034F cannot be in a name.` + hint,
-		"x²":                         `"²" cannot be in a name.` + hint,
-		"𝐚lice":                      `"𝐚" cannot be in a name.` + hint,
-		"a\u0378":                    `U+0378 cannot be in a name.` + hint,
-		"a\U0001e6c0":                `U+1E6C0 cannot be in a name.` + hint,
-		"\u0301a":                    `U+0301 cannot be first in a name.` + hint,
-		"ba\u0324\u0325\u032d\u032e": `U+032E cannot be in a name.` + hint,
-		"\xff":                       `That name is not valid text.` + hint,
-		`a"b`:                        `'"' cannot be in a name.` + hint,
-		strings.Repeat("a", 25):      `That name has 25 letters.` + hint,
-		strings.Repeat("界", 25):      `That name has 25 letters.` + hint,
-		strings.Repeat("a", 1<<20):   `That name is too long.` + hint,
-		"aאב":                        `A name cannot mix letters that are written from left to right and from right to left.`,
-		"אבa":                        `A name cannot mix letters that are written from left to right and from right to left.`,
-		"1אב":                        `A name that is written from right to left must start with a letter, end with a letter or digit, and have digits of one kind only.`,
+		":":                          `":" cannot be in a nickname.` + hint,
+		"a:b":                        `":" cannot be in a nickname.` + hint,
+		"a b":                        `" " cannot be in a nickname.` + hint,
+		"":                           `A nickname cannot be empty.` + hint,
+		"-a":                         `"-" cannot be first or last in a nickname.` + hint,
+		"a.":                         `"." cannot be first or last in a nickname.` + hint,
+		"--":                         `"-" cannot be first or last in a nickname.` + hint,
+		"a\u202eb":                   `U+202E cannot be in a nickname.` + hint,
+		"a\u200bb":                   `U+200B cannot be in a nickname.` + hint,
+		"a\u200db":                   `U+200D cannot be in a nickname.` + hint,
+		"a\ufeff":                    `U+FEFF cannot be in a nickname.` + hint,
+		"a\tb":                       `U+0009 cannot be in a nickname.` + hint,
+		"a\x1b[m":                    `U+001B cannot be in a nickname.` + hint,
+		"a\u0085":                    `U+0085 cannot be in a nickname.` + hint,
+		"a\u00a0":                    `U+00A0 cannot be in a nickname.` + hint,
+		"😀":                          `"😀" cannot be in a nickname.` + hint,
+		"a\u3164":                    `U+3164 cannot be in a nickname.` + hint,
+		"a\u034f":                    `U+034F cannot be in a nickname.` + hint,
+		"x²":                         `"²" cannot be in a nickname.` + hint,
+		"𝐚lice":                      `"𝐚" cannot be in a nickname.` + hint,
+		"a\u0378":                    `U+0378 cannot be in a nickname.` + hint,
+		"a\U0001e6c0":                `U+1E6C0 cannot be in a nickname.` + hint,
+		"\u0301a":                    `U+0301 cannot be first in a nickname.` + hint,
+		"ba\u0324\u0325\u032d\u032e": `U+032E cannot be in a nickname.` + hint,
+		"\xff":                       `That nickname is not valid text.` + hint,
+		`a"b`:                        `'"' cannot be in a nickname.` + hint,
+		strings.Repeat("a", 25):      `That nickname has 25 letters.` + hint,
+		strings.Repeat("界", 25):      `That nickname has 25 letters.` + hint,
+		strings.Repeat("a", 1<<20):   `That nickname is too long.` + hint,
+		"aאב":                        `A nickname cannot mix letters that are written from left to right and from right to left.`,
+		"אבa":                        `A nickname cannot mix letters that are written from left to right and from right to left.`,
+		"1אב":                        `A nickname that is written from right to left must start with a letter, end with a letter or digit, and have digits of one kind only.`,
 	} {
 		if n, err := Parse(in); err == nil {
 			t.Errorf("%.40q is a name: %+v", in, n)
@@ -206,5 +206,19 @@ func BenchmarkParse(b *testing.B) {
 		if _, err := Parse("аLICE"); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestRefusalOfLeadingDigitStatesCause(t *testing.T) {
+	for _, rest := range []string{strings.Repeat("中", 23), "中", "é"} {
+		if _, err := Parse("4" + rest); err == nil || !strings.Contains(err.Error(), "starts with a digit") {
+			t.Errorf("4%s: %v", rest, err)
+		}
+		if _, err := Parse(rest + "4"); err != nil {
+			t.Errorf("%s4: %v", rest, err)
+		}
+	}
+	if _, err := Parse("4you"); err != nil {
+		t.Error(err)
 	}
 }

@@ -32,7 +32,7 @@ func CheckScripts(n Name) error {
 // errMixedScripts returns the error for two letters from incompatible scripts. It includes the code point of the
 // foreign letter, which may look identical to a familiar one.
 func errMixedScripts(foreign, usual rune) error {
-	return lang.New("%s (U+%04X) and %s are letters of different alphabets. Use one alphabet for a name.", quoteRune(foreign), foreign, quoteRune(usual))
+	return lang.New("%s (U+%04X) and %s are letters of different alphabets. Use one alphabet for a nickname.", quoteRune(foreign), foreign, quoteRune(usual))
 }
 
 // canMixScripts reports whether there is a language that is written in both scripts.

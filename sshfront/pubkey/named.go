@@ -12,7 +12,7 @@ type NamedKey struct {
 	Line int // 1-based line number in the input
 }
 
-const namedKeyFormatHint = "Each line has a name of one word and then a key: alice ssh-ed25519 AAAA... laptop"
+const namedKeyFormatHint = "Each line has a nickname of one word and then a key: alice ssh-ed25519 AAAA... laptop"
 
 // ParseNamed parses lines of the form NAME KEY. It accepts the same key formats as Parse, and skips empty lines and
 // comments. A colon, comma or semicolon may follow the name.
@@ -45,7 +45,7 @@ func parseNamedEntry(lines []string) (name string, keys []Key, used int, err *Er
 	}
 	name = firstWord(line)
 	if name == "" || startsWithKey(line) {
-		return "", nil, 0, &Error{What: "this line does not begin with a name", Do: namedKeyFormatHint}
+		return "", nil, 0, &Error{What: "this line does not begin with a nickname", Do: namedKeyFormatHint}
 	}
 	lines[0] = strings.TrimLeftFunc(line[len(name):], isNameTerminator)
 	keys, used, err = parseEntry(lines)

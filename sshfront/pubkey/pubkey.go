@@ -90,7 +90,7 @@ func (k Key) Check() error {
 		label += fmt.Sprintf(" (%.60s)", k.Comment)
 	}
 	if k.weakReason != "" {
-		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To make a new key: ssh-keygen -t ed25519"}
+		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To create a new key: ssh-keygen -t ed25519"}
 	}
 	for i, name := range k.options {
 		// The "restrict" option is acceptable if "pty" follows it. A node satisfies every restriction that "restrict"

@@ -22,7 +22,7 @@ func TestSanitizingRemovesUnsafeCharacters(t *testing.T) {
 		{"invalid UTF-8", "bad\xffbytes\xc3", "badbytes"},
 		{"non-characters", "a\ufffe\uffffb\ufdd0c\U0001ffffd", "abcd"},
 		{"music and shorthand controls", "a\U0001d173b\U0001bca0c", "abc"},
-		{"other blanks", "a\u00a0b\u2003c\u2800d\u202fe", "a b c d e"},
+		{"other spaces", "a\u00a0b\u2003c\u2800d\u202fe", "a b c d e"},
 		{"a family", "👨\u200d👩\u200d👧 ❤\ufe0f\u200d🔥", "👨\u200d👩\u200d👧 ❤\ufe0f\u200d🔥"},
 		{"a kiss", "👩🏻\u200d❤\ufe0f\u200d💋\u200d👨🏿", "👩🏻\u200d❤\ufe0f\u200d💋\u200d👨🏿"},
 		{"too many joiners", strings.Repeat("👩\u200d", 6) + "👩", "👩\u200d👩\u200d👩\u200d👩👩\u200d👩\u200d👩"},

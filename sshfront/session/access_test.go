@@ -216,7 +216,7 @@ func TestTypeaheadIsNotUsedAsNickname(t *testing.T) {
 		eve.typeInput("is anybody")
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
-		if !eve.outputContains("Another name [alice2]: ") {
+		if !eve.outputContains("Another nickname [alice2]: ") {
 			t.Fatalf("eve was shown\n%s", eve.out.String())
 		}
 		eve.typeInput(" here\r")
@@ -267,7 +267,7 @@ func TestSessionEndedForUnknownReasonCanReclaimNickname(t *testing.T) {
 			r.apply(fsm.Detach{Session: other})
 		}
 		r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
-		if !alice.outputContains("Your session has ended while n2 was behind the other nodes.") || !alice.outputContains("Another name [alice]: ") {
+		if !alice.outputContains("Your session has ended while n2 was behind the other nodes.") || !alice.outputContains("Another nickname [alice]: ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
 		alice.typeInput("\r")
@@ -292,7 +292,7 @@ func TestSessionSurvivesNodeLeaseExpiry(t *testing.T) {
 		}
 		l.Apply(0, fsm.Register{Node: "SHA256:n2", Incarnation: next, Replaces: replicaNode, Version: fsm.Newest})
 		alice.session.base.user.Seat().(*fakecluster.Seat).ReattachInOneBatch(next)
-		if !alice.outputContains("meanwhile") || alice.outputContains("is gone") {
+		if !alice.outputContains("meanwhile") || alice.outputContains("is offline") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 	})
@@ -336,7 +336,7 @@ func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 		deletes(said[1].ID)
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
-		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice said") != 1 {
+		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice sent") != 1 {
 			t.Errorf("want only the deletion before the kick in\n%s", screen)
 		}
 	})

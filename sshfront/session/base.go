@@ -162,10 +162,11 @@ func (b *base) denyAccess(explanation string) {
 // reason for ending the session. sent is true if a claim or a code was proposed and may have been applied.
 func (b *base) reportLoginUnanswered(sent bool) endReason {
 	node := b.host.NodeName
-	cause, text := endClusterUnreachable, b.screen.Text("%s has no answer from the other nodes, so it cannot give out names now.", node)
+	cause, text := endClusterUnreachable, b.screen.Text("%s has no answer from the other nodes, so it cannot give out nicknames now.", node)
 	switch {
 	case sent && b.lifecycle.isAtLoginPrompt():
-		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you have a name now.", node)
+		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you "+
+			"have a nickname now.", node)
 	case sent:
 		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you are %s now.", node, b.requestedNick)
 	}
@@ -209,7 +210,7 @@ func (b *base) placeTitle(place string) string {
 	case with != "":
 		return "@" + with
 	case private:
-		return b.screen.Text("a private conversation")
+		return b.screen.Text("a DM")
 	case place == queue.UnknownPlace:
 		return unreachedPlaceTitle.In(b.screen.Prefs.Lang)
 	}
@@ -238,9 +239,9 @@ func (b *base) prompt() string {
 	case p == needsCode:
 		return b.screen.Text("Code: ")
 	case p == choosingNick && b.suggestedNick != "":
-		return b.screen.Text("Another name [%s]: ", b.suggestedNick)
+		return b.screen.Text("Another nickname [%s]: ", b.suggestedNick)
 	case p == choosingNick:
-		return b.screen.Text("Another name: ")
+		return b.screen.Text("Another nickname: ")
 	case p != attached:
 		return ""
 	case b.screen.IsDumb():

@@ -51,7 +51,7 @@ func newChineseSession(h *fronttest.Server, name string) *fronttest.User {
 }
 
 var (
-	notProse    = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\a\x1b]*)|/set tz \S+|[/#][a-z]+|ssh .*|Ctrl|Alt|Enter|Tab`)
+	notProse    = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\a\x1b]*)|/set zone \S+|[/#][a-z]+|ssh .*|Ctrl|Alt|Enter|Tab`)
 	englishWord = regexp.MustCompile(`.*[a-z]{2,}.*`)
 )
 
@@ -148,7 +148,7 @@ func TestScriptsInChineseLocaleGetEnglishOutputAndChineseErrors(t *testing.T) {
 	}
 	for command, want := range map[string]string{
 		"nothing": "没有 \"nothing\" 这个命令", "tail ops": "房间里没有 #ops", "whois carol": "没有叫“carol”的人", "tail 'ops": "引号没有闭合",
-		"tail --bad": "没有这个选项：--bad", "tail -n": "缺少参数", "tail -n x ops": "不是整数", "whois --json carol": "Nobody has the name carol.",
+		"tail --bad": "没有这个选项：--bad", "tail -n": "缺少参数", "tail -n x ops": "不是整数", "whois --json carol": "Nobody has the nickname carol.",
 	} {
 		if stdout, stderr := run(command, ""); stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%q prints %q and %q, want %q", command, stdout, stderr, want)

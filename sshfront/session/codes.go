@@ -30,7 +30,7 @@ func (c pairingCodeRedeemer) handleLoginInput(typed string) {
 	case is:
 		c.redeemAtLogin(code)
 	case c.lifecycle.lastActivePhase() == needsCode:
-		c.refuseAndReprompt(c.screen.Text("Only a code helps here."))
+		c.refuseAndReprompt(c.screen.Text("Only a code is accepted here."))
 	default:
 		c.login.claimTypedNick(typed)
 	}
@@ -77,7 +77,7 @@ func (c pairingCodeRedeemer) redeemAtLogin(code keycode.Code) {
 // contained the code, if any.
 func (c pairingCodeRedeemer) redeem(line chat.Line, code keycode.Code) {
 	if c.client.Identity().Guest() {
-		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
+		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Create one, connect with it, and type the code there: %s", MakeKey))
 		return
 	}
 	if err := c.client.Actor().CheckMayRedeemKeyCode(); err != nil {

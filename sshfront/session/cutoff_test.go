@@ -66,7 +66,7 @@ func TestReadOnlyNoticeListsOtherNodes(t *testing.T) {
 	alice.WaitForText("    ssh -p 2202 alice@127.0.0.1")
 	alice.WaitForText(" read-only: n1 has no majority for ")
 	late := h.LogIn("bob")
-	late.WaitForText("n1 has no answer from the other nodes, so it cannot give out names now.")
+	late.WaitForText("n1 has no answer from the other nodes, so it cannot give out nicknames now.")
 	late.WaitForText("    ssh -p 2202 bob@127.0.0.1")
 	if got := late.WaitExit(); got != 3 {
 		t.Errorf("bob's exit status is %d", got)
@@ -235,7 +235,7 @@ func TestRateLimitDelaysLinesWithoutDroppingThem(t *testing.T) {
 		for i := range 6 {
 			alice.Type(strconv.Itoa(i) + "\r")
 		}
-		alice.WaitForText(" waiting | you are fast: 300 lines a minute, in order")
+		alice.WaitForText(" waiting | rate limit: 300 lines a minute, in order")
 		alice.WaitForText("alice  5")
 		if said := w.LobbyTexts(); said != "0|1|2|3|4|5" {
 			t.Errorf("said %q", said)
@@ -244,7 +244,7 @@ func TestRateLimitDelaysLinesWithoutDroppingThem(t *testing.T) {
 		again := h.LogIn("alice") // A new login does not reset the rate limit.
 		again.WaitForText("#lobby alice> ")
 		again.Type("6\r7\r8\r")
-		again.WaitForText("you are fast")
+		again.WaitForText("rate limit")
 		again.WaitForText("alice  8")
 	})
 }
@@ -257,11 +257,11 @@ func TestReadOnlyCommandsHaveSeparateRateLimit(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	alice.Type(strings.Repeat("/help nick\r", 10) + "1\r2\r3\r")
 	alice.WaitForText("alice  3")
-	if strings.Contains(alice.Out.String(), "you are fast") {
+	if strings.Contains(alice.Out.String(), "rate limit") {
 		t.Errorf("reading help counts as talk:\n%s", alice.Out.String())
 	}
 	alice.Type(strings.Repeat("/help nick\r", 10))
-	alice.WaitForText(" waiting | you are fast: 5 lines a minute, in order")
+	alice.WaitForText(" waiting | rate limit: 5 lines a minute, in order")
 }
 
 func TestPipedLinesAreThrottledAndAllSent(t *testing.T) {
@@ -285,7 +285,7 @@ func TestPipedLinesAreThrottledAndAllSent(t *testing.T) {
 		if said := w.LobbyTexts(); said != strings.Join(want, "|") {
 			t.Errorf("said %q", said)
 		}
-		if n := strings.Count(bob.Err.String(), "You are fast: 1,200 lines a minute, in order."); n != 1 {
+		if n := strings.Count(bob.Err.String(), "Rate limit: 1,200 lines a minute, in order."); n != 1 {
 			t.Errorf("told %d times: %s", n, bob.Err.String())
 		}
 	})
@@ -316,7 +316,7 @@ func TestUserIsNotifiedWhenLossOfPreviousNodeIsDetected(t *testing.T) {
 		w.Apply(0, fsm.Renew{Incarnation: w.N2.Inc, Counter: 1<<40 + uint64(i)})
 	}
 	w.Apply(0, fsm.Tick{})
-	again.WaitForText("--  Your terminal on n1 is gone: nothing is heard of n1.")
+	again.WaitForText("--  Your terminal on n1 is offline: n1 does not answer.")
 	again.WaitForText("\r\n reconnected to n2 ")
 	anew := id.Session{Incarnation: was + 1, Number: 1} // n1 was only cut off, and still has alice's connection.
 	w.MustApply(0, fsm.Register{Node: w.N1.ID, Incarnation: anew.Incarnation, Replaces: was, Version: fsm.Newest})
@@ -338,7 +338,7 @@ func TestSecondTerminalDoesNotShowReconnectedStatus(t *testing.T) {
 		w.Apply(0, fsm.Renew{Incarnation: w.N2.Inc, Counter: 1<<40 + i})
 	}
 	w.Apply(0, fsm.Tick{})
-	again.WaitForText("--  Your terminal on n1 is gone: nothing is heard of n1.")
+	again.WaitForText("--  Your terminal on n1 is offline: n1 does not answer.")
 	again.Type("still here\r")
 	again.WaitForText("alice  still here")
 	again.AssertNotShown("reconnected")
@@ -431,7 +431,7 @@ func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {
 		alice.WaitForText("#lobby alice> mark")
 		alice.Type("\x03") // Ctrl-C restores the next unsent line, even if the node recovers first.
 		m.HealPartition(alice)
-		alice.WaitForText("What you typed for another place was not sent.")
+		alice.WaitForText("What you typed for another room or DM was not sent.")
 		alice.WaitForText("#lobby alice> one")
 		alice.Type("\r")
 		alice.WaitForText("you are still in #lobby")

@@ -30,7 +30,7 @@ func TestSlashForgetAcceptsConfirmationCodeOnlyAsNextInput(t *testing.T) {
 		p.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
 		code := func() string {
 			p.PressKeys("/forget\n")
-			p.AssertShown("1 name, 1 message,", "Backups")
+			p.AssertShown("1 nickname, 1 message,", "Backups")
 			return regexp.MustCompile(`/forget \d+`).FindString(p.Text()) + "\n"
 		}
 		p.PressKeys("/forget\n", "/forget\n", "/forget alice\n")
@@ -147,7 +147,7 @@ func TestPartCommandTellsLastMemberWhetherMessagesWillBeErased(t *testing.T) {
 		p.PressKeys("/join #diary\n", "mine\n", "/part\n", "/part\n")
 		p.AssertShown("can export them until.*can still export")
 		p.PressKeys("/join #diary\n", "/keep 1y\n", "mine\n", "/part\n", "/part\n")
-		p.AssertShown("leaving erases 1 message.*deleted with its messages")
+		p.AssertShown("leaving permanently erases 1 message.*deleted with its messages")
 	}, "terminal")
 }
 

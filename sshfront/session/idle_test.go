@@ -96,14 +96,14 @@ func TestIgnoredUserIsHiddenOnAllTerminals(t *testing.T) {
 	}
 	here.Type("/join #lobby\r")
 	here.Type("/ignore mallory\r")
-	here.WaitForText("You ignore mallory, under any name.")
+	here.WaitForText("You ignore mallory, under any nickname.")
 	mallory.Type("alice: 1\r/msg alice 2\r/join #lobby\ralice: 3\r/nick innocent\ralice: 4\r/part #ops\r")
 	mallory.WaitForText("You have left #ops.")
 	bob.Type("/join #lobby\rover\r")
 	for _, p := range []*fronttest.User{here, there} {
 		s := p.WaitForText("bob  over\r\n")
 		s = s[strings.Index(s, "mallory joined")+1:]
-		if i := strings.Index(s, "under any name"); i > 0 {
+		if i := strings.Index(s, "under any nickname"); i > 0 {
 			s = s[i:]
 		}
 		for _, not := range []string{"alice: ", "[mallory]", "innocent", "\a", "#ops 1", "mallory 1"} {

@@ -60,7 +60,7 @@ func TestPairingCodeAddsKeyOfNewDevice(t *testing.T) {
 	phone.WaitForText("This key was removed, and cannot log in any more.")
 	phone.WaitForText("Code: ")
 	phone.Type("phone\r")
-	phone.WaitForText("Only a code helps here.")
+	phone.WaitForText("Only a code is accepted here.")
 	phone.Type(strings.ReplaceAll(requestPairingCode(alice), " ", "") + "\r")
 	phone.WaitForText("#lobby alice> ")
 	if got, want := h1.Owner("alice"), testkey.ID("alice"); got != want {
@@ -132,7 +132,7 @@ func TestPairingCodesAreRateLimitedAndSingleUse(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	code := requestPairingCode(alice)
 	m := h.LogInWithKey("alice", "mallory", true)
-	m.WaitForText("Another name [alice2]: ")
+	m.WaitForText("Another nickname [alice2]: ")
 	for _, guess := range []string{"AAAA BBBB 0001", "aaaa-bbbb-0002"} {
 		m.Out.Clear()
 		m.Type(guess + "\r")
@@ -145,7 +145,7 @@ func TestPairingCodesAreRateLimitedAndSingleUse(t *testing.T) {
 	m.Type("/key " + code + "\r")
 	m.WaitForText("Too many codes were tried. The next can be tried in ")
 	again := h.LogInWithKey("alice", "mallory", true)
-	again.WaitForText("Another name [")
+	again.WaitForText("Another nickname [")
 	again.Type(code + "\r")
 	again.WaitForText("Too many codes were tried.") // Reconnecting does not reset the limit.
 	if h.Owner("alice") != testkey.ID("alice") || h.Owner("mallory") != testkey.ID("mallory") {
@@ -153,7 +153,7 @@ func TestPairingCodesAreRateLimitedAndSingleUse(t *testing.T) {
 	}
 	// A code can be redeemed only once.
 	phone := h.LogInWithKey("alice", "phone", true)
-	phone.WaitForText("Another name [")
+	phone.WaitForText("Another nickname [")
 	phone.Type(code + "\r")
 	phone.WaitForText("#lobby alice> ")
 	phone.Type("/key " + code + "\r")
@@ -193,7 +193,7 @@ func TestOperatorMayUseAnyOfTheirKeys(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	phone := h.LogInWithKey("alice", "phone", true)
-	phone.WaitForText("Another name [")
+	phone.WaitForText("Another nickname [")
 	phone.Type(requestPairingCode(alice) + "\r")
 	phone.WaitForText("#lobby alice> ")
 	p := h.NewSession(h.Dial("x", "phone"))
@@ -215,7 +215,7 @@ func TestCommandEndsIfKeyIsRemovedBeforeFeedWatchStarts(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	phone := h.LogInWithKey("alice", "phone", true)
-	phone.WaitForText("Another name [")
+	phone.WaitForText("Another nickname [")
 	phone.Type(requestPairingCode(alice) + "\r")
 	phone.WaitForText("#lobby alice> ")
 	node.held.Store(true)

@@ -39,7 +39,7 @@ func TestRoomOperatorCommandsTakeEffect(t *testing.T) {
 	alice.Type("/private\r")
 	alice.WaitForText("--  alice made #ops private")
 	bob.Type("/join ops\r")
-	bob.WaitForText("That room is private. An operator of the room can /invite you.")
+	bob.WaitForText("That room is private. A moderator of the room can /invite you.")
 	bob.Type("/join 0ps\r")
 	bob.WaitForText("That name looks like the name of a private room. Choose another name.")
 	bob.Type("/join l0bby\r")
@@ -56,15 +56,15 @@ func TestRoomOperatorCommandsTakeEffect(t *testing.T) {
 	bob.WaitForText("#ops is private.")
 	bob.WaitForText("#ops bob> ")
 	bob.Type("/open\r")
-	bob.WaitForText("Only operators can do that. #ops is run by alice.")
+	bob.WaitForText("Only moderators can do that. #ops is moderated by alice.")
 	alice.Type("/op bob\r")
-	bob.WaitForText("--  bob is an operator of #ops now")
+	bob.WaitForText("--  bob is a moderator of #ops now")
 	bob.Type("/open\r")
 	alice.WaitForText("--  bob opened #ops to everybody")
 	bob.Type("/slow 5m\r")
 	alice.WaitForText("--  bob put #ops in slow mode: one message per user every 5 min")
 	alice.Type("/deop bob\r")
-	bob.WaitForText("--  bob is no longer an operator of #ops")
+	bob.WaitForText("--  bob is no longer a moderator of #ops")
 	bob.Type("first\r")
 	alice.WaitForText("bob  first")
 	bob.Type("second\r")
@@ -117,7 +117,7 @@ func TestKickedUserIsNotifiedAndMovedToLobby(t *testing.T) {
 	bob.WaitForText("You are muted in #ops by alice for 10 min more. What you typed is back in your")
 	bob.WaitForText("#ops bob> hear me")
 	alice.Type("/unmute bob\r")
-	bob.WaitForText("--  You may speak in #ops again")
+	bob.WaitForText("--  You may write in #ops again")
 	bob.Type("\r")
 	carol.WaitForText("bob  hear me")
 }
@@ -257,7 +257,7 @@ func TestInputAfterRefusedPlaceSwitchIsNotPostedInOldPlace(t *testing.T) {
 	}
 	for _, text := range []string{"for ops alone", "for nosuch alone", "waves", "typed ahead"} {
 		if strings.Contains(w.LobbyTexts(), text) {
-			t.Errorf("%q was said: %s", text, w.LobbyTexts())
+			t.Errorf("%q was sent: %s", text, w.LobbyTexts())
 		}
 	}
 }
@@ -320,8 +320,8 @@ func TestAuthorSeesWhoDeletedTheirMessage(t *testing.T) {
 	bob.Type("rude\r")
 	alice.WaitForText("bob  rude")
 	alice.Type("/delete bob\r")
-	alice.WaitForText("--  alice deleted what bob said at 10:30")
-	bob.WaitForText("--  alice deleted what bob said at 10:30")
+	alice.WaitForText("--  alice deleted what bob sent at 10:30")
+	bob.WaitForText("--  alice deleted what bob sent at 10:30")
 }
 
 // waitForRestoredLine waits until the output contains the given preceding text and ends with the given line in the

@@ -12,9 +12,9 @@ import (
 // aligned.
 func TestOutputFitsNarrowTerminals(t *testing.T) {
 	for width, want := range map[int]string{60: `
-Welcome, alice. The name is yours while you are here and for
-10 min after; it stays yours longer if you /register. Times
-are UTC (/set tz). /help for more.
+Welcome, alice. The nickname is yours now, and for 10 min
+after you leave; it stays yours longer if you /register.
+Times are UTC (/set zone). /help for more.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
 bob   connected
@@ -28,16 +28,17 @@ NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1
 bob          0 s  n2
 #lobby alice> /cluster
-n1  up, you are here, 1 person
-n2  up, 1 person
+n1  up, you are here, 1 user
+n2  up, 1 user
 no leader; 2 of 2 voters up, 2 needed
 #lobby alice> /set theme
 theme     auto       colours for the background that your
                      terminal reports`, 40: `
-Welcome, alice. The name is yours while
-you are here and for 10 min after; it
+Welcome, alice. The nickname is yours
+now, and for 10 min after you leave; it
 stays yours longer if you /register.
-Times are UTC (/set tz). /help for more.
+Times are UTC (/set zone). /help for
+more.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
 bob   connected
@@ -53,8 +54,8 @@ NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1
 bob          0 s  n2
 #lobby alice> /cluster
-n1  up, you are here, 1 person
-n2  up, 1 person
+n1  up, you are here, 1 user
+n2  up, 1 user
 no leader; 2 of 2 voters up, 2 needed
 #lobby alice> /set theme
 theme     auto

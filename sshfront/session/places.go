@@ -19,7 +19,7 @@ import (
 const minReportedAbsence = time.Minute
 
 // unreachedPlaceTitle is the placeholder name for a place that the user tried to switch to but has not entered.
-var unreachedPlaceTitle = lang.New("another place")
+var unreachedPlaceTitle = lang.New("another room or DM")
 
 // navigator switches the user between places, and ensures that text typed for one place is never posted in another.
 type navigator struct {

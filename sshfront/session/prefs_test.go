@@ -24,7 +24,7 @@ func TestSettingsReachTerminalsOnOtherNodes(t *testing.T) {
 	w := fakecluster.New(t)
 	one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	here := one.LogIn("alice")
-	here.WaitForText("Times are UTC (/set tz). /help for more.")
+	here.WaitForText("Times are UTC (/set zone). /help for more.")
 	there := two.LogIn("alice")
 	there.WaitForText("You also logged in on n1 at 10:30")
 	bob := one.LogInToLobby("bob")

@@ -17,7 +17,7 @@ func TestQueryCommandSwitchesToDirectConversation(t *testing.T) {
 	alice.WaitForText("#lobby alice> ")
 	bob.WaitForText("#lobby bob> ")
 	alice.Type("/query bob\rfor you\r/me waves\r")
-	alice.WaitForText("Private conversation with bob, who is connected. /query goes back to #lobby.")
+	alice.WaitForText("DM with bob, who is connected. /query goes back to #lobby.")
 	alice.WaitForText("@bob alice> ")
 	alice.WaitForText("[to bob]  for you")
 	bob.WaitForText("[alice]  for you\r\n")
@@ -33,7 +33,7 @@ func TestQueryCommandSwitchesToDirectConversation(t *testing.T) {
 	bob.Type("/query alice\r\x04")
 	bob.WaitExit()
 	alice.Type("/query bob\r")
-	alice.WaitForText("Private conversation with bob, who is not connected and will see it at the next\r\nlogin. /query goes back to #lobby.")
+	alice.WaitForText("DM with bob, who is offline and will see it at the next login. /query goes back\r\nto #lobby.")
 }
 
 // A direct message for one user never reaches the next owner of their nickname.
@@ -85,7 +85,7 @@ func TestInFlightDirectMessageReturnsToPromptIfNicknameIsReleased(t *testing.T) 
 		alice.Type("later\r")
 		alice.WaitForText(" waiting  later")
 		w.ResumeCommits()
-		alice.WaitForText("No user has that name. What you typed is back in your prompt.")
+		alice.WaitForText("No user has that nickname. What you typed is back in your prompt.")
 		alice.WaitForText("@bob alice> late")
 		alice.Type("\x03")
 		alice.WaitForText("@bob alice> later")

@@ -66,7 +66,7 @@ func (r *lineRunner) throttleLine(l chat.Line) bool {
 	}
 	if r.kind == pipe && !r.warned {
 		r.warned = true
-		r.screen.ShowHint(r.screen.Text("You are fast: %s.", r.rateLimitText(l)))
+		r.screen.ShowHint(r.screen.Text("Rate limit: %s.", r.rateLimitText(l)))
 	}
 	r.lifecycle.extendLinger(r.throttledUntil)
 	return true
@@ -83,7 +83,7 @@ func rateLimitCost(l chat.Line) host.Cost {
 func (r *lineRunner) rateLimitText(l chat.Line) string {
 	limit, _ := r.host.Rate(rateLimitCost(l))
 	if limit == 1 {
-		return r.screen.Text("one line a second goes out, in order")
+		return r.screen.Text("one line a second is sent, in order")
 	}
 	return r.screen.Text("%s a minute, in order", lang.Count(int(limit*60+0.5), "line"))
 }
@@ -200,7 +200,7 @@ func (r *lineRunner) runCommand(l chat.Line) {
 		r.screen.ShowRefusal(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
 		r.places.handleFailedCommand(l)
 	case out.Code != "" && r.queue.Busy():
-		r.screen.ShowRefusal(r.screen.Text("Not done: what was typed before it is still under way."))
+		r.screen.ShowRefusal(r.screen.Text("Not done: what was typed before it is still in progress."))
 	case out.Code != "":
 		r.codes.redeem(l, out.Code)
 	case out.Take != nil:
@@ -371,9 +371,10 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
 		r.returnRefusedLineToPrompt(p.line, u.Refused(a))
 	case plain && a.Code == fsm.NeedsLevel:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. "+
+			"Esc clears the selection."))
 	case plain && a.Code == fsm.NotThere:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is not here any more."))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."))
 	case p.message:
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:

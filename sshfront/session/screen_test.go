@@ -18,16 +18,16 @@ func TestWelcomeScreenGreetsNewAndReturningUsers(t *testing.T) {
 	carol.WaitForText("#lobby carol> ")
 	alice := one.LogIn("alice")
 	alice.WaitForScreen(`
-Welcome, alice. The name is yours while you are here and for 10 min after; it
-stays yours longer if you /register. Times are UTC (/set tz). /help for more.
+Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
+stays yours longer if you /register. Times are UTC (/set zone). /help for more.
 #lobby on n1. Here: alice, bob, carol.
 #lobby alice>`)
 	carol.Type("then I will sleep\r")
 	alice.WaitForText("then I will sleep")
 	alice.Type("hm")
 	alice.WaitForScreen(`
-Welcome, alice. The name is yours while you are here and for 10 min after; it
-stays yours longer if you /register. Times are UTC (/set tz). /help for more.
+Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
+stays yours longer if you /register. Times are UTC (/set zone). /help for more.
 #lobby on n1. Here: alice, bob, carol.
 10:30    carol  then I will sleep
 #lobby alice> hm`)
@@ -59,23 +59,24 @@ func TestLoginScreenExplainsNicknameConflict(t *testing.T) {
 	h.LogInToLobby("alice")
 	w.AdvanceAndRenew(16 * id.Minute)
 	mallory := h.LogInWithKey("alice", "mallory", true)
-	mallory.WaitForText("Another name")
+	mallory.WaitForText("Another nickname")
 	mallory.Type(":\r")
 	mallory.WaitForText("cannot be")
 	mallory.Type("mallory\r")
 	mallory.WaitForScreen(`
-alice belongs to another key, and its owner is here.
+alice belongs to another key, and its owner is connected.
   its key    SHA256:WeXpogacdCqvmaxuNZFUpT1Te6ZU/j7aPAocB0T2i8o
   your key   SHA256:A16g1CV73CP/WZNmfbPLr1WND08i1wEWLHWtcnfachE
   since      10:30 UTC (16 min)
   until      10 min after its owner leaves, unless the owner returns
 If alice is you, connect with that key: ssh -i KEYFILE ...
 If alice is you, type the code that /key add shows on your other device.
-Another name [alice2]: :
-":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.
-Another name [alice2]: mallory
-Welcome, mallory. The name is yours while you are here and for 10 min after; it
-stays yours longer if you /register. Times are UTC (/set tz). /help for more.
+Another nickname [alice2]: :
+":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between
+them.
+Another nickname [alice2]: mallory
+Welcome, mallory. The nickname is yours now, and for 10 min after you leave; it
+stays yours longer if you /register. Times are UTC (/set zone). /help for more.
 #lobby on n1. Here: alice, mallory.
 #lobby mallory>`)
 	mallory.Type("/help quit\r/quit\r")
@@ -95,8 +96,8 @@ func TestUserAtNicknameLimitIsOfferedOwnedNickname(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice")
 	again := h.LogInWithKey("alicia", "alice", true)
-	again.WaitForText("You have 1 name already")
-	again.WaitForText("Another name [alice]: ")
+	again.WaitForText("You have 1 nickname already")
+	again.WaitForText("Another nickname [alice]: ")
 	again.Type("\r")
 	again.WaitForText("Welcome back, alice.")
 }

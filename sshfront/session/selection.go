@@ -307,7 +307,7 @@ func (p *messageSelector) announceSelection() {
 	case p.target.Picked():
 		p.screen.ShowSystem(p.statusItem(math.MaxInt), false)
 	default:
-		p.screen.ShowResponse(p.screen.Text("No message is picked."))
+		p.screen.ShowResponse(p.screen.Text("No message is selected."))
 	}
 }
 
@@ -326,7 +326,7 @@ func (p *messageSelector) refreshSelection() {
 	s := p.screen
 	if p.target.Picked() && p.place != p.timeline.Place {
 		p.stashSelection()
-		s.ShowResponse(s.Text("The message is not picked any more, because it is in another place."))
+		s.ShowResponse(s.Text("The message is not selected any more, because it is in another room or DM."))
 	}
 	p.syncWithDraft(s.Editor.Draft, false)
 	if !p.target.Picked() || p.lost {
@@ -341,7 +341,7 @@ func (p *messageSelector) refreshSelection() {
 	}
 	p.lost = true
 	if !quiet {
-		s.ShowResponse(s.Text("The message that you picked is not here any more."))
+		s.ShowResponse(s.Text("The message that you selected is no longer available."))
 	}
 }
 
@@ -361,7 +361,7 @@ func (p *messageSelector) statusItem(cells int) string {
 	s, m := p.screen, &p.message
 	switch {
 	case p.lost:
-		return s.Text("the picked message is gone (Esc)")
+		return s.Text("the selected message is gone (Esc)")
 	case m.Deleted():
 		return ""
 	}
@@ -373,7 +373,7 @@ func (p *messageSelector) statusItem(cells int) string {
 		case command.Plain():
 			return s.Text("replying to %s %s: %s (Esc)", m.Nick, at, text)
 		}
-		return s.Text("picked %s %s: %s (Esc)", m.Nick, at, text)
+		return s.Text("selected %s %s: %s (Esc)", m.Nick, at, text)
 	}
 	return item(s.Excerpt(m.Text, min(max(cells-displaywidth.String(item("")), minExcerpt), maxExcerpt)))
 }

@@ -92,9 +92,9 @@ func TestReplyToDeletedMessageReturnsToPrompt(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("mine\n", fronttest.AltUp+fronttest.AltUp, "ye")
 		p.DeleteMessage("carol", p.Carol)
-		p.AssertShown("The message that you picked is not here any more")
+		p.AssertShown("The message that you selected is no longer available")
 		p.PressKeys("s\n")
-		p.AssertShown("not here any more. What you typed is back in your prompt")
+		p.AssertShown("no longer available. What you typed is back in your prompt")
 		p.AssertOpsRoomHistory("Friday? |  | mine")
 		p.PressKeys("\n", fronttest.AltUp+fronttest.AltUp+fronttest.AltUp, "/delete")
 		p.DeleteMessage("bob", p.Bob)
@@ -116,7 +116,7 @@ func TestDeleteDoesNothingIfSelectedMessageIsAlreadyDeleted(t *testing.T) {
 func TestSelectionIsClearedOnPlaceSwitchAndRestoredWithDraft(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys(fronttest.AltUp, "/join #spare\n", "elsewhere\n")
-		p.AssertShown("not picked any more")
+		p.AssertShown("not selected any more")
 		if m := p.InMemoryMessages("spare"); len(m) != 1 || m[0].Answers != "" {
 			p.Errorf("#spare has %+v", m)
 		}
@@ -142,7 +142,7 @@ func TestReplyCommandIsRefusedWhileMessageIsSelected(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAsUser("bob", fsm.Post{To: fake.Name("alice").Key, Text: "psst"})
 		p.PressKeys(fronttest.AltUp, "/reply yes\n")
-		p.AssertShown("Not sent, because /reply writes in private")
+		p.AssertShown("Not sent, because /reply sends a direct message")
 		p.AssertNotShown("[to bob]")
 		p.PressKeys("/msg bob secret\n", "yes\n")
 		p.AssertShown(`\[to bob\] secret`)
@@ -234,7 +234,7 @@ func TestDeletionNoticeQuotesPrecedingMessage(t *testing.T) {
 		p.AssertShown(`is deleted.* That was the message after carol: lunch\?`)
 		p.AssertNotShown("classified")
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/delete\n")
-		p.AssertShown("Only operators")
+		p.AssertShown("Only moderators")
 		p.PressKeys(fronttest.AltDown, "/delete\n")
 		p.AssertOpsRoomHistory("Friday? | lunch? |  | ")
 	})
@@ -350,7 +350,7 @@ func TestDumbTerminalPrintsSelectedMessage(t *testing.T) {
 		p.AssertOpsRoomHistory("Friday? | lunch? | yes^1")
 		p.PressKeys("\x0f\x0f", "/react +1\r")
 		p.PressKeys(fronttest.KeyUp)
-		p.AssertShown(`picked carol 10:30: lunch\?`)
+		p.AssertShown(`selected carol 10:30: lunch\?`)
 	}, "terminal")
 }
 
@@ -396,7 +396,7 @@ func TestRepliesFromBotsAndScriptsIncludeQuote(t *testing.T) {
 		p.AssertShown(`"done","request":"a"`, `"request":"b","error":"no such message"`)
 		send = p.Fixture.Start(fronttest.Interface{First: fmt.Sprintf("send --reply %s spare yes", record.ID(p.Bob))}, p.MustDial(), "spare")
 		p.WaitIdle()
-		send.AssertExited(1, "not here any more")
+		send.AssertExited(1, "no longer available")
 		p.AssertOpsRoomHistory("Friday? |  | yes^1 | no^2")
 	}, "bot")
 }
@@ -417,7 +417,7 @@ func TestSlashPickSelectsMentionOrSearchResult(t *testing.T) {
 		p.PressKeys("/react a\n", "/pick bob\n", "/react b\n", "/pick 3\n", "/react c\n", "/pick\n")
 		p.AssertShown("replying to carol .*psst", "@carol alice>")
 		p.PressKeys("/search all Friday\n", "/pick [1]\n", "yes\n")
-		p.AssertNotShown("not picked any more")
+		p.AssertNotShown("not selected any more")
 		p.AssertOpsRoomHistory("Friday? | lunch? | alice: one [b] [c] | alice: two [a] | chatter | yes^1")
 	})
 }
@@ -448,6 +448,6 @@ func TestSlashPickRefusesMessagesThatCannotBeRepliedTo(t *testing.T) {
 		p.ApplyAdmin(fsm.Release{Session: p.OtherSessions["carol"]})
 		p.WaitIdle()
 		p.PressKeys("/pick\n")
-		p.AssertShown("no longer has a name")
+		p.AssertShown("no longer has a nickname")
 	})
 }

@@ -55,7 +55,7 @@ func TestDirectMessageRingsBell(t *testing.T) {
 		}
 		r.apply(fsm.Post{Session: bobSession, Token: r.token("bob"), To: "alice", Text: "psst"})
 		if !alice.outputContains("\a") {
-			t.Errorf("a private message does not ring:\n%q", alice.out.String())
+			t.Errorf("a direct message does not ring:\n%q", alice.out.String())
 		}
 	})
 }

@@ -98,8 +98,8 @@ func TestRefusedReattachPromptsForAnotherNickname(t *testing.T) {
 	mallory := fronttest.StartServer(t, w.N2, nil).LogInWithKey("alice", "mallory", true)
 	mallory.WaitForText("#lobby alice> ")
 	seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.NickStatus("alice")}})
-	alice.WaitForText("alice belongs to another key, and its owner is here.")
-	alice.WaitForText("Another name [alice2]: ")
+	alice.WaitForText("alice belongs to another key, and its owner is connected.")
+	alice.WaitForText("Another nickname [alice2]: ")
 	alice.Type("\r")
 	alice.WaitForText("#lobby alice2> ")
 }
@@ -114,7 +114,7 @@ func TestInvalidInputIsRefusedWithExplanation(t *testing.T) {
 	alice.Type("\x15/wohis alice\r")
 	alice.WaitForText("/wohis is not a command. ")
 	alice.Type("/nick :\r")
-	alice.WaitForText(`":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.`)
+	alice.WaitForText(`":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between` + "\r\nthem.")
 	alice.Type("/nick root\r")
 	alice.WaitForText("root is reserved for the server.")
 }
@@ -136,9 +136,9 @@ func TestClaimOfOwnedOrLookAlikeNicknameIsRefused(t *testing.T) {
 	h.LogInToLobby("alice")
 	w.AdvanceAndRenew(16 * id.Minute)
 	mallory := h.LogInWithKey("alice", "mallory", true)
-	s := mallory.WaitForText("Another name [alice2]: ")
+	s := mallory.WaitForText("Another nickname [alice2]: ")
 	for _, want := range []string{
-		"alice belongs to another key, and its owner is here.\r\n",
+		"alice belongs to another key, and its owner is connected.\r\n",
 		"  its key    " + string(testkey.ID("alice")) + "\r\n",
 		"  your key   " + string(testkey.ID("mallory")) + "\r\n",
 		"  since      10:30 UTC (16 min)\r\n",
@@ -174,8 +174,8 @@ func TestClaimRefusedDuringGracePeriodShowsExpiry(t *testing.T) {
 func TestLoginTimesOutWithoutValidNickname(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Login = 1 })
 	p := h.LogInWithKey("not a name", "alice", true)
-	p.WaitForText(`" " cannot be in a name`)
-	p.WaitForText("You have chosen no name, so this session has ended.")
+	p.WaitForText(`" " cannot be in a nickname`)
+	p.WaitForText("You have chosen no nickname, so this session has ended.")
 	if got := p.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
@@ -363,7 +363,7 @@ func TestLargeRoomHeadingOmitsNicknames(t *testing.T) {
 		w.MustApply(w.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: w.N2.Inc, Number: i + 1000}, Identity: id.Identity("SHA256:" + n.Key), Nick: n})
 	}
 	alice := fronttest.StartServer(t, w.N1, nil).LogIn("alice")
-	alice.WaitForText("#lobby on n1, which 501 people are in. /names shows who is here.")
+	alice.WaitForText("#lobby on n1, which 501 users are in. /names shows who is connected.")
 }
 
 func TestOtherRoomsShowUnreadCountsAndMentions(t *testing.T) {

@@ -166,7 +166,7 @@ func (s *shutdown) detach() {
 		s.exit = exitUnknown
 	case s.kind == pipe:
 	case s.reason == endNoNick:
-		s.screen.ShowResponse(s.screen.Text("You have chosen no name, so this session has ended."))
+		s.screen.ShowResponse(s.screen.Text("You have chosen no nickname, so this session has ended."))
 	case s.reason.isUserInitiated() && u.Name.Key != "":
 		s.screen.ShowResponse(s.screen.Text("Bye. %s", u.NameAfter(released, err)))
 	}

@@ -256,7 +256,7 @@ func TestPasteWarningIsRepeatedIfPasteContinuesAfterPause(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(_ *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob one\rtwo\rthree\r", pastReactionTime)
 		carol.typeAndWait("four\r", settleTime)
-		if out := carol.out.String(); strings.Count(out, "The lines after your private message") != 2 {
+		if out := carol.out.String(); strings.Count(out, "The lines after your direct message") != 2 {
 			t.Errorf("carol was shown\n%s", out)
 		}
 	})

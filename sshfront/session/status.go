@@ -153,7 +153,7 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		items = append([]string{item}, items...)
 	}
 	if paused && len(q.Waiting()) > 0 {
-		items = append(items, s.screen.Text("you are fast: %s", s.runner.rateLimitText(q.Waiting()[0])))
+		items = append(items, s.screen.Text("rate limit: %s", s.runner.rateLimitText(q.Waiting()[0])))
 	}
 	return rows, items
 }

@@ -78,7 +78,7 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
 		if name := r.cluster.Leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
-			t.Errorf("the name is %+v", name)
+			t.Errorf("the nickname is %+v", name)
 		}
 	})
 }
@@ -148,7 +148,7 @@ func TestDirectMessageDraftIsNotRestoredInRoomAfterNicknameLoss(t *testing.T) {
 		r.apply(fsm.FreeName{Key: "alice"})
 		r.apply(fsm.Attach{Session: id.Session{Incarnation: leaderNode, Number: 2}, Identity: idOf("eve"), Nick: nameOf("alice")})
 		alice.session.GoOn()
-		if !alice.outputContains("Another name") {
+		if !alice.outputContains("Another nickname") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
 		time.Sleep(time.Minute / 2)

@@ -49,7 +49,7 @@ func runChat(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.W
 	if !ok {
 		return 0, &cli.Error{
 			Exit: cli.Usage, What: l.Text("moniker chat needs a terminal."),
-			Do: l.Text("To say each line of a file: ssh -T %s < FILE", nodes.Destination()),
+			Do: l.Text("To send each line of a file: ssh -T %s < FILE", nodes.Destination()),
 		}
 	}
 	nodes.Lang = l
@@ -80,9 +80,9 @@ func toCLIError(l lang.Lang, err error, banner string) error {
 	var refused *resume.RefusedError
 	switch {
 	case errors.As(err, &refused):
-		return cli.Failf(strings.TrimSpace(l.Error(err)+"\n"+banner), "%s", l.Text("No node lets you in."))
+		return cli.Failf(strings.TrimSpace(l.Error(err)+"\n"+banner), "%s", l.Text("No node accepts your login."))
 	case errors.As(err, new(resume.DisconnectError)):
-		return &cli.Error{Exit: cli.NoLeader, What: l.Text("No node lets you in."), Do: l.Error(err)}
+		return &cli.Error{Exit: cli.NoLeader, What: l.Text("No node accepts your login."), Do: l.Error(err)}
 	}
 	return &cli.Error{Exit: cli.NoLeader, What: l.Text("No node answers."), Do: l.Error(err)}
 }

@@ -18,8 +18,12 @@ import (
 const subsystem = "moniker-json"
 
 // OpenSSH returns a Config that connects by running ssh. args holds the ssh options, followed by NAME@HOST or
-// NAME@HOST,HOST,... Errors from ssh go to standard error.
+// NAME@HOST,HOST,... Errors from ssh go to standard error. Without args the Config has no nodes, which Run reports
+// as an error.
 func OpenSSH(args ...string) Config {
+	if len(args) == 0 {
+		return Config{Nodes: func() []string { return nil }}
+	}
 	options, list := args[:len(args)-1], args[len(args)-1]
 	login := list[:strings.LastIndexByte(list, '@')+1]
 	return Config{

@@ -99,3 +99,9 @@ func TestOpenSSHDialerAcceptsCommaSeparatedHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenSSHWithoutArgumentsFailsInRun(t *testing.T) {
+	if err := New(OpenSSH()).Run(t.Context()); err == nil || err.Error() != "there is no node" {
+		t.Errorf("Run returned %v", err)
+	}
+}

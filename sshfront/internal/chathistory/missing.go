@@ -163,9 +163,9 @@ func ExplainMentionsGap(g Gap) *lang.Phrase {
 	case g.Lost():
 		return lang.New("messages may be missing, because a part of the archive was lost.")
 	case g.Place == "":
-		return lang.New("mentions and private messages may be missing, because the cluster no longer keeps older messages.")
+		return lang.New("mentions and direct messages may be missing, because the cluster no longer keeps older messages.")
 	case private:
-		return lang.New("private messages may be missing, because the history has dropped older ones.")
+		return lang.New("direct messages may be missing, because the history has dropped older ones.")
 	}
 	return lang.New("mentions may be missing, because the history of %s has dropped older messages.", g.Place)
 }

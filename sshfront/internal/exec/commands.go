@@ -27,39 +27,40 @@ type commandSpec struct {
 func commandSpecs() []commandSpec {
 	return []commandSpec{
 		{
-			name: "send", args: "ROOM [TEXT]", summary: "say TEXT, or what is piped in", rawText: true, run: command.send,
-			help: `ROOM may be written without the #, which a shell takes for a comment. @NAME writes to one person.
-Options stand before ROOM, because all that follows it is text, with its quotes. Without TEXT, or with -,
-the text is piped in. That is sent in messages of whole lines, without colours, and drawn as it is.
+			name: "send", args: "ROOM [TEXT]", summary: "send TEXT, or standard input", rawText: true, run: command.send,
+			help: `ROOM may be written without the #, which a shell takes for a comment. @NAME
+sends a direct message. Put options before ROOM, because all that follows it is
+text, with its quotes. Without TEXT, or with -, standard input is sent: in
+messages of complete lines, without colours, and shown without formatting.
 A room that is open to you is joined at the first message.`,
 		},
 		{
-			name: "tail", args: "[-f] [-n N] ROOM", summary: "the last messages, and with -f all that follow",
+			name: "tail", args: "[-f] [-n N] ROOM", summary: "show the last messages; -f follows",
 			help: readHelp, run: command.runTail,
 		},
 		{
-			name: "history", args: "[-n N] ROOM", summary: "all messages that are kept",
+			name: "history", args: "[-n N] ROOM", summary: "show all messages that are kept",
 			help: readHelp, run: command.runHistory,
 		},
 		{
-			name: "search", args: "[-n N] QUERY", summary: "the last messages that match", rawText: true,
+			name: "search", args: "[-n N] QUERY", summary: "search for messages", rawText: true,
 			help: searchHelp, run: command.search,
 		},
 		{
-			name: "mentions", args: "[-f] [--json]", summary: "unread messages for you, and with -f all that follow",
+			name: "mentions", args: "[-f] [--json]", summary: "show unread mentions and direct messages",
 			help: mentionsHelp, run: command.printMentions,
 		},
-		{name: "join", args: "ROOM", summary: "join a room, to read there", run: command.join},
+		{name: "join", args: "ROOM", summary: "join a room", run: command.join},
 		{name: "part", args: "ROOM", summary: "leave a room", run: command.part},
-		{name: "rooms", args: "[--json]", summary: "the rooms", run: command.rooms},
+		{name: "rooms", args: "[--json]", summary: "list the rooms", run: command.rooms},
 		{
-			name: "who", args: "[--json]", summary: "who is here", run: command.who,
+			name: "who", args: "[--json]", summary: "list the connected users", run: command.who,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
-		{name: "whois", args: "[--json] NAME", summary: "who has a name", run: command.whois},
-		{name: "export", summary: "all that is stored about you, as JSON lines", help: exportHelp, run: command.export},
-		{name: "admin", args: "...", summary: "for operators", prose: true, run: command.runAdmin},
-		{name: "help", args: "[COMMAND]", summary: "explains a command", run: command.help},
+		{name: "whois", args: "[--json] NAME", summary: "show who owns a nickname", run: command.whois},
+		{name: "export", summary: "print all your data as JSON lines", help: exportHelp, run: command.export},
+		{name: "admin", args: "...", summary: "manage the cluster (operators only)", prose: true, run: command.runAdmin},
+		{name: "help", args: "[COMMAND]", summary: "explain a command", run: command.help},
 	}
 }
 
@@ -71,8 +72,15 @@ func Names() (names []string) {
 	return names
 }
 
-const readHelp = `ROOM is a room that you are in. The # may be left out, because a shell takes it for a comment.
-@NAME stands for your private conversation with NAME. Times are UTC.`
+const helpWidth = 80 // columns
+
+const helpExamples = `  ssh -p 2222 alice@chat1 send lobby hello
+  uptime | ssh -p 2222 alice@chat1 send lobby
+  ssh -p 2222 alice@chat1 tail -n 20 lobby
+`
+
+const readHelp = `ROOM is a room that you are in. The # may be left out, because a shell takes it
+for a comment. @NAME stands for your DM with NAME. Times are UTC.`
 
 func findCommand(name string) (commandSpec, bool) {
 	all := commandSpecs()
@@ -107,12 +115,12 @@ func (c command) help() int {
 		return exit
 	}
 	if len(args) == 0 {
-		fmt.Fprint(c.Out, c.commandList())
+		fmt.Fprintf(c.Out, "%s\n%s\n%s\n%s", c.Text("Examples:"), helpExamples, c.Text("Commands:"), c.commandList())
 		return exitDone
 	}
 	e, known := findCommand(args[0])
 	if !known {
-		return c.usageError("there is no command %q. What there is:\n%s", args[0], c.commandList())
+		return c.usageError("there is no command %q. Commands:\n%s", args[0], c.commandList())
 	}
 	return c.runWithArgs(e, "--help")
 }
@@ -122,7 +130,7 @@ func (c command) printHelp(flags *pflag.FlagSet) int {
 	fmt.Fprint(c.Out, c.usage(c.spec))
 	if flags.HasFlags() {
 		flags.VisitAll(func(f *pflag.Flag) { f.Usage = c.Client.Lang().Lookup(f.Usage) })
-		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsages())
+		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsagesWrapped(helpWidth))
 	}
 	if c.spec.help != "" {
 		fmt.Fprintf(c.Out, "\n%s\n", c.Client.Lang().Lookup(c.spec.help))

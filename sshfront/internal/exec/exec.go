@@ -131,7 +131,7 @@ func (c command) exit(err error) int {
 		c.refuse("%v", err)
 		return exitUnknown
 	case cause == errStopping:
-		return c.refuse("%s stops. Run this again, through any node.", c.Host.NodeName)
+		return c.refuse("%s is stopping. Run this again, through any node.", c.Host.NodeName)
 	case errors.As(err, &end) && end.Cause != host.Unreachable:
 		c.state.reported = true
 	case cause != nil: // the client has left, or Run will report that its access was revoked
@@ -154,7 +154,7 @@ func (c command) run(line string) int {
 	name, text, _ := words.Cut(line) // no command has a quote in its name
 	e, known := findCommand(name)
 	if !known {
-		return c.usageError("there is no command %q. What there is:\n%s", name, c.commandList())
+		return c.usageError("there is no command %q. Commands:\n%s", name, c.commandList())
 	}
 	return c.runWithArgs(e, text)
 }
@@ -199,10 +199,9 @@ func (c command) runAdmin() int {
 	}
 	switch {
 	case who.Guest():
-		return c.refuse("admin is for operators, and a guest cannot be one.")
+		return c.refuse("admin needs an operator's key, and a guest has no key.")
 	case !operator:
-		return c.refuse("admin is for operators, and this key is not one's.\n  your key   %s\n"+
-			"  An operator can add it: admin operator add KEY", c.Client.Key())
+		return c.refuse("admin needs an operator's key.\n  your key   %s\n  An operator can add it: admin operator add KEY", c.Client.Key())
 	case c.Admin == nil:
 		return c.refuse("%s has no admin commands over SSH.", c.Host.NodeName)
 	}

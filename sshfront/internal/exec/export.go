@@ -9,8 +9,9 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-const exportHelp = `The first line has your names, keys, addresses, preferences and rooms. Each further line is a message
-of yours, private ones too, oldest first. What others wrote is left out. The export is whole if the exit status is 0.`
+const exportHelp = `The first line has your nicknames, keys, addresses, preferences and rooms. Each
+further line is a message of yours, private ones too, oldest first. What others
+wrote is left out. The export is complete if the exit status is 0.`
 
 // export implements the export command, which prints the user's own data. Each page of messages counts as one read
 // against the rate limit.
@@ -50,7 +51,7 @@ func (c command) export() int {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("The export may lack messages, because a part of the archive was damaged or lost."))
 	}
 	if err != nil && result.Begun {
-		c.refuse("The export is not whole.")
+		c.refuse("The export is not complete.")
 	}
 	return exit
 }

@@ -13,9 +13,10 @@ import (
 // that the calling script can try another node.
 const noMajorityTimeout = 20 * time.Second
 
-const mentionsHelp = `Shows the unread private messages and mentions of all your rooms, and marks nothing as read. With --after it shows
-those after ID, read or not. A line has the ID, the time in UTC, the room or "private", the author and the text.
-It does not make you look connected.`
+const mentionsHelp = `Shows the unread direct messages and mentions of all your rooms, and marks
+nothing as read. With --after it shows those after ID, read or not. A line has
+the ID, the time in UTC, the room or "private", the author and the text. It does
+not make you appear connected.`
 
 // printMentions prints the direct messages and mentions that are addressed to the user, across all places.
 func (c command) printMentions() int {

@@ -88,7 +88,7 @@ func (r *readCommand) run(last int, mayFollow bool) int {
 	}
 	define := func(f *pflag.FlagSet) {
 		if mayFollow {
-			f.BoolVarP(&follow, "follow", "f", false, "go on with all that follows")
+			f.BoolVarP(&follow, "follow", "f", false, "keep showing new messages")
 		} else {
 			f.StringVar(&before, "before", "", "show only the messages before the event `ID`")
 			f.StringVar(&since, "since", "", "begin with `DATE`: 2026-03-05, 2026-03-05T08:00, yesterday, or 2d ago (UTC)")
@@ -140,7 +140,7 @@ func placeOrJoinHint(a ops.Actor, err error) (string, error) {
 	if sees {
 		return a.Place, notInRoomError{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
 	}
-	return "", lang.New("There is no room %s that you can see. To make a new one: ssh HOST join %s", a.Place, word)
+	return "", lang.New("There is no room %s that you can see. To create a new one: ssh HOST join %s", a.Place, word)
 }
 
 // resolvePlace sets r.place from the first argument, if there is one.
@@ -324,7 +324,7 @@ func (r *readCommand) placeTitle() any {
 		return lang.New("your mentions")
 	}
 	if _, _, private := room.Partners(r.place); private {
-		return lang.New("this conversation")
+		return lang.New("this DM")
 	}
 	return r.place
 }

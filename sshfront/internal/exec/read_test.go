@@ -65,8 +65,8 @@ func TestNonMemberCannotReadRoom(t *testing.T) {
 		{"tail ops", "There is no room #ops that you can see."},
 		{"tail nowhere", "There is no room #nowhere that you can see."},
 		{"history open", "You are not in #open."},
-		{"tail @nobody", "Nobody has the name nobody."},
-		{"whois nobody", "Nobody has the name nobody."},
+		{"tail @nobody", "Nobody has the nickname nobody."},
+		{"whois nobody", "Nobody has the nickname nobody."},
 	} {
 		if status, out, err := h.Exec("bob", c.command); status != 1 || out != "" || !strings.HasPrefix(err, "moniker: "+c.want) {
 			t.Errorf("%s: %d %q %q", c.command, status, out, err)
@@ -166,6 +166,38 @@ func TestHelpExplainsEachCommand(t *testing.T) {
 			if status, out, err := h.Exec("alice", ask); status != 0 || err != "" || !strings.HasPrefix(out, "  ssh HOST "+name+" ") {
 				t.Errorf("%s: %d %q\n%s", ask, status, err, out)
 			}
+		}
+	}
+}
+
+func TestHelpFits80Columns(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	for _, name := range append(exec.Names(), "") {
+		_, out, _ := h.Exec("alice", "help "+name)
+		for row := range strings.SplitSeq(out, "\n") {
+			if len(row) > 80 {
+				t.Errorf("help %s: %q", name, row)
+			}
+		}
+	}
+}
+
+func TestHelpBeginsWithWorkingExamples(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	_, help, _ := h.Exec("alice", "help")
+	top, _, _ := strings.Cut(help, "\n\n")
+	examples, ok := strings.CutPrefix(top, "Examples:\n")
+	if !ok {
+		t.Fatalf("the help begins with %q", top)
+	}
+	for example := range strings.SplitSeq(examples, "\n") {
+		ssh, command, _ := strings.Cut(example, "alice@chat1 ")
+		input := ""
+		if strings.Contains(ssh, "|") {
+			input = "piped\n"
+		}
+		if status, _, stderr := h.ExecWithInput("alice", command, input); status != 0 || stderr != "" {
+			t.Errorf("%s: %d %q", example, status, stderr)
 		}
 	}
 }

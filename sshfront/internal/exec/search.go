@@ -18,9 +18,11 @@ import (
 	"moniker/sshfront/record"
 )
 
-const searchHelp = `QUERY has words, "phrases in quotes" and the filters from:NAME, in:#ROOM, in:@NAME, before:, after: and on:.
-Without in:, all your rooms and conversations are searched. Write -- before a word that begins with -.
-Dates such as 2026-03-05, 2026-03, today, yesterday, mon or 2d are in the zone that you have /set. Times are shown in UTC.`
+const searchHelp = `QUERY has words, "phrases in quotes" and the filters from:NAME, in:#ROOM,
+in:@NAME, before:, after: and on:. Without in:, all your rooms and DMs are
+searched. Write -- before a word that begins with -. Dates such as 2026-03-05,
+2026-03, today, yesterday, mon or 2d are in the zone that you have /set. Times
+are shown in UTC.`
 
 // hitsPerPage limits how much work a search does between two checks of the client's permissions.
 const hitsPerPage = 1000

@@ -218,7 +218,7 @@ func (s *sendCommand) warnOfPipedText() error {
 func (s *sendCommand) sendMessage(text string) error {
 	c := s.session.c
 	for wait := s.sender.Wait(); wait > 0; wait = s.sender.Wait() {
-		if err := s.sleepWithWarning(wait, s.session.c.Text("long text goes out slowly, in order. It takes as long as the command runs.")); err != nil {
+		if err := s.sleepWithWarning(wait, s.session.c.Text("long text is sent slowly, in order. It takes as long as the command runs.")); err != nil {
 			return err
 		}
 	}

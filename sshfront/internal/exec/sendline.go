@@ -21,8 +21,8 @@ type sendArgs struct {
 }
 
 func (a *sendArgs) defineFlags(f *pflag.FlagSet) {
-	f.BoolVar(&a.lines, "lines", false, "make each line a message of its own")
-	f.BoolVar(&a.markdown, "markdown", false, "draw piped text with its markup, as TEXT is")
+	f.BoolVar(&a.lines, "lines", false, "send each line as a separate message")
+	f.BoolVar(&a.markdown, "markdown", false, "format the markup of piped text, as in TEXT")
 	f.StringVar(&a.id, "id", "", "if a command with the same `ID` was interrupted, send only what is missing")
 	f.TextVar(&a.reply, "reply", record.ID{}, "make the first message a reply to the message `ID`, as --json shows it")
 	f.BoolVar(&a.json, "json", false, "print each message as a JSON object on a line")
@@ -41,7 +41,8 @@ func (c command) parseSendArgs() (l sendArgs, exit int, ok bool) {
 	case len(args) == 0:
 		return l, c.usageError("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.usage(c.spec)), false
 	case !slices.Contains(c.args, "--") && hasMisplacedOption(c.newFlagSet(new(sendArgs).defineFlags), text):
-		return l, c.usageError("%.40q would be the text, because options stand before ROOM. Move the option there. To say it, write -- before ROOM, or pipe it in.\n%s",
+		return l, c.usageError("%.40q would be the text, because options stand before ROOM. Move the option there. To send it, "+
+			"write -- before ROOM, or pipe it in.\n%s",
 			text, c.usage(c.spec)), false
 	case text == "" || text == "-":
 		l.text = ""

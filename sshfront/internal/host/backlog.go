@@ -14,7 +14,7 @@ import (
 const pageBytes = 32 << 10
 
 // ErrAccessDenied means that the user may not read a place, or has lost access to it.
-var ErrAccessDenied = errors.New("the place is closed to the user")
+var ErrAccessDenied = errors.New("the room or DM is closed to the user")
 
 // Selection specifies the messages that an exec command or bot requests. A zero bound means no limit. Most deleted
 // messages are omitted, unless the selection starts after a specific event.

@@ -21,7 +21,7 @@ func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	carol := h.LogInGuest("carol")
-	carol.WaitForText("Welcome, carol. You are a guest: the name is yours until you leave. With a key")
+	carol.WaitForText("Welcome, carol. You are a guest: the nickname is yours until you leave. With a\r\nkey")
 	carol.WaitForText("it would stay yours: ssh-keygen -t ed25519")
 	carol.WaitForText("Here: alice, carol (guest).")
 	carol.WaitForText("#lobby carol> ")
@@ -33,7 +33,7 @@ func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 	carol.Type("hello\r")
 	alice.WaitForText("carol  hello")
 	carol.Type("/register\r")
-	carol.WaitForText("You are a guest: the name is yours until you leave.")
+	carol.WaitForText("You are a guest: the nickname is yours until you leave.")
 	carol.Type("/key add\r")
 	carol.WaitForText("You are a guest and have no key. To create one: ssh-keygen -t ed25519")
 	if who := w.NickStatus("carol").Owner; !who.Guest() {
@@ -84,8 +84,8 @@ func TestGuestCannotClaimOwnedNick(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice")
 	guest := h.LogInGuest("alice")
-	s := guest.WaitForText("Another name [alice2]: ")
-	if !strings.Contains(s, "alice belongs to another key, and its owner is here.") || strings.Contains(s, "your key") || strings.Contains(s, "/key add") {
+	s := guest.WaitForText("Another nickname [alice2]: ")
+	if !strings.Contains(s, "alice belongs to another key, and its owner is connected.") || strings.Contains(s, "your key") || strings.Contains(s, "/key add") {
 		t.Errorf("a guest is told %s", s)
 	}
 	guest.Type("K7QM 2XWD 9FHT\r")
@@ -119,7 +119,7 @@ func TestFullClusterRejectsNewUserInsteadOfAskingForAnotherNick(t *testing.T) {
 		h.LogInToLobby(fmt.Sprint("user", i))
 	}
 	late := h.LogIn("late")
-	if s := late.WaitForText("Its operators can raise the limit."); strings.Contains(s, "Another name") {
+	if s := late.WaitForText("Its operators can raise the\r\nlimit."); strings.Contains(s, "Another nickname") {
 		t.Errorf("a newcomer is told %s", s)
 	}
 	if exit := late.WaitExit(); exit == 0 {
@@ -147,7 +147,7 @@ func TestReplyToDepartedGuestIsRefused(t *testing.T) {
 	gus.Type("/quit\r")
 	gus.WaitExit()
 	alice.Type("/reply for gus alone\r")
-	alice.WaitForText("You cannot reply to gus, who no longer has a name.")
+	alice.WaitForText("You cannot reply to gus, who no longer has a nickname.")
 	bob.Type("/msg alice again\r")
 	alice.WaitForText("[bob]  again")
 	alice.Type("\x15/reply for bob\r")

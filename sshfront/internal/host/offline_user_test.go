@@ -18,13 +18,13 @@ func TestOfflineAutoRegisteredUserGetsDirectMessageAtNextLogin(t *testing.T) {
 	w.Set(setting.LeaseGrace, 0)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, dave := h.LogInToLobby("alice"), h.LogInToLobby("dave")
-	dave.WaitForText("Welcome, dave. The name is registered: it stays yours for 90 d")
+	dave.WaitForText("Welcome, dave. The nickname is registered: it stays yours for 90 d")
 	dave.Type("/quit\r")
 	dave.WaitForText("dave is registered: it stays yours.")
 	w.AdvanceAndRenew(id.Second)
 	fakecluster.WaitUntil(t, "reserved", func() bool { return w.NickStatus("dave").State == lease.Reserved })
 	alice.Type("/msg dave PR 91\r")
-	alice.WaitForText("dave is not connected and will see this at the next login.")
+	alice.WaitForText("dave is offline and will see this at the next login.")
 	dave = h.LogInToLobby("dave")
 	dave.WaitForText("PR 91")
 	dave.Type("/release\r")
@@ -43,7 +43,7 @@ func TestEveryInterfaceReportsThatRecipientHasLeft(t *testing.T) {
 	dave.WaitExit()
 	w.AdvanceAndRenew(id.Second)
 	fakecluster.WaitUntil(t, "free", func() bool { return w.NickStatus("dave").State == lease.Free })
-	const refusal, note = "and has not registered.", "and is not connected."
+	const refusal, note = "and has not registered.", "and is offline."
 
 	alice.Type("/msg dave hi\r")
 	alice.WaitForText(refusal)

@@ -101,7 +101,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 			s.Note = change.Note
 			return a.Event, nil
 		case a.Code == fsm.NotThere:
-			return id.Event{}, Refusal(actor.Lang.Text("The message that you reply to is not here any more."))
+			return id.Event{}, Refusal(actor.Lang.Text("The message that you reply to is no longer available."))
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, Refusal(s.user.Texts().Refused(a))
 		default: // the room is in slow mode

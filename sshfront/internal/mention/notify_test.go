@@ -172,7 +172,7 @@ func TestNotificationsShowPrivateTextOnlyIfPreviewIsEnabled(t *testing.T) {
 		gets("bob: it is off")
 		typeLines(bob, "/set desktop on")
 		gets("chatter|bob: one|bob: two|bob: three", "#ops alice: bob: one", "Also for you: 2 messages")
-		gets("/msg bob secret", "alice has written to you in private.")
+		gets("/msg bob secret", "alice has sent you a direct message.")
 		gets("/private|bob: secret", "alice has mentioned you in a private room.")
 		typeLines(bob, "/set preview on")
 		gets("/msg bob secret", "[alice] secret")

@@ -41,7 +41,7 @@ func TestTailFollowDoesNotShowUserAsOnline(t *testing.T) {
 			}
 		}
 		for _, line := range []string{"/msg alice hello", "/query alice"} {
-			if got := outputAfterTyping(bob, line); !strings.Contains(got, "is not connected") {
+			if got := outputAfterTyping(bob, line); !strings.Contains(got, "is offline") {
 				s.Errorf("%s shows\n%s", line, got)
 			}
 		}

@@ -20,7 +20,8 @@ func (a Actor) ParseNickToClaim(typed string) (n lease.Nick, err error) {
 // SetRegistration registers or unregisters the nickname of the actor's session.
 func (a Actor) SetRegistration(on bool) (Change, error) {
 	if a.Who.Guest() {
-		return Change{}, newRefusal(fsm.NoKey, "You are a guest: the name is yours until you leave. With a key it would stay yours: %s", texts.MakeKey)
+		return Change{}, newRefusal(fsm.NoKey, "You are a guest: the nickname is yours until you leave. With a key it would stay "+
+			"yours: %s", texts.MakeKey)
 	}
 	var n lease.Status
 	var result *lang.Phrase
@@ -29,7 +30,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 		grace := texts.RoundedDuration(st.Settings().Span(setting.LeaseGrace))
 		switch {
 		case n.Team:
-			result = lang.New("%s is your name in the team, and does not expire.", n.Display)
+			result = lang.New("%s is your nickname in the team, and does not expire.", n.Display)
 		case on:
 			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display,
 				texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
@@ -60,7 +61,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
 	switch {
 	case n.State == lease.Free:
-		return Change{}, newRefusal(fsm.NoSuchName, "Nobody has the name %s.", typed.Display)
+		return Change{}, newRefusal(fsm.NoSuchName, "Nobody has the nickname %s.", typed.Display)
 	case n.Owner != a.Who:
 		return Change{}, newRefusal(fsm.NotTheirs, "%s belongs to another user.", n.Display)
 	case n.Team:
@@ -81,7 +82,7 @@ func (a Actor) Ignore(name string) (Change, error) {
 	}
 	change := Change{
 		Command: fsm.SetIgnored{Who: owned.Owner, On: true}.By,
-		Note:    a.fixedNoteFunc("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
+		Note:    a.fixedNoteFunc("You ignore %s, under any nickname. /unignore %s ends it.", owned.Display, owned.Display),
 	}
 	limit := int(fsm.QuerySetting(a.View, setting.LimitIgnored))
 	switch own := a.Profile(); {

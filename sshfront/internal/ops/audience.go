@@ -93,7 +93,7 @@ func (a Actor) confirmIfNickOwnerChanged(action string, current lease.Status) er
 	if !inDoubt {
 		return nil
 	}
-	r := ambiguousAudienceRefusal("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.",
+	r := ambiguousAudienceRefusal("The nickname %s has a new owner, with the key %s. If you mean that user, enter the line again.",
 		current.Display, id.Short(current.Owner))
 	r.ConfirmationKey = question
 	return r
@@ -154,14 +154,15 @@ func (a Actor) hasSeen(m *history.Message) bool {
 func (a Actor) ReplyRecipient() (to lease.Status, err error) {
 	last, found := a.lastDirectMessageAuthor()
 	if !found {
-		return to, newRefusal(fsm.NotThere, "Nobody has written to you in private yet. To begin: /msg NAME TEXT")
+		return to, newRefusal(fsm.NotThere, "Nobody has sent you a direct message yet. To begin: /msg NAME TEXT")
 	}
 	if last.ID == "" {
-		return to, newRefusal(fsm.NotThere, "The last private message to you is gone. To write to a user: /msg NAME TEXT")
+		return to, newRefusal(fsm.NotThere, "The last direct message to you is gone. To write to a user: /msg NAME TEXT")
 	}
 	a.View(func(st *fsm.State) { to, found = ReachableNick(st, last.ID, last.Name) })
 	if !found {
-		return to, a.departedUserError(last, lang.New("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Name))
+		return to, a.departedUserError(last, lang.New("You cannot reply to %s, who no longer has a nickname. To write to another "+
+			"user: /msg NAME TEXT", last.Name))
 	}
 	return to, nil
 }
@@ -232,7 +233,7 @@ func (a Actor) selectorFilter(c MessageSelector) func(*history.Message) bool {
 func (a Actor) SelectedMessage() (m history.Message, err error) {
 	m = a.recentMessage(a.Target.Pick)
 	if m.Deleted() {
-		return m, newRefusal(fsm.NotThere, "The message that you picked is not here any more.")
+		return m, newRefusal(fsm.NotThere, "The message that you selected is no longer available.")
 	}
 	return m, nil
 }
@@ -249,14 +250,17 @@ func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 	case !found, err != nil && conflict.Place == "":
 		return m, err
 	case there.PartnerNick != "" && conflict.From == a.Who:
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or pick a message here with Alt-Up.", there.PartnerNick)
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or select a "+
+			"message here with Alt-Up.", there.PartnerNick)
 	case there.PartnerNick != "":
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.PartnerNick)
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the direct message of %s: /query %[1]s first, or "+
+			"select a message here with Alt-Up.", there.PartnerNick)
 	case room.Valid(conflict.Place):
-		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.",
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or select a "+
+			"message here with Alt-Up.",
 			conflict.Place)
 	}
-	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Pick a message here with Alt-Up.")
+	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Select a message here with Alt-Up.")
 }
 
 // findConflictingMessage returns a message that the actor may mean instead of the chosen message. Such a message also
@@ -306,7 +310,7 @@ func (a Actor) nthLastMessage(c MessageSelector) (history.Message, error) {
 				return m, nil
 			}
 		case a.Target.isUnseen(a.LastDeletion): // the user may have meant the deleted message
-			return m, newRefusal(fsm.NotThere, "Not done, because a message was deleted while you typed. Alt-Up picks the one that you mean.")
+			return m, newRefusal(fsm.NotThere, "Not done, because a message was deleted while you typed. Alt-Up selects the one that you mean.")
 		}
 	}
 	if c.TooFewText == nil {

@@ -77,7 +77,7 @@ func (a Actor) confirmLeave(name string) error {
 		return confirmationError(name, "You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s",
 			name, lang.Count(c.deleted, "message"))
 	}
-	return confirmationError(name, "You are the last member of %s, so leaving erases %s, for good. To do that, type again: /part %[1]s",
+	return confirmationError(name, "You are the last member of %s, so leaving permanently erases %s. To do that, type again: /part %[1]s",
 		name, formatMessageCount(a.countRoomMessages(0, name)))
 }
 
@@ -92,7 +92,8 @@ func (a Actor) confirmRemoveLastMember(who User) error {
 	case !c.losesMessages:
 		return nil
 	case !c.archived:
-		return confirmationError(question, "This removes the last member of %s, so it closes, which erases %s for good. To do that, repeat the command.",
+		return confirmationError(question, "This removes the last member of %s, so it closes, which permanently erases %s. To do "+
+			"that, repeat the command.",
 			a.Place, formatMessageCount(a.countRoomMessages(0, a.Place)))
 	}
 	return confirmationError(question, "This removes the last member of %s, so it closes, and no user can read its messages again. To do that, repeat the command.", a.Place)
@@ -104,7 +105,7 @@ func (a Actor) confirmMakePublic() error {
 	if !a.needsConfirmation(question) || !a.mayHaveMessages(a.Place) {
 		return nil
 	}
-	return confirmationError(question, "This lets everybody enter %s and read all that was said while it was private. To do that, type again: /open", a.Place)
+	return confirmationError(question, "This lets everybody enter %s and read all that was sent while it was private. To do that, type again: /open", a.Place)
 }
 
 // confirmDeleteAll asks for confirmation before all messages of a user in a room are deleted. The typed parameter is
@@ -114,7 +115,7 @@ func (a Actor) confirmDeleteAll(who User, typed string, messages *lang.Phrase) e
 	if !a.needsConfirmation(question) {
 		return nil
 	}
-	return confirmationError(question, "This deletes %s of %s in %s, for good. To do that, type again: /delete %s all", messages, who.Name, a.Place, typed)
+	return confirmationError(question, "This permanently deletes %s of %s in %s. To do that, type again: /delete %s all", messages, who.Name, a.Place, typed)
 }
 
 // ConfirmRedeemKeyCode asks for confirmation if redeeming a /key add code would end the actor's current account and
@@ -137,8 +138,9 @@ func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	if !loses {
 		return nil
 	}
-	return confirmationError(question, "This gives your key to the user who made the code, and ends your present account. You lose its names, rooms and "+
-		"private conversations. That user can erase them, and reads all that you write from then on. If you made the code yourself, enter it again.")
+	return confirmationError(question, "This gives your key to the user who created the code, and ends your present account. You "+
+		"lose its nicknames, rooms and DMs. That user can erase them, and reads all that you write from then on. If you created "+
+		"the code yourself, enter it again.")
 }
 
 // EraseAccountPrompt returns a description of what EraseAccount would erase, and the command that confirms the
@@ -160,8 +162,8 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 		closed = st.Settings().Get(setting.Allowlist) == 1 || st.Settings().Get(setting.Registered) == 1
 	})
 	messages := formatMessageCount(a.historyReader().Count(archival.Query{Everywhere: true}.From(all...)))
-	text = a.Lang.Text("This erases you for good: %s, %s, your settings and reactions, and your private conversations with both sides. Your names become free.",
-		lang.Count(names, "name"), messages) + "\n" + texts.ErasureDeadlineNotice(a.Lang, a.View)
+	text = a.Lang.Text("This permanently erases you: %s, %s, your preferences and reactions, and your DMs with both sides. Your nicknames become free.",
+		lang.Count(names, "nickname"), messages) + "\n" + texts.ErasureDeadlineNotice(a.Lang, a.View)
 	if len(emptied) > 0 {
 		text += "\n" + a.Lang.Text("You are the last member of %s, so the messages of others there are erased, too.", strings.Join(emptied, ", "))
 	}
@@ -169,7 +171,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 		text += "\n" + a.Lang.Text("That also erases %s of other users.", formatMessageCount(n, exact))
 	}
 	if ofTeam {
-		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key and your name in the team.")
+		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key and your nickname in the team.")
 	} else if audited {
 		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key.")
 	}
@@ -178,7 +180,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	}
 	code, _ := rand.Int(rand.Reader, big.NewInt(900_000)) // crypto/rand never fails
 	question = fmt.Sprint("/forget ", 100_000+code.Int64())
-	return text + "\n" + a.Lang.Text("To go on, type as your next line: %s", question), question, nil
+	return text + "\n" + a.Lang.Text("To continue, type as your next line: %s", question), question, nil
 }
 
 func formatMessageCount(n int, exact bool) *lang.Phrase {

@@ -68,7 +68,7 @@ func (a Actor) ineffectiveGroupMentionWarning(word, text string) (note string) {
 	case may.Code == fsm.NotAllowed:
 		return a.Lang.Text("@here alerted nobody, because it is turned off on this server.")
 	case may.Code == fsm.NotOperator:
-		return a.Lang.Text("@here alerted nobody. In a room of more than %s members, only its operators can use it.", texts.FormatCount(int(may.Refusal.Limit)))
+		return a.Lang.Text("@here alerted nobody. In a room of more than %s members, only its moderators can use it.", texts.FormatCount(int(may.Refusal.Limit)))
 	case may.Code == fsm.TooSoon:
 		return a.Lang.Text("@here alerted nobody, because it was used in %s a short time ago. It works again in %s.",
 			a.Place, texts.RoundedDuration(max(may.Refusal.Wait, id.Second)))

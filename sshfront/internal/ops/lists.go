@@ -70,7 +70,7 @@ func (a Actor) WhoisByIdentity(who id.Identity) (p record.Person, err error) {
 		if name, has := ReachableNick(st, who, last.Nick); has {
 			p = record.OfPerson(st, name, a.Who)
 		} else {
-			err = newRefusal(fsm.NoSuchName, "That user has no name now.")
+			err = newRefusal(fsm.NoSuchName, "That user has no nickname now.")
 		}
 	})
 	return p, err

@@ -50,7 +50,7 @@ func (a Actor) Post(m Message) (Change, error) {
 	}
 	to, named := a.LookUpPartner()
 	if !named {
-		return Change{}, a.departedUserError(User{who, a.PartnerNick}, lang.New("You cannot write to %s, who no longer has a name.", a.PartnerNick))
+		return Change{}, a.departedUserError(User{who, a.PartnerNick}, lang.New("You cannot write to %s, who no longer has a nickname.", a.PartnerNick))
 	}
 	return a.SendDirectMessage(to, m)
 }

@@ -89,7 +89,7 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 // while the regular operators have no access. Granting the status to that member makes it permanent.
 func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	if a.Place == room.Lobby {
-		return Change{}, newRefusal(fsm.NotAllowed, "%s is run by the operators of the cluster.", a.Place).withHint("To add one: moniker admin operator add KEY")
+		return Change{}, newRefusal(fsm.NotAllowed, "%s is moderated by the operators of the cluster.", a.Place).withHint("To add one: moniker admin operator add KEY")
 	}
 	var operators []id.Identity
 	var actsAsOperator, otherHasAccess bool
@@ -104,15 +104,16 @@ func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	case !in:
 		change.PredictedErr = a.notMemberError(who)
 	case on && is:
-		change.NoOpReason = lang.New("%s is already an operator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is already a moderator of %s.", who.Name, a.Place)
 	case !on && !is && actsAsOperator:
-		change.PredictedErr = newRefusal(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s moderates %s while its moderators have no access. Add another "+
+			"moderator first: /op NAME", who.Name, a.Place)
 	case !on && !is:
-		change.NoOpReason = lang.New("%s is not an operator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is not a moderator of %s.", who.Name, a.Place)
 	case !on && len(operators) == 1:
-		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only moderator of %s. Add another one first: /op NAME", who.Name, a.Place)
 	case !on && actsAsOperator && !otherHasAccess:
-		change.PredictedErr = newRefusal(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "The other moderators of %s have no access. Add another one first: /op NAME", a.Place)
 	}
 	return change, nil
 }

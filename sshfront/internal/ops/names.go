@@ -23,7 +23,7 @@ func ParseNewNick(typed string) (lease.Nick, error) {
 		return lease.Nick{}, err
 	}
 	if nick.Reserved(n) {
-		return lease.Nick{}, lang.New("%s is reserved for the server. Choose another name.", n.Display)
+		return lease.Nick{}, lang.New("%s is reserved for the server. Choose another nickname.", n.Display)
 	}
 	if err := nick.CheckScripts(n); err != nil {
 		return lease.Nick{}, err
@@ -97,7 +97,7 @@ func ParseUser(typed string) (lease.Nick, error) {
 	case strings.HasPrefix(typed, "#"):
 		return lease.Nick{}, lang.New("%s is a room, and not a user. To go there: /join %[1]s", texts.Shorten(typed))
 	case strings.ContainsAny(typed, ",、"):
-		return lease.Nick{}, lang.New("Type one name at a time, without a comma.")
+		return lease.Nick{}, lang.New("Type one nickname at a time, without a comma.")
 	}
 	name := strings.TrimPrefix(typed, "@")
 	n, err := parseName(cmp.Or(strings.TrimSuffix(name, ":"), name))

@@ -68,7 +68,8 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 		}
 	}
 	if len(notes) > maxNotes {
-		notes = append(notes[:maxNotes], a.Lang.Text("More of the users whom you mention are not here. /names shows who is."))
+		notes = append(notes[:maxNotes], a.Lang.Text("More of the users whom you mention are offline or not in this room. /names "+
+			"shows who is connected."))
 	}
 	return strings.Join(notes, "\n")
 }
@@ -176,7 +177,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
 	}
 	if !online.Connected(st, r.ID) {
-		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+		return a.Lang.Text("%s left at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
 		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
@@ -211,7 +212,7 @@ func (a Actor) directMessageNote(to lease.Status) string {
 	a.View(func(st *fsm.State) {
 		note, recent = a.absenceNote(st, place, mentionCandidate{User{to.Owner, to.Display}, true})
 		if !online.Connected(st, to.Owner) && !online.IsLockedOut(st, to.Owner) {
-			note = a.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
+			note = a.Lang.Text("%s is offline and will see this at the next login.", to.Display)
 		}
 	})
 	if a.hasEarlierMention(recent, id.Event{}, func(*history.Message) bool { return true }) {

@@ -104,7 +104,7 @@ func (a Actor) CheckPlaceIsRoom() error {
 	if a.PartnerNick == "" {
 		return nil
 	}
-	return newRefusal(fsm.BadValue, "That works only in rooms, and this is a private conversation. /query goes back to %s.", a.Room)
+	return newRefusal(fsm.BadValue, "That works only in rooms, and this is a DM. /query goes back to %s.", a.Room)
 }
 
 // CheckOperator returns an error unless the actor is an operator of their current room.
@@ -113,7 +113,7 @@ func (a Actor) CheckOperator() error {
 	if err := a.CheckPlaceIsRoom(); err != nil || operator {
 		return err
 	}
-	return newRefusal(fsm.NotOperator, "Only operators can do that. %s", a.DescribeOperators())
+	return newRefusal(fsm.NotOperator, "Only moderators can do that. %s", a.DescribeOperators())
 }
 
 // Partner returns the other identity in a direct conversation. It returns false for a room.

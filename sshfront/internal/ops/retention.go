@@ -27,10 +27,11 @@ func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error)
 	var refusal error
 	if retention == room.KeepsNothing {
 		change.Note = a.fixedNoteFunc("Keeping nothing erases %s now.", messages)
-		refusal = confirmationError(question, "This erases all messages of %s for good: %s. To do that, type again: /keep %s", a.Place, messages, typed)
+		refusal = confirmationError(question, "This permanently erases all messages of %s: %s. To do that, type again: /keep %s", a.Place, messages, typed)
 	} else {
 		change.Note = a.fixedNoteFunc("An age of %s erases %s now.", texts.DurationAsTyped(retention), messages)
-		refusal = confirmationError(question, "This erases the messages of %s that are older than %s for good: %s now. To do that, type again: /keep %s",
+		refusal = confirmationError(question, "This permanently erases the messages of %s that are older than %s: %s now. To do "+
+			"that, type again: /keep %s",
 			a.Place, texts.DurationAsTyped(retention), messages, typed)
 	}
 	if a.needsConfirmation(question) && (n > 0 || !exact) {

@@ -132,7 +132,7 @@ func (a Actor) Invite(who User) (Change, error) {
 	in, invited := a.membershipStatus(who)
 	switch private := a.RoomProperties().Private; {
 	case private && a.CheckOperator() != nil:
-		change.PredictedErr = newRefusal(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.DescribeOperators())
+		change.PredictedErr = newRefusal(fsm.NotOperator, "Only moderators can invite while %s is private. %s", a.Place, a.DescribeOperators())
 	case in:
 		change.PredictedErr = newRefusal(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
 	case invited:
@@ -154,7 +154,7 @@ func (a Actor) InviteAll(names []string) (Change, error) {
 	for _, name := range names {
 		who, err := a.ResolveInvitee(name)
 		if err != nil && AsRefusal(err).AmbiguousAudience {
-			return Change{}, newRefusal(fsm.NotTheirs, "Nobody was invited, because the name %s has a new owner. Invite that user alone.", who.Name)
+			return Change{}, newRefusal(fsm.NotTheirs, "Nobody was invited, because the nickname %s has a new owner. Invite that user alone.", who.Name)
 		} else if err != nil {
 			return Change{}, newRefusal(AsRefusal(err).Code, "Nobody was invited. %s", err)
 		}
@@ -237,9 +237,9 @@ func (a Actor) roomCreatedNoteFunc(name string) func() string {
 			return ""
 		}
 		if similar := a.suggestSimilarRoom(name); similar != "" {
-			return a.Lang.Text("%s is a new room, and you run it. If you meant %s: /part %[1]s, then /join %[2]s", name, similar)
+			return a.Lang.Text("%s is a new room, and you moderate it. If you meant %s: /part %[1]s, then /join %[2]s", name, similar)
 		}
-		return a.Lang.Text("%s is a new room, and you run it.", name)
+		return a.Lang.Text("%s is a new room, and you moderate it.", name)
 	}
 }
 
@@ -296,11 +296,11 @@ func (a Actor) DescribeOperators() string {
 	})
 	switch {
 	case a.Place == room.Lobby:
-		return a.Lang.Text("%s is run by the operators of the cluster.", a.Place)
+		return a.Lang.Text("%s is moderated by the operators of the cluster.", a.Place)
 	case awaited != "":
-		return a.Lang.Text("%s has no operator until %s comes back, or an operator of the cluster names one.", a.Place, awaited)
+		return a.Lang.Text("%s has no moderator until %s comes back, or an operator of the cluster appoints one.", a.Place, awaited)
 	case len(operators) == 0:
-		return a.Lang.Text("%s has no operator. An operator of the cluster can name one.", a.Place)
+		return a.Lang.Text("%s has no moderator. An operator of the cluster can appoint one.", a.Place)
 	}
-	return a.Lang.Text("%s is run by %s.", a.Place, texts.JoinWithAnd(a.Lang, texts.TruncateList(a.Lang, maxListed, operators)))
+	return a.Lang.Text("%s is moderated by %s.", a.Place, texts.JoinWithAnd(a.Lang, texts.TruncateList(a.Lang, maxListed, operators)))
 }

@@ -44,7 +44,7 @@ func (a Actor) FindNickOrLookAlike(typed string) (owned lease.Status, err error)
 	if reason := a.explainUnownedNick(n); reason != nil {
 		return owned, &Refusal{Code: fsm.NoSuchName, Phrase: reason}
 	}
-	return owned, newRefusal(fsm.NoSuchName, "Nobody has the name %s.", n.Display).withHint("/names shows who is here.")
+	return owned, newRefusal(fsm.NoSuchName, "Nobody has the nickname %s.", n.Display).withHint("/names shows who is connected.")
 }
 
 // ResolveOwner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
@@ -55,7 +55,7 @@ func (a Actor) ResolveOwner(typed string) (lease.Status, error) {
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
-	r := newRefusal(fsm.NoSuchName, "Nobody has the name %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
+	r := newRefusal(fsm.NoSuchName, "Nobody has the nickname %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
 	r.SimilarNick = owned.Display
 	return owned, r
 }
@@ -84,7 +84,7 @@ func (a Actor) ResolveMember(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
 		if len(all) == 0 {
-			return User{}, newRefusal(fsm.NoSuchName, "The key of no member begins with %s.", texts.Shorten(typed))
+			return User{}, newRefusal(fsm.NoSuchName, "No member's key begins with %s.", texts.Shorten(typed))
 		}
 		return a.requireSingleMatch(all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), texts.Shorten(typed)))
 	}
@@ -97,7 +97,7 @@ func (a Actor) ResolveMember(typed string) (User, error) {
 		return User{owned.Owner, owned.Display}, nil
 	}
 	if had := a.membersFormerlyNamed(n.Display, ""); len(had) > 0 {
-		return a.requireSingleMatch(had, lang.New("%s had the name %s.", lang.Count(len(had), "member"), n.Display))
+		return a.requireSingleMatch(had, lang.New("%s had the nickname %s.", lang.Count(len(had), "member"), n.Display))
 	}
 	for _, m := range slices.Backward(a.recentMessages()) {
 		if a.PartnerNick == "" && strings.EqualFold(m.Nick, n.Display) {
@@ -222,7 +222,7 @@ func (a Actor) formerOwnerHint(who User) string {
 	if len(had) == 0 {
 		return ""
 	}
-	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.Name,
+	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the nickname.", who.Name,
 		texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(had))))
 }
 

@@ -157,7 +157,7 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 // available yet.
 func (p *Packer) takeLine() bool {
 	if p.blank > maxBlank {
-		p.fail(lang.New("the text has more than %d MiB of empty lines and blanks before line %d", maxBlank>>20, p.taken+1))
+		p.fail(lang.New("the text has more than %d MiB of empty lines and spaces before line %d", maxBlank>>20, p.taken+1))
 		return false
 	}
 	line, _, complete := bytes.Cut(p.buf[:min(len(p.buf), maxLine)], []byte("\n"))

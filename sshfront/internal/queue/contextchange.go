@@ -44,7 +44,7 @@ func (q *Queue) holdReplyIfRecipientUnseen(l chat.Line) bool {
 		return false
 	}
 	if s := q.screen; q.TryReturnToPrompt(l.Typed) {
-		s.ShowRefusal(s.Text("Not sent, because you may not have seen who wrote to you last. Check the name. Enter sends it, Ctrl-C drops it."))
+		s.ShowRefusal(s.Text("Not sent, because you may not have seen who wrote to you last. Check the nickname. Enter sends it, Ctrl-C drops it."))
 	}
 	q.contextChange.openUntilOutputAcked()
 	return true

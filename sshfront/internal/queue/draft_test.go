@@ -115,7 +115,7 @@ func TestDraftIsSavedWhileClientIsStalled(t *testing.T) {
 		tap.Pause()
 		fakecluster.WaitUntil(t, "kept", func() bool { return w.HasDraft("alice") })
 		tap.Resume()
-		alice.WaitForText("Nothing was said.")
+		alice.WaitForText("Nothing was sent.")
 		fakecluster.WaitUntil(t, "forgotten", func() bool { return !w.HasDraft("alice") })
 		tap.Pause()
 		fakecluster.WaitUntil(t, "kept", func() bool { return w.HasDraft("alice") })

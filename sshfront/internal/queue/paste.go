@@ -66,7 +66,8 @@ func (q *Queue) holdBackPastedLine(l chat.Line) bool {
 		q.TryReturnToPrompt(text)
 	}
 	if afterPause := time.Now().After(p.window.until); afterPause || !p.reported {
-		s.ShowRefusal(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
+		s.ShowRefusal(s.Text("The lines after your direct message were not sent, because they came with it. Enter sends them as a " +
+			"direct message, Ctrl-C drops them."))
 	}
 	p.isText, p.reported = true, true
 	p.window.openUntilUserHasReadOutput()

@@ -51,7 +51,7 @@ func TestDraftTypedDuringPlaceSwitchIsNotSavedForOldPlace(t *testing.T) {
 		o.ResumeCommits()
 		synctest.Wait()
 		alice = o.H1.LogInToLobby("alice")
-		alice.WaitForText("What you typed for another place was not sent.")
+		alice.WaitForText("What you typed for another room or DM was not sent.")
 		o.AssertPrompt(&alice.Out, "#lobby alice>")
 	})
 }

@@ -14,7 +14,7 @@ import (
 // line.
 const InterruptionPause = 3 * time.Second
 
-var keptForLater = lang.New("What you typed before the question was not taken as a name. It will be in your prompt.")
+var keptForLater = lang.New("What you typed before the question was not taken as a nickname. It will be in your prompt.")
 
 // interruptedLine is a line that the user was typing when they were moved to another room or asked a question. The
 // rest of the line is joined to its beginning, and is neither posted nor treated as an answer.

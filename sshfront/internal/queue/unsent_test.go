@@ -102,7 +102,7 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 	m.SetHealth(session.Serving, 0)
 	m.Seat().ForceDetach(&refused)
 	alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")
-	alice.WaitForText("Another name [alice2]: ")
+	alice.WaitForText("Another nickname [alice2]: ")
 	alice.Type("\r")
 	s := alice.WaitForText("#lobby alice2> ")
 	if strings.Contains(s, "]: draft") || strings.Contains(s, "alice2> one") {

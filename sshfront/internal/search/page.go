@@ -67,7 +67,7 @@ func (u User) DescribeSearchedRange(q Query, p Page) string {
 	case p.Reach == 0 || q.Period.Since > when.Bound(u.Now):
 		return ""
 	case q.Places == nil:
-		return u.Lang.Text("Searched your rooms and conversations back to %s.", reach)
+		return u.Lang.Text("Searched your rooms and DMs back to %s.", reach)
 	}
 	return u.Lang.Text("Searched %s back to %s.", u.formatPlaces(q.Places), reach)
 }

@@ -49,15 +49,15 @@ func TestSearchShowsFullMessagesWithDateAndRoom(t *testing.T) {
 -- Wed 7 Jan -------------------------------------------------------------------
 10:30    carol  the disks are new [2]
 10:30 #ops bob  not the disk [1]
-3 messages found. Searched your rooms and conversations back to Tue 10:30.
-/context 1 shows what was said around the last one.
+3 messages found. Searched your rooms and DMs back to Tue 10:30. /context 1
+shows the messages around the last one.
 #lobby carol> /search disk
 10:30    carol  the disks are new [1]
-1 message found. Searched #lobby back to 10:30. /context 1 shows what was said
+1 message found. Searched #lobby back to 10:30. /context 1 shows the messages
 around the last one.
 #lobby carol> /search tape
-Nothing found with the text "tape". To search all your rooms and conversations:
-/search all WORDS
+Nothing found with the text "tape". To search all your rooms and DMs: /search
+all WORDS
 Searched #lobby back to 10:30.
 #lobby carol>`)
 	if got := carol.Out.String()[before:]; strings.Contains(got, "\a") {
@@ -144,7 +144,7 @@ func TestSearchCommandPrintsHitsAndHowFarBackItSearched(t *testing.T) {
 		status   int
 		out, err string
 	}{
-		{"DISK", 0, emote + full + private, "Searched your rooms and conversations back to 2026-01-06 10:30:00."},
+		{"DISK", 0, emote + full + private, "Searched your rooms and DMs back to 2026-01-06 10:30:00."},
 		{"disk -n 1", 0, private, "For older ones, add --before "},
 		{"disk from:alice in:#lobby", 0, full, "Searched #lobby back to"},
 		{`"rm -rf on"`, 0, private, ""},

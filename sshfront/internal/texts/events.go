@@ -34,7 +34,7 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomForAll && here:
 		return u.Lang.Text("%s is not limited to registered users any more", e.Place)
 	case e.Kind == turn.RoomReadOnly && here:
-		return u.Lang.Text("%s made %s read-only: only its operators can write", e.Nick, e.Place)
+		return u.Lang.Text("%s made %s read-only: only its moderators can write", e.Nick, e.Place)
 	case e.Kind == turn.RoomWritable && here:
 		return u.Lang.Text("%s is not read-only any more", e.Place)
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
@@ -44,9 +44,9 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomRetained && here:
 		return u.retentionNotice(e)
 	case e.Kind == turn.RoomGiven && here:
-		return u.Lang.Text("%s is an operator of %s now", u.subjectNick(e), e.Place)
+		return u.Lang.Text("%s is a moderator of %s now", u.subjectNick(e), e.Place)
 	case e.Kind == turn.RoomTaken && here:
-		return u.Lang.Text("%s is no longer an operator of %s", u.subjectNick(e), e.Place)
+		return u.Lang.Text("%s is no longer a moderator of %s", u.subjectNick(e), e.Place)
 	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isInRoom(e.Place):
 		return ""
 	case e.Kind == turn.Muted && mine:
@@ -54,7 +54,7 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.Unbanned && mine:
 		return u.Lang.Text("You can join %s again", e.Place)
 	case e.Kind == turn.Unmuted && mine:
-		return u.Lang.Text("You may speak in %s again", scopeName(e.Place))
+		return u.Lang.Text("You may write in %s again", scopeName(e.Place))
 	case e.Kind == turn.RoomDeleted && here:
 		return u.Lang.Text("An operator has deleted all messages of %s", e.Place)
 	case e.Kind == turn.RoomParted && e.Why == turn.RoomGone:

@@ -24,7 +24,7 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 		}
 		return u.explainNickLimit(a.Refusal)
 	case fsm.Unwanted:
-		return u.Lang.Text("The operators of this server refuse the name %s. Choose another one.", n.Display)
+		return u.Lang.Text("The operators of this server refuse the nickname %s. Choose another one.", n.Display)
 	case fsm.Unregistered:
 		return u.NotRegistered()
 	}
@@ -54,7 +54,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		here = online.Connected(st, conflict.Owner)
 	})
 	gone := conflict.Until.Add(-grace)
-	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)
+	text := u.Lang.Text("%s belongs to another key, and its owner is connected.", n.Display)
 	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", RoundedDuration(ttl))
 	switch conflict.State {
 	case lease.Held:
@@ -72,7 +72,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		until = u.Lang.Text("its guest leaves")
 	}
 	if ofTeam {
-		until = u.Lang.Text("no end, because it is a name of the team")
+		until = u.Lang.Text("no end, because it is a nickname of the team")
 	}
 	if conflict.Key != n.Key {
 		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, conflict.Display, LookAlikeHint(u.Lang, n.Display, conflict.Display))
@@ -117,10 +117,10 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 		return u.Lang.Text("There are too many guests now. With a key you can log in as a user: %s", MakeKey)
 	}
 	if r == nil || int64(len(owned)) < r.Limit {
-		return u.Lang.Text("No more names or users fit into this cluster. Its operators can raise the limit.")
+		return u.Lang.Text("No more nicknames or users fit into this cluster. Its operators can raise the limit.")
 	}
-	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a name up.",
-		lang.Count(len(owned), "name"), strings.Join(owned, ", "))
+	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a nickname up.",
+		lang.Count(len(owned), "nickname"), strings.Join(owned, ", "))
 }
 
 // SessionEnded explains why the cluster has ended the session.
@@ -131,14 +131,15 @@ func (u User) SessionEnded(w turn.Why) string {
 	case w == turn.KeyGone:
 		return u.Lang.Text("Your key was removed. This session has ended.")
 	case w == turn.Erased:
-		return u.Lang.Text("You were erased from this server, with your names and messages. This session has ended. If you log in again, you are a new user.") +
+		return u.Lang.Text("You were erased from this server, with your nicknames and messages. This session has ended. If you log "+
+			"in again, you are a new user.") +
 			"\n" + ErasureDeadlineNotice(u.Lang, u.View)
 	case w == turn.GaveWay:
 		return u.Lang.Text("You have opened one session too many. This one has ended, because it was heard from longest ago.")
 	case u.Who.Guest():
 		return u.Lang.Text("An operator has ended this session. %s is free now.", name)
 	case !mine:
-		return u.Lang.Text("An operator has freed %s, so this session has ended. You can connect again, under any free name.", name)
+		return u.Lang.Text("An operator has freed %s, so this session has ended. You can connect again, under any free nickname.", name)
 	}
 	return u.Lang.Text("An operator has ended this session. %s stays yours, and you can connect again.", name)
 }

@@ -35,11 +35,11 @@ func (u User) refusalText(a fsm.Answer) string {
 		}
 		return u.Lang.Text("The room is in slow mode. You can send again in %s.", lang.Span(FormatRemaining(r.Wait)))
 	case fsm.Uninvited:
-		return u.Lang.Text("That room is private. An operator of the room can /invite you.")
+		return u.Lang.Text("That room is private. A moderator of the room can /invite you.")
 	case fsm.NotOperator:
-		return u.Lang.Text("Only an operator of the room can do that.")
+		return u.Lang.Text("Only a moderator of the room can do that.")
 	case fsm.LastOperator:
-		return u.Lang.Text("The room needs an operator who is not muted. Make another user an operator first: /op NAME")
+		return u.Lang.Text("The room needs a moderator who is not muted. Make another user a moderator first: /op NAME")
 	case fsm.IsOperator:
 		return u.Lang.Text("That user is an operator of the cluster.")
 	case fsm.Alike:
@@ -49,7 +49,7 @@ func (u User) refusalText(a fsm.Answer) string {
 	case fsm.Unregistered:
 		return u.Lang.Text("That room is for registered users. To become one, type /register.")
 	case fsm.ReadOnly:
-		return u.Lang.Text("That room is read-only. Only its operators can write in it.")
+		return u.Lang.Text("That room is read-only. Only its moderators can write in it.")
 	case fsm.Unwelcome:
 		return u.explainDirectMessagePolicy(r.Why)
 	case fsm.Exists:
@@ -57,19 +57,19 @@ func (u User) refusalText(a fsm.Answer) string {
 	case fsm.NotInRoom:
 		return u.Lang.Text("You are not in that room any more. /join #ROOM to talk there.")
 	case fsm.NoSuchName:
-		return u.Lang.Text("No user has that name.")
+		return u.Lang.Text("No user has that nickname.")
 	case fsm.NotTheirs:
-		return u.Lang.Text("That name has another owner now.")
+		return u.Lang.Text("That nickname has another owner now.")
 	case fsm.Taken:
-		return u.Lang.Text("That name belongs to another key.")
+		return u.Lang.Text("That nickname belongs to another key.")
 	case fsm.Unwanted:
-		return u.Lang.Text("The operators of this server refuse that name.")
+		return u.Lang.Text("The operators of this server refuse that nickname.")
 	case fsm.BadName:
 		return u.Lang.Text("That name or text is empty, too long or malformed.")
 	case fsm.BadValue:
 		return u.Lang.Text("That value is not possible.")
 	case fsm.NoGuests:
-		return u.Lang.Text("Guests are not admitted any more. To make a key: %s", MakeKey)
+		return u.Lang.Text("Guests are not admitted any more. To create a key: %s", MakeKey)
 	case fsm.NoKey:
 		return u.Lang.Text("Guests have no key, so nothing is kept for them.")
 	case fsm.LastKey:
@@ -81,7 +81,7 @@ func (u User) refusalText(a fsm.Answer) string {
 	case fsm.KeyTaken:
 		return u.Lang.Text("This key belongs to a user with several keys, or to an operator. It cannot be given to another user.")
 	case fsm.OfTeam:
-		return u.Lang.Text("That is your name in the team. It does not expire, and only an operator can change it.")
+		return u.Lang.Text("That is your nickname in the team. It does not expire, and only an operator can change it.")
 	case fsm.NoForget:
 		return u.Lang.Text("This server does not let users erase themselves. Ask an operator to do it.")
 	case fsm.NoSuchCode:
@@ -113,9 +113,9 @@ func (u User) refusalText(a fsm.Answer) string {
 // setting.
 func (u User) explainDirectMessagePolicy(policy string) string {
 	if policy == profile.Registered {
-		return u.Lang.Text("That user takes private messages and invitations only from registered users. To become one, type /register.")
+		return u.Lang.Text("That user takes direct messages and invitations only from registered users. To become one, type /register.")
 	}
-	return u.Lang.Text("That user takes private messages and invitations only from users they know. Ask them in a room to write to you first.")
+	return u.Lang.Text("That user takes direct messages and invitations only from users they know. Ask them in a room to write to you first.")
 }
 
 // Renamed reports whether a command was refused because an operator changed the user's nickname while the command was
@@ -138,15 +138,15 @@ func (u User) CodeRefused(a fsm.Answer) string {
 // NotListed explains that the user cannot log in because they are not on the allowlist.
 func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
-		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To make one: %s", MakeKey)
+		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To create one: %s", MakeKey)
 	}
 	return u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)) + "\n" +
-		u.Lang.Text("To get in, send your name and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+		u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
 }
 
 // NotRegistered explains that only registered users may log in.
 func (u User) NotRegistered() string {
-	return u.Lang.Text("Only users with a registered name can log in now. An operator can register one for your key: %s", string(u.Key))
+	return u.Lang.Text("Only users with a registered nickname can log in now. An operator can register one for your key: %s", string(u.Key))
 }
 
 // explainBan describes a ban on either the user or someone that the user tried to invite.

@@ -63,7 +63,7 @@ func (a *alerter) notificationText(p *displayMessage) string {
 	})
 	switch {
 	case p.To != "" && !preview:
-		return a.screen.Text("%s has written to you in private.", p.Nick)
+		return a.screen.Text("%s has sent you a direct message.", p.Nick)
 	case p.To != "":
 		return "[" + p.Nick + "] " + p.Text
 	case !public && !preview:

@@ -175,22 +175,24 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	case len(a.others) > 1:
 		return s.Text("Welcome back, %s. You also logged in at %d other terminals; all are you.", name, len(a.others)) + "\n" + here
 	case t.identity().Guest():
-		return s.Text("Welcome, %s. You are a guest: the name is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
+		return s.Text("Welcome, %s. You are a guest: the nickname is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
 	case before.Known:
 		return s.Text("Welcome back, %s. %s", name, here)
 	}
 	zone := s.Zone()
 	if !s.Prefs.HasZone {
-		zone += s.Text(" (/set tz)")
+		zone += s.Text(" (/set zone)")
 	}
 	if t.user.Actor().HasTeamName() {
-		return s.Text("Welcome, %s. That is your name in the team. Times are %s. /help for more.", name, zone) + "\n" + here
+		return s.Text("Welcome, %s. That is your nickname in the team. Times are %s. /help for more.", name, zone) + "\n" + here
 	}
 	if a.registrationTTL > 0 {
-		return s.Text("Welcome, %s. The name is registered: it stays yours for %s after each visit, and others can write to you meanwhile. Times are %s. /help for more.",
+		return s.Text("Welcome, %s. The nickname is registered: it stays yours for %s after each visit, and others can write to "+
+			"you meanwhile. Times are %s. /help for more.",
 			name, texts.RoundedDuration(a.registrationTTL), zone) + "\n" + here
 	}
-	return s.Text("Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",
+	return s.Text("Welcome, %s. The nickname is yours now, and for %s after you leave; it stays yours longer if you "+
+		"/register. Times are %s. /help for more.",
 		name, texts.RoundedDuration(a.grace), zone) + "\n" + here
 }
 
@@ -217,7 +219,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 	if away != "" {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
 		if r.missedNothing() {
-			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was said.", lang.Span(away)), false)
+			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away)), false)
 		}
 	}
 	t.showRecap(r, news, away != "", Unsolicited)
@@ -289,7 +291,7 @@ func (t *Timeline) placeHeading(a *arrivalInfo) string {
 		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
 	}
 	if a.largeRoomSize > 0 {
-		return joinLines(s.Text("%s on %s, which %s people are in. /names shows who is here.", place, node, texts.FormatCount(a.largeRoomSize)), a.about)
+		return joinLines(s.Text("%s on %s, which %s users are in. /names shows who is connected.", place, node, texts.FormatCount(a.largeRoomSize)), a.about)
 	}
 	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
 	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {

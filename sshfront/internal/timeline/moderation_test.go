@@ -27,13 +27,13 @@ func TestOperatorCanRenameUserDeleteSpamAndRequireRegistration(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.RenameName{Key: "sh1thead", To: to})
 	troll.WaitForText("An operator has renamed you: you are guest7 now.")
 	troll.Type("/nick sh1thead\r")
-	troll.WaitForText("The operators of this server refuse the name sh1thead. Choose another one.")
+	troll.WaitForText("The operators of this server refuse the nickname sh1thead. Choose another one.")
 	for _, text := range []string{"buy pills", "cheap pills", "last pills"} {
 		troll.Type(text + "\r")
 		alice.WaitForText("guest7  " + text)
 	}
 	alice.Type("/delete guest7 all\r")
-	alice.WaitForText("This deletes 3 messages of guest7")
+	alice.WaitForText("This permanently deletes 3 messages of guest7")
 	alice.Type("/delete guest7 all\r")
 	troll.WaitForText("--  alice deleted 3 messages of guest7")
 	bob := h.LogInToOps("bob")
@@ -54,7 +54,7 @@ func TestOperatorCanRenameUserDeleteSpamAndRequireRegistration(t *testing.T) {
 
 	w.Set(setting.Registered, 1)
 	carol := h.LogInWithKey("carol", "carol", true)
-	carol.WaitForText("Only users with a registered name can log in now.")
+	carol.WaitForText("Only users with a registered nickname can log in now.")
 	bob = h.LogIn("bob")
 	bob.WaitForText("#ops bob> ")
 }

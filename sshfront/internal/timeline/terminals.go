@@ -90,7 +90,7 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 	if late {
 		t.setReconnected(true)
 	}
-	return l.Text("Your terminal on %s is gone: nothing is heard of %s.", node, node)
+	return l.Text("Your terminal on %s is offline: %s does not answer.", node, node)
 }
 
 // terminalReconnectedNotice returns a notice that the user's other terminal is back, if the event attaches a session

@@ -20,7 +20,7 @@ import (
 
 func main() {
 	server := flag.String("irc", "localhost:6667", "`address` of the IRC server")
-	nick := flag.String("nick", "moniker", "`name` of the bot there")
+	nick := flag.String("nick", "moniker", "`nickname` of the bot there")
 	channel := flag.String("channel", "#moniker", "`channel` there")
 	room := flag.String("room", "#lobby", "`room` here")
 	flag.Parse()

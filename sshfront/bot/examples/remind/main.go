@@ -35,7 +35,7 @@ func main() {
 		case e.Event == "hello":
 			own = e.Owner
 			c.Send(client.Request{Do: "offer", Commands: []client.Command{{
-				Name: "remind", Usage: "TIME TEXT", Help: "say TEXT here after TIME, such as 10m or 1h30m",
+				Name: "remind", Usage: "TIME TEXT", Help: "send TEXT here after TIME, such as 10m or 1h30m",
 			}}}, logError)
 		case e.Event == "called":
 			scheduleReminder(c, e)
