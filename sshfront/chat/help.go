@@ -49,7 +49,20 @@ func runHelp(c Call) Outcome {
 func keyBindingsHelp(c Call) string {
 	const column = 13 // column where the description starts
 	var rows []string
-	for _, k := range [...]struct{ key, does string }{
+	for _, k := range keyBindings(c) {
+		rows = append(rows, wrapItems(c.Width, column, padRight(column, k.key), render.Words(k.does), " "))
+	}
+	return strings.Join(rows, "\n")
+}
+
+// commonCommands are the commands that /help lists first, because a new user needs them.
+var commonCommands = []string{"/join", "/msg", "/rooms", "/names", "/history", "/search", "/nick", "/quit"}
+
+// keyBinding describes a key of the line editor.
+type keyBinding struct{ key, does string }
+
+func keyBindings(c Call) []keyBinding {
+	return []keyBinding{
 		{"Enter", c.Lang.Text("sends the message. Alt-Enter and Ctrl-J begin a new line in it")},
 		{"Tab", c.Lang.Text("completes a command, nickname, room or emoji. Tab again shows the next match, Shift-Tab the previous one")},
 		{"Up, Down", c.Lang.Text("recall lines that you entered earlier")},
@@ -70,14 +83,8 @@ func keyBindingsHelp(c Call) string {
 		{"Ctrl-L", c.Lang.Text("clears the screen")},
 		{"Ctrl-C", c.Lang.Text("discards the line")},
 		{"Ctrl-D", c.Lang.Text("quits, if the line is empty")},
-	} {
-		rows = append(rows, wrapItems(c.Width, column, padRight(column, k.key), render.Words(k.does), " "))
 	}
-	return strings.Join(rows, "\n")
 }
-
-// commonCommands are the commands that /help lists first, because a new user needs them.
-var commonCommands = []string{"/join", "/msg", "/rooms", "/names", "/history", "/search", "/nick", "/quit"}
 
 // helpOverview lists the common commands, and then the commands of each topic.
 func helpOverview(c Call) string {

@@ -10,8 +10,8 @@ import (
 
 // allowedImports maps each top-level directory to the directories that its packages may import. A package may import
 // only its own layer and lower layers. Packages under test/ may import everything. Code outside test/ must not import
-// packages under test/, except that test files may import test/long, test/memarchive, test/memlog, test/ports,
-// test/rig and test/sources.
+// packages under test/, except that test files may import test/doctable, test/long, test/memarchive, test/memlog,
+// test/ports, test/rig and test/sources.
 var allowedImports = map[string][]string{
 	"fsm":       {"fsm"},
 	"transport": {"transport"},
@@ -50,7 +50,7 @@ func TestImportsRespectLayers(t *testing.T) {
 					continue
 				}
 				if ok && !isUnderDir(localPath, allowed...) &&
-					!(f.isTestCode() && isUnderDir(localPath, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
+					!(f.isTestCode() && isUnderDir(localPath, "test/doctable", "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
 				if ok && (isUnderDir(localPath, frontendTestHelpers...) || localPath == bridgeTestHelper || localPath == commandHelper) && !f.isTestCode() {
