@@ -28,4 +28,13 @@
 //	lists.go        rooms, conversations, users and bans
 //	history.go      history, mentions, search
 //	positions.go    read positions
+//
+// # Adding a request
+//
+// The request "command" runs any slash command. Add a request only if programs need fields or errors that they can
+// compare. It needs an entry in kinds.go, an object in schema.json, its fields in package client, and a row in
+// fronttest.Interfaces. A request that acts in a room has its row in chatActions (sshfront/actions_test.go) instead.
+// These tests fail until all four agree:
+//
+//	go test ./sshfront/bot/... ./sshfront -run 'Schema|InterfaceTable'
 package bot

@@ -7,17 +7,35 @@
 // # Adding a command
 //
 // To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for
-// mistyped commands are generated from these tables. .github/CONTRIBUTING.md describes the other steps.
+// mistyped commands are generated from these tables.
 //
 //	messageCommands     messages.go     posting, editing and reacting
 //	roomCommands        rooms.go        joining, leaving and describing rooms
 //	userCommands        users.go        listing and looking up users
 //	accountCommands     account.go      the user's nickname, keys and settings
 //	infoCommands        find.go         history, cluster status, help; /search is in search.go
-//	moderationCommands  moderation.go   commands for room operators
+//	moderationCommands  moderation.go   commands for moderators
 //
-// See Command for the fields of a table entry. TestStory writes each command's help to testdata/story.golden. Run
-// that test with -update and review the diff.
+// See Command for the fields of an entry. This is a complete command:
+//
+//	{Name: "headcount", Help: "count the nodes", Reads: always, Run: countNodes},
+//
+//	func countNodes(c Call) Outcome {
+//		n := fsm.Query(c.View, func(s *fsm.State) int { return len(s.Members().Members()) })
+//		return c.answerf("%d nodes.", n)
+//	}
+//
+// To change the state, call a method of ops.Actor and pass its results to c.toOutcome, as /away does. Then:
+//
+//  1. Add the name to namesSharedWithBots in bots.go, so that bots that offer it keep working. It must not be a
+//     synonym of another command, and TestComplete may need to list it.
+//  2. Translate Help, Usage and the answers, as package lang describes.
+//  3. Test the command with newTestCluster. A test that needs SSH belongs in package session, because here it would
+//     make go test compile the whole front end again.
+//  4. Run go test ./sshfront/chat -update, and review the changes in testdata/story.golden and docs/commands.md.
+//  5. Add a step to chatSteps in test/e2e/commands_test.go.
+//
+// A command for `ssh HOST` belongs in sshfront/internal/exec instead, and needs a row in fronttest.Interfaces.
 //
 // # Special cases
 //

@@ -1,10 +1,3 @@
-// Package lang translates user-facing text. The lookup key is the English sentence, including its placeholders. A
-// sentence without a translation is shown in English.
-//
-// Each translatable string is a complete sentence or label, because word order differs between languages. Code that
-// knows the user's language calls Lang.Text. Other code, such as a parser, returns a Phrase to be translated later.
-// The tests extract all translatable strings from the source, and go test -update adds new ones to the catalog, the
-// gettext file zh_CN.po.
 package lang
 
 import (

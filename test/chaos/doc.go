@@ -1,6 +1,6 @@
 // Command chaos starts a cluster of real node processes, puts load on it with real SSH clients, injects faults,
 // repairs them, and reports which invariants held. An invariant is a guarantee that moniker gives, for example "One
-// owner": a nickname has one owner at a time. The program's output calls invariants "laws".
+// owner": a nickname has one owner at a time.
 //
 //	go run ./test/chaos -for 60s -seed 7 -faults kill,pause,cut
 //
@@ -17,6 +17,19 @@
 // late-snapshot are multi-step scenarios, which run with no other fault active. A lasting fault leaves a connected
 // majority, and is not repaired until each node of that majority has accepted a command or 30 s have passed. A
 // scenario that has started runs to completion, even if that takes longer than -for.
+//
+// Some checks need faults of their own:
+//
+//   - Elections are bounded (lasting-uneven, lasting-inbound). A bare majority runs for 20 s while one fsync in 20, or
+//     one packet in 100, takes 400 ms. Or a former leader cannot be dialled for 10 s. The term may rise by 2 at most.
+//   - Status is true (the same faults, lasting-dns and lasting-burst). If `admin status --strict` passes on any node,
+//     each voter must accept a message within 6 s. Only two failures in a row count, because the status needs time to
+//     notice a fault.
+//   - One configuration (late). A connection is 7 to 12 s late, or delivers a snapshot that is older than a join.
+//   - No crowd hurts the cluster (crowd). While 300 users log in to the leader and leave, the term must not rise and
+//     no post may take over 3 s. A machine that is busy with other work can fail this check.
+//
+// The nodes join with tokens, so chaos does not test --peers. A run writes run.json, which -judge reads again.
 //
 // Even a short run exercises log compaction, because the nodes are built with a hook that takes a snapshot on
 // request. Scenarios use the hook to create followers that need a snapshot, and snapshots that predate an address

@@ -6,6 +6,10 @@
 // parses all files before and after each fault (image_test.go). A message may be missing only if a fault destroyed
 // its last copy, so a loss that the product causes always fails the test. The invariants are in invariants_test.go.
 //
+// The write-ahead log is not damaged, and two outcomes are excused. A message may be lost if a node was removed before
+// the others had found their own damage. A gap may be reported although the nodes have every message between them, if
+// none of them can prove that. A run of 40 seeds or more fails if it excuses too many gaps.
+//
 // A seed fixes the choices, but not the scheduling or the layout of the files. So a failing seed may need several runs:
 //
 //	go test ./test/damage -run Seeds -from 7 -seeds 1 -count 10 -logs

@@ -10,6 +10,9 @@
 // fault tests then run in parallel, because they mostly wait for leases and keepalives. The tests that start their
 // own demo cluster run alongside the fault tests, three at a time.
 //
+// TestFirstExampleOfEveryPageWorks sets up a cluster as docs/install.md says, and runs the first example of each page
+// of the manual against it. Other tests also read their commands and configuration files from the manual.
+//
 // The test in mainpath_test.go always runs. All others that start nodes are long runs
 // (MONIKER_LONG=1), because they need OpenSSH. Those with network namespaces also need Linux, root,
 // ip and nft.

@@ -18,4 +18,19 @@
 // A peer has up to three addresses: where it last answered, the address in the state, and the address in raft's
 // configuration. Any of them can be outdated, so a dial tries them all, at most 200 ms apart, and finally the last IP
 // address that worked. The address that answers is stored at once, because this node may be the next to move.
+//
+// # Adding a message
+//
+// Data that must be the same on all nodes goes through the log. A message is for the rest, such as a question about
+// one node.
+//
+//  1. Append a kind to message.go.
+//  2. Give the payload a type with a Code method, like request in package secrets. Bound each string and list.
+//  3. Register the handler in the constructor of the component that answers, as roster.NewAuthorizer does. A one-way
+//     handler must not block.
+//  4. Call with a deadline from the node's timing.Timing. base.ParallelMap and base.AtLeastN ask several nodes at
+//     once.
+//  5. Handle the transport.RemoteError of an older node, because rolling upgrades mix releases.
+//  6. Test it with fake.Ports, pin its bytes, and give its decoder a fuzz target. Test its purpose in test/sim, and
+//     run TestRollingUpgrade in test/compat with MONIKER_LONG=1.
 package peer
