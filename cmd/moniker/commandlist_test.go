@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
@@ -61,6 +62,25 @@ func TestHelpAndManualsMentionOnlyExistingCommands(t *testing.T) {
 	}
 }
 
+func TestHelpFitsIn80Columns(t *testing.T) {
+	_, help := collectHelp(t)
+	for line := range strings.SplitSeq(help, "\n") {
+		if utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "        ")) > 80 {
+			t.Errorf("too long: %s", line)
+		}
+	}
+}
+
+func TestHelpShowsExamplesAndThenTheMostCommonCommand(t *testing.T) {
+	for command, first := range map[string]string{"": "demo", "admin": "status"} {
+		_, help := collectHelp(t, strings.Fields(command)...)
+		want := `\A.+\n\nExamples:\n(  .+\n){3}\nUsage:\n.+\n\n\w+ commands:\n  ` + first + " "
+		if !regexp.MustCompile(want).MatchString(help) {
+			t.Errorf("moniker %s --help begins with\n%.600s", command, help)
+		}
+	}
+}
+
 func readFile(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -79,14 +99,13 @@ func collectHelp(t *testing.T, command ...string) (listed []string, texts string
 		t.Fatalf("%s --help: exit status %d\n%s", command, exit, &out)
 	}
 	texts = out.String()
-	_, list, found := strings.Cut(texts, "\nAvailable Commands:\n")
-	if !found {
+	sections := regexp.MustCompile(`(?m)^(?:\w.* c|C)ommands:\n((?:.+\n)+)`).FindAllStringSubmatch(texts[strings.Index(texts, "\nUsage:\n"):], -1)
+	if len(sections) == 0 {
 		return []string{strings.Join(command, " ")}, texts
 	}
-	list, _, _ = strings.Cut(list, "\n\n")
-	for row := range strings.Lines(list) {
-		if name := strings.Fields(row)[0]; name != "help" {
-			below, more := collectHelp(t, append(slices.Clone(command), name)...)
+	for _, section := range sections {
+		for row := range strings.Lines(section[1]) {
+			below, more := collectHelp(t, append(slices.Clone(command), strings.Fields(row)[0])...)
 			listed, texts = append(listed, below...), texts+more
 		}
 	}

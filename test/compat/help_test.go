@@ -34,7 +34,7 @@ func (c *callRecorder) addCommand(l listing, command string) {
 	l[command] = "command"
 	section := ""
 	_, usage, _ := strings.Cut(r.Out, "Usage:\n")
-	for line := range strings.Lines(usage) {
+	for line := range strings.Lines(continuationLine.ReplaceAllString(usage, " ")) {
 		line = strings.TrimRight(line, "\n")
 		switch {
 		case line != "" && line[0] != ' ':
@@ -48,6 +48,9 @@ func (c *callRecorder) addCommand(l listing, command string) {
 		}
 	}
 }
+
+// continuationLine matches the line break and the indentation with which a flag's description is wrapped.
+var continuationLine = regexp.MustCompile(`\n {8,}`)
 
 // flagLine matches the description of a flag in the output of --help:
 //

@@ -1,12 +1,3 @@
-// Package admin implements the `moniker admin` commands for operators. A call is one invocation of a command. Each
-// call builds the cobra command tree and runs on a node. Calls over the local socket and over SSH exec take the same
-// arguments and produce the same output.
-//
-// Scripts rely on the following guarantees. Results go to Stdout, while errors, hints and the age of stale data go to
-// Stderr. Without --stale, a command sees every write that any node acknowledged before the call. Package cli defines
-// the exit statuses. The types whose names end in JSON define the output of -o json.
-//
-// The caller must be an operator unless the call comes through the local socket.
 package admin
 
 import (
@@ -216,16 +207,22 @@ func Tree() *cobra.Command { return (&call{localHelp: true}).rootCommand() }
 
 // rootCommand builds the command tree. To add a command, define it in the file for its subject and list it here.
 func (c *call) rootCommand() *cobra.Command {
-	root := cli.Group("admin", "inspect and change the cluster",
-		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
-		c.banCommand(), c.muteCommand(), c.allowCommand(), c.teamCommand(), c.motdCommand(),
-		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
-		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand(), c.archiveCommand())
+	root := cli.Group("admin", "inspect and change the cluster")
+	root.Example = `  moniker admin status              # on a node's machine
+  moniker admin nick list --json    # for a script
+  ssh -p 2222 chat1 admin status    # from anywhere, with an operator's key`
+	cli.AddSection(root, "Common commands", c.statusCommand(), c.nickCommand(), c.teamCommand(), c.settingCommand(), c.backupCommand())
+	cli.AddSection(root, "User commands", c.sessionCommand(), c.banCommand(), c.muteCommand(), c.keyCommand(), c.operatorCommand(),
+		c.allowCommand(), c.botCommand(), c.watchCommand())
+	cli.AddSection(root, "Room commands", c.roomCommand(), c.messageCommand(), c.motdCommand())
+	cli.AddSection(root, "Cluster commands", c.nodeCommand(), c.upgradeCommand(), c.tokenCommand(), c.hostKeyCommand(), c.caCommand())
+	cli.AddSection(root, "Data commands", c.auditCommand(), c.personCommand(), c.archiveCommand())
 	addExamples(root, "")
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetHelpCommand(cli.HelpCommand())
+	root.SetHelpFunc(cli.PrintHelp)
 	root.SetFlagErrorFunc(cli.FlagError)
 	flags := root.PersistentFlags()
 	flags.StringVarP(&c.output, "output", "o", "table", "output format: table or json")

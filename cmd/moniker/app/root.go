@@ -54,19 +54,49 @@ func Tree() *cobra.Command { return newRootCommand(Streams{}, io.Discard, new(in
 // newRootCommand returns the root command, which prints to out. The admin, chat and serve subcommands store their
 // exit status in *exit.
 func newRootCommand(s Streams, out io.Writer, exit *int) *cobra.Command {
-	root := cli.Group("moniker", "a chat server over SSH in which every name has exactly one owner",
-		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err),
-		demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit), recovery.RestoreCommand(s), recovery.RecoverCommand(s), versionCommand(out))
+	root := cli.Group("moniker", "a chat server over SSH in which every nickname has exactly one owner", versionCommand(out))
+	root.Example = `  moniker demo                     # start here: three nodes on this machine
+  moniker serve --init             # run one server, on port 2222
+  moniker chat alice@chat1:2222    # chat, and reconnect if a node fails`
+	cli.AddSection(root, "Server commands", demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit))
+	cli.AddSection(root, "Client commands",
+		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err))
+	cli.AddSection(root, "Recovery commands", recovery.RestoreCommand(s), recovery.RecoverCommand(s))
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetHelpCommand(cli.HelpCommand())
+	root.SetHelpFunc(cli.PrintHelp)
 	root.SetFlagErrorFunc(cli.FlagError)
 	root.SetIn(s.In)
 	root.SetOut(out)
 	root.SetErr(s.Err)
 	return root
 }
+
+const serveHelp = `Run a node. The same command line works for the first start and every later one.
+
+--init runs a single server on port 2222. Its data directory is moniker/node in
+~/.local/share or your system's equivalent, where serve and admin find it
+without --dir. The data directory remembers the options for the next start.
+
+With --peers, all nodes have the same options and start in any order. They
+bootstrap a cluster once, and a node with an empty data directory rejoins it.
+A start with --peers ignores the options of earlier starts.
+
+Every option is also an environment variable: --metrics is MONIKER_METRICS, and
+--advertise-ssh is MONIKER_ADVERTISE_SSH. The command line wins.
+
+The log goes to standard error and to DIR/log, which is renamed to DIR/log.old
+at 8 MiB. SIGHUP reopens DIR/log. SIGTERM and Ctrl-C stop the node.`
+
+const serveExamples = `  # One server:
+  moniker serve --init
+
+  # Three nodes. Create the secret once, and copy it to each machine.
+  head -c 32 /dev/urandom | base64 > secret
+  moniker serve --dir data --secret @secret \
+    --peers chat1:7201,chat2:7201,chat3:7201`
 
 func serveCommand(s Streams, exit *int) *cobra.Command {
 	var c config.Config
@@ -101,29 +131,17 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		errs.Close(last.Bytes())
 		return nil
 	})
-	cmd.Long = "Run a node. The same command line works for the first start and for every later one.\n" +
-		"The folder remembers the options, so this is enough later: moniker serve --dir DIR\n\n" +
-		"--init alone runs a chat on this machine, on port 2222. Its folder is moniker/node in your\n" +
-		"place for data, such as ~/.local/share. serve and admin find it there without --dir.\n\n" +
-		"With --peers, all nodes have the same options, and start in any order. They found a\n" +
-		"cluster once, and a node with an empty folder replaces itself. Such a command line is\n" +
-		"complete: the options of earlier starts do not count.\n\n" +
-		"Every option is also an environment variable: --metrics is MONIKER_METRICS, and\n" +
-		"--advertise-ssh is MONIKER_ADVERTISE_SSH. The command line wins.\n\n" +
-		"The log goes to standard error and to DIR/log, which is renamed to DIR/log.old at\n" +
-		"8 MiB. SIGHUP reopens DIR/log, for logrotate. SIGTERM and Ctrl-C stop the node."
-	cmd.Example = "  moniker serve --init                         # one server\n\n" +
-		"  head -c 32 /dev/urandom | base64 > secret    # once; copy it to each machine\n" +
-		"  moniker serve --dir data --peers chat1:7201,chat2:7201,chat3:7201 --secret @secret"
+	cmd.Long = serveHelp
+	cmd.Example = serveExamples
 	flags := cmd.Flags()
-	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node; by default moniker/node in your place for data, with --init or if a node is there")
+	cli.PathVar(flags, &c.Dir, "dir", "the node's data directory; optional for a server that was created with --init")
 	c.DefineOptions(flags)
-	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
+	flags.BoolVar(&c.Init, "init", false, "bootstrap a cluster if the data directory is empty; with --peers, needed only for a list of one node")
 	c.InitWait = defaultInitWait
-	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
+	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long to listen for an existing cluster that dials --peer, before bootstrapping a new one; 0 skips the wait")
 	flags.Var((*config.ListValue)(&c.Join), "join",
-		"join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
-	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
+		"peer addresses (HOST:PORT) of the cluster to join, or of nodes that have moved")
+	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may hold the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
 	flags.IntVar(&switchFD, "switch-fd", 0, "read commands that cut and heal links to other nodes from this file descriptor")
@@ -135,7 +153,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 // serveWithFlags completes c from the remaining flags and the environment, and then runs the node.
 func serveWithFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switchFD int) (err error) {
 	if c.Dir == "" && config.IsDirEnvSet() {
-		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
+		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's data directory, or add --dir DIR.")
 	}
 	if c.Token, err = config.NewTokenLoader(token, config.Getenv("MONIKER_TOKEN"),
 		func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {

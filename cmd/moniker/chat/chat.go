@@ -31,10 +31,11 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 		*exit, err = runChat(cmd.Context(), nodes, in, out)
 		return err
 	})
-	cmd.Long = "Chat in this terminal. When a node dies, the terminal continues at another one, with what you have\n" +
-		"typed. The first node that answers names the others. Your keys, known_hosts and ~/.ssh/config\n" +
-		"are those of OpenSSH. USER@ can be left out, and a HOST can have a :PORT.\n\n" +
-		"  moniker chat alice@chat1,chat2,chat3\n" +
+	cmd.Long = "Chat in this terminal. When a node fails, the session continues on another node,\n" +
+		"with what you have typed. The first node that answers reports the others.\n\n" +
+		"The command uses OpenSSH's keys, known_hosts and ~/.ssh/config. USER@ is\n" +
+		"optional, and each HOST can have a :PORT."
+	cmd.Example = "  moniker chat -p 2222 alice@chat1,chat2,chat3\n" +
 		"  moniker chat ssh://alice@chat1:2222"
 	o.AddFlags(cmd.Flags())
 	cli.AllowEmpty(cmd.Flags(), "identity", "config")

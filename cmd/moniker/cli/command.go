@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Group returns a command that only has subcommands.
+// Group returns a command that only has subcommands. Its help lists them in the given order.
 func Group(name, short string, children ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: name, Short: short, DisableFlagsInUseLine: true}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -29,7 +29,7 @@ func Group(name, short string, children ...*cobra.Command) *cobra.Command {
 		return &Error{Exit: Usage, What: fmt.Sprintf("%s requires a subcommand.", cmd.CommandPath()), Do: subcommandsHint(cmd)}
 	}
 	cmd.SuggestionsMinimumDistance = 2
-	cmd.AddCommand(children...)
+	addInOrder(cmd, children)
 	return cmd
 }
 

@@ -263,7 +263,7 @@ func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
 	for _, line := range []string{"reply secret", "#vault r secret", `#vault "msg" bob secret`, "#vault ｍsg bob secret"} {
 		alice.sendAndExpect("MONIKER "+line, "... :...")
 	}
-	alice.sendAndExpect(`MONIKER msg "bob" secret`, "401 ...", "NOTICE alice :...cannot be in a name...")
+	alice.sendAndExpect(`MONIKER msg "bob" secret`, "401 ...", "NOTICE alice :...cannot be in a nickname...")
 	mallory.expect()
 	alice.sendAndExpect("MONIKER @bob history", "NOTICE alice :... private <bob> hi")
 	alice.sendAndExpect("INVITE "+alias+" #vault", "341 ...")

@@ -20,7 +20,7 @@ import (
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) < 2 || len(os.Args) > 3 {
-		log.Fatal("usage: man MAN-FOLDER [DOC-FOLDER]")
+		log.Fatal("usage: man MAN-DIR [DOC-DIR]")
 	}
 	err := writeManPages(os.DirFS("."), os.Args[1])
 	if err == nil && len(os.Args) == 3 {
