@@ -2,9 +2,9 @@
 //
 //	go run ./test/picture > docs/chat.svg
 //
-// It builds moniker, starts a three-node demo in a temporary directory, connects three users with OpenSSH and runs a
-// scripted conversation. The SVG shows alice's terminal at the end. The timestamps differ from run to run. So do the
-// colours of the nicknames, which depend on the users' keys.
+// It builds moniker and starts a three-node demo in a temporary directory. Alice connects with `moniker chat` and bob
+// with OpenSSH. Alice's node is killed while she types a message. The SVG shows her terminal at the end. The
+// timestamps differ from run to run. So do the colours of the nicknames, which depend on the users' keys.
 package main
 
 import (
@@ -15,6 +15,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -66,54 +67,63 @@ func generateScreenshot(ctx context.Context) ([]byte, error) {
 	if err := demo.AwaitOutput("Check  ", maxDuration); err != nil {
 		return nil, err
 	}
-	return runConversation(ctx, dir)
+	return runConversation(ctx, program, dir)
 }
 
-// runConversation connects each user to a different node, runs the scripted conversation, and returns alice's screen
-// as an SVG.
-func runConversation(ctx context.Context, dir string) ([]byte, error) {
-	var users []*user
-	for i, name := range []string{"alice", "bob", "carol"} {
-		u, err := connect(dir, name, "n"+strconv.Itoa(i+1))
-		if err != nil {
-			return nil, err
-		}
-		defer u.Close()
-		if err := u.waitFor(ctx, "Welcome, "+name); err != nil {
-			return nil, err
-		}
-		if _, err := u.Keyboard.WriteString(darkBackground); err != nil {
-			return nil, err
-		}
-		users = append(users, u)
+// runConversation runs the scripted conversation, and returns alice's screen as an SVG.
+func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
+	config := filepath.Join(dir, "ssh_config")
+	alice, err := connect(ctx, "alice", exec.Command(program, "chat", "-F", config, "alice@n1"))
+	if err != nil {
+		return nil, err
 	}
-	alice, bob, carol := users[0], users[1], users[2]
-	for _, m := range []struct {
+	defer alice.Close()
+	bob, err := connect(ctx, "bob", exec.Command("ssh", "-F", config, "bob@n2"))
+	if err != nil {
+		return nil, err
+	}
+	defer bob.Close()
+	for _, step := range []struct {
 		from  *user
-		input string
-		shown string // text that the recipients must see before the next message is sent
-		to    []*user
+		keys  string
+		shown string // text that alice must see before the next step
+		kill  bool   // whether alice's node is killed after the step
 	}{
-		{bob, "morning! the restore test is **green** on all three nodes :tada:", "morning!", users},
-		{bob, "and it takes 4 s instead of 40, see `restore.log`", "restore.log", users},
-		{alice, "nice! what did you change?", "nice!", users},
-		{carol, "@alice one sync for each batch, not for each line:", "one sync", users},
-		{carol, bracketedPaste("```go\nfor batch := range batches {\n\twrite(batch) // up to 256 lines\n\tfile.Sync()\n}\n```"), "file.Sync", users},
-		{alice, "looks good to me, ship it", "ship it", users},
-		{carol, "/react alice :rocket:", "carol 🚀", users},
-		{carol, "/me gets a coffee", "coffee", users},
-		{bob, "/msg alice lunch at 12?", "lunch", []*user{alice}},
-		{alice, "/reply yes, see you there", "see you", []*user{alice, bob}},
-		{alice, "/cluster", "voters up", []*user{alice}},
+		{from: bob, keys: "you are on n1, the leader. Ready for `kill -9`?\r", shown: "Ready"},
+		{from: alice, keys: "go ahead, I will keep typing\r", shown: "alice  go ahead"},
+		{from: alice, keys: "still alice, and this line ", shown: "and this line", kill: true},
+		{from: bob, keys: "n1 is **dead**. @alice are you there?\r", shown: "are you there"},
+		{from: alice, keys: "was half typed when it died :tada:\r", shown: "alice  still alice"},
+		{from: alice, keys: "/cluster\r", shown: "2 of 3 voters up"},
 	} {
-		if err := m.from.sendLine(m.input); err != nil {
+		if _, err := step.from.Keyboard.WriteString(step.keys); err != nil {
 			return nil, err
 		}
-		for _, u := range m.to {
-			if err := u.waitFor(ctx, m.shown); err != nil {
+		if err := alice.waitFor(ctx, step.shown); err != nil {
+			return nil, err
+		}
+		if step.kill {
+			if err := killNode(filepath.Join(dir, "n1")); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return drawSVG("ssh alice@n1", alice.Screen.Cells(), alice.Screen.Cursor()), nil
+	return drawSVG("moniker chat alice@n1", alice.Screen.Cells(), alice.Screen.Cursor()), nil
+}
+
+// killNode kills the process that runs in the given data directory.
+func killNode(dir string) error {
+	text, err := os.ReadFile(filepath.Join(dir, "pid"))
+	if err != nil {
+		return err
+	}
+	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil {
+		return err
+	}
+	node, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	return node.Kill()
 }

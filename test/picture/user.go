@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 
 const (
 	columns = 80
-	rows    = 22
+	rows    = 16
 
 	pollInterval = 10 * time.Millisecond
 
@@ -22,49 +21,43 @@ const (
 	darkBackground = "\x1b]11;rgb:0d0d/1111/1717\x1b\\"
 )
 
-// user is a chat user who runs OpenSSH in an emulated terminal.
+// user is a chat user who runs a client in an emulated terminal.
 type user struct {
 	*rig.Terminal
 	name string
 }
 
-// connect starts ssh to a node of the demo in dir.
-func connect(dir, name, node string) (*user, error) {
-	key := name
-	if name == "carol" {
-		key = "mallory" // the demo has keys for alice, bob and mallory
-	}
-	ssh := exec.Command("ssh", "-F", filepath.Join(dir, "ssh_config"), "-i", filepath.Join(dir, "keys", key),
-		"-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-l", name, node)
-	ssh.Env = append(os.Environ(), "TERM=xterm-256color")
-	term, err := rig.StartInTerminal(ssh, columns, rows)
+// connect starts a client and waits until the user is logged in.
+func connect(ctx context.Context, name string, client *exec.Cmd) (*user, error) {
+	client.Env = append(os.Environ(), "TERM=xterm-256color")
+	term, err := rig.StartInTerminal(client, columns, rows)
 	if err != nil {
 		return nil, err
 	}
-	return &user{term, name}, nil
+	u := &user{term, name}
+	err = u.waitFor(ctx, "Welcome, "+name)
+	if err == nil {
+		_, err = u.Keyboard.WriteString(darkBackground)
+	}
+	if err != nil {
+		u.Close()
+		return nil, err
+	}
+	return u, nil
 }
 
-// sendLine types a line and presses Enter.
-func (u *user) sendLine(line string) error {
-	_, err := u.Keyboard.WriteString(line + "\r")
-	return err
-}
-
-// bracketedPaste wraps text in the escape sequences that a terminal sends around pasted text.
-func bracketedPaste(text string) string { return "\x1b[200~" + text + "\x1b[201~" }
-
-// waitFor waits until text is on the screen, above an empty prompt.
+// waitFor waits until text and the prompt are on the screen.
 func (u *user) waitFor(ctx context.Context, text string) error {
 	var screen string
 	shown := func() bool {
 		screen = u.Screen.Text()
-		return strings.Contains(screen, text) && strings.HasSuffix(screen, "#lobby "+u.name+">")
+		return strings.Contains(screen, text) && strings.Contains(screen, "#lobby "+u.name+">")
 	}
 	if err := rig.Poll(ctx, pollInterval, func() bool { return shown() || u.Ended() }); err != nil {
 		return fmt.Errorf("%s does not see %q: %w\n%s", u.name, text, context.Cause(ctx), screen)
 	}
 	if u.Ended() {
-		return fmt.Errorf("ssh of %s ended with status %d:\n%s", u.name, u.ExitCode(), u.Screen.Text())
+		return fmt.Errorf("the client of %s ended with status %d:\n%s", u.name, u.ExitCode(), u.Screen.Text())
 	}
 	return nil
 }
