@@ -145,8 +145,8 @@ func run(args []string, out io.Writer) error {
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
 	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere and scale 5 times, size 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
-	flags.StringVar(&b.archiveDir, "archive", "", "folder in which the generated archive is kept, used again and extended")
-	flags.StringVar(&b.profileDir, "profile", "", "folder for a CPU profile of each process in each load")
+	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
+	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")
 	_ = flags.Parse(args) // Parse exits on error
 	if *front > 0 {
 		*only, b.users = "front", max(*front, minUsers)

@@ -74,7 +74,7 @@ type options struct {
 	prove      bool
 }
 
-const usage = `Starts a cluster of real nodes, injects faults, repairs them, and reports which laws held.
+const usage = `Starts a cluster of real nodes, injects faults, repairs them, and reports which invariants held.
 
   go run ./test/chaos                                one minute with all faults
   go run ./test/chaos -for 10m -nodes 5 -clients 60
@@ -83,7 +83,7 @@ const usage = `Starts a cluster of real nodes, injects faults, repairs them, and
   go run ./test/chaos -prove                         run the builds with a planted bug; each must be detected
   go run ./test/chaos -list                          list all faults and all builds with a planted bug
 
-Exit status: 0 if every law held, 1 if a law was broken, 2 if the run failed or is inconclusive.
+Exit status: 0 if every invariant held, 1 if one was broken, 2 if the run failed or is inconclusive.
 
 `
 
@@ -103,7 +103,7 @@ func parseOptions(args []string) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "a short run: 30s, fewer clients, short faults")
 	f.BoolVar(&o.race, "race", false, "build the nodes with the race detector")
 	f.BoolVar(&o.loopback, "loopback", false, "connect the nodes over loopback with proxies, even if network namespaces are available")
-	f.BoolVar(&o.keepData, "keep", false, "keep the nodes' data folders even if every law held")
+	f.BoolVar(&o.keepData, "keep", false, "keep the nodes' data directories even if every invariant held")
 	f.StringVar(&o.recordPath, "judge", "", "judge a recorded run again, from its run.json, and exit")
 	f.StringVar(&o.sabotage, "sabotage", "", "build the nodes with this planted bug; -list shows the names")
 	f.BoolVar(&o.prove, "prove", false, "run every build with a planted bug under the faults that expose it; each must be detected")

@@ -44,10 +44,10 @@ func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
 		irc := startIRC(t, program, n1)
 		irc.typeText("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
 		for _, step := range [][2]string{
-			{"MONIKER edit secret", "Name the place"},
+			{"MONIKER edit secret", "Name the room or DM"},
 			{"PART #notes", "You are still in #notes"},
-			{"MONIKER #notes keep nothing", "for good"},
-			{"MODE #notes -i", "lets everybody enter"},
+			{"MONIKER #notes keep nothing", "permanently"},
+			{"MODE #notes -i", "lets every user enter"},
 			{"MODE #notes", " 324 carol #notes +nti"},
 			{"MODE #notes -i", " MODE #notes -i"},
 			{"MONIKER #notes history", "<carol> precious"},

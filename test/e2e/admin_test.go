@@ -63,11 +63,11 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 			t.Errorf("%+v", n)
 		}
 		out := d.runAdmin(t, "nick", "show", "anna").Want(t, exitOK).Out
-		assertMatches(t, out, `^anna +held, token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
+		assertMatches(t, out, `^anna +held, fencing token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
 			`\nsession +`+n.Sessions[0].ID+` on n2 since `+timeOfDay+` UTC\n$`)
 		d.runAdmin(t, "nick", "show", "ANNA").Want(t, exitOK, "anna ")
 		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused,
-			"moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
+			"moniker: no user has the nickname nobody-at-all.\n  To list all nicknames: moniker admin nick list\n")
 		if r := d.runAdmin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
 			t.Errorf("%s", r)
 		}
@@ -99,7 +99,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 			{"nick show", "moniker: NAME is missing.\n  Usage: ", exitUsage},
 			{"nick list more", "moniker: unexpected argument: more.\n", exitUsage},
 			{"nick list --frob", "moniker: moniker admin nick list has no option --frob.\n", exitUsage},
-			{"nick list -o xml", "moniker: -o is table or json, not xml.\n", exitUsage},
+			{"nick list -o xml", "moniker: -o must be table or json, not xml.\n", exitUsage},
 			{"setting set lease.ttl 1s", "moniker: ", exitRefused},
 			{"setting set lease.ttl 12s --stale", "moniker: --stale is for commands that only read.\n", exitUsage},
 			{"node remove n9", "moniker: there is no node n9.\n  To list all nodes: moniker admin node list\n", exitRefused},
@@ -124,9 +124,9 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 	t.Run("by ssh", func(t *testing.T) { checkAdminOverSSH(t, d) })
 	t.Run("no node", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "nothing")
-		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: there is no folder "+dir+".\n  Nothing was changed.")
+		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: there is no directory "+dir+".\n  Nothing was changed.")
 		dir = t.TempDir()
-		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: "+dir+" is not the folder of a node or a demo.\n  Nothing was changed.")
+		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: "+dir+" is not the data directory of a node or a demo.\n  Nothing was changed.")
 	})
 	anna.sendLine("still here")
 	anna.waitForMessage("anna", "still here", waitTimeout)
@@ -200,11 +200,11 @@ func checkAdminOverSSH(t *testing.T, d *demoCluster) {
 		return strings.Contains(asOperator("status").Want(t, exitOK).Out, "quorum yes, 3 of 3 voters up")
 	})
 	// Quoted words arrive as one argument, which is rejected as a nickname.
-	asOperator("nick", "show", "'no body'").Want(t, exitRefused, `" " cannot be in a name`)
-	d.runAdmin(t, "nick", "show", "whoever").Want(t, exitRefused, "no user has the name whoever")
+	asOperator("nick", "show", "'no body'").Want(t, exitRefused, `" " cannot be in a nickname`)
+	d.runAdmin(t, "nick", "show", "whoever").Want(t, exitRefused, "no user has the nickname whoever")
 
 	r := d.runSSH(t, "mallory", "mallory", "n1", "", "admin", "nick", "list")
-	r.Want(t, exitRefused, "moniker: admin is for operators, and this key is not one's.\n  your key   "+fingerprint(t, d.path("keys", "mallory.pub"))+"\n")
+	r.Want(t, exitRefused, "moniker: admin needs an operator's key.\n  your key   "+fingerprint(t, d.path("keys", "mallory.pub"))+"\n")
 	if r.Out != "" {
 		t.Errorf("stdout has %q", r.Out)
 	}

@@ -127,7 +127,7 @@ func TestFirstExampleInWebhookDocsCanBeRunTwice(t *testing.T) {
 	d := startDemo(t)
 	addr, dir := ports.FreeAddr(t), t.TempDir()
 	page := strings.NewReplacer(
-		"\nmoniker webhook ", fmt.Sprintf("\nexec %q webhook -F %q --listen %s ", program, d.keylessConfig(t), addr),
+		"\nmoniker webhook -p 2222 ", fmt.Sprintf("\nexec %q webhook -F %q --listen %s ", program, d.keylessConfig(t), addr),
 		"chat1,chat2,chat3", "n1,n2,n3",
 		"127.0.0.1:8065", addr,
 	).Replace(readRepoFile(t, "docs/webhooks.md"))

@@ -33,7 +33,7 @@ func TestBannedNetworkIsRefusedUntilUnbanned(t *testing.T) {
 	d.awaitConvergence(t)
 	back := d.openTerminal(t, "alice", "alice", "n1")
 	back.waitFor("is banned from this cluster", waitTimeout)
-	if back.waitForExit() != exitRefused || back.transcriptContains("Another name") {
+	if back.waitForExit() != exitRefused || back.transcriptContains("Another nickname") {
 		t.Errorf("alice, who came back, saw\n%s", back.screenText())
 	}
 	asOperator("ban", "list").Want(t, exitOK, "127.0.0.0/8", "a drill")
@@ -65,7 +65,7 @@ func TestBannedUserIsRefusedUntilUnbanned(t *testing.T) {
 	d.runAdmin(t, "ban", "remove", "guest-1").Want(t, exitOK, "guest-1 is no longer banned.")
 	d.runAdmin(t, "mute", "remove", "guest-1").Want(t, exitOK, "mallory is no longer muted.")
 	d.awaitConvergence(t)
-	if r := d.runSSH(t, "mallory", "mallory", "n3", "hello\n"); r.Exit != exitRefused || !strings.Contains(r.Err, "refuse the name mallory") {
+	if r := d.runSSH(t, "mallory", "mallory", "n3", "hello\n"); r.Exit != exitRefused || !strings.Contains(r.Err, "refuse the nickname mallory") {
 		t.Errorf("with the name that an operator took away: %s", r)
 	}
 	back := d.openTerminal(t, "mallory", "guest-1", "n3")
@@ -91,7 +91,7 @@ func TestAdminAsksForConfirmationOnlyOnTerminal(t *testing.T) {
 	ask := func(line []string) *terminal {
 		t.Helper()
 		p := newTerminal(t, "bob", d.env, line...)
-		p.waitFor("Ban the address all the same? [y/N]", waitTimeout)
+		p.waitFor("Ban the address anyway? [y/N]", waitTimeout)
 		return p
 	}
 	for _, line := range [][]string{local, remote} {

@@ -24,8 +24,8 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	}
 
 	alice := d.logIn(t, "alice", "n1")
-	alice.assertShown("Welcome, alice. The name is yours while you are here and for 10 min after; it")
-	alice.assertShown("stays yours longer if you /register. Times are UTC (/set tz). /help for more.")
+	alice.assertShown("Welcome, alice. The nickname is yours now, and for 10 min after you leave; it")
+	alice.assertShown("stays yours longer if you /register. Times are UTC (/set zone). /help for more.")
 	alice.assertShown("#lobby on n1. Here: alice, bob.")
 	if alice.countMessages("bob", "message 5") != 0 {
 		t.Errorf("more than %d old messages:\n%s", recapMessages, alice.screenText())
@@ -88,16 +88,16 @@ func TestUsersOnDifferentNodesExchangeMessages(t *testing.T) {
 	alice.sendLine("/names")
 	alice.waitFor("#lobby, 2: alice, robert", waitTimeout)
 	alice.sendLine("/nick robert")
-	alice.waitFor("robert belongs to another key, and its owner is here.", waitTimeout)
+	alice.waitFor("robert belongs to another key, and its owner is connected.", waitTimeout)
 	alice.waitForPrompt("#lobby alice>")
 	bob.sendLine("/nick bob")
 	bob.waitForPrompt("#lobby bob>")
 
 	alice.sendLine("/help")
-	alice.waitFor("Type to talk. /help nick explains a command.", waitTimeout)
-	alice.waitFor("people  /names /who /whois", waitTimeout)
+	alice.waitFor("Type to talk. /help COMMAND explains a command, and /help keys lists the keys.", waitTimeout)
+	alice.waitFor("users   /names /who /whois", waitTimeout)
 	alice.sendLine("/help nick")
-	alice.waitFor("/nick NAME   change your name to NAME. The old one is kept for you for 10 min.", waitTimeout)
+	alice.waitFor("/nick NAME   change your nickname to NAME. The old one is kept for you for\n             10 min.", waitTimeout)
 	alice.sendLine("/nmaes")
 	alice.waitFor("/nmaes is not a command. Do you mean /names?", waitTimeout)
 	alice.sendLine("/frobnicate now")
@@ -161,7 +161,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	token := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Token
 
 	const since = `  since      ([A-Z]\w\w )?\d\d:\d\d UTC \(\d+ (s|min)\)` + "\n"
-	held := "alice belongs to another key, and its owner is here.\n" +
+	held := "alice belongs to another key, and its owner is connected.\n" +
 		"  its key    " + q(ownerKey) + "\n  your key   " + q(malloryKey) + "\n" + since +
 		"  until      10 min after its owner leaves, unless the owner returns\n" +
 		"If alice is you, connect with that key: ssh -i KEYFILE ..."
@@ -171,10 +171,10 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 		"If alice is you, connect with that key: ssh -i KEYFILE ..."
 
 	mallory := d.openTerminal(t, "mallory", "alice", "n2")
-	mallory.waitForPrompt("Another name [alice2]:")
+	mallory.waitForPrompt("Another nickname [alice2]:")
 	assertMatches(t, mallory.screenText(), held)
 	mallory.sendLine("ALICE")
-	mallory.waitFor("Another name [ALICE2]:", waitTimeout)
+	mallory.waitFor("Another nickname [ALICE2]:", waitTimeout)
 	mallory.sendLine("alice2")
 	mallory.waitForPrompt("#lobby alice2>")
 	mallory.sendLine("I am not alice")
@@ -212,7 +212,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 
 	// On a terminal, pressing Enter accepts the suggested nickname, even if that nickname is in its grace period.
 	mallory = d.openTerminal(t, "mallory", "alice", "n3")
-	mallory.waitForPrompt("Another name [alice2]:")
+	mallory.waitForPrompt("Another nickname [alice2]:")
 	assertMatches(t, mallory.screenText(), grace)
 	mallory.typeKeys("\r")
 	mallory.waitForPrompt("#lobby alice2>")

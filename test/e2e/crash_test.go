@@ -106,7 +106,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 		t.Run("somebody new is told", func(t *testing.T) {
 			t.Parallel()
 			bob := d.runSSH(t, "bob", "bob", "n2", "let me in\n")
-			if bob.Exit != 3 || bob.Out != "" || !strings.Contains(bob.Err, "n2 has no answer from the other nodes, so it cannot give out names now.") {
+			if bob.Exit != 3 || bob.Out != "" || !strings.Contains(bob.Err, "n2 has no answer from the other nodes, so it cannot give out nicknames now.") {
 				t.Errorf("%s", bob)
 			}
 		})

@@ -29,11 +29,11 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`  %s   ssh -p %d alice@127\.0\.0\.1   pid (\d+)(   leader)?`, n, d.port+i))
 	}
 	lines = append(lines,
-		`Talk   any name will do; your key makes it yours\. Open two terminals\.`,
+		`Talk   any nickname works; your key makes it yours\. Open two terminals\.`,
 		fmt.Sprintf(`Look   ssh -p %d 127\.0\.0\.1 admin nick list +\(your keys may do this\)`, d.port),
 		`       moniker admin --dir `+quoted+` status`,
 		`Break  kill -9 (\d+) +and back: moniker serve --dir `+quoted+`/n\d`,
-		`Stop   Ctrl-C +names, history and host key stay for next time`,
+		`Stop   Ctrl-C +nicknames, history and host key are kept`,
 		`Check  (SHA256:\S+)  host key of all three`)
 	m := regexp.MustCompile(`^` + strings.Join(lines, "\n") + "\n").FindStringSubmatch(output)
 	if m == nil {
@@ -177,7 +177,7 @@ func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"),
-		"\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
+		"\n"); !strings.Contains(first, "(2 nicknames, 1 message, since ") {
 		t.Errorf("the first line is %q", first)
 	}
 	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
@@ -283,7 +283,7 @@ func TestStartFailsWhenDataDirIsInUse(t *testing.T) {
 	written := []string{"raft.db", "archive.db", "archive.db-wal", "archive.db-shm"} // Even an idle node writes these files.
 	before := hashFiles(t, d.dir, written...)
 	runMoniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
-		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another folder: --dir OTHER\n", d.dir, d.main.Pid()))
+		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another directory: --dir OTHER\n", d.dir, d.main.Pid()))
 	for n, pid := range d.pids() {
 		runMoniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: %s is in use by a running node (pid %d).\n", d.path(n), pid))

@@ -15,7 +15,7 @@ func TestGuestsLogInWithoutKey(t *testing.T) {
 		return append([]string{"ssh", "-o", "PubkeyAuthentication=no", "-o", "BatchMode=no"}, args...)
 	}
 	out := newTerminal(t, "carol", d.env, keyless("carol", "n1")...)
-	out.waitFor("To make one: ssh-keygen -t ed25519", waitTimeout)
+	out.waitFor("To create one: ssh-keygen -t ed25519", waitTimeout)
 	if status := out.waitForExit(); status == 0 {
 		t.Error("somebody without a key is let in")
 	}
@@ -28,7 +28,7 @@ func TestGuestsLogInWithoutKey(t *testing.T) {
 		t.Errorf("alice has a key and is greeted by\n%s", text)
 	}
 	carol := newTerminal(t, "carol", d.env, keyless("carol", "n2")...)
-	carol.waitFor("You are a guest: the name is yours until you leave.", waitTimeout)
+	carol.waitFor("You are a guest: the nickname is yours until you leave.", waitTimeout)
 	carol.waitForPrompt("#lobby carol>")
 	carol.sendLine("hello")
 	alice.waitForMessage("carol", "hello", waitTimeout)

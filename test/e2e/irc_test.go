@@ -31,7 +31,7 @@ func ircExample(t *testing.T, language string) string {
 func (d *demoCluster) startIRCBridge(t *testing.T, address string) string {
 	t.Helper()
 	file := filepath.Join(d.base, "irc-password")
-	line := strings.Fields(strings.ReplaceAll(ircExample(t, ""), "chat1,chat2,chat3", "n1,n2,n3"))
+	line := strings.Fields(strings.ReplaceAll(ircExample(t, "sh"), "-p 2222 alice@chat1,chat2,chat3", "alice@n1,n2,n3"))
 	line[0] = program
 	bridge := d.launch(t, append(line, "-F", d.path("ssh_config"), "--listen", address, "--password-file", file)...)
 	t.Cleanup(func() {

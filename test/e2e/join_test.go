@@ -44,7 +44,7 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 			"moniker: "+peerAddr(0)+" does not ", "token", "used", "expired", "admin token create")
 	}
 
-	runMoniker(t, d.env, line(0)...).Want(t, 2, "moniker: n1 is not in a cluster yet.\n  To make a new cluster: --init\n")
+	runMoniker(t, d.env, line(0)...).Want(t, 2, "moniker: n1 is not in a cluster yet.\n  To create a new cluster: --init\n")
 	n1 := start(0, "--init")
 	first := token("first")
 	n2 := start(1, "--join", peerAddr(0), "--token", "@"+first)
@@ -73,9 +73,9 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 		"cannot read ", "none: no such file or directory.")
 	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2,
 		"moniker: --token requires a file: --token @FILE.\n")
-	runMoniker(t, d.env, line(2, "--join", peerAddr(0))...).Want(t, 2, "moniker: --join requires a token.\n")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0))...).Want(t, 2, "moniker: --join requires a join token.\n")
 	runMoniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peerAddr(0), "--token", "@"+good)...).Want(t, 1,
-		"moniker: "+peerAddr(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same token")
+		"moniker: "+peerAddr(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same join token")
 	// After the failed joins, the data directory and the valid token can still be used.
 	n3 := start(2, "--join", peerAddr(0), "--token", "@"+good)
 	d.awaitConvergence(t)

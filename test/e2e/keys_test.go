@@ -17,7 +17,7 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 	d := startDemo(t)
 	alice := d.logIn(t, "alice", "n1")
 	phone := d.openTerminal(t, "mallory", "alice", "n2") // mallory's key stands for the new device
-	phone.waitForPrompt("Another name [alice2]:")
+	phone.waitForPrompt("Another nickname [alice2]:")
 	alice.sendLine("/key add")
 	alice.waitFor("It works once.", waitTimeout)
 	code := regexp.MustCompile(`(?m)^  (\w{4} \w{4} \w{4})$`).FindStringSubmatch(alice.screenText())

@@ -313,7 +313,7 @@ func (f *fleet) moveAllBehindSlowNAT() {
 	}
 	f.awaitVoters()
 	f.post("n3")
-	f.awaitLogLine("n2", "lines take long to be accepted")
+	f.awaitLogLine("n2", "messages take long to be accepted")
 	f.awaitAdminOutput("and back takes", "n2", "status")
 }
 

@@ -15,12 +15,12 @@ func TestOfflineUserReceivesDirectMessageIfRegistered(t *testing.T) {
 	}
 	logInAndQuit("dave", "dave ")
 	alice.sendLine("dave: can you look at PR 91?")
-	alice.waitFor("and is not connected.", waitTimeout)
+	alice.waitFor("and is offline.", waitTimeout)
 
 	d.mustAdmin(t, "setting", "set", "registration.auto", "1")
 	logInAndQuit("erin", "erin is registered")
 	alice.sendLine("/msg erin and you?")
-	alice.waitFor("erin is not connected and will see this at the next login.", waitTimeout)
+	alice.waitFor("erin is offline and will see this at the next login.", waitTimeout)
 	alice.sendLine("/msg dave please")
 	alice.waitFor("and has not registered.", waitTimeout)
 	d.logIn(t, "erin", "n3").waitFor("and you?", waitTimeout)

@@ -64,5 +64,5 @@ func pushNotificationScript(t *testing.T, d *demoCluster) string {
 ssh() { command ssh -F '` + d.path("ssh_config") + `' "$@"; }
 curl() { printf '%s\n' "$3"; }
 sleep() { :; }
-` + strings.NewReplacer("```", "", "while :", "for round in 1", "chat1 chat2 chat3", "n1 n2").Replace(string(script))
+` + strings.NewReplacer("```", "", "while :", "for round in 1", "chat1 chat2 chat3", "n1 n2", "-p 2222 ", "").Replace(string(script))
 }

@@ -63,13 +63,11 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
 		return "admin"
-	case strings.HasPrefix(l, "go test ./cluster/archive -run '^$' -bench "): // CI runs all benchmarks
-		return "bench"
 	case l == "go test ./...", l == "go test -race ./...": // Skip these commands, because they would run this test recursively.
 		return "tests"
-	case l == "go install ./cmd/moniker":
+	case strings.HasSuffix(l, "go install ./cmd/moniker"):
 		bin := t.TempDir()
-		install := exec.Command("go", "install", "./cmd/moniker")
+		install := exec.Command("sh", "-c", l)
 		install.Dir, install.Env = filepath.Join("..", ".."), append(os.Environ(), "GOBIN="+bin)
 		if out, err := install.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", l, err, out)
@@ -84,7 +82,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		}
 		return "bench"
 		// .ci/package tests building and installing the package.
-	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
+	case l == "cmd/moniker/package/build", strings.HasPrefix(l, "sudo systemctl "):
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
@@ -122,7 +120,7 @@ func runArchiveCommand(t *testing.T, d *demoCluster, l string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "moniker.backup")
 	runMoniker(t, d.env, "admin", "--dir", d.dir, "backup", "--to", file).Want(t, 0)
-	l = strings.NewReplacer("moniker.backup", file, "HOST", "-F "+d.path("ssh_config")+" alice@n1").Replace(l)
+	l = strings.NewReplacer("moniker.backup", file, "-p 2222 chat1", "-F "+d.path("ssh_config")+" alice@n1").Replace(l)
 	if local, is := strings.CutPrefix(l, "sudo moniker "); is {
 		runMoniker(t, d.env, withDemoDir(d, strings.Fields(local))...).Want(t, 0, "is complete")
 		return
@@ -190,7 +188,8 @@ func readDocs(t *testing.T) string {
 		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
 		"chat", "unread", "search", "rooms", "connect", "scripts",
 	} {
-		all += readRepoFile(t, "docs/"+topic+".md")
+		_, rest := cutFirstExample(readRepoFile(t, "docs/"+topic+".md")) // TestFirstExampleOfEveryPageWorks runs the example
+		all += rest
 	}
 	// Skip the earlier sections of deploy.md, which need Docker or Kubernetes.
 	_, balancers, found := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Load balancers\n")
@@ -198,6 +197,12 @@ func readDocs(t *testing.T) string {
 		t.Fatal("docs/deploy.md has no section about load balancers")
 	}
 	return all + balancers
+}
+
+// backupRunbook returns the two commands with which docs/backup.md takes and verifies a backup.
+func backupRunbook(t *testing.T) []string {
+	t.Helper()
+	return shellLines(readRepoFile(t, "docs/backup.md"))[:2]
 }
 
 // diskRunbook returns the commands that docs/troubleshooting.md gives for a full disk.

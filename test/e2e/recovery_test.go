@@ -107,7 +107,7 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 	}
 
 	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addressFlags(1)...)
-	runMoniker(t, d.env, restore...).Want(t, exitOK, "Restored the backup that n2 made on ", "moniker serve --dir ")
+	runMoniker(t, d.env, restore...).Want(t, exitOK, "Restored the backup that n2 created on ", "moniker serve --dir ")
 	runMoniker(t, d.env, restore...).Want(t, exitRefused, "n1 is not empty.")
 	d.restartNode(t, "n1")
 	checkChatDataRecovered(t, d, "n1", token)
@@ -132,7 +132,7 @@ func TestClusterIsRecoveredFromSingleSurvivingNode(t *testing.T) {
 	}
 
 	operator := newTerminal(t, "the operator", d.env, program, "recover", "--dir", d.path("n2"))
-	operator.waitFor("Type yes to go on:", waitTimeout)
+	operator.waitFor("Type yes to continue:", waitTimeout)
 	operator.assertShown("The data of n2 ends at entry ")
 	operator.sendLine("yes")
 	operator.waitFor("n2 is a cluster of its own now.", waitTimeout)

@@ -22,7 +22,7 @@ func TestUsersManageRooms(t *testing.T) {
 		t.Errorf("pete is told of a private room:\n%s", pete.screenText())
 	}
 	pete.sendLine("/join #vault")
-	pete.waitFor("That room is private. An operator of the room can /invite you.", waitTimeout)
+	pete.waitFor("That room is private. A moderator of the room can /invite you.", waitTimeout)
 	olga.sendLine("/invite pete")
 	pete.waitFor("olga invites you to #vault: /join #vault", waitTimeout)
 	pete.sendLine("/join #vault")

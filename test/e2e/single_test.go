@@ -51,7 +51,8 @@ func newNamedHosts(t *testing.T, names ...string) (all []*namedHost) {
 			}
 		}
 		h.writeFile("hosts", hosts)
-		h.writeFile("ssh_config", "IdentityFile .ssh/id_ed25519\nUserKnownHostsFile known_hosts\nStrictHostKeyChecking accept-new\n")
+		h.writeFile("passwd", "root:x:0:0::"+h.home+":/bin/sh\n") // ssh ignores HOME
+		h.writeFile(".ssh/config", "StrictHostKeyChecking accept-new\n")
 	}
 	return all
 }
@@ -65,10 +66,8 @@ func (h *namedHost) writeFile(file, text string) {
 
 // shellCommandLine returns the arguments that run a shell command in the host's home directory.
 func (h *namedHost) shellCommandLine(line string) []string {
-	if rest, is := strings.CutPrefix(line, "ssh "); is { // ssh ignores HOME
-		line = "ssh -F ssh_config " + rest
-	}
-	const prepare = `unset MONIKER_INIT_WAIT; HOME=$1; PATH=$2:$PATH; cd; echo "$0" >/proc/sys/kernel/hostname; mount --bind hosts /etc/hosts; exec `
+	const prepare = `unset MONIKER_INIT_WAIT; HOME=$1; PATH=$2:$PATH; cd; echo "$0" >/proc/sys/kernel/hostname
+		mount --bind hosts /etc/hosts; mount --bind passwd /etc/passwd; exec `
 	return h.machine.wrapCommand("unshare", "--uts", "--mount", "sh", "-ec", prepare+line, h.name, h.home, filepath.Dir(program))
 }
 
@@ -141,6 +140,22 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	friend.start(join, " is ready")
 }
 
+// growToThreeNodes follows docs/install.md to grow the server that runs as node on the host first. It returns the
+// server's new process.
+func growToThreeNodes(t *testing.T, node *rig.Process, first *namedHost, others ...*namedHost) *rig.Process {
+	t.Helper()
+	grow := shellLines(installSection(t, "Grow to three nodes"))
+	first.run(grow[0], "").Want(t, exitOK)
+	stopNode(t, node, syscall.SIGINT)
+	node = first.start(grow[1], "chat1 is ready: ssh -p 2222 chat1\n")
+	for _, h := range others {
+		h.writeFile("secret", first.run("cat secret", "").Out)
+		h.start(grow[2], h.name+" is ready")
+	}
+	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
+	return node
+}
+
 func TestOneServerGrowsToThree(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2", "chat3", "laptop")
 	first, laptop := hosts[0], hosts[3]
@@ -154,22 +169,15 @@ func TestOneServerGrowsToThree(t *testing.T) {
 	}
 	laptop.run(one[1], "said on one server\n").Want(t, exitOK)
 	first.run("moniker admin nick list --json", "").Want(t, exitOK, `"registered":true`)
-	hostKey := mustFindInOutput(t, laptop.run("cat known_hosts", "").Out, "ssh-ed25519 .*")
+	hostKey := mustFindInOutput(t, laptop.run("cat .ssh/known_hosts", "").Out, "ssh-ed25519 .*")
 
-	first.run(grow[0], "").Want(t, exitOK)
-	stopNode(t, node, syscall.SIGINT)
-	node = first.start(grow[1], "chat1 is ready: ssh -p 2222 chat1\n")
-	for _, h := range hosts[1:3] {
-		h.writeFile("secret", first.run("cat secret", "").Out)
-		h.start(grow[2], h.name+" is ready")
-	}
-	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
+	node = growToThreeNodes(t, node, first, hosts[1], hosts[2])
 	if node.Err.Has("--peer 127.0.0.1") {
 		t.Errorf("the node misses its address on loopback:\n%s", &node.Err)
 	}
 
 	stopNode(t, node, syscall.SIGKILL)
-	laptop.writeFile("known_hosts", "* "+hostKey+"\n")
+	laptop.writeFile(".ssh/known_hosts", "* "+hostKey+"\n")
 	const login = "ssh -o StrictHostKeyChecking=yes -p 2222 alice@chat%d %s"
 	laptop.run(fmt.Sprintf(login, 2, "send lobby said without chat1"), "").Want(t, exitOK)
 	laptop.run(fmt.Sprintf(login, 3, "history lobby"), "").Want(t, exitOK, "said on one server")

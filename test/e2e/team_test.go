@@ -138,7 +138,7 @@ func (s *teamScenario) readmitFormerMember() {
 func (s *teamScenario) syncOverSSH() {
 	sync := func(device, options string) rig.Result {
 		host := strings.Join(s.d.sshArgs(s.t, device, deviceOwner(device), "n3"), " ")
-		return s.runShell(strings.Replace(s.documentedCommand("ssh -p 2222 HOST admin team sync < team"), "-p 2222 HOST", host, 1) + " " + options)
+		return s.runShell(strings.Replace(s.documentedCommand("ssh -p 2222 chat1 admin team sync < team"), "-p 2222 chat1", host, 1) + " " + options)
 	}
 	s.makeOperator("alice-laptop")
 	s.awaitCaughtUp("n3")

@@ -63,15 +63,15 @@ func TestUsersBecomeOperatorsOfRoomCreatedByWebhook(t *testing.T) {
 	alice.waitForPrompt("#ops alice>")
 
 	hook.start("alerts")
-	bob.waitFor("bob is an operator", waitTimeout)
+	bob.waitFor("bob is a moderator", waitTimeout)
 	bob.sendLine("/readonly")
 	alice.waitFor("read-only", waitTimeout)
 	hook.postAndAwaitDelivery("the bot still writes", alice)
 	alice.sendLine("/private")
-	alice.waitFor("run by", waitTimeout)
+	alice.waitFor("moderated by", waitTimeout)
 
 	bob.sendLine("/part")
-	alice.waitFor("alice is an operator", waitTimeout)
+	alice.waitFor("alice is a moderator", waitTimeout)
 	alice.sendLine("/private")
 	alice.sendLine("/part")
 	hook.awaitLog("#ops is private, and the bot is its only member")
@@ -123,7 +123,7 @@ func TestWebhookReportsOnlyTheLoginErrorWhenLoginIsRefused(t *testing.T) {
 	d := startDemo(t)
 	d.mustAdmin(t, "setting", "set", "registered", "1")
 	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
-	r := runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered name")
+	r := runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered nickname")
 	if strings.Contains(r.Err, "cannot register") {
 		t.Errorf("got %s", r)
 	}

@@ -87,7 +87,7 @@ func checkOwnership(h *History, limit time.Duration) []Finding {
 		if result == porcupine.Ok {
 			continue
 		}
-		what := fmt.Sprintf("no order of the %d operations on %s keeps the laws", len(ops), name)
+		what := fmt.Sprintf("no order of the %d operations on %s keeps the invariants", len(ops), name)
 		if result == porcupine.Unknown {
 			what = fmt.Sprintf("the %d operations on %s could not be checked within %v", len(ops), name, limit)
 		}

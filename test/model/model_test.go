@@ -80,7 +80,7 @@ func checkInvariantsHold(t *testing.T, scenario Scenario) {
 			c.OnlyInvariant = ""
 		}
 		if found := c.Search(stateBudget()); found.Violation != "" {
-			t.Errorf("a law is broken with rules off: %b\n%s", off, c.FormatTrace(found.Moves))
+			t.Errorf("an invariant is broken with rules off: %b\n%s", off, c.FormatTrace(found.Moves))
 		}
 	}
 }

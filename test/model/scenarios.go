@@ -112,7 +112,7 @@ func nodeScenarios() []Scenario {
 func RedundantRules() map[Rule]string {
 	return map[Rule]string{
 		LaterStampsOnly: "guards what stampOfItsTerm and anchorAfterBarrier do: with either of them off it is missed",
-		OneTick:         "a second Tick finds nothing to end: it saves entries, no law",
+		OneTick:         "a second Tick finds nothing to end: it saves entries, no invariant",
 		TokenChecked:    "guards what claimWaits does: while a session is live its token changes only by its own Claim",
 		ClaimWaits:      "guards what tokenChecked does: without it a line is refused that need not have been",
 	}

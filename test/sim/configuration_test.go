@@ -42,8 +42,8 @@ func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 		if led := stale.Counts().TimesLeading; led > 0 {
 			t.Errorf("with two of five voters, n3 has led %d times", led)
 		}
-		logs.awaitLine(c, stale, "it has lost a change of raft's members. A leader .* repairs that")
-		logs.awaitLine(c, stale, "waits for a leader: it has lost a change of members")
+		logs.awaitLine(c, stale, "it has lost a membership change. A leader .* repairs that")
+		logs.awaitLine(c, stale, "waits for a leader: it has lost a membership change")
 		isStale := func(s cluster.NodeStatus) bool { return s.Stale }
 		if nodes := n2.Status(context.Background()).Nodes; slices.IndexFunc(nodes, isStale) != 2 {
 			t.Errorf("the status of n2 has %+v", nodes)

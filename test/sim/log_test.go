@@ -147,15 +147,15 @@ func TestImportantEventsAreLogged(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 		}
 		logs.awaitLine(c, away, `no leader is known: before=`+leader.Name)
-		logs.awaitLine(c, away, `^\[WARN\] +no answer from the other nodes: what users type waits`)
+		logs.awaitLine(c, away, `^\[WARN\] +no answer from the other nodes: users' input is queued`)
 		logs.awaitLine(c, away, `^\[WARN\] +read-only: the lease of this node may have ended`)
-		logs.awaitLine(c, other, away.Name+` is gone: its lease has ended: names_in_grace=12`)
+		logs.awaitLine(c, other, away.Name+` is offline: its lease has ended: names_in_grace=12`)
 		c.Net.HealAll()
 		logs.awaitLine(c, away, `^\[WARN\] +this node's incarnation has ended(: its lease has ended|, as the restored snapshot shows)`)
 		logs.awaitLine(c, away, `connected to the other nodes again: after=[0-9.]+s leader=`+leader.Name)
 		logs.awaitLine(c, away, `has restored a snapshot of the leader`)
 		away.Stop()
-		logs.awaitLine(c, other, away.Name+` is gone: it was stopped`)
+		logs.awaitLine(c, other, away.Name+` is offline: it was stopped`)
 		leader.Crash()
 		logs.awaitLine(c, other, `^\[WARN\] +no leader is known: before=`+leader.Name)
 	})
@@ -199,13 +199,13 @@ func TestLogLevelsMatchEventSeverity(t *testing.T) {
 			n.Stop()
 			time.Sleep(2 * time.Second)
 			n.Start()
-			step("rolling restart", 15*time.Second, c.Others(n)[0], n.Name+` is gone: it was stopped`, n.Name+` is back`)
+			step("rolling restart", 15*time.Second, c.Others(n)[0], n.Name+` is offline: it was stopped`, n.Name+` is back`)
 		}
 
 		leader := c.Leader()
 		follower, other := c.Others(leader)[0], c.Others(leader)[1]
 		death := func(n *Node) []string {
-			return []string{`^\[WARN\] +` + n.Name + ` does not answer: at=`, `^\[WARN\] +` + n.Name + ` is gone: its lease has ended`}
+			return []string{`^\[WARN\] +` + n.Name + ` does not answer: at=`, `^\[WARN\] +` + n.Name + ` is offline: its lease has ended`}
 		}
 		crash(follower)
 		step("a follower dies", time.Minute, other, death(follower)...)
@@ -230,12 +230,12 @@ func TestLogLevelsMatchEventSeverity(t *testing.T) {
 		step("a node starts alone, without a snapshot", time.Minute, leader, waits, `?^\[WARN\] +(n\d does not answer|this node waits)`)
 		follower.Start()
 		other.Start()
-		step("the majority returns", 30*time.Second, leader, `n\d leads`, other.Name+` answers again`, `?^\[WARN\] +(n\d is gone|lines take long)`)
+		step("the majority returns", 30*time.Second, leader, `n\d leads`, other.Name+` answers again`, `?^\[WARN\] +(n\d is offline|messages take long)`)
 
 		leader = c.Leader()
 		other = c.Others(leader)[0]
 		c.must(leader.Do(fsm.RemoveMember{Node: other.ID}))
-		step("a removal", 30*time.Second, leader, other.Name+` is gone: it was removed`, `?this node.* was removed from the cluster`)
+		step("a removal", 30*time.Second, leader, other.Name+` is offline: it was removed`, `?this node.* was removed from the cluster`)
 	})
 }
 

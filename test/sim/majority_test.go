@@ -101,7 +101,7 @@ func TestVoterThatMissedNodeReplacementCanVote(t *testing.T) {
 		n1.Crash()
 		n3.Start()
 		const advice = "Start n3 again with n4:7201 in its --peers or --join"
-		logs.awaitLine(c, n4, "n3 runs, and does not know this node as a member.*"+advice)
+		logs.awaitLine(c, n4, "n3 runs, and does not know this node, .*"+advice)
 		logs.awaitLine(c, n3, "If they have moved or were replaced, add .* to --peers or --join")
 		if reason := n4.Status(t.Context()).Waits; !strings.Contains(reason, advice) {
 			t.Errorf("the status of n4 says %q", reason)
@@ -155,7 +155,7 @@ func TestRestartedLeaderDoesNotRevertMembershipChange(t *testing.T) {
 				time.Sleep(10 * time.Second) // virtual time
 				c.crashAll()
 				changes := func() []string {
-					return matchingLines(append(logs.nodeLines("n1"), logs.nodeLines("n2")...), "changed raft's members")
+					return matchingLines(append(logs.nodeLines("n1"), logs.nodeLines("n2")...), "changed raft's configuration")
 				}
 				before := len(changes())
 				c.SetRTT(n1, n2, time.Millisecond)

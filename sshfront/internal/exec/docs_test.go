@@ -44,6 +44,10 @@ func TestDocumentedExampleCommandsWork(t *testing.T) {
 		if plain {
 			words = words[1:]
 		}
+		if words[0] != "-p" || words[1] != "2222" {
+			t.Fatalf("the example does not use the default port: %s", line)
+		}
+		words = words[2:]
 		user, _, _ := strings.Cut(words[0], "@")
 		status, out, stderr := 0, "", ""
 		if plain {

@@ -47,7 +47,7 @@ func newScreenParser() *screenParser {
 	const clock = `(?:\d{1,2} [A-Z][a-z]{2} |[A-Z][a-z]{2} )?\d\d:\d\d`
 	return &screenParser{patterns: rowPatterns{
 		message: regexp.MustCompile(`^` + clock + `[ >] *(\[to [^\]]+\]|\[[^\]]+\]|\S+)  (.*)$`),
-		entered: regexp.MustCompile(`(?:^|\. )(#\S+) on (\S+?)(?:\. Here: |, which [\d,]+ people are in\.)`),
+		entered: regexp.MustCompile(`(?:^|\. )(#\S+) on (\S+?)(?:\. Here: |, which [\d,]+ users are in\.)`),
 		since:   regexp.MustCompile(`^-- ([\d,]+) messages?(?: since you left at| you have not seen)`),
 		list:    regexp.MustCompile(`^-- (?:(for you )|[\d,]+ messages? for you)`),
 		skip:    regexp.MustCompile(`^-- (?:at least )?([\d,]+) messages? (?:skipped, /history|in the .+ that you were away, here the last)`),

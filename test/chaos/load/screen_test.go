@@ -17,7 +17,7 @@ func TestScreenRowsAreParsed(t *testing.T) {
 		"11:43       --  carol left, mallory joined and left\n"))
 	got = append(got, s.feed([]byte("11:45    [bob]  c2-2-0003\n11:45 [to bob]  c1-1-0004\n"))...)
 	got = append(got, s.feed([]byte("-- 312 messages skipped, /history ---\n11:46 averylongname  c9-"))...)
-	got = append(got, s.feed([]byte("9-0005\n#ops on n2, which 1,200 people are in. /names shows who is here.\n"))...)
+	got = append(got, s.feed([]byte("9-0005\n#ops on n2, which 1,200 users are in. /names shows who is connected.\n"))...)
 	got = append(got, s.feed([]byte("-- for you ---\n11:45    [bob]  c2-2-0003\n"))...)
 	got = append(got, s.feed([]byte("-- 1 message for you; /mentions ---\n11:47    [bob]  c2-3-0006\n-- at least 7 messages skipped, /history\n"))...)
 	want := []screenEvent{
@@ -50,12 +50,12 @@ func TestScreenRowsAreParsed(t *testing.T) {
 
 func TestNicknameStateIsParsedFromErrorMessage(t *testing.T) {
 	for row, want := range map[string]string{
-		"alice belongs to another key, and its owner is here.":                             "held",
-		"alice belongs to another key; its owner left 2 s ago.":                            "grace",
-		"alice belongs to another key; it is registered.":                                  "reserved",
-		"a1ice looks like alice, which belongs to another key.":                            "",
-		"You have 5 names already, which is the limit: a, b. Log in as one of them.":       "limit",
-		"No more names or users fit into this cluster. Its operators can raise the limit.": "limit",
+		"alice belongs to another key, and its owner is connected.":                            "held",
+		"alice belongs to another key; its owner left 2 s ago.":                                "grace",
+		"alice belongs to another key; it is registered.":                                      "reserved",
+		"a1ice looks like alice, which belongs to another key.":                                "",
+		"You have 5 nicknames already, which is the limit: a, b. Log in as one of them.":       "limit",
+		"No more nicknames or users fit into this cluster. Its operators can raise the limit.": "limit",
 	} {
 		if got := parseNameState(row); got != want {
 			t.Errorf("%q: got %q, want %q", row, got, want)

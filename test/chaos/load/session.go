@@ -210,7 +210,7 @@ func (s *session) handleStderrLine(row string) {
 	contains := func(what string) bool { return strings.Contains(row, what) }
 	setReason := func(op *record.Op) { op.Reason = shortReason(row) }
 	switch {
-	case strings.HasPrefix(row, "You are fast"):
+	case strings.HasPrefix(row, "Rate limit"):
 	case marker != "":
 		if contains(marker) {
 			if strings.HasPrefix(row, "Not sent: ") && s.hasNoRefusal() {
@@ -293,11 +293,11 @@ func (s *session) handleLoginRefusal(row string) {
 		updateOp(func(op *record.Op) { op.Owner = strings.TrimSpace(strings.TrimPrefix(row, "  its key ")) })
 	case strings.HasPrefix(row, "If ") && strings.Contains(row, " is you, connect with that key"):
 		s.completePending(record.Refused, nil)
-	case strings.Contains(row, "it cannot give out names now"):
+	case strings.Contains(row, "it cannot give out nicknames now"):
 		s.completePending(record.Unsent, func(op *record.Op) { op.Reason = shortReason(row) })
 	case strings.Contains(row, "has no answer from the other nodes"):
 		updateOp(func(op *record.Op) { op.Reason = shortReason(row) }) // the claim may have been sent, so the outcome is unknown
-	case strings.HasPrefix(row, "You have ") || strings.Contains(row, "No more names"):
+	case strings.HasPrefix(row, "You have ") || strings.Contains(row, "No more nicknames"):
 		s.completePending(record.Refused, func(op *record.Op) { op.Reason, op.State = shortReason(row), "limit" })
 	}
 }
@@ -306,13 +306,13 @@ func (s *session) handleLoginRefusal(row string) {
 // nickname.
 func parseNameState(row string) string {
 	switch {
-	case strings.Contains(row, "its owner is here"):
+	case strings.Contains(row, "its owner is connected"):
 		return "held"
 	case strings.Contains(row, "its owner left"):
 		return "grace"
 	case strings.Contains(row, "it is registered"):
 		return "reserved"
-	case strings.HasPrefix(row, "You have ") || strings.Contains(row, "No more names"):
+	case strings.HasPrefix(row, "You have ") || strings.Contains(row, "No more nicknames"):
 		return "limit"
 	}
 	return ""

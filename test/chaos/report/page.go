@@ -32,7 +32,7 @@ svg path { fill: none; stroke-width: 1.4 } svg .ok { stroke: var(--ok) } svg .ba
 <p><code>{{.Run.Command}}</code></p>
 <dl>{{range .Facts}}<div><dt>{{.Name}}</dt><dd>{{.Value}}</dd></div>{{end}}</dl>
 
-<h2>The laws</h2>
+<h2>Invariants</h2>
 <table>
 {{range .Page.Findings}}<tr><td class="{{if .Held}}yes{{else if .Broken}}no{{else}}soft{{end}}">{{if .Held}}held{{else if .Undecided}}undecided{{else if .Unchecked}}unchecked{{else}}BROKEN{{end}}</td><th>{{.Law}}</th><td>{{.What}}{{if .Numbers}}<br><small>{{.Numbers}}</small>{{end}}{{if .Picture}}<br><a href="{{.Picture}}">picture</a>{{end}}</td></tr>
 {{end}}</table>

@@ -62,13 +62,13 @@ func (p Page) cssClass() string {
 func (p Page) headline() string {
 	switch n := p.violationCount(); {
 	case n == 1:
-		return "1 law was broken"
+		return "1 invariant was broken"
 	case n > 1:
-		return fmt.Sprintf("%d laws were broken", n)
+		return fmt.Sprintf("%d invariants were broken", n)
 	case p.Inconclusive != nil:
 		return "This run is inconclusive"
 	}
-	return "Every law held"
+	return "Every invariant held"
 }
 
 // Statistic is a named value shown at the top of the page.

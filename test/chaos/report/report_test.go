@@ -37,9 +37,9 @@ func TestPageShowsFindings(t *testing.T) {
 		invalid error
 		want    string
 	}{
-		{true, nil, "<h1>Every law held</h1>"},
-		{false, nil, "<h1>1 law was broken</h1>"},
-		{false, errors.New("12 posts"), "<h1>1 law was broken</h1>"},
+		{true, nil, "<h1>Every invariant held</h1>"},
+		{false, nil, "<h1>1 invariant was broken</h1>"},
+		{false, errors.New("12 posts"), "<h1>1 invariant was broken</h1>"},
 		{true, errors.New("12 posts"), "<h1>This run is inconclusive</h1>"},
 	} {
 		var out strings.Builder
@@ -72,7 +72,7 @@ func TestUncheckedInvariantIsNotShownAsViolated(t *testing.T) {
 	if err := p.Write(&out); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"<h1>1 law was broken</h1>", "BROKEN</td><th>It comes back", "unchecked</td><th>Exactly once"} {
+	for _, want := range []string{"<h1>1 invariant was broken</h1>", "BROKEN</td><th>It comes back", "unchecked</td><th>Exactly once"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("not on the page: %s", want)
 		}

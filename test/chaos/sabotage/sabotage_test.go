@@ -34,7 +34,7 @@ func TestEveryPlantedBugAppliesAndTypeChecks(t *testing.T) {
 				t.Error(err)
 			}
 			if len(s.Invariants) == 0 || s.Duration == 0 || len(s.replacements) == 0 {
-				t.Error("the bug replaces nothing, or no law must detect it")
+				t.Error("the bug replaces nothing, or no invariant must detect it")
 			}
 		})
 	}

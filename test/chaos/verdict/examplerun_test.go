@@ -271,7 +271,7 @@ func TestEveryInjectedViolationIsDetected(t *testing.T) {
 					return
 				}
 			}
-			t.Fatalf("there is no law %q", s.invariant)
+			t.Fatalf("there is no invariant %q", s.invariant)
 		})
 	}
 }

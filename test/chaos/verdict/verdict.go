@@ -192,7 +192,7 @@ func formatPercentiles(what string, all []time.Duration) string {
 
 // markUnchecked returns f marked as unchecked because the data for its invariant is missing.
 func markUnchecked(f Finding, what string) Finding {
-	f.Held, f.Unchecked, f.What = false, true, what+", so this law was not checked"
+	f.Held, f.Unchecked, f.What = false, true, what+", so this invariant was not checked"
 	return f
 }
 

@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/test/rig"
+)
+
+// firstExamples says where the first example of each page for users and operators runs, and what it must print. The
+// first examples of install.md and deploy.md build the program, so TestReadmeCommandsWork and .ci/package run them.
+var firstExamples = []struct {
+	page, host, output string
+	quitKeys           string // the keys that end an example that keeps running
+}{
+	{page: "unread", host: "laptop", output: "the disk is full"},
+	{page: "search", host: "laptop", output: "the disk is full"},
+	{page: "chat", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
+	{page: "commands", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
+	{page: "connect", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
+	{page: "rooms", host: "laptop", output: "#lobby"},
+	{page: "scripts", host: "laptop", output: "Build 214 is done"},
+	{page: "bots", host: "laptop", output: `"ok":true`},
+	{page: "irc", host: "laptop", output: "Connect your IRC client", quitKeys: "\x03"},
+	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03"},
+	{page: "access", host: "chat1", output: "alice"},
+	{page: "nodes", host: "chat1", output: "chat3"},
+	{page: "keys", host: "chat1", output: "SHA256:"},
+	{page: "retention", host: "chat1", output: "retention.age"},
+	{page: "backup", host: "chat1", output: "The backup is complete"},
+	{page: "troubleshooting", host: "chat1", output: "3 of 3 voters up"},
+	{page: "upgrade", host: "chat1", output: "RELEASE"},
+	{page: "reference", host: "chat1", output: "lease.grace"},
+}
+
+// TestFirstExampleOfEveryPageWorks runs the examples in a terminal, exactly as the pages have them.
+func TestFirstExampleOfEveryPageWorks(t *testing.T) {
+	hosts := setUpClusterByManual(t)
+	hosts["laptop"].run("ssh -p 2222 alice@chat1", "hello\n").Want(t, exitOK)
+	hosts["chat2"].run("ssh -p 2222 bob@chat1 send lobby @alice the disk is full", "").Want(t, exitOK)
+	for _, example := range firstExamples {
+		t.Run(example.page, func(t *testing.T) {
+			host := hosts[example.host]
+			script, _ := cutFirstExample(readRepoFile(t, "docs/"+example.page+".md"))
+			host.writeFile("example", "trap : INT\n"+script) // The shell survives Ctrl-C, and reports the command's status.
+			term := newTerminal(t, example.page, host.demo.env, host.shellCommandLine("sh -e example")...)
+			if example.quitKeys != "" {
+				term.waitFor(example.output, waitTimeout)
+				term.typeKeys(example.quitKeys)
+			}
+			if exit := term.waitForExit(); exit != exitOK || !term.transcriptContains(example.output) {
+				t.Errorf("%sexit status %d, want 0 and %q in\n%s", script, exit, example.output, term.transcript())
+			}
+		})
+	}
+}
+
+// setUpClusterByManual starts one server and grows it to three nodes, with the commands of docs/install.md. It returns
+// the three machines and a laptop, by name.
+func setUpClusterByManual(t *testing.T) map[string]*namedHost {
+	t.Helper()
+	rig.RequireTools(t, "ssh", "ssh-keygen")
+	hosts := map[string]*namedHost{}
+	for _, h := range newNamedHosts(t, "chat1", "chat2", "chat3", "laptop") {
+		hosts[h.name] = h
+	}
+	single := hosts["chat1"].start(shellLines(installSection(t, "One server"))[0], " is ready")
+	growToThreeNodes(t, single, hosts["chat1"], hosts["chat2"], hosts["chat3"])
+	return hosts
+}
+
+// cutFirstExample returns the content of a page's first sh block, and the text after that block.
+func cutFirstExample(page string) (script, rest string) {
+	_, rest, _ = strings.Cut(page, "```sh\n")
+	script, rest, _ = strings.Cut(rest, "```")
+	return script, rest
+}
