@@ -55,7 +55,8 @@ func preferenceRows(c Call) (rows []string) {
 		if values == nil {
 			values = []string{"…"}
 		}
-		rows = append(rows, fmt.Sprintf("`%s` | %s | %s", d.Name, strings.Join(values, ", "), describeSettingValue(c, d, d.Default)))
+		effect := strings.NewReplacer("`", "", "*", "").Replace(describeSettingValue(c, d, d.Default))
+		rows = append(rows, fmt.Sprintf("`%s` | %s | %s", d.Name, strings.Join(values, ", "), effect))
 	}
 	return rows
 }

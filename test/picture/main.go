@@ -94,7 +94,6 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 		{from: alice, keys: "still alice, and this line ", shown: "and this line", kill: true},
 		{from: bob, keys: "n1 is **dead**. @alice are you there?\r", shown: "are you there"},
 		{from: alice, keys: "was half typed when it died :tada:\r", shown: "alice  still alice"},
-		{from: alice, keys: "/cluster\r", shown: "2 of 3 voters up"},
 	} {
 		if _, err := step.from.Keyboard.WriteString(step.keys); err != nil {
 			return nil, err
@@ -107,6 +106,19 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 				return nil, err
 			}
 		}
+	}
+	// /cluster needs some seconds to notice the dead node. Bob asks until it has, so that alice has to ask only once.
+	const degraded = "2 of 3 voters up"
+	err = rig.Poll(ctx, time.Second, func() bool {
+		bob.Keyboard.WriteString("/cluster\r")
+		return strings.Contains(bob.Screen.Text(), degraded)
+	})
+	if err != nil {
+		return nil, err
+	}
+	alice.Keyboard.WriteString("/cluster\r")
+	if err := alice.waitFor(ctx, degraded); err != nil {
+		return nil, err
 	}
 	return drawSVG("moniker chat alice@n1", alice.Screen.Cells(), alice.Screen.Cursor()), nil
 }

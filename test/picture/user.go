@@ -13,7 +13,7 @@ import (
 
 const (
 	columns = 80
-	rows    = 16
+	rows    = 13
 
 	pollInterval = 10 * time.Millisecond
 
