@@ -63,4 +63,6 @@
 //
 // Dumb terminals, the Linux console and pipes get no desktop notifications and no window title. The previous title is
 // restored from the terminal's title stack, which only "moniker chat" can do after a lost connection.
+//
+// Once an @here has reached a user, earlier ones in that room may count as mentions too.
 package session

@@ -60,4 +60,7 @@
 // The exit status is 0 if every invariant held and 1 if an invariant was violated. It is 2 if the run failed, if
 // there was too little traffic for a verdict, if a kind of fault had no effect, or if an invariant could not be
 // checked because time ran out or its data is missing.
+//
+// Network namespaces need TUN devices. Disk faults need strace, one-way connections need nft, and power cuts need loop
+// devices and mkfs.ext4.
 package main

@@ -136,7 +136,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "the node's data directory; optional for a server that was created with --init")
 	c.DefineOptions(flags)
-	flags.BoolVar(&c.Init, "init", false, "bootstrap a cluster if the data directory is empty; with --peers, needed only for a list of one node")
+	flags.BoolVar(&c.Init, "init", false, "bootstrap a cluster if the data directory is empty; with --peers, only to confirm a list of one node at its first start")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long to listen for an existing cluster that dials --peer, before bootstrapping a new one; 0 skips the wait")
 	flags.Var((*config.ListValue)(&c.Join), "join",

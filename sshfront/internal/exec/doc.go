@@ -36,4 +36,8 @@
 // A node that has had no quorum since it started shows nothing, because its copy may contain erased messages. A
 // command that reads waits 5 seconds for the quorum, and then exits with status 3. The command mentions -f exits with
 // the same status after 20 seconds without a quorum.
+//
+// # Output
+//
+// The quote of a reply has the first 300 bytes of the text. The command mentions -f does not follow edits.
 package exec

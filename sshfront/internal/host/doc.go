@@ -55,4 +55,8 @@
 //	routes.go       which sessions an event is routed to
 //	presence.go     which logins and logouts are announced
 //	fanout.go       wakes the sessions on an event's route through the scheduler
+//
+// A node ends sessions when the access lists in its state change, rather than on an event, because a snapshot can skip
+// events. For announcing joins, a room's size is the smaller of its members and the cluster's sessions, because both
+// are known without counting and are the same on every node.
 package host

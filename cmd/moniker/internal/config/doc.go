@@ -1,4 +1,7 @@
 // Package config defines and validates the options of a node. They come from the command line, the
 // environment and the record in the data directory, in that order of precedence. [Config.Merge] returns the
 // record that a node starts with.
+//
+// A new cluster's secret must be base64, hex or words, because anything else may be an unexpanded placeholder. In an
+// existing cluster, other characters cause only a warning.
 package config

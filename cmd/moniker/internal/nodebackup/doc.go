@@ -11,4 +11,6 @@
 //
 // A backup taken with --without-archive does not count for moniker_last_backup_timestamp_seconds. A cluster that is
 // restored from it starts with the loss of the older messages accepted.
+//
+// `moniker admin archive fill` also verifies its backup first, and needs the memory of a second state for that.
 package nodebackup
