@@ -31,7 +31,7 @@ type webhookCommand struct {
 
 // Webhook returns the command moniker webhook.
 func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
-	var o sshclient.Options
+	o := sshclient.Options{OnlyKey: true}
 	h := webhookCommand{in: in, out: out, errs: errs}
 	cmd := cli.Command("webhook USER@HOST,HOST,...", "relay Slack-style webhook posts to a room", func(cmd *cobra.Command, args []string) (err error) {
 		if len(h.rooms) == 0 {

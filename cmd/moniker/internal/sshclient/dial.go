@@ -81,7 +81,7 @@ type Dialer struct {
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
-		keys: &keyring{explicitKey: n.key, prompter: user, files: map[string]*keyFile{}}}
+		keys: &keyring{explicitKey: n.key, onlyExplicit: n.onlyKey, prompter: user, files: map[string]*keyFile{}}}
 	d.proxyLimiters = newProxyLimiters(n.hosts)
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))

@@ -23,8 +23,9 @@ var skippedKeyWarning = lang.New("Without it, you may be another user than with 
 // keyring holds the user's keys. It offers them in the same order as OpenSSH, because a node identifies a user by the
 // first key offered. Its methods are safe for concurrent use.
 type keyring struct {
-	explicitKey string // the file given with -i, or ""
-	prompter    *prompter
+	explicitKey  string // the file given with -i, or ""
+	onlyExplicit bool   // offer no other key
+	prompter     *prompter
 
 	mu        sync.Mutex
 	files     map[string]*keyFile // cached by path, so that each passphrase is requested only once
@@ -116,6 +117,9 @@ func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 				all[i].signer = other.signer
 			}
 		}
+	}
+	if k.onlyExplicit {
+		return all[:1]
 	}
 	return all
 }

@@ -23,6 +23,9 @@ type Options struct {
 	Config string // path of the ssh_config (-F)
 	Port   string // default port for nodes given without one (-p)
 	User   string
+
+	// OnlyKey forbids offering any key but Key, so that a bot whose key is refused cannot log in as the local user.
+	OnlyKey bool
 }
 
 // AddFlags registers the options as flags. Their short forms are the same as in ssh.
@@ -37,9 +40,10 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 type Nodes struct {
 	Lang lang.Lang // language of the Dialer's prompts and warnings
 
-	hosts  []*host
-	key    string // the absolute path of Options.Key
-	config string // path of the user's ssh_config
+	hosts   []*host
+	key     string // the absolute path of Options.Key
+	onlyKey bool   // Options.OnlyKey
+	config  string // path of the user's ssh_config
 }
 
 // Resolve parses a comma-separated list of nodes and gets each node's configuration from OpenSSH. The returned errors
@@ -49,7 +53,7 @@ func Resolve(list string, o Options) (*Nodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Nodes{config: userConfig}
+	n := &Nodes{config: userConfig, onlyKey: o.OnlyKey && o.Key != ""}
 	if o.Config != "" {
 		n.config, _ = filepath.Abs(o.Config) // the error is ignored, because only SSHConfig uses the path
 	}
