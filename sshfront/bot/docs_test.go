@@ -43,7 +43,7 @@ func TestDocumentedShellCommandsWork(t *testing.T) {
 		if !found {
 			t.Fatalf("the command lacks the port of moniker serve --init:\n%s", command)
 		}
-		commands[i] = before + "-4 -F /dev/null -o HostName=localhost -o UserKnownHostsFile=known_hosts -p " + port + " " + after
+		commands[i] = before + "-4 -o HostName=localhost -o UserKnownHostsFile=known_hosts -p " + port + " " + after
 	}
 
 	dir := t.TempDir()

@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/session"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -46,7 +47,7 @@ func openSSHArgs(h *fronttest.Server, t *testing.T, user string) []string {
 }
 
 // startProcess starts a program and kills it when the test ends.
-func startProcess(t *testing.T, name string, args ...string) {
+func startProcess(t *testing.T, name string, args ...string) *rig.Process {
 	t.Helper()
 	cmd := exec.Command(name, args...)
 	cmd.WaitDelay = 5 * time.Second // a child ssh process may keep the output pipe open
@@ -60,6 +61,7 @@ func startProcess(t *testing.T, name string, args ...string) {
 			t.Logf("%s:\n%s%s", name, &p.Out, &p.Err)
 		}
 	})
+	return p
 }
 
 // buildExample builds an example and returns its path.
@@ -69,12 +71,12 @@ func buildExample(t *testing.T, name string) string {
 	return rig.BuildForTest(t, "./examples/"+name)
 }
 
-func startEchoBot(t *testing.T, h *fronttest.Server) {
+func startEchoBot(t *testing.T, h *fronttest.Server) *rig.Process {
 	t.Helper()
 	const script = "examples/echo.py"
 	_, err := os.Stat(script) // makes a change to the script invalidate the test cache
 	h.Must(err)
-	startProcess(t, fronttest.RequireTool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSHArgs(h, t, "echo")...)...)
+	return startProcess(t, fronttest.RequireTool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSHArgs(h, t, "echo")...)...)
 }
 
 func TestEchoExampleReconnectsWithoutMissingMessages(t *testing.T) {
@@ -108,6 +110,24 @@ func TestEchoExampleReconnectsWithoutMissingMessages(t *testing.T) {
 	w.Log.Archive.Fail(nil)
 	alice.WaitForText("[echo]  two")
 	alice.WaitForText("[echo]  three")
+}
+
+func TestEchoExampleRetriesAfterFullDisk(t *testing.T) {
+	w := fakecluster.New(t)
+	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
+	echo := startEchoBot(t, n1)
+	awaitBot(t, w, "echo")
+	n1.Must(n1.Stop()) // The bot must not see the message before the disks are full.
+	alice := n2.LogInBot("alice", "")
+	alice.Send(`{"do":"say","to":"echo","text":"one"}`)
+	alice.WaitForEvent("done")
+	w.DeclinePosts.Store(new(session.ErrDiskFull))
+	ln, err := net.Listen("tcp", n1.Addr)
+	n1.Must(err)
+	fronttest.StartServerOnListener(t, ln, w.N1, nil)
+	echo.Err.Await(t, "disk")
+	w.DeclinePosts.Store(nil)
+	fakecluster.WaitUntil(t, "echoed", func() bool { return strings.Contains(alice.Out.String(), `"to":"alice"`) })
 }
 
 // awaitBot waits until the owner of a nickname is flagged as a bot.

@@ -225,7 +225,7 @@ type Ban struct {
 type Error struct {
 	Code string        // error code from schema.json, such as "not in room"
 	Text string        // human-readable description
-	Wait time.Duration // time until slow mode allows the message
+	Wait time.Duration // if positive, the time after which to retry, as in slow mode or with full disks
 }
 
 // Error implements error.

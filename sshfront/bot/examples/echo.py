@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""A bot that repeats what people write to it in private. It needs OpenSSH and nothing else.
+"""A bot that repeats the direct messages that it receives. It needs OpenSSH and nothing else.
 
     ./echo.py NAME@HOST[,HOST ...] [OPTION OF SSH ...]
+    ./echo.py echo@chat1,chat2 -F none -p 2222 -o IdentityFile=bot.key -o IdentitiesOnly=yes
 
-It comes back by itself when the connection or the node is lost, and misses nothing: it names the
-last event that it has seen, and sends again what was not answered, under the same id.
+It reconnects when the connection or the node is lost, so ssh must know the host key of each HOST.
+While it runs, it misses nothing: it resumes after its last event, and resends unanswered requests.
 """
 from __future__ import annotations
 
@@ -19,7 +20,7 @@ from typing import Any
 run = secrets.token_hex(8)  # ids of requests are never used again
 numbers = itertools.count(1)
 unanswered: dict[str, dict[str, Any]] = {}  # requests by their id, oldest first
-WINDOW = 4  # requests that are under way at a time: a node remembers the ids of at least so many
+WINDOW = 4  # requests that are in flight at a time: a node remembers the ids of at least so many
 after: str | None = None  # the last event that was seen
 
 
@@ -41,6 +42,8 @@ def connection(target: str, options: list[str]) -> None:
         for line in ssh.stdout:
             event = json.loads(line)
             kind = event["event"]
+            if kind in ("refused", "bye"):
+                print(event["text"], file=sys.stderr, flush=True)
             if kind == "hello":
                 me = event["owner"]
                 after = after or event["id"]
@@ -48,11 +51,13 @@ def connection(target: str, options: list[str]) -> None:
                 for request in list(unanswered.values())[:WINDOW]:
                     send(ssh, request)
                 print("connected to", event["node"], "as", event["nick"], flush=True)
+            elif kind == "refused" and "wait_ms" in event and event.get("request") in unanswered:
+                time.sleep(event["wait_ms"] / 1000)
+                send(ssh, unanswered[event["request"]])
             elif kind in ("done", "refused"):
                 if unanswered.pop(event.get("request"), None) and len(unanswered) >= WINDOW:
                     send(ssh, list(unanswered.values())[WINDOW - 1])
             elif kind == "bye":
-                print(event["text"], file=sys.stderr, flush=True)
                 if event["error"] == "erased":
                     sys.exit(1)
             elif event.get("incomplete"):

@@ -1,6 +1,7 @@
 // Command irc is a bot that bridges a moniker room and an IRC channel. It relays messages in both directions.
 //
-//	go run ./sshfront/bot/examples/irc -irc irc.example.org:6667 -channel '#tea' -room '#tea' irc@host
+//	go run ./sshfront/bot/examples/irc -irc irc.example.org:6667 -channel '#tea' -room '#tea' \
+//		-- -F none -p 2222 -o IdentityFile=bot.key -o IdentitiesOnly=yes irc@chat1
 //
 // Message content is always relayed as text and never interpreted as a command (see text.go). While IRC is
 // unreachable, the room's messages are queued.

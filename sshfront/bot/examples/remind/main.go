@@ -1,7 +1,7 @@
 // Command remind is a bot that offers the slash command /remind. After a delay, it posts the given text in the room
 // where the command was typed. It joins the rooms to which it is invited.
 //
-//	go run ./sshfront/bot/examples/remind remind@host
+//	go run ./sshfront/bot/examples/remind -F none -p 2222 -o IdentityFile=bot.key -o IdentitiesOnly=yes remind@chat1
 //
 // Reminders are stored in the bot's memory. They survive node failures, but are lost when the bot exits.
 package main
