@@ -210,7 +210,7 @@ func countInvitations(s *fronttest.Fixture, place string) int {
 func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice", "bob", "carol", "dave", "erin")...)
 	v := s.TryOpen("ops")
-	assertCommandOutput(v, "/private #team", "#team is a new room")
+	assertCommandOutput(v, "/private #team", "#team is a new room, and you")
 	if !s.Interface.HasAbilities(fronttest.FollowsKey) { // this interface specifies the place in each request
 		v = s.TryOpen("team")
 	}

@@ -96,7 +96,7 @@ func OfferRefusal(name string) string { return offerRefusal(name, privateCommand
 
 func offerRefusal(name string, private []string) string {
 	if BuiltIn(name) && !slices.Contains(namesSharedWithBots, name) {
-		return "/" + name + " is a command of moniker."
+		return "/" + name + " is reserved by moniker. Choose another name."
 	}
 	if intended, near := words.CorrectTypo(name, private); near {
 		return "/" + name + " is one typo from /" + intended + ", which takes private text. Choose another name."

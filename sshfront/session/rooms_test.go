@@ -158,7 +158,7 @@ func TestJoinCommandReportsThatItCreatedRoom(t *testing.T) {
 		alice.AssertNotShown("new room")
 		for typed, hint := range map[string]string{"des": " If you meant #design", "desing": " If you meant #design", "sec": "\r\n"} {
 			o.Press(alice, "/j "+typed+"\r")
-			alice.WaitForText("#" + typed + " is a new room, and you moderate it." + hint)
+			alice.WaitForText("#" + typed + " is a new room, open to all. You moderate it." + hint)
 		}
 		script := o.H1.NewSession(o.H1.Dial("alice", "alice"))
 		o.H1.Must(script.Session.Run("join alerts"))

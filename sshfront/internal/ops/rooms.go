@@ -227,19 +227,25 @@ func (a Actor) roomCreatedNoteFunc(name string) func() string {
 		was = st.Rooms().In(name, a.Who)
 	})
 	return func() string {
-		made := false
+		var made, private bool
 		a.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
+			private = r.Private
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
 			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // the Made field is set only since feature level 3
 		})
 		if !made || was || name == room.Lobby {
 			return ""
 		}
-		if similar := a.suggestSimilarRoom(name); similar != "" {
-			return a.Lang.Text("%s is a new room, and you moderate it. If you meant %s: /part %[1]s, then /join %[2]s", name, similar)
+		// The user may have followed an invitation to a private room that has closed since.
+		note := a.Lang.Text("%s is a new room, open to all. You moderate it.", name)
+		if private {
+			note = a.Lang.Text("%s is a new room, and you moderate it.", name)
 		}
-		return a.Lang.Text("%s is a new room, and you moderate it.", name)
+		if similar := a.suggestSimilarRoom(name); similar != "" {
+			note += " " + a.Lang.Text("If you meant %s: /part %s, then /join %[1]s", similar, name)
+		}
+		return note
 	}
 }
 
