@@ -138,7 +138,7 @@ const (
 	discardBackupHint = "With --to, no file was changed. Otherwise discard the output, and keep the earlier backups."
 
 	localBackupHint = "Write it to a file: moniker admin backup --to FILE"
-	sshBackupHint   = "Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
+	sshBackupHint   = "Write it to a new private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
 )
 
 // backupToFileHint returns a hint on how the caller can write a backup to a file.

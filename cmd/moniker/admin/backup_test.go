@@ -107,7 +107,7 @@ func TestBackupDestinationFlagIsRefusedOverSSH(t *testing.T) {
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	expectExactOutput(t, f.runRequest(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
 		"moniker: a node opens no files, so --to does not work over SSH.\n"+
-			"  Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
+			"  Write it to a new private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
 }
 
 func TestBackupSucceedsOnlyIfClientConfirmsSave(t *testing.T) {

@@ -43,7 +43,7 @@ var examples = map[string][]string{
 	},
 	"backup": {
 		"moniker admin backup --to chat.backup",
-		"ssh -T -p 2222 chat1 admin backup > chat.backup    # run umask 077 first",
+		"ssh -T -p 2222 chat1 admin backup > NEW-FILE    # run umask 077 first",
 	},
 	"ban add": {
 		"moniker admin ban add mallory --for 7d --reason spam",

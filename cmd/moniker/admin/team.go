@@ -44,7 +44,9 @@ func (c *call) teamCommand() *cobra.Command {
 		}
 		return c.runTeamSync(cmd.Context(), users, dry)
 	}))
-	sync.Long = `Admit exactly the users in a file, with the nicknames and keys that it lists:
+	sync.Long = `Admit exactly the users in a file, with the nicknames and keys that it lists.
+
+The file has a nickname and a key on each line:
 
   alice ssh-ed25519 AAAA... laptop
   alice ssh-ed25519 AAAA... phone

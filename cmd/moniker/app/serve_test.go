@@ -54,6 +54,7 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	again, stopAgain := startNode(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
 	again.Await(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", cli.QuoteArg(n2.Dir), n2.SSH, n2.Peer, scrape))
 	again.Await(t, "n2 is ready: ssh -p 2222 chat.example\n")
+	runMoniker(t, "admin", "--dir="+n1.Dir, "nick", "list") // Unlike status, this waits until n1 has the newest entries.
 	if exit, out, errs := runMoniker(t, "admin", "--dir="+n1.Dir, "status", "--json"); exit != 0 || !strings.Contains(out, `"chat.example:2222"`) {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}

@@ -68,7 +68,7 @@ func HelpCommand() *cobra.Command {
 		Use: "help [COMMAND]", Short: "explain a command", DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, rest, err := cmd.Root().Find(args)
-			if err == nil && len(rest) > 0 && found.DisableFlagParsing { // the command parses its own subcommands
+			if err == nil && found.DisableFlagParsing { // the command parses its own subcommands
 				found.SetContext(cmd.Context())
 				return found.RunE(found, append(rest, "--help"))
 			}

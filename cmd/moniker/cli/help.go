@@ -48,7 +48,7 @@ func PrintHelp(cmd *cobra.Command, _ []string) {
 	fmt.Fprintln(w, summary)
 	printSection(w, "Examples", cmd.Example)
 	if details != "" {
-		fmt.Fprintf(w, "\n%s\n", details)
+		fmt.Fprintf(w, "\n%s\n", fitToWidth(details))
 	}
 	if cmd.HasAvailableSubCommands() {
 		printSection(w, "Usage", "  "+cmd.CommandPath()+" COMMAND")
@@ -61,6 +61,23 @@ func PrintHelp(cmd *cobra.Command, _ []string) {
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "\nTo explain a command: %s COMMAND --help\n", cmd.CommandPath())
 	}
+}
+
+// fitToWidth breaks the long lines of a text and shortens its tabs. The help of cobra's completion commands has both.
+func fitToWidth(text string) string {
+	var lines []string
+	for line := range strings.SplitSeq(strings.ReplaceAll(text, "\t", "  "), "\n") {
+		for len(line) > helpWidth {
+			space := strings.LastIndex(line[:helpWidth+1], " ")
+			if space <= 0 {
+				break
+			}
+			lines = append(lines, line[:space])
+			line = line[space+1:]
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 func printCommands(w io.Writer, parent *cobra.Command) {
