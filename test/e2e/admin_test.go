@@ -190,7 +190,7 @@ func checkAdminOverSSH(t *testing.T, d *demoCluster) {
 	for _, words := range [][]string{{"node", "list"}, {"node", "list", "-o", "json"}, {"setting", "list"},
 		{"nick", "show", "nobody-at-all"}, {"frob"}, {"--help"}} {
 		overSSH, overSocket := asOperator(words...), d.runAdmin(t, words...)
-		overSocket.Out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(overSocket.Out, "") // The --dir flag does not exist over SSH.
+		overSocket.Out = regexp.MustCompile(`(?m)^ +--dir .*\n( {8,}.*\n)*`).ReplaceAllString(overSocket.Out, "") // The --dir flag does not exist over SSH.
 		if overSSH != overSocket {
 			t.Errorf("%v by ssh: %s\nby the socket: %s", words, overSSH, overSocket)
 		}

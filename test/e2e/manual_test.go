@@ -8,7 +8,7 @@ import (
 )
 
 // firstExamples says where the first example of each page for users and operators runs, and what it must print. The
-// first examples of install.md and deploy.md build the program, so TestReadmeCommandsWork and .ci/package run them.
+// first examples of install.md and deploy.md build the program, so .ci/package runs them.
 var firstExamples = []struct {
 	page, host, output string
 	quitKeys           string // the keys that end an example that keeps running
@@ -20,7 +20,7 @@ var firstExamples = []struct {
 	{page: "connect", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
 	{page: "rooms", host: "laptop", output: "#lobby"},
 	{page: "scripts", host: "laptop", output: "Build 214 is done"},
-	{page: "bots", host: "laptop", output: `"ok":true`},
+	{page: "bots", host: "laptop", output: `"text":"The build is green."`},
 	{page: "irc", host: "laptop", output: "Connect your IRC client", quitKeys: "\x03"},
 	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03"},
 	{page: "access", host: "chat1", output: "alice"},
@@ -53,6 +53,21 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 			}
 		})
 	}
+	t.Run("a bot whose key is missing does not log in as its author", func(t *testing.T) {
+		script, _ := cutFirstExample(readRepoFile(t, "docs/bots.md"))
+		_, withoutKeygen, _ := strings.Cut(script, "\n")
+		hosts["laptop"].writeFile("example", "cd /\n"+strings.ReplaceAll(withoutKeygen, "builds@", "other@"))
+		hosts["laptop"].writeFile(".ssh/config", "StrictHostKeyChecking accept-new\nIdentityFile ~/.ssh/id_ed25519\n")
+		if r := hosts["laptop"].run("sh -e example", ""); r.Exit == exitOK || strings.Contains(r.Out, `"hello"`) {
+			t.Error(r)
+		}
+	})
+	t.Run("printed ssh_config", func(t *testing.T) {
+		_, section, _ := strings.Cut(readRepoFile(t, "docs/connect.md"), "\n## When a node fails\n")
+		script, _ := cutFirstExample(section)
+		hosts["laptop"].writeFile("example", script)
+		hosts["laptop"].run("sh -e example", "hello again\n").Want(t, exitOK, "alice  hello again")
+	})
 }
 
 // setUpClusterByManual starts one server and grows it to three nodes, with the commands of docs/install.md. It returns
@@ -65,7 +80,9 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 		hosts[h.name] = h
 	}
 	single := hosts["chat1"].start(shellLines(installSection(t, "One server"))[0], " is ready")
-	growToThreeNodes(t, single, hosts["chat1"], hosts["chat2"], hosts["chat3"])
+	node := restartWithPeers(t, single, hosts["chat1"], " is starting") // A server without users is ready only with its peers.
+	startOtherNodes(t, hosts["chat1"], hosts["chat2"], hosts["chat3"])
+	node.Out.Await(t, " is ready")
 	return hosts
 }
 

@@ -65,9 +65,9 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "admin"
 	case l == "go test ./...", l == "go test -race ./...": // Skip these commands, because they would run this test recursively.
 		return "tests"
-	case strings.HasSuffix(l, "go install ./cmd/moniker"):
+	case l == "go install ./cmd/moniker":
 		bin := t.TempDir()
-		install := exec.Command("sh", "-c", l)
+		install := exec.Command("go", "install", "./cmd/moniker")
 		install.Dir, install.Env = filepath.Join("..", ".."), append(os.Environ(), "GOBIN="+bin)
 		if out, err := install.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", l, err, out)
@@ -82,19 +82,15 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		}
 		return "bench"
 		// .ci/package tests building and installing the package.
-	case l == "cmd/moniker/package/build", strings.HasPrefix(l, "sudo systemctl "):
+	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
 		p := run(t, d.env, "hello from the README\n", args[0], append([]string{"-T"}, args[1:]...)...)
 		p.Want(t, 0)
 		return "ssh"
-	case strings.HasPrefix(l, "moniker chat --print-config "):
-		runMoniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).Want(t, 0, "Host chat1", "ConnectTimeout")
-		return "ssh"
-	case l == "ssh -F moniker.conf chat2":
-		run(t, d.env, "hello from n2\n", "ssh", "-T", "-F", d.path("ssh_config"), "alice@n2").Want(t, 0, "hello from n2")
-		return "ssh"
+	case strings.Contains(l, " moniker.conf"): // TestFirstExampleOfEveryPageWorks runs these commands too.
+		return "ssh config"
 	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
 		manual.run(t, l)
 		return "by hand"

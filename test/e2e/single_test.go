@@ -140,20 +140,31 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	friend.start(join, " is ready")
 }
 
-// growToThreeNodes follows docs/install.md to grow the server that runs as node on the host first. It returns the
-// server's new process.
-func growToThreeNodes(t *testing.T, node *rig.Process, first *namedHost, others ...*namedHost) *rig.Process {
+// restartWithPeers follows the first two steps of "Grow to three nodes" for the server that runs as node on first. It
+// returns the new process when that has printed awaited.
+func restartWithPeers(t *testing.T, node *rig.Process, first *namedHost, awaited string) *rig.Process {
 	t.Helper()
 	grow := shellLines(installSection(t, "Grow to three nodes"))
 	first.run(grow[0], "").Want(t, exitOK)
 	stopNode(t, node, syscall.SIGINT)
-	node = first.start(grow[1], "chat1 is ready: ssh -p 2222 chat1\n")
+	return first.start(grow[1], awaited)
+}
+
+// startOtherNodes follows the last two steps of "Grow to three nodes".
+func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) {
+	t.Helper()
+	grow := shellLines(installSection(t, "Grow to three nodes"))
+	var nodes []*rig.Process
 	for _, h := range others {
 		h.writeFile("secret", first.run("cat secret", "").Out)
-		h.start(grow[2], h.name+" is ready")
+		nodes = append(nodes, h.demo.launch(t, h.shellCommandLine(grow[2])...))
+	}
+	for i, node := range nodes {
+		if err := node.AwaitOutput(others[i].name+" is ready", readyTimeout); err != nil {
+			t.Fatal(err)
+		}
 	}
 	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
-	return node
 }
 
 func TestOneServerGrowsToThree(t *testing.T) {
@@ -171,7 +182,8 @@ func TestOneServerGrowsToThree(t *testing.T) {
 	first.run("moniker admin nick list --json", "").Want(t, exitOK, `"registered":true`)
 	hostKey := mustFindInOutput(t, laptop.run("cat .ssh/known_hosts", "").Out, "ssh-ed25519 .*")
 
-	node = growToThreeNodes(t, node, first, hosts[1], hosts[2])
+	node = restartWithPeers(t, node, first, "chat1 is ready: ssh -p 2222 chat1\n")
+	startOtherNodes(t, first, hosts[1], hosts[2])
 	if node.Err.Has("--peer 127.0.0.1") {
 		t.Errorf("the node misses its address on loopback:\n%s", &node.Err)
 	}
