@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
@@ -122,7 +123,7 @@ func runDelete(c Call) Outcome {
 
 // parseHitNumber returns N if word has the form "[N]", which refers to a search hit. Otherwise it returns 0.
 func parseHitNumber(word string) int {
-	if number := strings.Trim(word, "[]"); word == "["+number+"]" {
+	if number := strings.Trim(word, hitBrackets); word == "["+number+"]" || word == "【"+number+"】" {
 		return parseMessageIndex(number)
 	}
 	return 0
@@ -173,15 +174,17 @@ func parseMessageIndex(word string) int {
 // parseSubstitution parses a sed-style s/OLD/NEW/ expression. The final slash is optional. times is 1 by default, -1
 // with the g flag, and 0 if text is not a substitution.
 func parseSubstitution(text string) (oldText, newText string, times int) {
-	rest, ok := strings.CutPrefix(text, "s/")
-	oldText, newText, two := strings.Cut(rest, "/")
-	if !ok || !two || oldText == "" {
+	rest, ok := strings.CutPrefix(text, "s")
+	sign, size := utf8.DecodeRuneInString(rest)
+	slash := string(sign)
+	oldText, newText, two := strings.Cut(rest[size:], slash)
+	if !ok || !strings.ContainsRune("/"+inputMethodSlashes, sign) || !two || oldText == "" {
 		return "", "", 0
 	}
-	if newText, all := strings.CutSuffix(newText, "/g"); all {
+	if newText, all := strings.CutSuffix(newText, slash+"g"); all {
 		return oldText, newText, -1
 	}
-	return oldText, strings.TrimSuffix(newText, "/"), 1
+	return oldText, strings.TrimSuffix(newText, slash), 1
 }
 
 // findMessageAsOperator returns the nth last message of the named user. It fails unless the caller is a room

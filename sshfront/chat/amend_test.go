@@ -27,6 +27,8 @@ func TestUserCanEditAndDeleteOwnMessages(t *testing.T) {
 	runAndCheck("/edit three", "one his three")
 	runAndCheck("/edit 2 first", "first his three")
 	runAndCheck("/edit 1 2 pears", "first his 2 pears")
+	runAndCheck("/edit s／pears／a/b／", "first his 2 a/b")
+	runAndCheck("/edit s、a/b、pears、g", "first his 2 pears")
 	runAndCheck("/edit s/pears/figs/", "first his 2 figs")
 	runAndCheck("/edit 2 s/fir/wor", "worst his 2 figs")
 	runAndCheck("/delete", "worst his ")
@@ -166,4 +168,12 @@ func joinMessageTexts(list []history.Message) string {
 		out = append(out, m.Text)
 	}
 	return strings.Join(out, " ")
+}
+
+func TestHitNumberMayHaveChineseBrackets(t *testing.T) {
+	for word, want := range map[string]int{"[3]": 3, "【3】": 3, "3": 0, "【3": 0} {
+		if got := parseHitNumber(word); got != want {
+			t.Errorf("%s is hit %d, want %d", word, got, want)
+		}
+	}
 }

@@ -15,7 +15,11 @@ import (
 // names. All command parsing goes through normalizeSlash and cutWord, so that these characters, spaces and quotes are
 // handled consistently.
 
-const digits = "0123456789"
+const (
+	digits             = "0123456789"
+	inputMethodSlashes = "／、､"  // what the slash key produces in an input method
+	hitBrackets        = "[]【】" // the brackets around the number of a search hit
+)
 
 // foldWidth converts full-width letters, digits and punctuation in s to their normal width.
 func foldWidth(s string) string { return width.Fold.String(s) }
@@ -25,7 +29,7 @@ func foldWidth(s string) string { return width.Fold.String(s) }
 // name.
 func normalizeSlash(line string) string {
 	sign, size := utf8.DecodeRuneInString(line)
-	if sign != '／' && sign != '、' && sign != '､' {
+	if !strings.ContainsRune(inputMethodSlashes, sign) {
 		return line
 	}
 	rest := line[size:]

@@ -135,7 +135,7 @@ func noHitsText(c Call, q search.Query, page search.Page) []string {
 }
 
 func showSearchHitContext(c Call) Outcome {
-	n, err := amount.Number(cmp.Or(strings.Trim(c.Args, "[]"), "1"))
+	n, err := amount.Number(cmp.Or(strings.Trim(c.Args, hitBrackets), "1"))
 	r := c.Searched
 	switch {
 	case err != nil:
