@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
@@ -38,6 +37,9 @@ func runEdit(c Call) Outcome {
 		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, texts.Shorten(m.Text))
 	}
 	if times != 0 && !c.Target.Whole {
+		if oldText == "" {
+			return c.refusef("In s/OLD/NEW/, OLD cannot be empty or contain a slash. /edit alone puts the message into your prompt.")
+		}
 		if !strings.Contains(m.Text, oldText) {
 			return c.refusef("Your message does not contain that: %s", texts.Shorten(m.Text))
 		}
@@ -171,20 +173,25 @@ func parseMessageIndex(word string) int {
 	return n
 }
 
-// parseSubstitution parses a sed-style s/OLD/NEW/ expression. The final slash is optional. times is 1 by default, -1
-// with the g flag, and 0 if text is not a substitution.
+// parseSubstitution parses a sed-style s/OLD/NEW/ expression, whose letters and slashes may come from an input method.
+// times is 1 by default, -1 with the g flag, and 0 if text is not a substitution.
 func parseSubstitution(text string) (oldText, newText string, times int) {
-	rest, ok := strings.CutPrefix(text, "s")
-	sign, size := utf8.DecodeRuneInString(rest)
-	slash := string(sign)
-	oldText, newText, two := strings.Cut(rest[size:], slash)
-	if !ok || !strings.ContainsRune("/"+inputMethodSlashes, sign) || !two || oldText == "" {
+	runes := []rune(text)
+	if len(runes) < 2 || !startsWithAny(text, "s") || !strings.ContainsRune("/"+inputMethodSlashes, runes[1]) {
 		return "", "", 0
 	}
-	if newText, all := strings.CutSuffix(newText, slash+"g"); all {
-		return oldText, newText, -1
+	slash := string(runes[1])
+	parts := strings.Split(string(runes[2:]), slash)
+	last := len(parts) - 1
+	switch flag := foldWidth(parts[last]); {
+	case last > 1 && flag == "g":
+		return parts[0], strings.Join(parts[1:last], slash), -1
+	case last > 1 && flag == "":
+		return parts[0], strings.Join(parts[1:last], slash), 1
+	case last > 0 && foldWidth(slash) == "/": // The final slash is optional, except for 、, which is also a comma.
+		return parts[0], strings.Join(parts[1:], slash), 1
 	}
-	return oldText, strings.TrimSuffix(newText, slash), 1
+	return "", "", 0
 }
 
 // findMessageAsOperator returns the nth last message of the named user. It fails unless the caller is a room

@@ -302,16 +302,31 @@ func parseIndented(typed, rest string) Line {
 }
 
 // isIntendedAsCommand reports whether pasted or multi-line text that starts with a slash should be treated as a
-// command. Multi-line text is a command only if that command takes free text. A likely typo of /msg, /reply or /query
-// is also treated as a command, so that a direct message does not leak to a room.
+// command. Multi-line text is a command if that command takes free text. Text that seems meant for another audience
+// is also treated as a command, which Run refuses, so that it does not leak to the current room. Such text begins with
+// a likely typo of /msg, /reply or /query, or with a line such as "/join #team".
 func isIntendedAsCommand(text string) bool {
 	name, _ := splitCommandLine(text)
 	cmd, known := findCommand(name)
 	if !known {
 		return resemblesDirectMessageCommand(name)
 	}
+	if switchesPlaceBeforeMoreLines(text) {
+		return true
+	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // these commands discard their text
 	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
+}
+
+// switchesPlaceBeforeMoreLines reports whether text has several lines, the first of which only switches to another
+// place.
+func switchesPlaceBeforeMoreLines(text string) bool {
+	first, _, hasMore := strings.Cut(strings.TrimSpace(text), "\n")
+	if !hasMore {
+		return false
+	}
+	l := Parse(first)
+	return l.Moves() && !l.command.FreeText
 }
 
 // Says reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
@@ -412,6 +427,9 @@ func (l Line) Run(c Call) Outcome {
 	if l.indented && !cmd.Private { // in other chat programs, a leading space turns a command into text
 		return c.refusef("Not done and not sent: there is a space before /%s. To run it, remove the space. To send it as a message, type two slashes: /%s",
 			l.name, texts.Shorten(l.Text))
+	}
+	if switchesPlaceBeforeMoreLines(l.Text) {
+		return c.refusef("Not done and not sent: enter /%s on its own, and then the other lines. To send them all here, begin with two slashes.", l.name)
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit could also be paths
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, texts.Shorten(l.Text))

@@ -83,6 +83,21 @@ func TestPastedTextIsCommandOnlyIfItResemblesKnownCommand(t *testing.T) {
 	}
 }
 
+func TestLinesAfterJoinInOnePasteAreNotPostedToCurrentRoom(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	c := w.newCall("alice")
+	for _, text := range []string{"/join #team\nsecret", "/query bob\nsecret", "/private #team\n/invite bob"} {
+		l := ParsePasted(c, text)
+		if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
+			t.Errorf("%q: %+v", text, got)
+		}
+		if escaped := Parse("/" + text); escaped.Command || escaped.Text != text {
+			t.Errorf("%q with two slashes: %+v", text, escaped)
+		}
+	}
+}
+
 func TestParsedLineReportsWhetherItPostsMessage(t *testing.T) {
 	for line, want := range map[string]bool{
 		"hello": true, "//me": true, "/me": false, "/me ": false, "/ME x": true, "/msg bob x": true, "/reply x": true,
