@@ -12,7 +12,8 @@ import (
 
 // This bot replies to the first message that mentions it, and then quits.
 func Example() {
-	// For a real cluster: config := client.OpenSSH("echo@n1.example.org,n2.example.org")
+	// For a real cluster:
+	// client.OpenSSH("-F", "none", "-p", "2222", "-o", "IdentityFile=bot.key", "-o", "IdentitiesOnly=yes", "echo@chat1,chat2")
 	config := client.Config{Nodes: func() []string { return []string{"n1"} }, Dial: dialScriptedNode}
 	c, ctx := client.New(config), context.Background()
 	ended := make(chan error)

@@ -126,6 +126,9 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 		return err
 	}
 	printHostKeys(s.Out, nodekeys.ExtractHostKeys(keys), r.Name)
+	if fromCopy {
+		io.WriteString(s.Out, accessWarning)
+	}
 	printNextSteps(s.Out, dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(dir))
 	return nil

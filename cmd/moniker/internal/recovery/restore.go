@@ -72,10 +72,11 @@ func RestoreCommand(s stdio.Streams) *cobra.Command {
 	return cmd
 }
 
-// restoreWarnings names the two ways in which a restored cluster can be more open than the lost one.
-const restoreWarnings = `Users and keys that lost access after the backup have it again: repeat those changes.
-A backup has no options of serve: add yours again, such as --ssh and --backup-dir.
-`
+// These warnings name the two ways in which a cluster from old data can be more open than the lost one.
+const (
+	accessWarning  = "Users and keys that lost access after this data was saved have it again: repeat those changes.\n"
+	optionsWarning = "A backup has no options of serve: add yours again, such as --ssh, --peer and --backup-dir.\n"
+)
 
 // restore creates a single-node cluster from a backup. It verifies the entire backup before it commits any file to
 // the data directory.
@@ -130,7 +131,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	fmt.Fprintf(s.Out, "%sRestored the backup that %s created on %s: %s.\n", warning, safe.Line(b.Node),
 		formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")
-	io.WriteString(s.Out, restoreWarnings)
+	io.WriteString(s.Out, accessWarning+optionsWarning)
 	printNextSteps(s.Out, c.Dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))
 	return nil
