@@ -27,23 +27,22 @@ const (
 
 // channel is one SSH session channel. It collects the client's setup requests, and then runs a session or a command.
 type channel struct {
-	conn        *conn
-	client      *session.Client // owned by the session or the command that runs on this channel
-	ssh         ssh.Channel
-	in          *budget.Input
-	wg          *sync.WaitGroup // tracks the connection's goroutines
-	serverCtx   context.Context // ends when the server shuts down
-	ctx         context.Context // ends with the channel
-	hangUp      context.CancelFunc
-	term        session.Terminal
-	interactive bool   // true if the client sent a terminal size and terminal modes; `ssh -tt` with piped input sends neither, and most SSH libraries send no modes
-	state       []byte // encoded state of a terminal that is resumed from another node
-	stateErr    error  // why the resume state was refused
-	started     bool
-	pendingRun  func() int    // the session or command that was accepted but not launched yet
-	resized     throttle      // notifies the session of a new terminal size
-	done        chan struct{} // closed when the server has closed the channel
-	startTimer  *time.Timer   // drops the connection if the client starts no session or command in time
+	conn       *conn
+	client     *session.Client // owned by the session or the command that runs on this channel
+	ssh        ssh.Channel
+	in         *budget.Input
+	wg         *sync.WaitGroup // tracks the connection's goroutines
+	serverCtx  context.Context // ends when the server shuts down
+	ctx        context.Context // ends with the channel
+	hangUp     context.CancelFunc
+	term       session.Terminal
+	state      []byte // encoded state of a terminal that is resumed from another node
+	stateErr   error  // why the resume state was refused
+	started    bool
+	pendingRun func() int    // the session or command that was accepted but not launched yet
+	resized    throttle      // notifies the session of a new terminal size
+	done       chan struct{} // closed when the server has closed the channel
+	startTimer *time.Timer   // drops the connection if the client starts no session or command in time
 
 	abandoned atomic.Bool // a write to the channel got stuck and was abandoned; see the output type
 
@@ -158,7 +157,7 @@ func (h *channel) handlePTYRequest(payload []byte) bool {
 	}
 	h.term.PTY, h.term.Term = true, m.Term
 	h.term.Resize(m.Width, m.Height)
-	h.interactive = m.Width > 0 && len(m.Modes) > 1 // an empty mode list still has a terminator byte
+	h.term.Interactive = m.Width > 0 && len(m.Modes) > 1 // an empty mode list still has a terminator byte
 	return true
 }
 

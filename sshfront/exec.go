@@ -25,7 +25,7 @@ func (h *channel) exec(line string, in *pipe) int {
 		ch.Width, _ = h.term.Cells()
 		keys := newKeyboard(channelConn{h.conn, h.ssh})
 		h.wg.Go(func() { keys.readKeys(activityReader{h.conn, h.ssh}, func() { cancel(nil) }) })
-		if h.interactive {
+		if h.term.Interactive {
 			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+
 	"moniker/fsm/room"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fronttest"
@@ -179,6 +181,26 @@ func TestTextPipedIntoPTYIsReportedAsUnsent(t *testing.T) {
 		if status := alice.WaitExit(); status != 1 {
 			t.Errorf("exit status %d", status)
 		}
+	})
+}
+
+func TestDraftSurvivesEOFFromClosedWindowButNotFromPipe(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		typeAndEndInput := func(modes ssh.TerminalModes, text string) {
+			alice := o.H1.NewSession(o.H1.Dial("alice", "alice"))
+			o.H1.Must(alice.Session.Setenv("NO_COLOR", "1"))
+			o.H1.Must(alice.Session.RequestPty("xterm", 24, 80, modes))
+			o.H1.Must(alice.Session.Shell())
+			alice.WaitForText("#lobby alice>")
+			o.Press(alice, text)
+			o.H1.Must(alice.In.Close())
+			alice.WaitExit()
+		}
+		typeAndEndInput(nil, "from a pipe")
+		typeAndEndInput(ssh.TerminalModes{ssh.ECHO: 1}, "half a thought")
+		alice := o.H1.LogInWithKey("alice", "alice", true)
+		alice.WaitForText("#lobby alice> half a thought")
+		alice.AssertNotShown("from a pipe")
 	})
 }
 

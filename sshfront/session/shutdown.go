@@ -58,7 +58,9 @@ func (s shutdown) run() int {
 	s.screen.Flush()
 	s.screen.Out.StartWriter()
 	s.reportFinalReadPositions()
-	if s.reason == endLinkLost || s.reason == endServerStopping {
+	// When its window is closed, ssh may send EOF and still answer a ping before it exits.
+	windowClosed := s.reason == endInputClosed && s.keyboard.ended && s.screen.Interactive()
+	if s.reason == endLinkLost || s.reason == endServerStopping || windowClosed {
 		s.drafts.saveToCluster(unsent)
 	}
 	s.detach()
@@ -103,7 +105,7 @@ func (s *shutdown) showUnsent() {
 		s.screen.ShowRefusal(s.screen.Text("It is not known whether your last command was done."))
 	}
 	unsent := q.Drain()
-	piped := s.kind == terminal && s.keyboard.ended // Only piped input reaches EOF. An interactive user's Ctrl-D does not close the input.
+	piped := s.kind == terminal && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
 	if draft := strings.TrimSpace(s.screen.Editor.Typed()); piped && draft != "" {
 		unsent = slices.Insert(unsent, 0, draft)
 		s.screen.Editor.SetDraft("")

@@ -351,3 +351,6 @@ func (s *Screen) ProbeCharWidths() { s.above = s.Editor.AppendMeasure(s.above) }
 
 // ApplyCharWidths applies the terminal's response to ProbeCharWidths. Earlier output is not redrawn.
 func (s *Screen) ApplyCharWidths() { s.style.Wide = s.Editor.Wide() }
+
+// Interactive reports whether the client's input comes from a real terminal.
+func (s *Screen) Interactive() bool { return s.term.Interactive }

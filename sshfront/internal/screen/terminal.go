@@ -18,6 +18,10 @@ type Terminal struct {
 	Term string // the terminal type, as in $TERM
 	Env  map[string]string
 	size atomic.Uint64 // width << 32 | height, in cells
+
+	// Interactive is set if the client sent a terminal size and terminal modes. `ssh -tt` with piped input sends
+	// neither, and most SSH libraries send no modes.
+	Interactive bool
 }
 
 // Resize sets the size reported by the client, clamped to a safe range. A zero width or height is replaced by 80 or
