@@ -57,10 +57,13 @@ func TestCheckedInScreenshotIsValid(t *testing.T) {
 		t.Errorf("the picture has %d bytes, want less than 30,000", len(svg))
 	}
 	shown := parseSVGTexts(t, string(svg))
-	if !slices.Contains(shown, "ssh alice@n1") {
+	if !slices.Contains(shown, "moniker chat alice@n1") {
 		t.Error("the picture has no title")
 	}
-	for _, user := range []string{"alice", "bob", "carol"} {
+	if !strings.Contains(strings.Join(shown, "\n"), "2 of 3 voters up") {
+		t.Error("the picture shows no dead node")
+	}
+	for _, user := range []string{"alice", "bob"} {
 		message := regexp.MustCompile(`^\d\d:\d\d[ >] *` + user + `  \S`)
 		if !slices.ContainsFunc(shown, message.MatchString) {
 			t.Errorf("the picture has no message of %s:\n%s", user, strings.Join(shown, "\n"))

@@ -74,7 +74,7 @@ func RestoreCommand(s stdio.Streams) *cobra.Command {
 
 // These warnings name the two ways in which a cluster from old data can be more open than the lost one.
 const (
-	accessWarning  = "Users and keys that lost access after this data was saved have it again: repeat those changes.\n"
+	accessWarning  = "Users and keys that lost access after this data was saved have it again, also to rooms: repeat those changes.\n"
 	optionsWarning = "A backup has no options of serve: add yours again, such as --ssh, --peer and --backup-dir.\n"
 )
 
