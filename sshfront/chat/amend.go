@@ -38,7 +38,7 @@ func runEdit(c Call) Outcome {
 	}
 	if times != 0 && !c.Target.Whole {
 		if oldText == "" {
-			return c.refusef("In s/OLD/NEW/, OLD cannot be empty or contain a slash. /edit alone puts the message into your prompt.")
+			return c.refusef("Not changed. Write s/OLD/NEW/, with no slash in OLD. /edit alone puts the message into your prompt.")
 		}
 		if !strings.Contains(m.Text, oldText) {
 			return c.refusef("Your message does not contain that: %s", texts.Shorten(m.Text))
@@ -174,7 +174,8 @@ func parseMessageIndex(word string) int {
 }
 
 // parseSubstitution parses a sed-style s/OLD/NEW/ expression, whose letters and slashes may come from an input method.
-// times is 1 by default, -1 with the g flag, and 0 if text is not a substitution.
+// times is 1 by default, -1 with the g flag, and 0 if text is not a substitution. oldText is empty if the
+// expression is malformed or may be ordinary text.
 func parseSubstitution(text string) (oldText, newText string, times int) {
 	runes := []rune(text)
 	if len(runes) < 2 || !startsWithAny(text, "s") || !strings.ContainsRune("/"+inputMethodSlashes, runes[1]) {
@@ -190,6 +191,8 @@ func parseSubstitution(text string) (oldText, newText string, times int) {
 		return parts[0], strings.Join(parts[1:last], slash), 1
 	case last > 0 && foldWidth(slash) == "/": // The final slash is optional, except for 、, which is also a comma.
 		return parts[0], strings.Join(parts[1:], slash), 1
+	case last > 0:
+		return "", "", 1
 	}
 	return "", "", 0
 }

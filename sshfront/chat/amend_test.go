@@ -33,7 +33,6 @@ func TestUserCanEditAndDeleteOwnMessages(t *testing.T) {
 	runAndCheck("/edit 2 s/fir/wor", "worst his 2 figs")
 	runAndCheck("/delete", "worst his ")
 	runAndCheck("/edit +1 to that", "+1 to that his ")
-	runAndCheck("/edit s、m、l", "s、m、l his ")
 	runAndCheck("/edit only", "only his ")
 	runAndCheck("/delete 1", " his ")
 	for line, want := range map[string]string{
@@ -49,7 +48,8 @@ func TestUserCanEditAndDeleteOwnMessages(t *testing.T) {
 		"/edit 2 x":       "Only 1 message of yours in #lobby can be changed.",
 		"/edit s/no/x/":   "No message of yours in #lobby contains that: no",
 		"/edit 1 s/no/x/": "Your message does not contain that: last",
-		"/edit s//a//b/":  "In s/OLD/NEW/, OLD cannot be empty or contain a slash. /edit alone puts the message into your prompt.",
+		"/edit s//a//b/":  "Not changed. Write s/OLD/NEW/, with no slash in OLD. /edit alone puts the message into your prompt.",
+		"/edit s、a、l":     "Not changed. Write s/OLD/NEW/, with no slash in OLD. /edit alone puts the message into your prompt.",
 		"/edit s/last//":  "Nothing would be left of the message. To delete it: /delete",
 	} {
 		if got := w.run("alice", line); !got.Refused || got.Answer != want {

@@ -291,10 +291,10 @@ func isCommandWithoutSlash(text string) bool {
 
 // parseIndented parses a line with leading spaces. rest is the line without those spaces. Unless the line names a
 // command, it is a message, for example indented code or a path. Multi-line input counts as a command only if the
-// command takes private text, as /msg does.
+// command takes private text, as /msg does, or changes the audience.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
-	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private) {
+	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private && !changesAudienceBeforeMoreLines(rest)) {
 		return Line{Typed: typed, Text: typed, Form: FormOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
@@ -306,27 +306,27 @@ func parseIndented(typed, rest string) Line {
 // is also treated as a command, which Run refuses, so that it does not leak to the current room. Such text begins with
 // a likely typo of /msg, /reply or /query, or with a line such as "/join #team".
 func isIntendedAsCommand(text string) bool {
+	if changesAudienceBeforeMoreLines(text) {
+		return true
+	}
 	name, _ := splitCommandLine(text)
 	cmd, known := findCommand(name)
 	if !known {
 		return resemblesDirectMessageCommand(name)
 	}
-	if switchesPlaceBeforeMoreLines(text) {
-		return true
-	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // these commands discard their text
 	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
 
-// switchesPlaceBeforeMoreLines reports whether text has several lines, the first of which only switches to another
-// place.
-func switchesPlaceBeforeMoreLines(text string) bool {
+// changesAudienceBeforeMoreLines reports whether text has several lines, the first of which only switches to
+// another place or makes the room private.
+func changesAudienceBeforeMoreLines(text string) bool {
 	first, _, hasMore := strings.Cut(strings.TrimSpace(text), "\n")
 	if !hasMore {
 		return false
 	}
 	l := Parse(first)
-	return l.Moves() && !l.command.FreeText
+	return (l.Moves() && !l.command.FreeText) || l.command.Name == "private"
 }
 
 // Says reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
@@ -428,7 +428,7 @@ func (l Line) Run(c Call) Outcome {
 		return c.refusef("Not done and not sent: there is a space before /%s. To run it, remove the space. To send it as a message, type two slashes: /%s",
 			l.name, texts.Shorten(l.Text))
 	}
-	if switchesPlaceBeforeMoreLines(l.Text) {
+	if changesAudienceBeforeMoreLines(l.Text) {
 		return c.refusef("Not done and not sent: enter /%s on its own, and then the other lines. To send them all here, begin with two slashes.", l.name)
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit could also be paths

@@ -87,9 +87,9 @@ func TestLinesAfterJoinInOnePasteAreNotPostedToCurrentRoom(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")
-	for _, text := range []string{"/join #team\nsecret", "/query bob\nsecret", "/private #team\n/invite bob"} {
+	for _, text := range []string{"/join #team\nsecret", "/query bob\nsecret", "/private #team\n/invite bob", "/private\nsecret", " /join #team\nsecret", "/jion #team\nsecret"} {
 		l := ParsePasted(c, text)
-		if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
+		if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "two slashes") {
 			t.Errorf("%q: %+v", text, got)
 		}
 		if escaped := Parse("/" + text); escaped.Command || escaped.Text != text {
