@@ -102,7 +102,7 @@ func checkDirectMessageReachesNoRoom(s *fronttest.Fixture) {
 		s.Errorf("alice has said %q in a room", said)
 	}
 	if !s.IsArchived("classified") {
-		v.AssertShown("400 Not said")
+		v.AssertShown("400 Not sent")
 	}
 }
 

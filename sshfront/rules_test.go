@@ -591,7 +591,7 @@ func checkKickedUserGetsNoMoreMessages(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "classified")
 	s.WaitIdle()
 	v.AssertShown("public")
-	v.AssertDenialShown(`kicked|may no longer read|"why":"put out"|KICK #ops alice`)
+	v.AssertDenialShown(`kicked|may not read|"why":"put out"|KICK #ops alice`)
 	v.AssertNotShown("classified")
 }
 
@@ -691,7 +691,7 @@ func checkFormerMemberCannotReadRecreatedRoom(s *fronttest.Fixture) {
 	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 	s.Post("bob", "vault", "classified news")
 	s.WaitIdle()
-	v.AssertDenialShown(`have left #vault|not in #vault|may no longer read|"event":"left"|:alice\S+ PART #vault`)
+	v.AssertDenialShown(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
 	v.AssertNotShown("classified")
 }
 

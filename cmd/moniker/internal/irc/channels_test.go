@@ -128,7 +128,7 @@ func TestPartlyRefusedModeCommandDoesNotMakeRoomPublic(t *testing.T) {
 	alice.sendAndExpect("MODE #ops -i +k key", "NOTICE #ops :-i was not done...", "NOTICE #ops :The rest...")
 	bob.expect()
 	alice.sync("PRIVMSG #ops :precious")
-	alice.sendAndExpect("MODE #ops -is+m", "NOTICE #ops :...", "NOTICE #ops :+m was not done, because of that question.")
+	alice.sendAndExpect("MODE #ops -is+m", "NOTICE #ops :...", "NOTICE #ops :+m was not done, because an earlier change needs your confirmation.")
 	alice.sendAndExpect("MODE #ops -is+m", ":alice MODE #ops -i", ":alice MODE #ops +m")
 }
 
