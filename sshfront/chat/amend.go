@@ -174,11 +174,12 @@ func parseMessageIndex(word string) int {
 }
 
 // parseSubstitution parses a sed-style s/OLD/NEW/ expression, whose letters and slashes may come from an input method.
+// As in sed, | or # may replace the slash.
 // times is 1 by default, -1 with the g flag, and 0 if text is not a substitution. oldText is empty if the
 // expression is malformed or may be ordinary text.
 func parseSubstitution(text string) (oldText, newText string, times int) {
 	runes := []rune(text)
-	if len(runes) < 2 || !startsWithAny(text, "s") || !strings.ContainsRune("/"+inputMethodSlashes, runes[1]) {
+	if len(runes) < 2 || !startsWithAny(text, "s") || !strings.ContainsRune("/|#"+inputMethodSlashes, runes[1]) {
 		return "", "", 0
 	}
 	slash := string(runes[1])
@@ -189,7 +190,7 @@ func parseSubstitution(text string) (oldText, newText string, times int) {
 		return parts[0], strings.Join(parts[1:last], slash), -1
 	case last > 1 && flag == "":
 		return parts[0], strings.Join(parts[1:last], slash), 1
-	case last > 0 && foldWidth(slash) == "/": // The final slash is optional, except for 、, which is also a comma.
+	case last > 0 && foldWidth(slash) == "/": // Only a final slash is optional. The other signs also separate the items of a list.
 		return parts[0], strings.Join(parts[1:], slash), 1
 	case last > 0:
 		return "", "", 1
