@@ -8,9 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
 )
 
@@ -86,18 +84,8 @@ func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInter
 	return permissionsFor(k.fallback), nil
 }
 
-// canLogInAs reports whether a key may log in under a nickname. It always returns true for an operator's key, because
-// operators must be able to administer the cluster whatever their local user name is. It ignores bans, so that a
-// banned user sees the ban instead of logging in with another key.
-func (k *keySelector) canLogInAs(user string, key id.Fingerprint) (fits bool) {
-	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
-	k.view(func(st *fsm.State) {
-		who, admitted := st.Keys().Who(key)
-		_, operator := st.Members().Operator(who)
-		admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
-		fits = admitted && (operator || err != nil || !ops.IsOwnedByOther(st, who, lease.Nick(name)))
-	})
-	return fits
+func (k *keySelector) canLogInAs(user string, key id.Fingerprint) bool {
+	return fsm.Query(k.view, func(st *fsm.State) bool { return ops.MayLogInAs(st, key, user) })
 }
 
 // shouldReplaceFallback reports whether key belongs to a team member and the fallback key does not.

@@ -91,7 +91,7 @@ func checkStartingNodeShowsNoStaleData(s *fronttest.Fixture) {
 	s.Wait(15 * time.Second)
 	v.AssertNotShown("classified", "carol")
 	if s.Interface.Connect != nil {
-		return // the client is still waiting for its nickname claim
+		return // checkStartingNodeRefusesNoKey covers how sessions end
 	}
 	v.AssertExited(3, "n1 is starting.*Through another node: ssh -p 2202 alice@")
 

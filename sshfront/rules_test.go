@@ -62,6 +62,10 @@ var rules = []rule{
 	{"admission/guests", anyInterface, guestsOff.checkNewClientIsRefused},
 	{"admission/removed key", anyInterface, keyRemoved.checkNewClientIsRefused},
 	{"admission/listed and registered", anyInterface, checkAllowlistedUserIsAdmitted},
+	{"admission/new key at a starting node", getsExitStatusFromNode, checkStartingNodeRefusesNoKey},
+	{"admission/new key at a cut-off node", getsExitStatusFromNode, checkCutOffNodeRefusesNoKey},
+	{"admission/second key at a starting node", withoutAbilities(fronttest.FailsOver|fronttest.ForOperators, 0), checkSecondKeyWaitsForStartingNode},
+	{"admission/key chosen by a starting node", getsExitStatusFromNode, checkKeyChosenByOldStateIsNotRefused},
 
 	{"end/ban", withAbilities(fronttest.StaysOpen), userBan.checkRunningClientIsStopped},
 	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkRunningClientIsStopped},

@@ -138,14 +138,14 @@ func (b *botConn) readRequests(quit <-chan struct{}) <-chan input {
 
 // serve logs the bot in and handles its requests. It returns nil if the bot has left.
 func (b *botConn) serve(ctx context.Context) (err error) {
-	if err := b.checkAdmission(); err != nil {
+	if err := b.checkAdmission(ctx); err != nil {
 		return err
 	}
 	first, err := b.awaitHello(ctx)
 	if err != nil || first == nil {
 		return err
 	}
-	if err := b.checkAdmission(); err != nil { // check admission again, because the node may have waited a minute for the hello
+	if err := b.checkAdmission(ctx); err != nil { // check admission again, because the node may have waited a minute for the hello
 		return err
 	}
 	b.user = b.client.NewAttachment(host.Bot, b.wake.Raise, b.wake.Raise)
@@ -195,7 +195,10 @@ func disconnectReason(err error) string {
 }
 
 // checkAdmission returns an error if the client may not log in.
-func (b *botConn) checkAdmission() error {
+func (b *botConn) checkAdmission(ctx context.Context) error {
+	if err := b.client.AwaitCatchUp(ctx, b.ch.Server); err != nil {
+		return toExitError(err)
+	}
 	if reason := b.client.NotAdmitted(); reason != "" {
 		b.client.TurnedAway()
 		return exitError{codeNotAllowed, reason, 1}

@@ -50,6 +50,23 @@ type reattachState struct {
 	unconfirmedCommands []string  // commands that the previous node may or may not have run
 }
 
+// awaitCatchUp blocks until the node can admit or refuse the client. If the node does not catch up, it ends the
+// session and returns false.
+func (l *loginFlow) awaitCatchUp(server context.Context) bool {
+	if err := l.client.AwaitCatchUp(l.ctx, server); err != nil {
+		l.screen.ShowRefusal(err.Error())
+		l.lifecycle.finish(endClusterUnreachable)
+		return false
+	}
+	was := l.client.Identity()
+	l.client.Identify()
+	if l.client.Identity() != was {
+		_, _ = l.user.Seat().Leave(l.ctx, fsm.LinkLost) // The seat has claimed nothing, so nothing is proposed.
+		l.user.Reopen()
+	}
+	return true
+}
+
 // start checks admission and node health, and reports whether the client may claim a nickname. If it may not, the
 // session ends or prompts for a code.
 func (l *loginFlow) start() bool {

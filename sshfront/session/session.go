@@ -173,7 +173,7 @@ func (s *Session) Run() int {
 // startLogin claims the nickname that the terminal had on another node, or else the one in the SSH user name. If the
 // user name is a code, it redeems the code instead.
 func (s *Session) startLogin() {
-	if !s.login.start() {
+	if !s.login.awaitCatchUp(s.ch.ServerContext) || !s.login.start() {
 		return
 	}
 	switch code, isCode := s.codes.codeFromUsername(); {

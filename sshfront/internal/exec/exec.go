@@ -79,6 +79,9 @@ func Run(ctx context.Context, ch Channel, line string) int {
 	defer ch.Cancel(nil)
 	c := command{Channel: ch, ctx: ctx, state: &sharedState{}}
 	c.chooseLang(line)
+	if err := c.awaitCatchUp(line); err != nil {
+		return c.exit(err)
+	}
 	if reason := c.Client.NotAdmitted(); reason != "" {
 		return c.rejectClient(reason)
 	}
@@ -94,6 +97,20 @@ func Run(ctx context.Context, ch Channel, line string) int {
 		return c.rejectClient(string(reason))
 	}
 	return exit
+}
+
+// awaitCatchUp waits until the node can admit or refuse the client. An operator's admin command does not wait, so that
+// `admin status` can tell why a node does not catch up.
+func (c command) awaitCatchUp(line string) error {
+	if name, _, _ := words.Cut(line); name == "admin" && c.Client.Identify() && c.isOperator() {
+		return nil
+	}
+	return c.Client.AwaitCatchUp(c.ctx, c.Server)
+}
+
+func (c command) isOperator() (operator bool) {
+	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(c.Client.Identity()) })
+	return operator
 }
 
 // chooseLang sets the language of help texts and errors. Data and all admin output are always in English. A script
@@ -192,8 +209,7 @@ func (c command) usageError(format string, args ...any) int {
 
 // runAdmin runs an admin command. It refuses if the user is not an operator.
 func (c command) runAdmin() int {
-	who, operator := c.Client.Identity(), false
-	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(who) })
+	who, operator := c.Client.Identity(), c.isOperator()
 	if !operator {
 		c.Client.Log("admin refused", "no operator")
 	}

@@ -17,17 +17,9 @@ import (
 	"moniker/sshfront/render"
 )
 
-// awaitReadAllowed waits until the node has started and the rate limit allows a read.
-func (c command) awaitReadAllowed() error {
-	if err := c.Host.AwaitStart(c.ctx, c.Client); err != nil {
-		return err
-	}
-	return c.Client.Throttle(c.ctx, host.CostRead)
-}
-
 // beginRead waits until a read is allowed, and warns the user if the result may be stale.
 func (c command) beginRead() error {
-	if err := c.awaitReadAllowed(); err != nil {
+	if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil {
 		return err
 	}
 	if text := c.Host.CutOffIn(c.Client.Lang()); text != "" {

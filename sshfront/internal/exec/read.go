@@ -182,7 +182,7 @@ func (r *readCommand) selection() host.Selection {
 // follow prints the history of a place and then streams its live events. On a node without a majority it starts
 // without a session.
 func (r *readCommand) follow(args []string) error {
-	if err := r.c.awaitReadAllowed(); err != nil {
+	if err := r.c.Client.Throttle(r.c.ctx, host.CostRead); err != nil {
 		return err
 	}
 	if err := r.resolvePlace(args); err != nil {

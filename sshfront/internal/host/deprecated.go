@@ -117,3 +117,8 @@ func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) { a.RecordCla
 //
 // Deprecated: Use RefreshAccess.
 func (a *Attachment) Look() { a.RefreshAccess() }
+
+// AwaitStart waits until the node has started serving, and returns an *End on timeout.
+//
+// Deprecated: Use Client.AwaitCatchUp.
+func (*Host) AwaitStart(ctx context.Context, c *Client) error { return c.AwaitCatchUp(ctx, ctx) }

@@ -13,6 +13,7 @@
 //
 // # Lifecycle of an exec command or bot
 //
+//	client.AwaitCatchUp(ctx, server)               wait until the state is recent enough
 //	reason := client.NotAdmitted()                 check admission
 //	user := client.NewAttachment(way, wake, wake)  open a local seat; nothing is proposed yet
 //	defer user.Close(how, reason, timeout)

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"strings"
 	"time"
 
@@ -12,11 +11,6 @@ import (
 // outageNoticeDelay is how long a node may be without a leader before its users are notified. Most elections finish
 // sooner.
 const outageNoticeDelay = 1500 * time.Millisecond
-
-const (
-	startTimeout = 5 * time.Second // how long a command waits for a node that is starting
-	startPoll    = 50 * time.Millisecond
-)
 
 // outageLevel returns the health level to report to users, or zero if there is nothing to report.
 func (h Health) outageLevel() Standing {
@@ -46,22 +40,6 @@ func (h *Host) Trouble() string {
 		return h.NoMajority()
 	}
 	return ""
-}
-
-// AwaitStart waits until the node has started serving, and returns an *End on timeout. Before that point the state
-// may come from an old snapshot and contain text that has since been erased. A client with a nickname need not call
-// AwaitStart, because only a serving node can claim a nickname.
-func (h *Host) AwaitStart(ctx context.Context, c *Client) error {
-	for began := time.Now(); h.Health().Standing == Starting; {
-		if time.Since(began) >= startTimeout {
-			text := c.Lang().Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
-			return &End{Cause: Unreachable, Text: text + h.OtherNodes(c.Lang().Text(" Through another node:"), c.user, c.user)}
-		}
-		if !sleepOrWake(ctx, startPoll, nil) {
-			return ErrUnsent
-		}
-	}
-	return nil
 }
 
 // OtherNodes returns the introduction followed by the commands for connecting to the other nodes, one per line. The

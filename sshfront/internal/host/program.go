@@ -43,6 +43,9 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 	if err != nil {
 		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has no answer from the other nodes.", h.NodeName)}
 	}
+	if answer.Code == fsm.NotByKey {
+		return answer, a.client.wasBehindError()
+	}
 	a.RecordClaim(n, answer)
 	if answer.Code != fsm.OK {
 		return answer, a.claimRefusedError(n, answer)

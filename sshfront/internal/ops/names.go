@@ -143,3 +143,14 @@ func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 	}
 	return name
 }
+
+// MayLogInAs reports whether a key may log in under an SSH user name. An operator's key may use any name, because
+// operators must be able to administer the cluster whatever their local user name is. It ignores bans, so that a
+// banned user sees the ban instead of logging in with another key.
+func MayLogInAs(st *fsm.State, key id.Fingerprint, user string) bool {
+	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
+	who, admitted := st.Keys().Who(key)
+	_, operator := st.Members().Operator(who)
+	admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
+	return admitted && (operator || err != nil || !IsOwnedByOther(st, who, lease.Nick(name)))
+}

@@ -1,0 +1,53 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"moniker/fsm"
+	"moniker/sshfront/internal/ops"
+)
+
+const catchUpPoll = 50 * time.Millisecond
+
+// AwaitCatchUp waits until the node's state is recent enough to admit or refuse the client. Every interface calls it
+// before NotAdmitted, because programs take a refusal as final. It gives up after Limits.Commit, or when the context
+// of the client or the server ends. Any error is an *End with the cause Unreachable.
+func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
+	wasStarting := c.host.Health().Standing == Starting
+	for began := time.Now(); c.isStateTooOld(); {
+		if time.Since(began) >= c.host.Limits.Commit || server.Err() != nil || !sleepOrWake(ctx, catchUpPoll, nil) {
+			return c.notCaughtUpError()
+		}
+	}
+	// The handshake chose among the client's keys by the old state, so another of its keys may be the right one.
+	if wasStarting && !fsm.Query(c.host.View, func(st *fsm.State) bool { return ops.MayLogInAs(st, c.key, c.user) }) {
+		return c.wasBehindError()
+	}
+	return nil
+}
+
+// isStateTooOld reports whether the node must not act on its state for this client. A starting node has only its last
+// snapshot, which lacks newer keys and may contain text that has since been erased. A node that has lost its majority
+// still shows its users what it knew, but cannot know that a key is still not admitted.
+func (c *Client) isStateTooOld() bool {
+	standing := c.host.Health().Standing
+	return standing == Starting || (standing != Serving && !c.isAdmitted())
+}
+
+func (c *Client) isAdmitted() bool { return c.loginDeniedText(c.currentAdmission()) == "" }
+
+// notCaughtUpError explains why the node cannot serve the client. Only admitted clients learn of the other nodes.
+func (c *Client) notCaughtUpError() *End {
+	h, l := c.host, c.Lang()
+	if !c.isAdmitted() {
+		return &End{Cause: Unreachable, Text: l.Text("%s cannot reach a majority, so it cannot check your key.", h.NodeName)}
+	}
+	text := l.Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
+	return &End{Cause: Unreachable, Text: text + h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)}
+}
+
+// wasBehindError asks a client to connect again, because the node identified it by an old state.
+func (c *Client) wasBehindError() *End {
+	return &End{Cause: Unreachable, Text: c.Lang().Text("%s was still catching up when you connected. Connect again.", c.host.NodeName)}
+}
