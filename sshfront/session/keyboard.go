@@ -65,6 +65,7 @@ func (k *keyboard) handleInput(p []byte) {
 	k.queue.BeforeTyping(p, now)
 	k.paste.inspectInput(p, ed.Blank())
 	before, replaced := ed.Draft(), ed.Replaced()
+	overRestored := k.queue.HasUneditedRestoredLine()
 	for k.rest = nil; len(p) > 0 && !k.lifecycle.isClosing(); {
 		n := len(p)
 		switch enter := bytes.IndexByte(p, '\r'); {
@@ -74,6 +75,8 @@ func (k *keyboard) handleInput(p []byte) {
 		case k.kind == resumable:
 			n = 1 // Feed one byte at a time, because a line's idempotency key is its byte offset.
 			k.consumed, k.partial = k.consumed+1, k.partial+1
+		case overRestored:
+			n = 1 // A command may follow a key that does not edit the line.
 		case k.kind == terminal && enter >= 0:
 			n = enter + 1
 		}
@@ -84,6 +87,11 @@ func (k *keyboard) handleInput(p []byte) {
 		ed.Feed(p[:n], func(a line.Action) { k.handleAction(a, more) })
 		if ed.AtRest() {
 			k.partial = 0
+		}
+		// Enter ends the line, even if the line stays in the prompt.
+		overRestored = overRestored && p[0] != '\r' && k.queue.HasUneditedRestoredLine()
+		if overRestored {
+			k.queue.WithdrawRestoredLine(p[n:], now)
 		}
 		p = p[n:]
 	}

@@ -403,3 +403,27 @@ func TestUserBannedWhileOfflineSeesRemainingBanTimeAtLogin(t *testing.T) {
 	h.LogIn("bob").WaitForText("You were banned from #ops by alice for 2 h more: spam")
 	h.LogIn("carol").WaitForText("You were banned from #ops by alice, and can join it again: spam")
 }
+
+func TestCommandIsNotAppendedToRestoredDraftAfterKeyThatDoesNotEdit(t *testing.T) {
+	for name, key := range map[string]string{
+		"Ctrl-L": "\x0c", "Ctrl-G": "\x07", "Esc": "\x1b[27u", "F5": "\x1b[15~", "terminal reply": "\x1b]11;rgb:0000/0000/0000\x1b\\",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+				h.LogInToLobby("alice")
+				bob := h.LogInToOps("bob")
+				bob.Type("one\x1b1")
+				synctest.Wait()
+				bob.Type("/join #ops\r")
+				synctest.Wait()
+				bob.Type(key)
+				synctest.Wait()
+				bob.Type("/msg alice psst\r")
+				waitForRestoredLine(bob, "one", "[to alice]  psst")
+				bob.Type(key + "/msg alice hush\r") // A slow link delivers both in one packet.
+				waitForRestoredLine(bob, "one", "[to alice]  hush")
+			})
+		})
+	}
+}

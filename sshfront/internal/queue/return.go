@@ -87,7 +87,7 @@ func (q *Queue) ReturnToPromptAfterOutage(node, otherTitle string) {
 // RestoreDraft puts unsent text back into the prompt.
 func (q *Queue) RestoreDraft(text string) {
 	q.screen.Editor.SetDraft(text)
-	q.restored.text = q.screen.Editor.Draft()
+	q.restored = restoredLine{text: q.screen.Editor.Draft()}
 }
 
 // RestoreNextUnsentLine puts the oldest returned line into the prompt. It does nothing if the prompt is not empty, or
@@ -114,16 +114,27 @@ func (q *Queue) pinRestoredLineIfSeen() {
 	}
 }
 
-// withdrawRestoredLine temporarily removes a restored unsent line from the prompt, so that the new input p is not
+// HasUneditedRestoredLine reports whether the prompt holds a restored line in which the user has neither changed the
+// text nor placed the cursor.
+func (q *Queue) HasUneditedRestoredLine() bool {
+	ed := q.screen.Editor
+	return q.restored.text != "" && q.restored.text == ed.Draft() && !ed.CursorKeyUsed()
+}
+
+// WithdrawRestoredLine temporarily removes an unedited restored line from the prompt, so that the new input p is not
 // appended to it by mistake. The line is removed if p starts a command, or if p is text typed before the user could
 // have seen the line. The line is restored again once the prompt is empty.
-func (q *Queue) withdrawRestoredLine(p []byte, now time.Time) {
+func (q *Queue) WithdrawRestoredLine(p []byte, now time.Time) {
+	if !q.HasUneditedRestoredLine() {
+		q.restored = restoredLine{}
+		return
+	}
 	r, ed := q.restored, q.screen.Editor
-	q.restored = restoredLine{}
 	typed, pasted := bytes.CutPrefix(p, []byte(bracketedPasteStart))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && q.isRestoredLinePossiblyUnseen(r, now)
-	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
+	if ed.AtRest() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
+		q.restored = restoredLine{}
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)
 	}

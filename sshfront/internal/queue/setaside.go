@@ -158,7 +158,7 @@ func (q *Queue) ClearForNickPrompt() {
 // BeforeTyping inspects input before the editor receives it. The input ends an interrupted line if it follows a
 // pause, is an editing key, or starts a command.
 func (q *Queue) BeforeTyping(p []byte, now time.Time) {
-	q.withdrawRestoredLine(p, now)
+	q.WithdrawRestoredLine(p, now)
 	l := &q.interrupted
 	p = bytes.TrimPrefix(p, []byte(bracketedPasteStart))
 	edits := len(p) > 0 && p[0] < ' ' && !bytes.ContainsRune([]byte("\r\n\t\b"), rune(p[0]))
