@@ -111,6 +111,9 @@ func runNick(c Call) Outcome {
 	if n.Display == c.Nick.Display {
 		return c.refusef("You are already %s. To change your nickname: /nick NAME", n.Display)
 	}
+	if err := c.actor().ConfirmNickIsNotKeyCode(n); err != nil {
+		return c.errorOutcome(err)
+	}
 	return Outcome{Take: &n}
 }
 

@@ -123,9 +123,7 @@ func In(text string) []Code {
 	for line := range strings.SplitSeq(text, "\n") {
 		add(line)
 	}
-	words := strings.FieldsFunc(text, func(r rune) bool {
-		return r >= utf8.RuneSelf || (!unicode.IsLetter(r) && !unicode.IsDigit(r))
-	})
+	words := strings.FieldsFunc(text, isNotAlphanumeric)
 	for i := range words {
 		row := ""
 		for _, w := range words[i:] {
@@ -175,10 +173,37 @@ func Said(line string) (Code, bool) {
 	if !ok {
 		return "", false
 	}
+	return c, isUnlikeWords(strings.FieldsFunc(normalizeInput(line), isSeparator))
+}
+
+// Resembles reports whether input could be a code in which one symbol is wrong, missing or extra. Some real nicknames
+// resemble a code, so callers must leave the user a way to continue.
+func Resembles(input string) bool {
+	groups := strings.FieldsFunc(normalizeInput(input), isSeparator)
+	if len(groups) != 1 && len(groups) != Symbols/groupSize {
+		return false
+	}
+	typos, size := 0, Symbols/len(groups)
+	for _, g := range groups {
+		if strings.ContainsFunc(g, isNotAlphanumeric) {
+			return false
+		}
+		typos += max(len(g)-size, size-len(g))
+	}
+	return typos <= 1 && isUnlikeWords(groups)
+}
+
+// isNotAlphanumeric reports whether r is neither an ASCII letter nor an ASCII digit.
+func isNotAlphanumeric(r rune) bool {
+	return r >= utf8.RuneSelf || (!unicode.IsLetter(r) && !unicode.IsDigit(r))
+}
+
+// isUnlikeWords reports whether the groups are in upper case, or one of them mixes letters and digits.
+func isUnlikeWords(groups []string) bool {
 	letters := 0
 	mixed := false
 	hasLower := false
-	for _, g := range strings.FieldsFunc(normalizeInput(line), isSeparator) {
+	for _, g := range groups {
 		d, l := 0, 0
 		for i := range len(g) {
 			if g[i] >= '0' && g[i] <= '9' {
@@ -191,5 +216,5 @@ func Said(line string) (Code, bool) {
 		mixed = mixed || (d > 0 && l > 0)
 		letters += l
 	}
-	return c, mixed || (letters > 0 && !hasLower)
+	return mixed || (letters > 0 && !hasLower)
 }

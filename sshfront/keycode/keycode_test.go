@@ -104,3 +104,24 @@ func TestNumberOfPairingCodesFoundInTextIsLimited(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestCodeWithOneTypoResemblesCode(t *testing.T) {
+	for input, want := range map[string]bool{
+		"41ZG6J7VZ8A":    true,
+		"41zg6j7vz8abx":  true,
+		"41ZG-6J7-Z8AB":  true,
+		"41ZG 6J7U Z8AB": true,
+		"ABCDEFGHJKM":    true,
+		"41ZG6J7VZ8":     false,
+		"christopher":    false,
+		"lunch at 12pm":  false,
+		"room 120 1300":  false,
+		"GOOD MORNING":   false,
+		"13800138000":    false,
+		"alice_199999":   false,
+	} {
+		if got := Resembles(input); got != want {
+			t.Errorf("%q resembles a code: %v", input, got)
+		}
+	}
+}

@@ -274,3 +274,45 @@ func TestOperatorCanReplaceLostKey(t *testing.T) {
 	back.WaitForText("An operator has removed " + string(testkey.ID("alice")[:15]) + " from your keys.")
 	alice.WaitForText("Your key was removed. This session has ended.")
 }
+
+func TestMistypedPairingCodeIsNotPublished(t *testing.T) {
+	const warning = "That looks like a mistyped code"
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	alice := h.LogInToLobby("alice")
+	h.LogInToLobby("bartholomew1") // No code is valid yet.
+	code := requestPairingCode(alice)
+	owner := h.LogInToLobby("bartholomew1")
+
+	phone := h.LogInWithKey("41ZG6J7VZ8A", "phone", true)
+	phone.WaitForText(warning)
+	for _, typed := range []string{"41zg6j7vz8abx", "41ZG-6J7V-Z8A"} {
+		phone.Out.Clear()
+		phone.Type(typed + "\r")
+		phone.WaitForText(warning)
+	}
+	for _, typed := range []string{"/nick 41ZG6J7VZ8A", "41ZG 6J7V Z8A"} {
+		owner.Out.Clear()
+		owner.Type(typed + "\r")
+		owner.WaitForText(warning)
+	}
+	phone.Type(code + "\r")
+	phone.WaitForText("#lobby alice> ")
+	if s := alice.WaitForText("is a key of yours now."); strings.Contains(strings.ToUpper(s), "41ZG") {
+		t.Errorf("alice reads %s", s)
+	}
+}
+
+func TestNicknameThatResemblesPairingCodeCanBeConfirmed(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	requestPairingCode(h.LogInToLobby("alice"))
+	bart := h.LogIn("bartholomew1")
+	bart.WaitForText("mistyped code")
+	bart.Type("bartholomew1\r")
+	bart.WaitForText("#lobby bartholomew1> ")
+	bart.Out.Clear()
+	bart.Type("/nick bartholomew2\r")
+	bart.WaitForText("mistyped code")
+	bart.Type("/nick bartholomew2\r")
+	bart.WaitForText("#lobby bartholomew2> ")
+}

@@ -93,13 +93,17 @@ func (l *loginFlow) checkAdmission() bool {
 	return false
 }
 
-// claimTypedNick validates a nickname supplied by the user and claims it. If the nickname is invalid, it prompts for
-// another.
+// claimTypedNick validates a nickname supplied by the user and claims it. If the nickname is invalid or needs
+// confirmation, it prompts again.
 func (l *loginFlow) claimTypedNick(typed string) {
-	var n lease.Nick
-	var err error
-	l.host.View(func(st *fsm.State) { n, err = ops.ParseNickToClaim(st, l.client.Identity(), typed) })
+	actor := l.user.Actor()
+	actor.PendingConfirmation, l.pendingConfirmation = l.pendingConfirmation, ""
+	n, err := actor.ParseNickToClaim(typed)
+	if err == nil {
+		err = actor.ConfirmNickIsNotKeyCode(n)
+	}
 	if err != nil {
+		l.pendingConfirmation = ops.AsRefusal(err).ConfirmationKey
 		l.screen.ShowRefusal(chat.WhyNot(l.screen.Prefs.Lang, err))
 		l.promptForNick(lease.Nick{})
 		return

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"moniker/fsm"
+	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/keycode"
 )
@@ -34,6 +35,22 @@ func (a Actor) FindPendingKeyCode(text string) (keycode.Code, bool) {
 func (a Actor) mayHavePendingKeyCodes() bool {
 	open := fsm.Query(a.View, func(st *fsm.State) bool { return st.Keys().Codes() > 0 })
 	return open || a.Stale
+}
+
+// mayBeMistypedKeyCode reports whether a human may have entered text as a valid /key add code with a typo. Other users
+// could guess the code from such a text.
+func (a Actor) mayBeMistypedKeyCode(text string) bool {
+	return a.IsHuman && keycode.Resembles(text) && a.mayHavePendingKeyCodes()
+}
+
+// ConfirmNickIsNotKeyCode asks for confirmation if a free nickname may be a mistyped /key add code.
+func (a Actor) ConfirmNickIsNotKeyCode(n lease.Nick) error {
+	question := "/nick " + n.Key
+	if !a.needsConfirmation(question) || !a.mayBeMistypedKeyCode(n.Display) ||
+		fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Name(n.Key).State != lease.Free }) {
+		return nil
+	}
+	return confirmationError(question, "That looks like a mistyped code of /key add. If you want %s as your public nickname, enter it again.", n.Display)
 }
 
 // CheckNoKeyCodeLeak returns an error if a text or name would reveal a valid /key add code to other users.

@@ -44,6 +44,9 @@ func (a Actor) Post(m Message) (Change, error) {
 	if code, is := keycode.Said(m.Text); is && a.mayHavePendingKeyCodes() { // the text may be a valid code with a typo
 		return Change{}, newRefusal(fsm.BadValue, "That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
+	if a.mayBeMistypedKeyCode(m.Text) {
+		return Change{}, newRefusal(fsm.BadValue, "That looks like a mistyped code of /key add. To send it as a message, put a word before it.")
+	}
 	who, private := Partner(a.Place, a.Who)
 	if !private {
 		return a.postToRoom(m), a.checkStillPrivate()
