@@ -193,10 +193,6 @@ func (c *client) exitOffline(status int, err error) {
 
 // handleInput buffers keyboard input, and sends it to the node or echoes it locally.
 func (c *client) handleInput(p []byte) {
-	if c.local != nil && c.local.canExit(time.Now()) && bytes.IndexByte(p, 0x03) >= 0 {
-		c.exitOffline(exitNoNode, nil)
-		return
-	}
 	if string(p) == "\r" {
 		p = []byte{'\r', Pause}
 	}
@@ -205,7 +201,11 @@ func (c *client) handleInput(p []byte) {
 	}
 	c.unacked, c.lastInputAt = append(c.unacked, p...), time.Now()
 	if c.local != nil {
-		c.local.handleInput(p)
+		wantsExit := c.local.handleInput(p)
+		if wantsExit && c.local.canExit(time.Now()) {
+			c.exitOffline(exitNoNode, nil)
+			return
+		}
 	}
 	c.sendUnackedInput()
 }

@@ -41,9 +41,11 @@ func (c *client) startOfflineEditor(reason string) {
 	l.handleInput(c.unacked)
 }
 
-// handleInput feeds input to the line editor and redraws.
-func (e *offlineEditor) handleInput(p []byte) {
+// handleInput feeds input to the line editor and redraws. It reports whether the user pressed Ctrl-C on an empty line.
+func (e *offlineEditor) handleInput(p []byte) (wantsExit bool) {
+	wantsExit = e.ed.Pasting() && string(p) == "\x03" // A paste that has lost its end marker would swallow the key.
 	e.ed.Feed(p, func(a line.Action) {
+		wantsExit = wantsExit || (a.Kind == line.Interrupt && a.Text == "")
 		text, row := a.Text, a.Text
 		if a.Kind == line.Go {
 			text, row = e.ed.Typed(), "Alt-"+strings.ToUpper(a.Text)
@@ -64,28 +66,29 @@ func (e *offlineEditor) handleInput(p []byte) {
 	}
 	e.ed.SetPending(rows)
 	e.draw(nil)
+	return wantsExit
 }
 
 func (e *offlineEditor) draw(above []byte) { _, _ = e.canvas.Write(e.ed.AppendRedraw(nil, above)) }
 
-// tick shows the reconnect notice once reconnectNoticeDelay has passed. A non-nil learnedErr is shown first, because
-// the status row may be truncated.
+// tick shows the reconnect notice once reconnectNoticeDelay has passed. The exit hint and a non-nil learnedErr come
+// first, because the status row may be truncated.
 func (e *offlineEditor) tick(now time.Time, learnedErr error) {
 	if now.Sub(e.since) < reconnectNoticeDelay {
 		return
 	}
-	items := []string{e.lang.Text("reconnecting: %s", e.reason)}
+	notice := e.lang.Text("reconnecting: %s", e.reason)
 	if learnedErr != nil {
-		items[0] = e.lang.Text("reconnecting: %s", formatReasons(e.lang, learnedErr)+"; "+e.reason)
+		notice = e.lang.Text("reconnecting: %s", formatReasons(e.lang, learnedErr)+"; "+e.reason)
 	}
 	if e.canExit(now) {
-		items = append(items, e.lang.Text("Ctrl-C leaves"))
+		notice = e.lang.Text("Ctrl-C leaves") + " | " + notice // As a separate item, a long notice would be dropped.
 	}
-	e.ed.SetStatusItems(items, 0)
+	e.ed.SetStatusItems([]string{notice}, 0)
 	e.draw(nil)
 }
 
-// canExit reports whether Ctrl-C exits the program. Until exitHintDelay has passed, Ctrl-C goes to the line editor.
+// canExit reports whether Ctrl-C on an empty line exits the program.
 func (e *offlineEditor) canExit(now time.Time) bool { return now.Sub(e.since) >= exitHintDelay }
 
 // clear erases the editor's rows, so that the next node can draw its own.

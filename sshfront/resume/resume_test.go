@@ -297,3 +297,35 @@ func TestLinesTypedOfflineAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 		}
 	})
 }
+
+func TestCtrlCExitsDisconnectedClientOnlyOnEmptyLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alice := fronttest.StartChatClient(t, "alice", fronttest.StartServer(t, fakecluster.New(t).N1, nil))
+		alice.WaitForText("#lobby alice> ")
+		alice.MakeNodeUnreachable("n1")
+		alice.WaitForText("Ctrl-C leaves | reconnecting: ")
+		alice.Type("typo\x03queued\r")
+		alice.WaitForText(" unsent  queued")
+		alice.Type("\x03")
+		alice.WaitForText("Not sent: queued")
+		if status := alice.WaitExit(); status != 3 {
+			t.Errorf("exit status %d", status)
+		}
+	})
+}
+
+// A node that has not noticed the loss of its quorum accepts the terminal, but cannot reclaim the nickname.
+func TestLinesAreShownAsUnsentUntilNicknameIsReclaimed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		alice := fronttest.StartChatClient(t, "alice", fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil))
+		alice.WaitForText("#lobby alice> ")
+		w.PauseCommits()
+		alice.MakeNodeUnreachable("n1")
+		synctest.Wait()
+		alice.Type("hello\r")
+		alice.WaitForText(" unsent  hello")
+		w.ResumeCommits()
+		alice.WaitForText("alice  hello")
+	})
+}

@@ -128,11 +128,11 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		row(s.screen.Text("sending"), q.InFlightMessage())
 	}
 	switch waiting := q.Waiting(); {
-	case !s.user.Named() || len(waiting) == 0:
-	case s.mustHoldInput():
+	case s.lifecycle.phase == reattaching, s.user.Named() && s.mustHoldInput():
 		for _, l := range waiting {
 			unsent = append(unsent, l.Typed)
 		}
+	case !s.user.Named() || len(waiting) == 0:
 	case q.IsRequestSlow() || paused:
 		for _, l := range waiting {
 			row(s.screen.Text("waiting"), l.Typed)
