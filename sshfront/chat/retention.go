@@ -78,3 +78,8 @@ func Cutoff(now id.Wall, period id.Duration) id.Wall { return ops.RetentionCutof
 func ErasedWith(st *fsm.State, all []id.Identity) []archival.Query {
 	return ops.CollateralErasureQueries(st, all)
 }
+
+// RemovedKeyWarnings returns a warning for each removed key whose earlier messages remain when a user is erased.
+func RemovedKeyWarnings(st *fsm.State, who id.Identity) []string {
+	return ops.RemovedKeyWarnings(lang.English, st, who)
+}

@@ -99,3 +99,16 @@ func TestCommandsThatEraseMessagesReportHowMany(t *testing.T) {
 		}
 	}
 }
+
+func TestSlashForgetWarnsThatMessagesOfRemovedKeyRemain(t *testing.T) {
+	w := newRetentionCluster(t)
+	alice, phone := identityOf("alice"), identityOf("phone").First()
+	w.mustApply(w.incs[0], fsm.AssignKey{Who: alice, Key: phone})
+	if got := w.run("alice", "/forget").Answer; strings.Contains(got, "removed key") {
+		t.Errorf("before the removal: %q", got)
+	}
+	w.mustApply(w.incs[0], fsm.RevokeKey{Who: alice, Key: phone})
+	if got := w.run("alice", "/forget").Answer; !strings.Contains(got, "person forget "+string(phone)) {
+		t.Errorf("after the removal: %q", got)
+	}
+}

@@ -232,7 +232,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	var out personForgetJSON
 	var all []id.Identity
 	var verdict fsm.Answer
-	var emptied []string
+	var emptied, remaining []string
 	var ofOthers []archival.Query
 	addresses := 0
 	former := false
@@ -249,6 +249,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
 			emptied = chat.EmptiedBy(s, all[0])
+			remaining = chat.RemovedKeyWarnings(s, all[0])
 			ofOthers = chat.ErasedWith(s, all)
 		}
 	})
@@ -286,6 +287,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	if others := c.countMessagesWithTimeout(ctx, ofOthers...); others.Messages > 0 {
 		fmt.Fprintf(c.Stderr, "Erasing %s also erases %s of other users.\n", safe.Line(found.shortName()), others.formatCount())
 	}
+	c.printWarnings(remaining)
 	if err := c.confirmIrreversible(ctx, warning, found.shortName()); err != nil {
 		return err
 	}

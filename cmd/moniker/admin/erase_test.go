@@ -108,3 +108,14 @@ func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
 		}
 	}
 }
+
+func TestErasureNamesCommandThatErasesMessagesOfRemovedKey(t *testing.T) {
+	f, phone := newClusterWithMessages(t), mallory.First()
+	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
+	f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 2}, Identity: alice, Nick: testNick("alice")})
+	f.mustApply(inc1, fsm.AssignKey{Who: alice, Key: phone})
+	f.mustApply(inc1, fsm.RevokeKey{Who: alice, Key: phone})
+	next := "person forget " + string(phone)
+	f.runAndExpectArchiveRows("person forget alice --yes", 0, next, 26)
+	f.runAndExpectArchiveRows(next+" --yes", 0, "with 26 messages", 0)
+}

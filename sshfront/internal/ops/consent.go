@@ -153,11 +153,12 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	}
 	var names int
 	var closed, audited, ofTeam bool
-	var emptied []string
+	var emptied, remaining []string
 	a.View(func(st *fsm.State) {
 		audited = st.Level() >= fsm.ForgetRulesLevel
 		_, ofTeam = st.TeamName(a.Who)
 		emptied = RoomsErasedOnLeave(st, a.Who)
+		remaining = RemovedKeyWarnings(a.Lang, st, a.Who)
 		names = len(st.Lease().Owned(a.Who))
 		closed = st.Settings().Get(setting.Allowlist) == 1 || st.Settings().Get(setting.Registered) == 1
 	})
@@ -169,6 +170,9 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	}
 	if n, exact := a.countOtherUsersMessagesToErase(all); n > 0 {
 		text += "\n" + a.Lang.Text("That also erases %s of other users.", formatMessageCount(n, exact))
+	}
+	for _, warning := range remaining {
+		text += "\n" + warning
 	}
 	if ofTeam {
 		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key and your nickname in the team.")

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 // SetRetention sets the retention period of the actor's room. The typed parameter is the period as the actor entered
@@ -83,4 +84,16 @@ func CollateralErasureQueries(st *fsm.State, identities []id.Identity) (queries 
 		queries = append(queries, archival.Query{Spans: []archival.Span{span}, Match: ofOthers})
 	}
 	return queries
+}
+
+// RemovedKeyWarnings returns a warning for each key that was added to a user and then removed. Erasing the user does
+// not erase the identity that such a key had before it was added.
+func RemovedKeyWarnings(l lang.Lang, st *fsm.State, who id.Identity) (warnings []string) {
+	for _, key := range st.Keys().Prints(who) {
+		if k, _ := st.Keys().Key(key); k.Removed && !k.First() {
+			warnings = append(warnings, l.Text("Any messages and DMs that a removed key had before it was added remain. "+
+				"An operator can erase them afterwards: moniker admin person forget %s", string(key)))
+		}
+	}
+	return warnings
 }
