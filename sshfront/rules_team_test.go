@@ -11,6 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fakecluster"
@@ -238,9 +239,17 @@ func checkRefusedInvitationIsReported(s *fronttest.Fixture) {
 	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("erin")})
 	v := s.TryOpen("ops")
 	assertCommandOutput(v, "/invite dave erin", "erin is banned")
-	if !s.Interface.HasAbilities(fronttest.IsBridge) { // IRC replies separately for each nickname
-		v.AssertShown("Not invited: erin")
-	}
+	v.AssertShown("Not invited: erin")
+	s.AssertEqual("invitations", countInvitations(s, "#ops"), 1)
+}
+
+func checkInvitationsContinueAfterRefusal(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin")...)
+	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("erin")})
+	s.ApplyAsUser("bob", fsm.SetOwn{Name: profile.Private, Value: profile.Known})
+	s.ApplyAsUser("bob", fsm.Part{Room: "#ops"})
+	v := s.TryOpen("ops")
+	assertCommandOutput(v, "/invite bob erin dave", `(?s)Not invited: bob\. That user takes.*Not invited: erin\. erin is banned`)
 	s.AssertEqual("invitations", countInvitations(s, "#ops"), 1)
 }
 

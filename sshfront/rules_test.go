@@ -108,6 +108,7 @@ var rules = []rule{
 	{"team/private room in two commands", supportsSlashCommands, checkPrivateAndInviteCommandsCreateTeamRoom},
 	{"team/wrong name in an invitation", supportsSlashCommands, checkUnknownNicknameCancelsAllInvitations},
 	{"team/refused invitation", supportsSlashCommands, checkRefusedInvitationIsReported},
+	{"team/invitations after a refusal", supportsSlashCommands, checkInvitationsContinueAfterRefusal},
 	{"team/answers", supportsSlashCommands, checkCommandOutputForTeamMember},
 	{"team/deputy", supportsSlashCommands, checkDeputyActsAsRoomOperator},
 

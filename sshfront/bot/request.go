@@ -1,6 +1,7 @@
 package bot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type requestPlan struct {
 	noRetry         bool     // do not propose again if the outcome is unknown
 	leaves          bool     // the change makes the user leave a room
 	notThereText    string   // text for fsm.NotThere when the code refers to a user instead of a message
+	skippedCode     string   // error code of the first step that was refused and skipped
 	sync            bool     // respond only after sending all events that the node currently has
 	quit            bool
 	releaseNick     bool // also release the nickname when quitting
@@ -159,19 +161,23 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
 	case j.maybeApplied && a.Code == j.plan.alreadyDoneCode:
+	case j.plan.change.ContinuesAfter(a.Code):
+		j.plan.skippedCode = cmp.Or(j.plan.skippedCode, errorCode(a.Code))
+		j.plan.change = j.plan.change.Skip(b.user.Texts().Refused(a))
+		return b.runNextStep(a)
 	default:
 		return b.reportClusterRefusal(a)
 	}
 	return b.reportDone(a)
 }
 
-// runNextStep continues a multi-step slash command after a step was accepted. The final "done" event contains the
-// notes of all steps.
+// runNextStep continues a multi-step slash command after a step was accepted or skipped. The final "done" event
+// contains the notes of all steps.
 func (b *botConn) runNextStep(a fsm.Answer) error {
 	s := &b.current.plan
 	next, err := b.user.NextStep(s.change)
 	if err != nil {
-		return b.refuse(eventRefused, err.Error(), 0)
+		return b.refuse(cmp.Or(s.skippedCode, eventRefused), err.Error(), 0)
 	}
 	s.change, s.doneText = next, appendNote(s.doneText(), next.Note)
 	if next.Command == nil {

@@ -110,6 +110,7 @@ type Outcome struct {
 	// These fields are passed through to ops.Change.
 	audit            func() string
 	nextStep         func() (ops.Change, error)
+	afterRefusal     func(reason string) (ops.Change, error)
 	skippedStepsText string
 }
 

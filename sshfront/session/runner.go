@@ -301,6 +301,9 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		r.propose(p)
 	case a.Code == fsm.OK && p.NextStep != nil:
 		r.proposeNextStep(p)
+	case p.ContinuesAfter(a.Code):
+		p.Change = p.Skip(r.texts().Refused(a))
+		r.proposeNextStep(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.repeated:
 		r.selector.onLineSent(p.line)
 		if p.line.Posts() && a.Event.After(r.selector.sent) {
@@ -314,7 +317,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	}
 }
 
-// proposeNextStep continues a multi-step command after one of its steps was accepted.
+// proposeNextStep continues a multi-step command after one of its steps was accepted or skipped.
 func (r *lineRunner) proposeNextStep(p proposal) {
 	r.showSuccessNote(p)
 	next, err := r.user.NextStep(p.Change)

@@ -50,6 +50,10 @@ type Change struct {
 	NextStep         func() (Change, error)
 	SkippedStepsText string // describes the steps that are skipped if the command is refused
 
+	// AfterRefusal replaces NextStep if the user that Command names causes a refusal. It may be nil. The operation
+	// continues, and ends with an error that contains the reason.
+	AfterRefusal func(reason string) (Change, error)
+
 	// PredictedErr and NoOpReason are predictions based on this node's state, which may lag. Text interfaces show
 	// them and propose nothing. The JSON interface proposes the command anyway, so that a bot gets the state
 	// machine's answer.
@@ -60,6 +64,16 @@ type Change struct {
 // Check returns the error that a text interface should show, or nil. err is the error that was returned with the
 // change. PredictedErr takes precedence, so that the user is not asked to confirm an action that will fail.
 func (c Change) Check(err error) error { return cmp.Or(c.PredictedErr, err) }
+
+// ContinuesAfter reports whether the operation continues after Command is refused with the given code.
+func (c Change) ContinuesAfter(code fsm.Code) bool {
+	return c.AfterRefusal != nil && (code == fsm.Unwelcome || code == fsm.Barred || code == fsm.Exists || code == fsm.NoSuchName)
+}
+
+// Skip returns an empty step that replaces a refused step. The caller must check ContinuesAfter first.
+func (c Change) Skip(reason string) Change {
+	return Change{NextStep: func() (Change, error) { return c.AfterRefusal(reason) }}
+}
 
 // ExplainRefusal returns the text to show when the command is refused: the reason, followed by the steps that were
 // skipped.

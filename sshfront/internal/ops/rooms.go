@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -167,22 +168,30 @@ func (a Actor) InviteAll(names []string) (Change, error) {
 	}
 	switch {
 	case len(all) > 0:
-		return a.inviteSequentially(all)
+		return a.inviteSequentially(all, nil)
 	case AsRefusal(skipped).Code == fsm.Exists:
 		return Change{}, newRefusal(fsm.Exists, "These users are already in %s, or invited.", a.Place)
 	}
 	return Change{}, skipped
 }
 
-func (a Actor) inviteSequentially(all []User) (Change, error) {
+// inviteSequentially invites one user per step. refusals explains the earlier steps that were refused, and becomes
+// the error of the last step.
+func (a Actor) inviteSequentially(all []User, refusals []string) (Change, error) {
+	if len(all) == 0 {
+		return Change{}, errors.New(strings.Join(refusals, "\n"))
+	}
 	var names []string
 	for _, who := range all {
 		names = append(names, who.Name)
 	}
 	change, err := a.Invite(all[0])
-	change.SkippedStepsText = a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))
-	if len(all) > 1 {
-		change.NextStep = func() (Change, error) { return a.inviteSequentially(all[1:]) }
+	change.SkippedStepsText = strings.Join(append([]string{a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))}, refusals...), "\n")
+	change.AfterRefusal = func(reason string) (Change, error) {
+		return a.inviteSequentially(all[1:], append(refusals, a.Lang.Text("Not invited: %s. %s", all[0].Name, reason)))
+	}
+	if len(all) > 1 || len(refusals) > 0 {
+		change.NextStep = func() (Change, error) { return a.inviteSequentially(all[1:], refusals) }
 	}
 	return change, err
 }

@@ -105,6 +105,9 @@ func (s *session) reportRefusal(l line, r client.Request, err error) {
 	case code == "not operator":
 		s.reply("482", target, text)
 	default:
+		if r.Do == "invite" { // numeric 400 has no parameter for the user
+			text = "Not invited: " + user + ". " + text
+		}
 		s.reply("400", l.Command, text)
 		// also send a notice to the channel, because clients show numeric 400 in a different window
 		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil {
