@@ -44,7 +44,7 @@ func (c *call) allowCommand() *cobra.Command {
 		queryCommand("list", "list all keys on the allowlist", c.runAllowList),
 		c.removeKeysCommand(list, "remove a key and its user's other keys from the allowlist",
 			"Remove a key, and all other keys of its user, from the allowlist. Their sessions\n"+
-				"end if the allowlist is on."),
+				"end if the allowlist is on.", c.warnIfAllowlistOff),
 		c.allowSyncCommand(list))
 	cmd.Long = "Manage the allowlist, the keys that may log in while the setting allowlist is 1.\n" +
 		"Operators can always log in. Open sessions stay when the list is turned on. For\n" +

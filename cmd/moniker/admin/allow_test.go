@@ -66,3 +66,10 @@ func TestAllowlistSyncWarnsWhenRemovingTeamMember(t *testing.T) {
 	f.syncTeam("", "ann laptop")
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "ann is in the team")
 }
+
+func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.runArgs("allow", "add", string(carol))
+	expectExactOutput(t, f.runArgs("allow", "remove", string(carol)), 0, "", allowlistOffHint+"\n")
+	expectOutputContains(t, f.runArgs("allow", "remove", string(carol)), 1, allowlistOffHint, "there is no")
+}

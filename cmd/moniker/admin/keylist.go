@@ -194,13 +194,15 @@ func (c *call) addKeysCommand(l keyList, short, long string, afterAdd func()) *c
 
 const multipleKeysHelp = "\n\nThere may be several keys. Nothing is changed if one of them is refused."
 
-// removeKeysCommand returns the command that removes keys from a list.
-func (c *call) removeKeysCommand(l keyList, short, long string) *cobra.Command {
+// removeKeysCommand returns the command that removes keys from a list. The command calls warn even if a key is not on
+// the list.
+func (c *call) removeKeysCommand(l keyList, short, long string, warn func()) *cobra.Command {
 	cmd := withOperand(Keys, cli.Command("remove KEY", short, func(cmd *cobra.Command, args []string) error {
 		keys, err := c.parseKeyOperand(cmd, args)
 		if err != nil {
 			return err
 		}
+		defer warn()
 		return c.updateKeyList(cmd, l, args, keys, l.planRemove)
 	}))
 	cmd.Long = long + "\n\n" + keyFormatsHelp + multipleKeysHelp

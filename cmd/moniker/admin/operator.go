@@ -40,7 +40,7 @@ func (c *call) operatorCommand() *cobra.Command {
 	return cli.Group("operator", "manage the operators, who may use admin over SSH",
 		queryCommand("list", "list the keys of all operators", c.runOperatorList),
 		c.addKeysCommand(list, "give operator rights to keys", "Give operator rights to keys, so that they may use admin over SSH.", func() {}),
-		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys."))
+		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys.", func() {}))
 }
 
 // operatorWarnings warns about the other keys of a user who becomes an operator. Operators bypass the allowlist, so a

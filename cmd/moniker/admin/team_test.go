@@ -294,3 +294,12 @@ func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 		}
 	}
 }
+
+func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
+	f, ben := newAuditedCluster(t), keyFingerprint("phone").Own()
+	team := []string{"ann laptop", "ben phone", "ben tablet"}
+	f.syncTeam("", team...)
+	expectOutputContains(t, f.runArgs("mute", "add", string(ben)), 0) // the keys of a muted user outlast the erasure
+	f.mustApply(inc3, fsm.ForgetPerson{Who: ben})
+	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "/forget")
+}

@@ -143,7 +143,8 @@ func (a account) changesToConfirm(s *fsm.State) (all []string) {
 	for _, k := range a.keys {
 		switch owner, valid := s.Keys().Who(k.Print); {
 		case !valid, owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s):
-			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
+			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it. "+
+				"If its user was erased, as by /forget, delete the line.", a.name.Display, k.Line))
 		case owner != a.identity && accountExists(s, a.identity) && !a.isInTeam(s):
 			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and direct messages.",
 				k.Line, describeUser(s, a.identity))
