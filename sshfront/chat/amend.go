@@ -23,7 +23,10 @@ func runEdit(c Call) Outcome {
 	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.hasTerminal() && !searchHitID(c, parseHitNumber(word)).IsZero() {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
-	oldText, newText, times := parseSubstitution(text)
+	oldText, newText, times, syntaxErr := parseSubstitution(text)
+	if syntaxErr != nil && !c.Target.Whole {
+		return c.errorOutcome(syntaxErr)
+	}
 	m, err := findOwnMessage(c, n, false)
 	if times != 0 && n == 0 && !c.Target.Picked() {
 		m, err = c.actor().ResolveMessage(ops.MessageSelector{N: 1, Author: c.Who, Contains: oldText, TooFewText: func(int) *lang.Phrase {
@@ -37,9 +40,6 @@ func runEdit(c Call) Outcome {
 		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, texts.Shorten(m.Text))
 	}
 	if times != 0 && !c.Target.Whole {
-		if oldText == "" {
-			return c.refusef("Not changed. Write s/OLD/NEW/, with no slash in OLD. /edit alone puts the message into your prompt.")
-		}
 		if !strings.Contains(m.Text, oldText) {
 			return c.refusef("Your message does not contain that: %s", texts.Shorten(m.Text))
 		}
@@ -173,29 +173,33 @@ func parseMessageIndex(word string) int {
 	return n
 }
 
+var errBadSubstitution = lang.New("Not changed. Write s/OLD/NEW/, with no slash in OLD. /edit alone puts the message into your prompt.")
+
 // parseSubstitution parses a sed-style s/OLD/NEW/ expression, whose letters and slashes may come from an input method.
 // As in sed, | or # may replace the slash.
-// times is 1 by default, -1 with the g flag, and 0 if text is not a substitution. oldText is empty if the
+// times is 1 by default, -1 with the g flag, and 0 if text is not a substitution. It returns an error if the
 // expression is malformed or may be ordinary text.
-func parseSubstitution(text string) (oldText, newText string, times int) {
+func parseSubstitution(text string) (oldText, newText string, times int, err error) {
 	runes := []rune(text)
 	if len(runes) < 2 || !startsWithAny(text, "s") || !strings.ContainsRune("/|#"+inputMethodSlashes, runes[1]) {
-		return "", "", 0
+		return "", "", 0, nil
 	}
 	slash := string(runes[1])
 	parts := strings.Split(string(runes[2:]), slash)
 	last := len(parts) - 1
 	switch flag := foldWidth(parts[last]); {
+	case last == 0:
+		return "", "", 0, nil
+	case parts[0] == "":
+		return "", "", 0, errBadSubstitution
 	case last > 1 && flag == "g":
-		return parts[0], strings.Join(parts[1:last], slash), -1
+		return parts[0], strings.Join(parts[1:last], slash), -1, nil
 	case last > 1 && flag == "":
-		return parts[0], strings.Join(parts[1:last], slash), 1
-	case last > 0 && foldWidth(slash) == "/": // Only a final slash is optional. The other signs also separate the items of a list.
-		return parts[0], strings.Join(parts[1:], slash), 1
-	case last > 0:
-		return "", "", 1
+		return parts[0], strings.Join(parts[1:last], slash), 1, nil
+	case foldWidth(slash) == "/": // Only a final slash is optional. The other signs also separate the items of a list.
+		return parts[0], strings.Join(parts[1:], slash), 1, nil
 	}
-	return "", "", 0
+	return "", "", 0, errBadSubstitution
 }
 
 // findMessageAsOperator returns the nth last message of the named user. It fails unless the caller is a room

@@ -229,3 +229,13 @@ func TestBotCanShareCommandNameWithNewerBuiltIn(t *testing.T) {
 		t.Errorf("Tab offers %q", got)
 	}
 }
+
+func TestPasteAfterBotCommandThatResemblesJoinIsRefused(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("dice", "coin")
+	c := w.newCall("alice")
+	l := ParsePasted(c, "/coin #team\nsecret")
+	if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -218,10 +218,11 @@ type Line struct {
 	Key     string // keyboard shortcut that produced the line, if any; see ParseKey
 	Draft   string // prompt text when the shortcut was pressed
 
-	name, args string
-	known      bool // the line names a built-in command
-	indented   bool // spaces precede the slash
-	command    Command
+	name, args  string
+	known       bool // the line names a built-in command
+	indented    bool // spaces precede the slash
+	misdirected bool // the lines after the command are meant for another audience, so Run refuses the command
+	command     Command
 }
 
 // Parse parses a typed line. A line that begins with "//" is a message that begins with "/". A slash after leading
@@ -268,16 +269,21 @@ func parseLine(typed string, pasted bool) Line {
 	}
 	l := Line{Typed: typed, Text: normalizeSlash(typed), Form: FormOf(typed)}
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
+	if slashes == 0 {
+		return l
+	}
+	unescaped := l.Text[slashes-1:]
+	misdirected := changesAudienceBeforeMoreLines(unescaped)
 	switch {
-	case slashes == 0:
 	case slashes == 1 && isCommandWithoutSlash(l.Text[1:]): // a leading slash also escapes an indented or full-width command
 		l.Text = l.Text[1:]
-	case (pasted || strings.Contains(typed, "\n")) && !isIntendedAsCommand(l.Text[slashes-1:]):
+	case (pasted || strings.Contains(typed, "\n")) && !misdirected && !isIntendedAsCommand(unescaped):
 		l.Text = typed
 	case slashes > 1:
 		l.Text = l.Text[1:]
 	default:
 		l.Command = true
+		l.misdirected = misdirected
 		l.name, l.args = splitCommandLine(l.Text)
 		l.command, l.known = findCommand(l.name)
 	}
@@ -295,7 +301,7 @@ func isCommandWithoutSlash(text string) bool {
 // command takes private text, as /msg does, or changes the audience.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
-	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private && !changesAudienceBeforeMoreLines(rest)) {
+	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private && !l.misdirected) {
 		return Line{Typed: typed, Text: typed, Form: FormOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
@@ -303,13 +309,9 @@ func parseIndented(typed, rest string) Line {
 }
 
 // isIntendedAsCommand reports whether pasted or multi-line text that starts with a slash should be treated as a
-// command. Multi-line text is a command if that command takes free text. Text that seems meant for another audience
-// is also treated as a command, which Run refuses, so that it does not leak to the current room. Such text begins with
-// a likely typo of /msg, /reply or /query, or with a line such as "/join #team".
+// command. Multi-line text is a command if that command takes free text. A likely typo of /msg, /reply or /query is
+// also treated as a command, which Run refuses, so that its text does not leak to the current room.
 func isIntendedAsCommand(text string) bool {
-	if changesAudienceBeforeMoreLines(text) {
-		return true
-	}
 	name, _ := splitCommandLine(text)
 	cmd, known := findCommand(name)
 	if !known {
@@ -407,6 +409,9 @@ func (l Line) Moves() bool {
 
 // Run runs a line that is a slash command. It sets c.Args.
 func (l Line) Run(c Call) Outcome {
+	if l.misdirected {
+		return c.refusef("Not done and not sent: enter /%s on its own, and then the other lines. To send them all here, begin with two slashes.", l.name)
+	}
 	if !l.known {
 		if o, ok := findBotCommand(c, l.name); ok {
 			if err := c.actor().CheckNoKeyCodeLeak(l.args); err != nil {
@@ -428,9 +433,6 @@ func (l Line) Run(c Call) Outcome {
 	if l.indented && !cmd.Private { // in other chat programs, a leading space turns a command into text
 		return c.refusef("Not done and not sent: there is a space before /%s. To run it, remove the space. To send it as a message, type two slashes: /%s",
 			l.name, texts.Shorten(l.Text))
-	}
-	if changesAudienceBeforeMoreLines(l.Text) {
-		return c.refusef("Not done and not sent: enter /%s on its own, and then the other lines. To send them all here, begin with two slashes.", l.name)
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit could also be paths
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, texts.Shorten(l.Text))
