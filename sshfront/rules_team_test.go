@@ -227,7 +227,7 @@ func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 func checkUnknownNicknameCancelsAllInvitations(s *fronttest.Fixture) {
 	s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin")...)
 	v := s.TryOpen("ops")
-	assertCommandOutput(v, "/invite dave spaer", "Nobody has the nickname spaer")
+	assertCommandOutput(v, "/invite dave spaer", "No user has the nickname spaer")
 	assertCommandOutput(v, "/invite dave spare", "dave.*#spare")
 	s.AssertEqual("invitations", countInvitations(s, "#ops"), 0)
 	assertCommandOutput(v, "/invite dave erin #spare", "erin.*#spare")

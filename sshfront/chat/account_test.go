@@ -54,7 +54,7 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	wantReply("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
 	wantReply("alice", "/release alice", "You are using alice. To leave and give it up, type /release.")
 	wantReply("alice", "/release bob", "bob belongs to another user.")
-	wantReply("alice", "/release zed", "Nobody has the nickname zed.")
+	wantReply("alice", "/release zed", "No user has the nickname zed.")
 	w.quit("alice")
 	wantState(lease.Reserved)
 	wantReply("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+

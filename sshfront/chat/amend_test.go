@@ -64,7 +64,7 @@ func TestReactCommandRefusesConfusableNick(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("carol", 1)
 	w.post("carol", "#lobby", "hi")
-	w.wantAnswer("alice", "/react caroI +1", "Nobody has the nickname caroI, but carol looks like it.")
+	w.wantAnswer("alice", "/react caroI +1", "No user has the nickname caroI, but carol looks like it.")
 	if out := w.run("alice", "/react @CAROL +1"); out.Refused {
 		t.Errorf("%+v", out)
 	}
@@ -100,7 +100,7 @@ func TestReactCommandAddsAndRemovesReaction(t *testing.T) {
 	runAndCheck("/react +1", "mine yes!")
 	for line, want := range map[string]string{
 		"/react 3 ok":      "You can react to only 2 messages of others in #lobby.",
-		"/react dave ok":   "Nobody has the nickname dave. /names shows who is connected.",
+		"/react dave ok":   "No user has the nickname dave. /names shows who is connected.",
 		"/react **":        "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 		"/react :no-such:": "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 	} {

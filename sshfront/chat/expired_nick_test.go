@@ -78,8 +78,8 @@ func TestFormerNickOwnerIsHiddenFromUnrelatedUser(t *testing.T) {
 	w.mustRunAndApply("dave", "/part #lobby")
 	w.connect("eve", 1)
 	w.disconnectAndExpireNick("dave")
-	w.wantRefusal("eve", "/msg dave hi", "Nobody has the nickname dave. /names shows who is connected.")
-	w.wantRefusal("eve", "/whois dave", "Nobody has the nickname dave.")
+	w.wantRefusal("eve", "/msg dave hi", "No user has the nickname dave. /names shows who is connected.")
+	w.wantRefusal("eve", "/whois dave", "No user has the nickname dave.")
 	if note := w.postAndGetNotice("eve", "dave: hi"); note != "" {
 		t.Error(note)
 	}
@@ -90,9 +90,9 @@ func TestErrorForExpiredNickDoesNotRevealNewNick(t *testing.T) {
 	w.setSetting(setting.LeaseGrace, 0)
 	w.rename("dave", "david")
 	w.tick()
-	w.wantRefusal("alice", "/msg dave hi", "Nobody has the nickname dave. /names shows who is connected.")
+	w.wantRefusal("alice", "/msg dave hi", "No user has the nickname dave. /names shows who is connected.")
 	w.disconnectAndExpireNick("dave")
-	w.wantRefusal("alice", "/whois dave", "Nobody has the nickname dave.")
+	w.wantRefusal("alice", "/whois dave", "No user has the nickname dave.")
 	w.wantNotice("alice", "dave: see you", "")
 }
 

@@ -111,7 +111,7 @@ func TestSlashHistoryAcceptsRoomOrConversationArgument(t *testing.T) {
 	}
 	w.wantAnswer("alice", "/history @dave", "There are no messages in @dave yet.")
 	w.wantRefusalsContaining(map[string][]string{
-		"You are not in #": {"/history #closed", "/history #nowhere"}, "Nobody has the nickname": {"/history @nobody"}, "is you": {"/history @alice"},
+		"You are not in #": {"/history #closed", "/history #nowhere"}, "No user has the nickname": {"/history @nobody"}, "is you": {"/history @alice"},
 		"/history [#ROOM|@NAME] [DATE] [N]": {"/history 1 2", "/history vault", "/history #dev #crew", "/history #dev 0"},
 	})
 }

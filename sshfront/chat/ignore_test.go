@@ -81,7 +81,7 @@ func TestSlashIgnoreRequiresExactNickAndEnforcesListLimit(t *testing.T) {
 	for line, want := range map[string]string{
 		"/ignore carol":   "You ignore 1 user, which is the limit. To make room for another: /unignore NAME",
 		"/ignore alice":   "alice is you.",
-		"/ignore b0b":     "Nobody has the nickname b0b, but bob looks like it. To ignore that user: /ignore bob",
+		"/ignore b0b":     "No user has the nickname b0b, but bob looks like it. To ignore that user: /ignore bob",
 		"/unignore carol": "You do not ignore carol. /ignore lists the users that you ignore.",
 	} {
 		if got := w.run("alice", line); got.Answer != want || !got.Refused {

@@ -48,8 +48,8 @@ func TestMsgCommandRequiresExactNick(t *testing.T) {
 	w.connect("bob", 1)
 	for line, want := range map[string]string{
 		"/msg alice hello": "alice is you. To write to another user: /msg NAME TEXT",
-		"/msg zed hello":   "Nobody has the nickname zed. /names shows who is connected.",
-		"/msg B0B hello":   "Nobody has the nickname B0B, but bob looks like it. To write to that user: /msg bob TEXT",
+		"/msg zed hello":   "No user has the nickname zed. /names shows who is connected.",
+		"/msg B0B hello":   "No user has the nickname B0B, but bob looks like it. To write to that user: /msg bob TEXT",
 	} {
 		if got := w.run("alice", line); got.Propose != nil || got.Answer != want {
 			t.Errorf("%s: %+v", line, got)
@@ -235,8 +235,8 @@ func TestSlashQueryRequiresExactNick(t *testing.T) {
 	w.connect("bob", 1)
 	for line, want := range map[string]string{
 		"/query alice": "alice is you. To talk to another user: /query NAME",
-		"/query zed":   "Nobody has the nickname zed. /names shows who is connected.",
-		"/query B0B":   "Nobody has the nickname B0B, but bob looks like it. To write to that user: /query bob",
+		"/query zed":   "No user has the nickname zed. /names shows who is connected.",
+		"/query B0B":   "No user has the nickname B0B, but bob looks like it. To write to that user: /query bob",
 		"/query #ops":  "#ops is a room, and not a user. To go there: /join #ops",
 	} {
 		if got := w.run("alice", line); got.Go != "" || !got.Refused || got.Answer != want {

@@ -66,7 +66,8 @@ func moderationCommands() []Command {
 			Name: "keep", Usage: "[DURATION|nothing|default]", MaxWords: unlimitedWords,
 			Reads: hasNoArgs,
 			Help: "erase the messages of this room when they are older than DURATION, such as 1h or 30d, and when its last member " +
-				"leaves. With /keep nothing, only users whose current room it is see them. /keep alone shows how long they are kept",
+				"leaves. With /keep nothing, they reach only users whose current room it is, and online members whom they mention. " +
+				"/keep alone shows how long they are kept",
 			Run:      runRetentionCommand,
 			Synonyms: []string{"retention"},
 		},

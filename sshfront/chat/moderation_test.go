@@ -104,8 +104,8 @@ func TestModerationCommandsFindUserByFormerNick(t *testing.T) {
 	w.mustRunAndApply("alice", "/unban robert")
 	w.wantAnswer("alice", "/kick robert", "robert is not in #ops.")
 	w.connect("dora", 1)
-	w.wantAnswer("alice", "/kick d0ra", "Nobody has the nickname d0ra, but dora looks like it.")
-	w.wantAnswer("alice", "/kick zed", "Nobody has the nickname zed. /names shows who is connected.")
+	w.wantAnswer("alice", "/kick d0ra", "No user has the nickname d0ra, but dora looks like it.")
+	w.wantAnswer("alice", "/kick zed", "No user has the nickname zed. /names shows who is connected.")
 	w.wantAnswer("alice", "/mute :(", `":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.`)
 }
 

@@ -55,14 +55,14 @@ func TestConfusableNameErrorShowsDifferingCharacter(t *testing.T) {
 		"/join secret":       "That looks like #s\u0435cret (its \u0435 is U+0435), which exists. To go there: /join #s\u0435cret",
 		"/join l\u043ebby":   "That looks like #lobby (your \u043e is U+043E), which exists. To go there: /join #lobby",
 		"/join l0bby":        "That looks like #lobby, which exists. To go there: /join #lobby",
-		"/msg car\u043el hi": "Nobody has the nickname car\u043el, but carol (your \u043e is U+043E) looks like it. To write to that user: /msg carol TEXT",
-		"/ignore car\u043el": "Nobody has the nickname car\u043el, but carol (your \u043e is U+043E) looks like it. To ignore that user: /ignore carol",
-		"/msg bob hi":        "Nobody has the nickname bob, but b\u043eb (its \u043e is U+043E) looks like it. To write to that user: /msg b\u043eb TEXT",
+		"/msg car\u043el hi": "No user has the nickname car\u043el, but carol (your \u043e is U+043E) looks like it. To write to that user: /msg carol TEXT",
+		"/ignore car\u043el": "No user has the nickname car\u043el, but carol (your \u043e is U+043E) looks like it. To ignore that user: /ignore carol",
+		"/msg bob hi":        "No user has the nickname bob, but b\u043eb (its \u043e is U+043E) looks like it. To write to that user: /msg b\u043eb TEXT",
 	} {
 		w.wantAnswer("alice", line, want)
 	}
 	w.runAndApply("alice", "/join ops")
-	w.wantAnswer("alice", "/kick bob", "Nobody has the nickname bob, but b\u043eb (its \u043e is U+043E) looks like it.")
+	w.wantAnswer("alice", "/kick bob", "No user has the nickname bob, but b\u043eb (its \u043e is U+043E) looks like it.")
 	for _, c := range []struct{ typed, other, want string }{
 		{"", "#s\u0435cret", ""}, {"e\u0301a", "ea", " (your mark is U+0301)"}, {"a1ice", "alice", ""},
 	} {

@@ -40,7 +40,7 @@ func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 	switch {
 	case r.Keeps == room.KeepsNothing:
-		return l.Text("%s keeps no messages. Only users whose current room it is see them.", r.Name)
+		return l.Text("%s keeps no messages. They reach only users whose current room it is, and online members whom they mention.", r.Name)
 	case r.Keeps > 0:
 		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(min(r.Keeps, cluster.Longest())))
 	case cluster.Age > 0:

@@ -112,3 +112,11 @@ func TestSlashForgetWarnsThatMessagesOfRemovedKeyRemain(t *testing.T) {
 		t.Errorf("after the removal: %q", got)
 	}
 }
+
+func TestRoomThatKeepsNothingSaysThatMentionsAreDelivered(t *testing.T) {
+	w := newRetentionCluster(t)
+	w.mustRunAndApply("alice", "/keep nothing")
+	if got := w.run("bob", "/keep").Answer; !strings.Contains(got, "online members whom they mention") {
+		t.Errorf("got %q", got)
+	}
+}

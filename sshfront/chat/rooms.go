@@ -75,7 +75,7 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "invite", Usage: "NAME... [#ROOM]", NeedsPlace: hasNoRoomArg, MaxWords: unlimitedWords,
-			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private " +
+			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also admits NAME to a private " +
 				"room, to which only moderators can invite",
 			Run:      runInvite,
 			Complete: func(c Call, _, word string) []string { return completeNick(c, "", word) },

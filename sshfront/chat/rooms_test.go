@@ -216,7 +216,7 @@ func TestSlashFocusRequiresJoinedRoomOrConversation(t *testing.T) {
 	check("/focus #dev", 0, "#ops", "You are not in #dev. /join #dev")
 	check("/focus @bob", FocusOn, bob, shown("@bob"))
 	check("/focus @bob", FocusOn, bob, shown("@bob"))
-	check("/focus @zed", 0, bob, "Nobody has the nickname zed. /names shows who is connected.")
+	check("/focus @zed", 0, bob, "No user has the nickname zed. /names shows who is connected.")
 	if !w.users["alice"].focus {
 		t.Error("a refusal ended the focus")
 	}

@@ -176,7 +176,7 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 		}
 	}
 	w.wantRefusalsContaining(map[string][]string{
-		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the nickname": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
+		"You are not in #vault": {"/search disk in:#vault"}, "No user has the nickname": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
 	})
 	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, `Nothing found with the text "disk" + "in:vault".`) {
 		t.Errorf("%+v", out)

@@ -101,7 +101,7 @@ func TestLongListsAreBuiltInBatchesToReleaseStateLock(t *testing.T) {
 		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 2 + lease.Groups + 1},
 		"/who":         {"#lobby", "NAME   CONNECTED", lease.Groups + 1},
 		"/rooms":       {"#lobby", "ROOM    YOU ", 5 + 2*2 + lease.Groups}, // two rooms
-		"/op somebody": {"#ops", "Nobody has the nickname somebody", 1 + 2 + 1 + 3 + 1},
+		"/op somebody": {"#ops", "No user has the nickname somebody", 1 + 2 + 1 + 3 + 1},
 	} {
 		c, looks := w.newCall("alice"), 0
 		c.Place = want.place
@@ -126,7 +126,7 @@ func TestWhoisFindsSimilarName(t *testing.T) {
 		t.Errorf("%q", got.Answer)
 	}
 	for typed, want := range map[string]string{
-		"zed": "Nobody has the nickname zed.", "root": "Nobody has the nickname root.",
+		"zed": "No user has the nickname zed.", "root": "No user has the nickname root.",
 		":": `":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.`,
 	} {
 		if got := w.run("bob", "/whois "+typed); got.Answer != want || !got.Refused {

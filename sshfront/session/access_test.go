@@ -336,7 +336,7 @@ func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 		deletes(said[1].ID)
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
-		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice sent") != 1 {
+		if screen := alice.out.String(); strings.Count(screen, "bob deleted a message that alice sent") != 1 {
 			t.Errorf("want only the deletion before the kick in\n%s", screen)
 		}
 	})

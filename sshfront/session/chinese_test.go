@@ -148,7 +148,7 @@ func TestScriptsInChineseLocaleGetEnglishOutputAndChineseErrors(t *testing.T) {
 	}
 	for command, want := range map[string]string{
 		"nothing": "没有 \"nothing\" 这个命令", "tail ops": "房间里没有 #ops", "whois carol": "没有叫“carol”的人", "tail 'ops": "引号没有闭合",
-		"tail --bad": "没有这个选项：--bad", "tail -n": "缺少参数", "tail -n x ops": "不是整数", "whois --json carol": "Nobody has the nickname carol.",
+		"tail --bad": "没有这个选项：--bad", "tail -n": "缺少参数", "tail -n x ops": "不是整数", "whois --json carol": "No user has the nickname carol.",
 	} {
 		if stdout, stderr := run(command, ""); stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%q prints %q and %q, want %q", command, stdout, stderr, want)
@@ -164,7 +164,7 @@ func TestScriptGetsEnglishErrorsInCLocale(t *testing.T) {
 	user := h.LogInToLobby("ci")
 	user.Type("/set lang zh\r")
 	user.WaitForText("中文")
-	for locale, want := range map[string]string{"C": "Nobody has", "C.UTF-8": "Nobody has", "en_US.UTF-8": "没有叫"} {
+	for locale, want := range map[string]string{"C": "No user has", "C.UTF-8": "No user has", "en_US.UTF-8": "没有叫"} {
 		p := h.NewSession(h.Dial("ci", "ci"))
 		h.Must(p.Session.Setenv("LC_ALL", locale))
 		h.Must(p.Session.Start("whois carol"))

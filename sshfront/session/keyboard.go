@@ -319,6 +319,8 @@ func (k *keyboard) offerToSplit(text string, l chat.Line, explanation string, fo
 		s.ShowRefusal(s.Text("%s Enter sends it as %s, Ctrl-C drops it.", kept, parts))
 	case !l.Command:
 		s.ShowRefusal(kept + hint)
+	case l.Private():
+		s.ShowRefusal(kept + "\n" + s.Text("To send it as several messages: Ctrl-C, /query NAME, and paste the text again."))
 	default:
 		s.ShowRefusal(kept)
 	}

@@ -320,8 +320,8 @@ func TestAuthorSeesWhoDeletedTheirMessage(t *testing.T) {
 	bob.Type("rude\r")
 	alice.WaitForText("bob  rude")
 	alice.Type("/delete bob\r")
-	alice.WaitForText("--  alice deleted what bob sent at 10:30")
-	bob.WaitForText("--  alice deleted what bob sent at 10:30")
+	alice.WaitForText("--  alice deleted a message that bob sent at 10:30")
+	bob.WaitForText("--  alice deleted a message that bob sent at 10:30")
 }
 
 // waitForRestoredLine waits until the output contains the given preceding text and ends with the given line in the

@@ -518,3 +518,12 @@ func TestOverlongCommandReportsMessageLengthLimit(t *testing.T) {
 	alice.Type("/me " + strings.Repeat("x", 200) + "\r")
 	alice.WaitForText("204 characters; a message holds 100. It is still in your prompt.")
 }
+
+func TestOverlongDirectMessageSuggestsQuery(t *testing.T) {
+	w := fakecluster.New(t)
+	w.Set(setting.LimitText, 100)
+	alice := fronttest.StartServer(t, w.N1, nil).LogIn("alice")
+	alice.WaitForText("#lobby alice> ")
+	alice.Type("/msg bob " + strings.Repeat("x", 200) + "\r")
+	alice.WaitForText("Ctrl-C, /query NAME")
+}

@@ -218,7 +218,7 @@ func TestTerminalOffersToSplitLongPasteIntoMessages(t *testing.T) {
 	bob.Type("\x03first\r")
 	bob.WaitForText("bob  first")
 	bob.Type("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // the /msg must not become part of the paste
-	bob.WaitForText("Nobody has the nickname nobody")
+	bob.WaitForText("No user has the nickname nobody")
 	bob.Type("\r")
 	fakecluster.WaitUntil(t, "the parts are sent", func() bool { return len(w.PostedTexts("#lobby")) == 4 })
 	bob.Type("last\r")

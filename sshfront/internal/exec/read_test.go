@@ -65,8 +65,8 @@ func TestNonMemberCannotReadRoom(t *testing.T) {
 		{"tail ops", "There is no room #ops that you can see."},
 		{"tail nowhere", "There is no room #nowhere that you can see."},
 		{"history open", "You are not in #open."},
-		{"tail @nobody", "Nobody has the nickname nobody."},
-		{"whois nobody", "Nobody has the nickname nobody."},
+		{"tail @nobody", "No user has the nickname nobody."},
+		{"whois nobody", "No user has the nickname nobody."},
 	} {
 		if status, out, err := h.Exec("bob", c.command); status != 1 || out != "" || !strings.HasPrefix(err, "moniker: "+c.want) {
 			t.Errorf("%s: %d %q %q", c.command, status, out, err)

@@ -59,7 +59,7 @@ func TestRefusedSendPrintsReason(t *testing.T) {
 	}{
 		{"send ops hi", "", 1, "There is no room #ops that you can see."},
 		{"send nowhere hi", "", 1, "There is no room #nowhere that you can see."},
-		{"send @nobody hi", "", 1, "Nobody has the nickname nobody."},
+		{"send @nobody hi", "", 1, "No user has the nickname nobody."},
 		{"send @alice hi", "", 1, "alice is you."},
 		{"send", "", 2, "send needs a ROOM."},
 		{"send --frob lobby", "", 2, "unknown flag"},

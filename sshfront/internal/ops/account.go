@@ -61,7 +61,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
 	switch {
 	case n.State == lease.Free:
-		return Change{}, newRefusal(fsm.NoSuchName, "Nobody has the nickname %s.", typed.Display)
+		return Change{}, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", typed.Display)
 	case n.Owner != a.Who:
 		return Change{}, newRefusal(fsm.NotTheirs, "%s belongs to another user.", n.Display)
 	case n.Team:

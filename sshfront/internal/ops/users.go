@@ -44,7 +44,7 @@ func (a Actor) FindNickOrLookAlike(typed string) (owned lease.Status, err error)
 	if reason := a.explainUnownedNick(n); reason != nil {
 		return owned, &Refusal{Code: fsm.NoSuchName, Phrase: reason}
 	}
-	return owned, newRefusal(fsm.NoSuchName, "Nobody has the nickname %s.", n.Display).withHint("/names shows who is connected.")
+	return owned, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", n.Display).withHint("/names shows who is connected.")
 }
 
 // ResolveOwner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
@@ -55,7 +55,7 @@ func (a Actor) ResolveOwner(typed string) (lease.Status, error) {
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
-	r := newRefusal(fsm.NoSuchName, "Nobody has the nickname %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
+	r := newRefusal(fsm.NoSuchName, "No user has the nickname %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
 	r.SimilarNick = owned.Display
 	return owned, r
 }

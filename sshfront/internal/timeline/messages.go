@@ -261,11 +261,11 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 	case e.Place != t.Place && !isConversation(e.Place):
 		t.showDeleted([]displayMessage{{place: e.Place, Message: m}})
 	case e.By != "":
-		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted what %s sent at %s", e.Old, e.Nick, at), false)
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that %s sent at %s", e.Old, e.Nick, at), false)
 	case e.Identity == t.identity():
-		t.screen.ShowResponse(t.screen.Text("What you sent at %s is deleted.", at))
+		t.screen.ShowResponse(t.screen.Text("One message that you sent at %s is deleted.", at))
 	default:
-		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted what they sent at %s", e.Nick, at), false)
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that they sent at %s", e.Nick, at), false)
 	}
 	if e.Identity == t.identity() || e.By == t.identity() {
 		t.showChangeContext(e)

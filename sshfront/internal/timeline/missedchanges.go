@@ -227,7 +227,7 @@ func (t *Timeline) showDeleted(all []displayMessage) {
 			s.ShowSystem(s.Text("%s: %s of %s are deleted, the first from %s", t.placeTitle(p.place), lang.Count(n, "message"), p.Nick, s.FormatTime(p.Wall)), false)
 			delete(count, author)
 		case n > 0:
-			s.ShowSystem(s.Text("%s: what %s sent at %s is deleted", t.placeTitle(p.place), p.Nick, s.FormatTime(p.Wall)), false)
+			s.ShowSystem(s.Text("%s: a message that %s sent at %s is deleted", t.placeTitle(p.place), p.Nick, s.FormatTime(p.Wall)), false)
 		}
 	}
 }

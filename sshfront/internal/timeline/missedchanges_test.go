@@ -77,7 +77,7 @@ func TestMissedChangesAreShownOnceOnReturnToRoom(t *testing.T) {
 		checkPrinted(o, &alice.Out, 0, typingStep(o, o.Bob, "/delete\r", "/edit s/ten/eight/\r", "/react +1\r"), "eight", "deleted")
 		checkPrinted(o, &alice.Out, 0, func() {
 			checkPrinted(o, &alice.Out, 1, typingStep(o, alice, "/join #ops\r"),
-				"at eight (edited, 10:30)", "#ops: what bob sent at 10:30 is deleted", "to alice: restart db2?")
+				"at eight (edited, 10:30)", "#ops: a message that bob sent at 10:30 is deleted", "to alice: restart db2?")
 		}, "typo")
 		checkPrinted(o, &alice.Out, 0, typingStep(o, alice, "/join #dev\r", "/join #ops\r"), changedMarker)
 		o.Log.Archive.Fail(archival.ErrIncomplete)
@@ -91,7 +91,7 @@ func TestChangesToMentionInOtherRoomAreShownImmediately(t *testing.T) {
 		o.Press(o.Bob, "alice: push\r")
 		checkPrinted(o, &alice.Out, 1, typingStep(o, o.Bob, "/edit alice: wait\r"), "alice: wait (edited")
 		checkPrinted(o, &alice.Out, 1, typingStep(o, o.Bob, "/edit never mind\r"), "never mind (edited")
-		checkPrinted(o, &alice.Out, 1, typingStep(o, o.Bob, "/delete\r"), "#ops: what bob sent")
+		checkPrinted(o, &alice.Out, 1, typingStep(o, o.Bob, "/delete\r"), "#ops: a message that bob sent")
 		carol := o.H1.LogInToLobby("carol")
 		o.Press(carol, "/join #ops\r")
 		for i := range 5 {
@@ -139,7 +139,7 @@ func TestNextLoginShowsChangesToAlreadyReadMessagesOnce(t *testing.T) {
 		checkPrintedAtLogin(o, 1, "at ten", "typo", "alice: push")
 		checkPrintedAtLogin(o, 0, changedMarker)
 		o.Press(o.Bob, "/delete\r", "/edit s/ten/eight/\r", "/join #ops\r", "/edit s/push/wait/\r")
-		checkPrintedAtLogin(o, 1, "at eight (edited, 10:30)", "@bob: what bob sent at 10:30 is deleted", "alice: wait (edited")
+		checkPrintedAtLogin(o, 1, "at eight (edited, 10:30)", "@bob: a message that bob sent at 10:30 is deleted", "alice: wait (edited")
 		checkPrintedAtLogin(o, 0, changedMarker)
 	})
 }

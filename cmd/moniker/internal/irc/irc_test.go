@@ -72,7 +72,7 @@ func TestChannelCommandsReturnStandardReplies(t *testing.T) {
 		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.sendAndExpect("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
 	bob.sendAndExpect("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :Not sent: You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
-		"NOTICE bob :Nobody has the nickname ghost...")
+		"NOTICE bob :No user has the nickname ghost...")
 	bob.sendAndExpect("PART #ops", "442 bob #ops ...")
 	bob.sendAndExpect("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
 	bob.sendAndExpect("JOIN #ops", ":bob JOIN #ops", "332 bob #ops :cake", "333 bob #ops alice ...", "353 bob = #ops :@alice bob", "366 ...")
