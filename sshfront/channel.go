@@ -67,6 +67,7 @@ func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 	}
 	h.ssh = channelWithReader{ch, h.in}
 	h.client.Bare = c.bareKey
+	h.client.CameDuringStart = c.cameDuringStart
 	h.term.Resize(0, 0)
 	h.startTimer = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(dropNoSession) })
 	return h

@@ -60,6 +60,7 @@ type conn struct {
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
 	startTime        time.Time
+	cameDuringStart  bool         // the node was still starting when the handshake began
 	lastActivity     atomic.Int64 // time of the last client activity, relative to startTime
 	requestLimit     *requestLimit
 	resumeStateBytes atomic.Int64  // total size of the resume states whose sessions have not started

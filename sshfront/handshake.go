@@ -72,7 +72,7 @@ func serverConfig() *ssh.ServerConfig {
 // first and a user with a key would become a guest.
 func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
 	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
-	if !guests {
+	if !guests && s.Health().Standing != session.Starting { // a starting node checks the setting once it has caught up
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}
 	return permissionsFor(id.Fingerprint(id.Guest(rand.Text()))), nil
@@ -103,6 +103,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errHandshakeTimeout)
 	defer cancel()
+	starting := s.Health().Standing == session.Starting
 	hc := s.gate.Conn(ctx, nc, admitted)
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
@@ -139,7 +140,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	c := &conn{
 		srv: s, net: nc, ssh: sc, key: key, bareKey: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans,
 		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
-		account: account, probe: make(chan struct{}, 1),
+		account: account, probe: make(chan struct{}, 1), cameDuringStart: starting,
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
 	if err == nil && key == "" {

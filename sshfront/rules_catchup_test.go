@@ -60,9 +60,27 @@ func checkSecondKeyWaitsForStartingNode(s *fronttest.Fixture) {
 }
 
 func checkKeyChosenByOldStateIsNotRefused(s *fronttest.Fixture) {
-	v := connectWhileStarting(s, fronttest.SettingCommand(setting.Allowlist, 1))
+	s.Starting.Store(true)
+	early := s.MustDial()
+	s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1))
+	s.Starting.Store(false)
+	v := s.Start(s.Interface, early, "ops")
+	s.WaitIdle()
 	v.AssertExited(3, "Connect again")
 	s.TryOpen("ops").AssertExited(1, allowlistOn.reason)
+}
+
+func connectGuestWhileStarting(s *fronttest.Fixture, guests int64) *fronttest.Client {
+	s.Interface, s.Guest, s.User = fronttest.InterfaceByName("terminal"), true, "visitor"
+	return connectWhileStarting(s, fronttest.SettingCommand(setting.Guests, guests))
+}
+
+func TestStartingNodeAdmitsGuestAfterCatchingUp(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) { connectGuestWhileStarting(s, 1).AssertRunning() })
+}
+
+func TestStartingNodeRefusesGuestIfGuestsAreOff(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) { connectGuestWhileStarting(s, 0).AssertExited(1, guestsOff.reason) })
 }
 
 func TestBotMayRetryIfLaggingNodeDidNotKnowItsKey(t *testing.T) {

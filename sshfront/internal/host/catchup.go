@@ -14,14 +14,13 @@ const catchUpPoll = 50 * time.Millisecond
 // before NotAdmitted, because programs take a refusal as final. It gives up after Limits.Commit, or when the context
 // of the client or the server ends. Any error is an *End with the cause Unreachable.
 func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
-	wasStarting := c.host.Health().Standing == Starting
 	for began := time.Now(); c.isStateTooOld(); {
 		if time.Since(began) >= c.host.Limits.Commit || server.Err() != nil || !sleepOrWake(ctx, catchUpPoll, nil) {
 			return c.notCaughtUpError()
 		}
 	}
 	// The handshake chose among the client's keys by the old state, so another of its keys may be the right one.
-	if wasStarting && !fsm.Query(c.host.View, func(st *fsm.State) bool { return ops.MayLogInAs(st, c.key, c.user) }) {
+	if c.CameDuringStart && !fsm.Query(c.host.View, func(st *fsm.State) bool { return ops.MayLogInAs(st, c.key, c.user) }) {
 		return c.wasBehindError()
 	}
 	return nil

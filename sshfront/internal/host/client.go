@@ -37,7 +37,8 @@ type Client struct {
 	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
 	Bare id.Fingerprint
 
-	IsHuman bool // a human is using the client, rather than a program
+	CameDuringStart bool // the node was still starting when the handshake began
+	IsHuman         bool // a human is using the client, rather than a program
 }
 
 // NewClient returns a client that authenticated with the given key and SSH user name.

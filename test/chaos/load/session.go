@@ -293,7 +293,8 @@ func (s *session) handleLoginRefusal(row string) {
 		updateOp(func(op *record.Op) { op.Owner = strings.TrimSpace(strings.TrimPrefix(row, "  its key ")) })
 	case strings.HasPrefix(row, "If ") && strings.Contains(row, " is you, connect with that key"):
 		s.completePending(record.Refused, nil)
-	case strings.Contains(row, "it cannot give out nicknames now"):
+	case strings.Contains(row, "it cannot give out nicknames now"), strings.Contains(row, "is starting and cannot reach a majority"),
+		strings.Contains(row, "so it cannot check your key"), strings.Contains(row, "was still catching up"):
 		s.completePending(record.Unsent, func(op *record.Op) { op.Reason = shortReason(row) })
 	case strings.Contains(row, "has no answer from the other nodes"):
 		updateOp(func(op *record.Op) { op.Reason = shortReason(row) }) // the claim may have been sent, so the outcome is unknown
