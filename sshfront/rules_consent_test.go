@@ -3,12 +3,14 @@ package sshfront_test
 import (
 	"slices"
 	"strings"
+	"testing"
 
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/history"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/keycode"
 )
 
 // This file has the consent and visibility rules of TestEveryInterfaceEnforcesEveryRule.
@@ -151,4 +153,14 @@ func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
 	if s.Interface.HasAbilities(fronttest.CanJoin) && !s.IsAliceInRoom("vault") {
 		s.Errorf("the operator cannot enter: %s", v.Text())
 	}
+}
+
+func TestBridgeUserMustConfirmNicknameThatResemblesPairingCode(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAsUser("bob", fsm.OpenCode{Proof: keycode.New().Proof("c")})
+		c := s.OpenJSONClientWithHello(`{"do":"hello","version":1,"person":true}`)
+		rename := fronttest.Req{Do: "nick", Nick: "41ZG6J7VZ8A"}
+		c.AssertRefused("confirm", rename)
+		c.MustSucceed(rename)
+	})
 }

@@ -21,7 +21,7 @@ func (j *requestJob) changeName() (requestPlan, error) {
 	if err != nil || n.Display == j.user.Name().Display {
 		return requestPlan{}, err
 	}
-	return requestPlan{claimNick: &n}, nil
+	return requestPlan{claimNick: &n}, j.actor().ConfirmNickIsNotKeyCode(n)
 }
 
 // slashCommandState carries state from one slash command to the next, as a terminal does.

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/text/width"
 )
 
-// A code has 60 bits of entropy and is valid for ten minutes. An attacker who reads the hash of a code from the Raft
-// log needs 2^14 hash iterations to test each guess, so an exhaustive search costs 2^74 hashes.
+// A code has 59 bits of entropy and is valid for ten minutes. An attacker who reads the hash of a code from the Raft
+// log needs 2^14 hash iterations to test each guess, so an exhaustive search costs 2^73 hashes.
 const (
 	Symbols    = 12 // number of symbols in a code
 	groupSize  = 4  // number of symbols in each space-separated group
@@ -32,14 +32,26 @@ const alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 // Code is a one-time code of 12 Crockford Base32 symbols.
 type Code string
 
-// New returns a random code.
+// minAlternations is how often input must alternate between letters and digits to resemble a code.
+const minAlternations = 2
+
+// New returns a random code that still resembles a code after any one typo. That holds for about half of all codes,
+// so it costs about one bit of entropy.
 func New() Code {
-	var b [Symbols]byte
-	_, _ = rand.Read(b[:]) // never fails: package rand ends the program instead
-	for i := range b {
-		b[i] = alphabet[b[i]%byte(len(alphabet))]
+	for {
+		var b [Symbols]byte
+		_, _ = rand.Read(b[:]) // never fails: package rand ends the program instead
+		for i := range b {
+			b[i] = alphabet[b[i]%byte(len(alphabet))]
+		}
+		alternations := 0
+		for group := range slices.Chunk(b[:], groupSize) {
+			alternations += countAlternations(string(group))
+		}
+		if alternations >= minAlternations+2 { // a typo removes at most two
+			return Code(b[:])
+		}
 	}
-	return Code(b[:])
 }
 
 // String formats the code in groups of four, as in K7QM 2XWD 9FHT. The result cannot be mistaken for a nickname,
@@ -155,14 +167,18 @@ func Looks(input string) (Code, bool) {
 		}
 		return c, wellGrouped && (strings.ContainsFunc(input, unicode.IsSpace) || strings.ContainsAny(input, "0123456789"))
 	}
-	changes := 0
+	return c, countAlternations(input) >= 3
+}
+
+// countAlternations returns how often a word changes between digits and other characters.
+func countAlternations(word string) (n int) {
 	digit := func(b byte) bool { return b >= '0' && b <= '9' }
-	for i := 1; i < len(input); i++ {
-		if digit(input[i]) != digit(input[i-1]) {
-			changes++
+	for i := 1; i < len(word); i++ {
+		if digit(word[i]) != digit(word[i-1]) {
+			n++
 		}
 	}
-	return c, changes >= 3
+	return n
 }
 
 // Said reports whether an outgoing chat message consists only of a one-time code, and returns the code. An ordinary
@@ -176,21 +192,23 @@ func Said(line string) (Code, bool) {
 	return c, isUnlikeWords(strings.FieldsFunc(normalizeInput(line), isSeparator))
 }
 
-// Resembles reports whether input could be a code in which one symbol is wrong, missing or extra. Some real nicknames
-// resemble a code, so callers must leave the user a way to continue.
+// Resembles reports whether input could be a code in which one symbol is wrong, missing or extra. Words and nicknames
+// often begin or end with a number, so input must alternate between letters and digits at least twice. A few real
+// nicknames still resemble a code, so callers must leave the user a way to continue.
 func Resembles(input string) bool {
-	groups := strings.FieldsFunc(normalizeInput(input), isSeparator)
+	groups := strings.Fields(strings.ReplaceAll(normalizeInput(input), "-", ""))
 	if len(groups) != 1 && len(groups) != Symbols/groupSize {
 		return false
 	}
-	typos, size := 0, Symbols/len(groups)
+	typos, alternations, size := 0, 0, Symbols/len(groups)
 	for _, g := range groups {
 		if strings.ContainsFunc(g, isNotAlphanumeric) {
 			return false
 		}
 		typos += max(len(g)-size, size-len(g))
+		alternations += countAlternations(g)
 	}
-	return typos <= 1 && isUnlikeWords(groups)
+	return typos <= 1 && alternations >= minAlternations
 }
 
 // isNotAlphanumeric reports whether r is neither an ASCII letter nor an ASCII digit.

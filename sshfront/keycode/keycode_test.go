@@ -107,21 +107,40 @@ func TestNumberOfPairingCodesFoundInTextIsLimited(t *testing.T) {
 
 func TestCodeWithOneTypoResemblesCode(t *testing.T) {
 	for input, want := range map[string]bool{
-		"41ZG6J7VZ8A":    true,
-		"41zg6j7vz8abx":  true,
-		"41ZG-6J7-Z8AB":  true,
-		"41ZG 6J7U Z8AB": true,
-		"ABCDEFGHJKM":    true,
-		"41ZG6J7VZ8":     false,
-		"christopher":    false,
-		"lunch at 12pm":  false,
-		"room 120 1300":  false,
-		"GOOD MORNING":   false,
-		"13800138000":    false,
-		"alice_199999":   false,
+		"41ZG6J7VZ8A":     true,
+		"41zg6j7vz8abx":   true,
+		"41ZG-6J7-Z8AB":   true,
+		"41ZG 6J7U Z8AB":  true,
+		"ZGYN-78M5DQ9":    true,
+		"johnsmith1990":   false,
+		"back from 10min": false,
+		"WHAT THE HECK":   false,
+		"INC00123456":     false,
+		"41ZG6J7VZ8":      false,
+		"christopher":     false,
+		"lunch at 12pm":   false,
+		"room 120 1300":   false,
+		"GOOD MORNING":    false,
+		"13800138000":     false,
+		"alice_199999":    false,
 	} {
 		if got := Resembles(input); got != want {
 			t.Errorf("%q resembles a code: %v", input, got)
+		}
+	}
+}
+
+func TestEveryNewCodeResemblesCodeAfterOneTypo(t *testing.T) {
+	for range 200 {
+		code := New()
+		for _, typed := range []string{code.String(), strings.ToLower(string(code))} {
+			for i := range typed {
+				for _, typo := range []string{"", "x", "7", typed[i:i+1] + "x"} {
+					if input := typed[:i] + typo + typed[i+1:]; typed[i] != ' ' && !Resembles(input) {
+						t.Fatalf("%q does not resemble the code %s", input, code)
+					}
+				}
+			}
 		}
 	}
 }

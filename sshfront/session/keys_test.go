@@ -280,9 +280,9 @@ func TestMistypedPairingCodeIsNotPublished(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
-	h.LogInToLobby("bartholomew1") // No code is valid yet.
+	h.LogInToLobby("bart1simpson") // No code is valid yet.
 	code := requestPairingCode(alice)
-	owner := h.LogInToLobby("bartholomew1")
+	owner := h.LogInToLobby("bart1simpson")
 
 	phone := h.LogInWithKey("41ZG6J7VZ8A", "phone", true)
 	phone.WaitForText(warning)
@@ -306,13 +306,13 @@ func TestMistypedPairingCodeIsNotPublished(t *testing.T) {
 func TestNicknameThatResemblesPairingCodeCanBeConfirmed(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	requestPairingCode(h.LogInToLobby("alice"))
-	bart := h.LogIn("bartholomew1")
+	bart := h.LogIn("bart1simpson")
 	bart.WaitForText("mistyped code")
-	bart.Type("bartholomew1\r")
-	bart.WaitForText("#lobby bartholomew1> ")
+	bart.Type("bart1simpson\r")
+	bart.WaitForText("#lobby bart1simpson> ")
 	bart.Out.Clear()
-	bart.Type("/nick bartholomew2\r")
+	bart.Type("/nick bart2simpson\r")
 	bart.WaitForText("mistyped code")
-	bart.Type("/nick bartholomew2\r")
-	bart.WaitForText("#lobby bartholomew2> ")
+	bart.Type("/nick bart2simpson\r")
+	bart.WaitForText("#lobby bart2simpson> ")
 }

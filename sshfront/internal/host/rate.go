@@ -29,7 +29,7 @@ const (
 // readsPerWrite is the ratio of the rate limit for read-only commands to the rate limit for messages.
 const readsPerWrite = 5
 
-// These constants limit attempts to use a /key add code. A code has 60 bits, so guessing is hopeless anyway. The
+// These constants limit attempts to use a /key add code. A code has 59 bits, so guessing is hopeless anyway. The
 // limits keep guesses out of the Raft log and let operators notice them.
 const (
 	guessInterval = time.Minute // sustained interval between attempts with one SSH key
