@@ -19,6 +19,9 @@ type history struct {
 // History returns a copy of the input history, oldest line first.
 func (e *Editor) History() []string { return append([]string(nil), e.history.lines...) }
 
+// ShowsHistory reports whether the user is browsing or searching the history.
+func (e *Editor) ShowsHistory() bool { return e.history.back > 0 || e.search.open }
+
 // SetHistory replaces the history. It keeps the newest 100 lines, up to 32 KiB.
 func (e *Editor) SetHistory(lines []string) {
 	e.history = history{}

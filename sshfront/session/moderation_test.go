@@ -427,3 +427,23 @@ func TestCommandIsNotAppendedToRestoredDraftAfterKeyThatDoesNotEdit(t *testing.T
 		})
 	}
 }
+
+func TestCommandIsNotAppendedToRestoredDraftAfterHistoryOrFromInputMethod(t *testing.T) {
+	for name, keys := range map[string][]string{
+		"Up and Down": {"\x1b[A", "\x1b[B", "/"}, "cancelled search": {"\x12", "j", "\x07", "/"}, "full-width slash": {"／"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+				h.LogInToLobby("alice")
+				bob := h.LogInToOps("bob")
+				for _, input := range append([]string{"one\x1b1", "/join #ops\r"}, keys...) {
+					bob.Type(input)
+					synctest.Wait()
+				}
+				bob.Type("msg alice psst\r")
+				waitForRestoredLine(bob, "one", "[to alice]  psst")
+			})
+		})
+	}
+}

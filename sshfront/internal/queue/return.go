@@ -118,7 +118,7 @@ func (q *Queue) pinRestoredLineIfSeen() {
 // text nor placed the cursor.
 func (q *Queue) HasUneditedRestoredLine() bool {
 	ed := q.screen.Editor
-	return q.restored.text != "" && q.restored.text == ed.Draft() && !ed.CursorKeyUsed()
+	return q.restored.text != "" && q.restored.text == ed.Draft() && !ed.CursorKeyUsed() && !ed.ShowsHistory()
 }
 
 // WithdrawRestoredLine temporarily removes an unedited restored line from the prompt, so that the new input p is not
@@ -126,14 +126,17 @@ func (q *Queue) HasUneditedRestoredLine() bool {
 // have seen the line. The line is restored again once the prompt is empty.
 func (q *Queue) WithdrawRestoredLine(p []byte, now time.Time) {
 	if !q.HasUneditedRestoredLine() {
-		q.restored = restoredLine{}
+		if !q.screen.Editor.ShowsHistory() { // The line comes back unedited when the user leaves the history.
+			q.restored = restoredLine{}
+		}
 		return
 	}
 	r, ed := q.restored, q.screen.Editor
 	typed, pasted := bytes.CutPrefix(p, []byte(bracketedPasteStart))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && q.isRestoredLinePossiblyUnseen(r, now)
-	if ed.AtRest() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
+	command := bytes.HasPrefix(typed, []byte("/")) || bytes.HasPrefix(typed, []byte("／"))
+	if ed.AtRest() && (unseen || command) {
 		q.restored = restoredLine{}
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)
