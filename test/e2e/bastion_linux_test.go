@@ -83,7 +83,8 @@ func (b *bastion) awaitProxies(t *testing.T, n int) {
 // passphrase prompt.
 func startChatUntilPassphrasePrompt(t *testing.T, d *demoCluster, config, nodes string) *terminal {
 	t.Helper()
-	alice := newTerminal(t, "alice", d.env, program, "chat", "-F", config, "alice@"+nodes)
+	const width = 120 // fits ssh's error after the hint in the status row
+	alice := newTerminalOfWidth(t, width, "alice", d.env, program, "chat", "-F", config, "alice@"+nodes)
 	alice.waitFor("continue connecting", waitTimeout)
 	alice.typeKeys("yes\r")
 	alice.waitFor("Enter passphrase", waitTimeout)

@@ -40,7 +40,12 @@ func (d *demoCluster) openTerminal(t *testing.T, keyOwner, name, node string) *t
 // newTerminal runs a command in an emulated terminal.
 func newTerminal(t *testing.T, name string, env []string, line ...string) *terminal {
 	t.Helper()
-	term, err := rig.StartInTerminal(newCommand(env, line...), screenWidth, screenHeight)
+	return newTerminalOfWidth(t, screenWidth, name, env, line...)
+}
+
+func newTerminalOfWidth(t *testing.T, width int, name string, env []string, line ...string) *terminal {
+	t.Helper()
+	term, err := rig.StartInTerminal(newCommand(env, line...), width, screenHeight)
 	if err != nil {
 		t.Fatal(err)
 	}
