@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -36,7 +37,7 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 		"the list would exceed its limit. A run that finds no difference is not in the\n" +
 		"audit log."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
-	return cmd
+	return c.withYesFlag(cmd)
 }
 
 func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bool) error {
@@ -51,7 +52,9 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	var answer allowSyncJSON
 	var warnings []string
 	var refused error
+	var hasTeam bool
 	if err := c.readState(ctx, func(s *fsm.State) {
+		hasTeam = len(s.Lease().Team()) > 0
 		answer, warnings = planAllowSync(s, l, keys)
 		refused = l.checkLimit(s, answer.Changes)
 		if answer.Unchanged+len(answer.Changes) == countChanges(answer.Changes, changeRemoved) {
@@ -62,6 +65,11 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	}
 	answer.DryRun = dry
 	if !dry && len(answer.Changes) > 0 {
+		if hasTeam {
+			if err := c.confirmOverridingTeam(ctx); err != nil {
+				return err
+			}
+		}
 		c.audit.input = answer.summary() + ":"
 		for _, ch := range answer.Changes {
 			c.audit.input += " " + map[string]string{changeRemoved: "-", changeAdded: "+", changeUpdated: "~"}[ch.Change] + shortKey(ch.Key)
@@ -80,6 +88,16 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	c.printWarnings(warnings)
 	c.warnIfAllowlistOff()
 	return cmp.Or(err, c.showAllowSyncResult(answer))
+}
+
+// confirmOverridingTeam asks before a file replaces the allowlist that `team sync` maintains. Otherwise a cron job from
+// before the team existed would readmit users who have left.
+func (c *call) confirmOverridingTeam(ctx context.Context) error {
+	warning := &cli.Error{
+		Exit: cli.Failed, What: "this cluster has a team, and the file differs from its keys.",
+		Do: "It may readmit users who have left. To change the team: moniker admin team sync FILE",
+	}
+	return c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes")
 }
 
 // planAllowSync returns the changes that make the allowlist contain exactly the given keys, with removals first. It

@@ -303,3 +303,14 @@ func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
 	f.mustApply(inc3, fsm.ForgetPerson{Who: ben})
 	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "/forget")
 }
+
+func TestAllowSyncNeedsConsentToOverrideTeam(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	request := func(options ...string) Request {
+		return Request{Args: append([]string{"allow", "sync", "-"}, options...), Stdin: strings.NewReader(string(keyFingerprint("phone")))}
+	}
+	f.expectNoChange(request(), 1, "has a team", "--yes")
+	f.expectNoChange(request("--dry-run"), 0)
+	expectOutputContains(t, f.runRequest(request("--yes")), 0, "added")
+}
