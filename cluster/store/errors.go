@@ -26,11 +26,12 @@ func (e *Error) Unwrap() error { return e.Err }
 // JoinAnew advises the operator to rejoin a node that has lost data. It warns against restoring an older copy of the
 // data directory. A node restored from a copy would forget the votes and entries that it acknowledged after the copy
 // was made, and the cluster could lose accepted messages.
-const JoinAnew = `Let the node rejoin with an empty data directory. With --peers it then replaces itself. Without, on another node:
+const JoinAnew = `If the other nodes have a majority, let this node rejoin with an empty data directory.
+With --peers it then replaces itself. Without, on another node:
   moniker admin node remove NAME
   moniker admin token create
 Do not put back an older copy of the data directory: messages that were accepted since could be lost.
-If too few other nodes are left for a majority, create a new cluster from the one with the newest data:
+Without a majority, keep the directory, and create a new cluster from the node with the newest data:
   moniker recover --dir DIR
 If none has its data, restore a backup: moniker restore`
 

@@ -333,3 +333,20 @@ func TestNodeConfigFileMayHaveBOMAndCRLF(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+func TestDamagedOptionsDoNotCostTheDataDir(t *testing.T) {
+	for _, file := range []string{optionsFile, furtherOptionsFile} {
+		f := openTempDataDir(t)
+		if err := errors.Join(f.SetRecord(Record{Name: "n1", SSH: "a:1", Peer: "a:2"}), f.Write(file, []byte{0})); err != nil {
+			t.Fatal(err)
+		}
+		_, _, err := ReadRecord(f.Dir())
+		if e := new(cli.Error); !errors.As(err, &e) || !strings.Contains(e.Do, "Delete it") {
+			t.Errorf("%s: got %#v", file, err)
+		}
+		f.Remove(file)
+		if _, ok, err := ReadRecord(f.Dir()); !ok {
+			t.Errorf("without %s: %v", file, err)
+		}
+	}
+}

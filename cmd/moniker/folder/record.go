@@ -117,7 +117,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 	}
 	if ok {
 		if err := Strict(data, &r.Options); err != nil {
-			return Record{}, false, Damaged(path, err.Error())
+			return Record{}, false, damagedOptions(path, err.Error())
 		}
 	}
 	path = filepath.Join(dir, furtherOptionsFile)
@@ -126,10 +126,15 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 	}
 	if ok {
 		if err := json.Unmarshal(data, &r.Further); err != nil {
-			return Record{}, false, Damaged(path, "it is not what moniker writes ("+err.Error()+")")
+			return Record{}, false, damagedOptions(path, "it is not what moniker writes ("+err.Error()+")")
 		}
 	}
 	return r, true, nil
+}
+
+// damagedOptions returns the error for a corrupt file that holds nothing but options.
+func damagedOptions(path, reason string) error {
+	return cli.Failf("It holds only options. Delete it, and start the node with all its options.", "%s is damaged: %s.", cli.Path(path), reason)
 }
 
 // SetRecord writes node.json and the option files. It deletes an option file if none of its options is set.
