@@ -200,7 +200,8 @@ func Resembles(input string) bool {
 	if len(groups) != 1 && len(groups) != Symbols/groupSize {
 		return false
 	}
-	typos, alternations, size := 0, 0, Symbols/len(groups)
+	size := Symbols / len(groups)
+	typos, alternations := 0, 0
 	for _, g := range groups {
 		if strings.ContainsFunc(g, isNotAlphanumeric) {
 			return false
