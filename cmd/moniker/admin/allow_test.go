@@ -64,7 +64,7 @@ func TestAddingOperatorWarnsAboutNewlyAdmittedKeys(t *testing.T) {
 func TestAllowlistSyncWarnsWhenRemovingTeamMember(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
-	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "ann is in the team")
+	expectOutputContains(t, f.runWithStdin("allow sync --yes", string(mallory)), 0, "ann is in the team")
 }
 
 func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
