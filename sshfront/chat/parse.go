@@ -24,6 +24,12 @@ const (
 // foldWidth converts full-width letters, digits and punctuation in s to their normal width.
 func foldWidth(s string) string { return width.Fold.String(s) }
 
+// StartsWithSlash reports whether input begins with a character that the slash key produces.
+func StartsWithSlash(input []byte) bool {
+	sign, _ := utf8.DecodeRune(input)
+	return strings.ContainsRune("/"+inputMethodSlashes, sign)
+}
+
 // normalizeSlash replaces a leading ／ or 、 from an input method with an ASCII slash if the line is a command.
 // Because ordinary text can also start with these characters, ／ must be followed by a word, and 、 by a command
 // name.

@@ -431,6 +431,7 @@ func TestCommandIsNotAppendedToRestoredDraftAfterKeyThatDoesNotEdit(t *testing.T
 func TestCommandIsNotAppendedToRestoredDraftAfterHistoryOrFromInputMethod(t *testing.T) {
 	for name, keys := range map[string][]string{
 		"Up and Down": {"\x1b[A", "\x1b[B", "/"}, "cancelled search": {"\x12", "j", "\x07", "/"}, "full-width slash": {"／"},
+		"slow link": {"\x1b[A", "\x1b[B/"}, "ideographic comma": {"、"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"moniker/sshfront/chat"
 )
 
 // bracketedPasteStart is what a terminal sends before pasted text.
@@ -115,10 +117,10 @@ func (q *Queue) pinRestoredLineIfSeen() {
 }
 
 // HasUneditedRestoredLine reports whether the prompt holds a restored line in which the user has neither changed the
-// text nor placed the cursor.
+// text nor placed the cursor. A line from the history may cover it.
 func (q *Queue) HasUneditedRestoredLine() bool {
 	ed := q.screen.Editor
-	return q.restored.text != "" && q.restored.text == ed.Draft() && !ed.CursorKeyUsed() && !ed.ShowsHistory()
+	return q.restored.text != "" && !ed.CursorKeyUsed() && (q.restored.text == ed.Draft() || ed.ShowsHistory())
 }
 
 // WithdrawRestoredLine temporarily removes an unedited restored line from the prompt, so that the new input p is not
@@ -126,17 +128,14 @@ func (q *Queue) HasUneditedRestoredLine() bool {
 // have seen the line. The line is restored again once the prompt is empty.
 func (q *Queue) WithdrawRestoredLine(p []byte, now time.Time) {
 	if !q.HasUneditedRestoredLine() {
-		if !q.screen.Editor.ShowsHistory() { // The line comes back unedited when the user leaves the history.
-			q.restored = restoredLine{}
-		}
+		q.restored = restoredLine{}
 		return
 	}
 	r, ed := q.restored, q.screen.Editor
 	typed, pasted := bytes.CutPrefix(p, []byte(bracketedPasteStart))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && q.isRestoredLinePossiblyUnseen(r, now)
-	command := bytes.HasPrefix(typed, []byte("/")) || bytes.HasPrefix(typed, []byte("／"))
-	if ed.AtRest() && (unseen || command) {
+	if ed.AtRest() && !ed.ShowsHistory() && (unseen || chat.StartsWithSlash(typed)) {
 		q.restored = restoredLine{}
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)
