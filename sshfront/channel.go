@@ -62,12 +62,10 @@ func (c channelWithReader) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 	h := &channel{
-		conn: c, client: c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()), in: c.account.NewInput(ch), wg: wg,
+		conn: c, client: c.newClient(), in: c.account.NewInput(ch), wg: wg,
 		done: make(chan struct{}), evicted: make(chan struct{}),
 	}
 	h.ssh = channelWithReader{ch, h.in}
-	h.client.Bare = c.bareKey
-	h.client.CameDuringStart = c.cameDuringStart
 	h.term.Resize(0, 0)
 	h.startTimer = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(dropNoSession) })
 	return h

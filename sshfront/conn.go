@@ -84,6 +84,13 @@ type conn struct {
 	suspensionChanged chan struct{} // closed when a suspension begins or ends; nil unless a bot or a command is waiting for such a change
 }
 
+// newClient returns the connection's client, for use by one session, command or request.
+func (c *conn) newClient() *session.Client {
+	client := c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr())
+	client.Bare, client.CameDuringStart = c.bareKey, c.cameDuringStart
+	return client
+}
+
 // serve runs the connection, and returns after all its goroutines have exited.
 func (c *conn) serve(ctx context.Context) {
 	alive, end := context.WithCancel(context.Background())
@@ -143,7 +150,7 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 				continue
 			}
 			idle.Reset(c.srv.Limits.Idle)
-			if ctx.Err() != nil {
+			if ctx.Err() != nil || c.newClient().MustReconnect() {
 				idle.Reset(clientCloseTimeout)
 			}
 		case <-idle.C:

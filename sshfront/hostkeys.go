@@ -172,7 +172,7 @@ func (a *hostKeyAnnouncer) handleProofRequest(ctx context.Context, wg *sync.Wait
 func (a *hostKeyAnnouncer) recordLearnedKey(ctx context.Context, key chat.HostKey) {
 	c := a.conn
 	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print, Node: c.srv.NodeName}
-	needless := c.key.Own().Guest() || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != ""
+	needless := c.key.Own().Guest() || c.newClient().NotAdmitted() != ""
 	c.srv.View(func(st *fsm.State) {
 		needless = needless || st.Level() < learn.Kind().Level() || st.KnowsHostKeyAt(learn.Key, learn.HostKey, learn.Node)
 	})

@@ -22,7 +22,7 @@ func (c *conn) handleReadyRequest(r *ssh.Request) {
 
 // handleNodesRequest replies with the addresses of all nodes, if the client is admitted to the chat.
 func (c *conn) handleNodesRequest(r *ssh.Request) {
-	if !r.WantReply || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != "" {
+	if !r.WantReply || c.newClient().NotAdmitted() != "" {
 		reply(r, false)
 		return
 	}

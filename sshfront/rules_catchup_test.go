@@ -68,6 +68,9 @@ func checkKeyChosenByOldStateIsNotRefused(s *fronttest.Fixture) {
 	s.WaitIdle()
 	v.AssertExited(3, "Connect again")
 	s.TryOpen("ops").AssertExited(1, allowlistOn.reason)
+	if _, err := early.NewSession(); err == nil {
+		s.Error("the connection stays open, so a client that shares it never connects again")
+	}
 }
 
 func connectGuestWhileStarting(s *fronttest.Fixture, guests int64) *fronttest.Client {

@@ -34,7 +34,7 @@
 // # Reading without a quorum
 //
 // A node that has had no quorum since it started shows nothing, because its copy may contain erased messages. A
-// command that reads waits 5 seconds for the quorum, and then exits with status 3. The command mentions -f exits with
+// command waits 10 seconds for the quorum, and then exits with status 3. The command mentions -f exits with
 // the same status after 20 seconds without a quorum.
 //
 // # Output

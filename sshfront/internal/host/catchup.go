@@ -19,11 +19,16 @@ func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
 			return c.notCaughtUpError()
 		}
 	}
-	// The handshake chose among the client's keys by the old state, so another of its keys may be the right one.
-	if c.CameDuringStart && !fsm.Query(c.host.View, func(st *fsm.State) bool { return ops.MayLogInAs(st, c.key, c.user) }) {
+	if c.MustReconnect() {
 		return c.wasBehindError()
 	}
 	return nil
+}
+
+// MustReconnect reports whether the handshake chose among the client's keys by an old state, and another of its keys
+// may be the right one.
+func (c *Client) MustReconnect() bool {
+	return c.CameDuringStart && !fsm.Query(c.host.View, func(st *fsm.State) bool { return ops.MayLogInAs(st, c.key, c.user) })
 }
 
 // isStateTooOld reports whether the node must not act on its state for this client. A starting node has only its last
