@@ -25,6 +25,9 @@ type Resolver interface {
 type singlePeerBootstrapChecker struct {
 	Discoverer
 	otherNodeAt string // first address at which another node answered; never reset, because a load balancer may route only a few probes to that node
+
+	wasUnreachable bool          // the last probes did not reach this node
+	listenUntil    time.Duration // end of the wait that began when the node became reachable
 }
 
 // bootstrapBlocker returns the reason why the node must not bootstrap a cluster, or "" if it may. entryProbe is the
@@ -46,6 +49,10 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 			e.otherNodeAt = s.addr
 		}
 	}
+	if reached && e.wasUnreachable { // an existing cluster could not dial the node until now either
+		e.listenUntil = elapsed + selfUnreachableWaitFactor*e.QuietPeriod
+	}
+	e.wasUnreachable = !reached
 	foreign := slices.DeleteFunc(probes, func(s probeResult) bool { return s.node == e.Key.ID() || isLocal(s.addr) })
 	switch {
 	case e.otherNodeAt != "":
@@ -59,6 +66,9 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 		return fmt.Sprintf("no cluster is bootstrapped, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
 	case !reached && e.Peer != "" && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
 		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s",
+			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
+	case elapsed < e.listenUntil:
+		return fmt.Sprintf("%s has only just begun to lead to this node, so it listens for %v whether a cluster knows it already. %s",
 			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	case isLoopbackAlias(entry, addrs) && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
 		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s",

@@ -125,6 +125,25 @@ func TestNodeDoesNotBootstrapAfterFindingAnotherNodeBehindLoadBalancer(t *testin
 	}
 }
 
+// A rebuilt machine has waited for its DNS record. Its old cluster can dial it only from now on.
+func TestNodeListensAgainOnceItsAddressLeadsToIt(t *testing.T) {
+	s := newDiscoverer(t, "chat:1")
+	network := fakeNetwork{ips: "203.0.113.1"}
+	s.Network, s.Resolver = network, network
+	s.Peer, s.QuietPeriod = "chat:1", 2*time.Second
+	checker := singlePeerBootstrapChecker{Discoverer: s}
+	self := probeResult{node: s.Key.ID()}
+	for _, step := range []struct {
+		elapsed time.Duration
+		probe   probeResult
+		waits   bool
+	}{{0, probeResult{}, true}, {8 * time.Second, self, true}, {67 * time.Second, self, true}, {68 * time.Second, self, false}} {
+		if reason := checker.bootstrapBlocker(t.Context(), step.probe, step.elapsed); (reason != "") != step.waits {
+			t.Errorf("after %v the reason to wait is %q", step.elapsed, reason)
+		}
+	}
+}
+
 // Two members have restarted with swapped IP addresses, and DNS has not been updated yet.
 func TestMemberRetainsAddressThatIsStillInPeerList(t *testing.T) {
 	s := newDiscoverer(t, "a:1", "b:1")
