@@ -180,12 +180,16 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 	if s.roster.channels[foldName(channel)] != nil { // already joined; this is common, because IRC clients send JOIN for all their channels whenever they start
 		return
 	}
-	if hasKey && !s.roomExists(channel) {
+	isNew := !s.roomExists(channel)
+	if hasKey && isNew {
 		s.reply("475", channel, "Not joined, because moniker has no channel keys. A private room needs an invitation, and a new room is open to every user. "+
 			"To create a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
 		return
 	}
 	_, joined := s.requestAndCatchUp(l, client.Request{Do: "join", Room: channel})
+	if joined && isNew && !s.lookUpRoom(channel).Private { // clients rejoin by themselves, even in the window of a private room that has closed
+		s.sendNotice(foldName(channel), foldName(channel)+" is a new room, open to all.")
+	}
 	if joined && hasKey && !s.lookUpRoom(channel).Private {
 		s.sendNotice(foldName(channel), "Every user can join and read "+channel+", because moniker has no channel keys.")
 	}

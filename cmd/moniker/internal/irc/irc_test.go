@@ -69,7 +69,7 @@ func TestChannelCommandsReturnStandardReplies(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.logIn("alice"), n.logIn("bob")
 	alice.sendAndExpect("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
-		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
+		"NOTICE #ops :#ops is a new room, open to all.", "403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.sendAndExpect("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
 	bob.sendAndExpect("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :Not sent: You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
 		"NOTICE bob :No user has the nickname ghost...")

@@ -61,7 +61,8 @@ func TestClaimingChatPartnersOldNickGivesPartnerAnAlias(t *testing.T) {
 func TestJoinWithChannelKeyDoesNotCreateRoom(t *testing.T) {
 	n := startNode(t)
 	alice := n.logIn("alice")
-	alice.sendAndExpect("JOIN #locked,#plain secret", "475 alice #locked ...", "NOTICE alice :... /mode #locked +i", ":alice JOIN #plain", "353 ...", "366 ...")
+	alice.sendAndExpect("JOIN #locked,#plain secret", "475 alice #locked ...", "NOTICE alice :... /mode #locked +i", ":alice JOIN #plain", "353 ...", "366 ...",
+		"NOTICE #plain :#plain is a new room, open to all.")
 	alice.sendAndExpect("MODE #locked", "403 ...")
 	n.logIn("bob").sendAndExpect("JOIN #plain secret", ":bob JOIN #plain", "353 ...", "366 ...", "NOTICE #plain :Every user can ...")
 }
