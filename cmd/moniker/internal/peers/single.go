@@ -27,7 +27,7 @@ type singlePeerBootstrapChecker struct {
 	otherNodeAt string // first address at which another node answered; never reset, because a load balancer may route only a few probes to that node
 
 	wasUnreachable bool          // the last probes did not reach this node
-	listenUntil    time.Duration // end of the wait that began when the node became reachable
+	listenUntil    time.Duration // end of the wait that began when the node first became reachable
 }
 
 // bootstrapBlocker returns the reason why the node must not bootstrap a cluster, or "" if it may. entryProbe is the
@@ -49,7 +49,7 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 			e.otherNodeAt = s.addr
 		}
 	}
-	if reached && e.wasUnreachable { // an existing cluster could not dial the node until now either
+	if reached && e.wasUnreachable && e.listenUntil == 0 { // an existing cluster could not dial the node until now either
 		e.listenUntil = elapsed + selfUnreachableWaitFactor*e.QuietPeriod
 	}
 	e.wasUnreachable = !reached

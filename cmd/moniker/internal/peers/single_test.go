@@ -137,7 +137,13 @@ func TestNodeListensAgainOnceItsAddressLeadsToIt(t *testing.T) {
 		elapsed time.Duration
 		probe   probeResult
 		waits   bool
-	}{{0, probeResult{}, true}, {8 * time.Second, self, true}, {67 * time.Second, self, true}, {68 * time.Second, self, false}} {
+	}{
+		{0, probeResult{}, true},
+		{8 * time.Second, self, true},
+		{30 * time.Second, probeResult{}, true}, // a lost probe does not prolong the wait
+		{67 * time.Second, self, true},
+		{68 * time.Second, self, false},
+	} {
 		if reason := checker.bootstrapBlocker(t.Context(), step.probe, step.elapsed); (reason != "") != step.waits {
 			t.Errorf("after %v the reason to wait is %q", step.elapsed, reason)
 		}
