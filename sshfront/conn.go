@@ -146,11 +146,15 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			callback()
 		case <-c.closed:
 			open--
+			mustReconnect := c.newClient().MustReconnect()
+			if mustReconnect { // otherwise quick retries would keep the connection open
+				c.refusal.Store(lang.New("%s was still catching up when you connected. Connect again.", c.srv.NodeName))
+			}
 			if open > 0 {
 				continue
 			}
 			idle.Reset(c.srv.Limits.Idle)
-			if ctx.Err() != nil || c.newClient().MustReconnect() {
+			if ctx.Err() != nil || mustReconnect {
 				idle.Reset(clientCloseTimeout)
 			}
 		case <-idle.C:

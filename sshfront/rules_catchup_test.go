@@ -1,7 +1,9 @@
 package sshfront_test
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
@@ -104,5 +106,21 @@ func TestOperatorReachesAdminOnStartingNode(t *testing.T) {
 		v := s.RunCommand("admin watch")
 		s.Wait(2 * s.Srv.Limits.Commit)
 		v.AssertRunning()
+	})
+}
+
+func TestQuickRetryDoesNotKeepConnectionFromStartingNodeOpen(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.Starting.Store(true)
+		early := s.MustDial()
+		s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1))
+		s.Starting.Store(false)
+		first, err := early.NewSession()
+		s.Must(err)
+		_ = first.Run("who")
+		s.Wait(time.Millisecond)
+		if _, err := early.NewSession(); err == nil || !strings.Contains(err.Error(), "Connect again") {
+			s.Errorf("the retry gets %v", err)
+		}
 	})
 }
