@@ -25,8 +25,8 @@ func (s *session) lookUpRoom(room string) client.Place {
 
 func (s *session) roomExists(room string) bool { return s.lookUpRoom(room).Room != "" }
 
-// syncChannels makes the client's channels, member lists and topics match the user's rooms in the cluster. It returns
-// all rooms that the user can see.
+// syncChannels makes the client's channels, member lists, modes and topics match the user's rooms in the cluster. It
+// returns all rooms that the user can see.
 func (s *session) syncChannels() []client.Place {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	if err != nil {
@@ -43,6 +43,7 @@ func (s *session) syncChannels() []client.Place {
 			s.showOwnJoin(makeLine(s.ownSource(), "JOIN", p.Room), p)
 		} else if p.Joined {
 			s.syncMembers(p.Room)
+			s.syncModes(p)
 		} else if p.Invited {
 			s.sendNotice("", "You are invited to "+p.Room+".")
 		}
@@ -91,6 +92,7 @@ func (s *session) showOwnJoin(joined ircmsg.Message, p client.Place) {
 	channel := joined.Params[0]
 	s.send(joined)
 	s.roster.channels[channel], s.roster.topics[channel] = map[string]bool{}, p.Topic
+	s.roster.flags[channel] = flagsOf(p)
 	if p.Topic != "" {
 		s.showTopic(p)
 	}

@@ -58,7 +58,7 @@ func (s *session) showEvent(e client.Event) {
 		s.reportLostEvents(e)
 	default:
 		if change := modeForEvent(e.Event); change != "" {
-			s.send(eventLine(e, s.actorHostmask(e), "MODE", e.Room, change))
+			s.showModeChange(e, modeChange{mode: change})
 		} else if text := s.describeEvent(e); text != "" {
 			s.sendNotice(e.Room, text)
 		}

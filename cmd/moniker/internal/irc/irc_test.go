@@ -379,6 +379,12 @@ func TestChannelsAreResyncedAfterLostEvents(t *testing.T) {
 	alice.sync("PRIVMSG #lobby :gap begins", "MONIKER #ops edit CANCELLED", "MONIKER @bob delete", "PRIVMSG #lobby :gap ends")
 	bob.expect("NOTICE bob :You were offline for a long time...", "NOTICE bob :You are invited to #vault.", "NOTICE bob :A message of ali was deleted.",
 		":ali NOTICE #ops :CANCELLED (edited)", ":ali PRIVMSG #lobby :gap ends")
+
+	alice.sync("MODE #ops +i")
+	bob.expect(":ali MODE #ops +i")
+	alice.sync("PRIVMSG #lobby :gap begins", "MODE #ops -i", "MODE #ops -i", "MODE #ops +m", "PRIVMSG #lobby :gap ends")
+	bob.expect("NOTICE bob :You were offline for a long time...", "MODE #ops -i", "MODE #ops +m", "NOTICE bob :You are invited to #vault.",
+		":ali PRIVMSG #lobby :gap ends")
 }
 
 func TestReadPositionsSurviveBridgeShutdown(t *testing.T) {

@@ -161,14 +161,42 @@ func (s *session) changeModes(l line, p client.Place) {
 	}
 }
 
+// roomFlags lists the mode letters that a moderator can change.
+const roomFlags = "imR"
+
+// flagsOf returns whether each of the roomFlags is set in a room.
+func flagsOf(p client.Place) map[string]bool {
+	return map[string]bool{"i": p.Private, "m": p.ReadOnly, "R": p.Registered}
+}
+
+// showModeChange shows a mode change from an event.
+func (s *session) showModeChange(e client.Event, c modeChange) {
+	if shown := s.roster.flags[e.Room]; shown != nil {
+		shown[c.letter()] = c.isAdd()
+	}
+	s.send(eventLine(e, s.actorHostmask(e), "MODE", e.Room, c.mode))
+}
+
+// syncModes sends the mode changes that the client has missed in a joined channel.
+func (s *session) syncModes(p client.Place) {
+	shown, current := s.roster.flags[p.Room], flagsOf(p)
+	for letter := range strings.SplitSeq(roomFlags, "") {
+		switch {
+		case current[letter] == shown[letter]:
+		case current[letter]:
+			s.send(serverLine("MODE", p.Room, "+"+letter))
+		default:
+			s.send(serverLine("MODE", p.Room, "-"+letter))
+		}
+	}
+	s.roster.flags[p.Room] = current
+}
+
 func (s *session) showModes(p client.Place) {
-	modes := "+nt"
-	for _, m := range []struct {
-		letter string
-		on     bool
-	}{{"i", p.Private}, {"m", p.ReadOnly}, {"R", p.Registered}} {
-		if m.on {
-			modes += m.letter
+	modes, flags := "+nt", flagsOf(p)
+	for letter := range strings.SplitSeq(roomFlags, "") {
+		if flags[letter] {
+			modes += letter
 		}
 	}
 	s.reply("324", p.Room, modes)

@@ -19,11 +19,15 @@ type roster struct {
 	owners   map[string]string          // maps a case-folded nickname to the identity that owns it
 	partners map[string]string          // maps a case-folded nickname to the identity that gets the direct messages sent to that nickname
 	topics   map[string]string          // maps a channel to its topic
+	flags    map[string]map[string]bool // maps a channel to its modes; see flagsOf
 	former   []string                   // identities that have left all shared channels, most recent last
 }
 
 func newRoster() roster {
-	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}, map[string]string{}, nil}
+	return roster{
+		channels: map[string]map[string]bool{}, names: map[string]string{}, owners: map[string]string{},
+		partners: map[string]string{}, topics: map[string]string{}, flags: map[string]map[string]bool{},
+	}
 }
 
 // makeAlias returns an alias of the form name[host] that distinguishes a user from another with the same nickname.
@@ -124,4 +128,5 @@ func (r *roster) removeChannel(channel string) {
 	}
 	delete(r.channels, channel)
 	delete(r.topics, channel)
+	delete(r.flags, channel)
 }
