@@ -57,8 +57,12 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these commands.
 		return "package"
-	case l == "moniker admin team sync team":
-		d.runAdmin(t, "team", "sync", d.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
+	case l == "moniker admin team sync team": // A team is the alternative to `allow sync`, so it gets its own cluster.
+		team := newDemoWithCleanup(t)
+		if err := team.start(); err != nil {
+			t.Fatal(err)
+		}
+		team.runAdmin(t, "team", "sync", team.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
 		return "admin"
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
