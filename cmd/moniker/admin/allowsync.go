@@ -23,6 +23,13 @@ type allowSyncJSON struct {
 	DryRun    bool         `json:"dry_run"`
 }
 
+// allowSyncPlan is what `allow sync` would do in the current state.
+type allowSyncPlan struct {
+	allowSyncJSON
+	warnings []string
+	hasTeam  bool // `team sync` maintains the allowlist
+}
+
 func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 	var dry bool
 	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("sync FILE", "replace the allowlist with the keys in a file", func(cmd *cobra.Command, args []string) error {
@@ -49,33 +56,22 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	if err != nil {
 		return err
 	}
-	var answer allowSyncJSON
-	var warnings []string
-	var refused error
-	var hasTeam bool
-	if err := c.readState(ctx, func(s *fsm.State) {
-		hasTeam = len(s.Lease().Team()) > 0
-		answer, warnings = planAllowSync(s, l, keys)
-		refused = l.checkLimit(s, answer.Changes)
-		if answer.Unchanged+len(answer.Changes) == countChanges(answer.Changes, changeRemoved) {
-			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its user, and cannot log in.")
-		}
-	}); err != nil || refused != nil {
-		return cmp.Or(err, refused)
+	plan, err := c.planAllowSync(ctx, l, keys)
+	if err != nil {
+		return err
 	}
+	answer := plan.allowSyncJSON
 	answer.DryRun = dry
 	if !dry && len(answer.Changes) > 0 {
-		if hasTeam {
-			if err := c.confirmOverridingTeam(ctx); err != nil {
-				return err
-			}
-		}
 		c.audit.input = answer.summary() + ":"
 		for _, ch := range answer.Changes {
 			c.audit.input += " " + map[string]string{changeRemoved: "-", changeAdded: "+", changeUpdated: "~"}[ch.Change] + shortKey(ch.Key)
 			if len(c.audit.input) > audit.MaxCommand {
 				break
 			}
+		}
+		if err := c.confirmOverridingTeam(ctx, l, keys, plan); err != nil {
+			return err
 		}
 		if err := c.beginChangeWithoutState(ctx); err != nil {
 			return err
@@ -85,25 +81,42 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	if err != nil && len(answer.Changes) == 0 {
 		return err
 	}
-	c.printWarnings(warnings)
+	c.printWarnings(plan.warnings)
 	c.warnIfAllowlistOff()
 	return cmp.Or(err, c.showAllowSyncResult(answer))
 }
 
+// planAllowSync reads the current state and returns the plan for the given keys, or the reason to refuse them.
+func (c *call) planAllowSync(ctx context.Context, l keyList, keys []pubkey.Key) (plan allowSyncPlan, err error) {
+	var refused error
+	err = c.readState(ctx, func(s *fsm.State) {
+		plan.hasTeam = len(s.Lease().Team()) > 0
+		plan.allowSyncJSON, plan.warnings = diffAllowlist(s, l, keys)
+		refused = l.checkLimit(s, plan.Changes)
+		if plan.Unchanged+len(plan.Changes) == countChanges(plan.Changes, changeRemoved) {
+			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its user, and cannot log in.")
+		}
+	})
+	return plan, cmp.Or(err, refused)
+}
+
 // confirmOverridingTeam asks before a file replaces the allowlist that `team sync` maintains. Otherwise a cron job from
 // before the team existed would readmit users who have left.
-func (c *call) confirmOverridingTeam(ctx context.Context) error {
+func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubkey.Key, plan allowSyncPlan) error {
+	if !plan.hasTeam || c.yes {
+		return nil
+	}
 	warning := &cli.Error{
 		Exit: cli.Failed, What: "this cluster has a team, and the file differs from its keys.",
 		Do: "It may readmit users who have left. To change the team: moniker admin team sync FILE",
 	}
-	return c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes")
+	return c.confirmSyncPlan(ctx, warning, plan, func() (any, error) { return c.planAllowSync(ctx, l, keys) })
 }
 
-// planAllowSync returns the changes that make the allowlist contain exactly the given keys, with removals first. It
+// diffAllowlist returns the changes that make the allowlist contain exactly the given keys, with removals first. It
 // also returns a warning for each given key that will still be blocked, and for each other key that will still be
 // admitted.
-func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
+func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
 	for _, k := range keys {

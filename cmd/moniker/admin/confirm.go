@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -85,4 +86,17 @@ func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, 
 		return err
 	}
 	return recheck()
+}
+
+// confirmSyncPlan asks for consent to a plan of `team sync` or `allow sync`. The state can change during the
+// prompt, so it then plans again, and returns an error if the result differs.
+func (c *call) confirmSyncPlan(ctx context.Context, warning *cli.Error, plan any, planAgain func() (any, error)) error {
+	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {
+		return err
+	}
+	now, err := planAgain()
+	if err == nil && !reflect.DeepEqual(now, plan) {
+		return cli.Failf("Nothing was changed. Repeat the command.", "users or keys have changed while the question was open.")
+	}
+	return err
 }

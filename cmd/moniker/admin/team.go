@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -140,14 +139,7 @@ func (c *call) confirmTeamPlan(ctx context.Context, users []*team.User, plan tea
 		return nil
 	}
 	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Confirmations, "\n")}
-	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {
-		return err
-	}
-	now, err := c.planTeamSync(ctx, users)
-	if err == nil && !reflect.DeepEqual(now, plan) {
-		return cli.Failf("Nothing was changed. Repeat the command.", "users or keys have changed while the question was open.")
-	}
-	return err
+	return c.confirmSyncPlan(ctx, warning, plan, func() (any, error) { return c.planTeamSync(ctx, users) })
 }
 
 // applyTeamPlan applies a plan and returns the changes that succeeded. It also ends the sessions whose keys are not

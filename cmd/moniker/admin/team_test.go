@@ -314,3 +314,23 @@ func TestAllowSyncNeedsConsentToOverrideTeam(t *testing.T) {
 	f.expectNoChange(request("--dry-run"), 0)
 	expectOutputContains(t, f.runRequest(request("--yes")), 0, "added")
 }
+
+func TestAllowSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	hireBen := func(context.Context, string) (string, error) {
+		f.syncTeam("", "ann laptop", "ben desk")
+		return "y", nil
+	}
+	request := func() Request {
+		return Request{Args: []string{"allow", "sync", "-"}, Stdin: strings.NewReader(string(keyFingerprint("phone"))), Ask: hireBen}
+	}
+	expectOutputContains(t, f.runRequest(request()), 1, "have changed while the question was open")
+	if !f.State.UnlistedKey(keyFingerprint("phone")) {
+		t.Error("the outdated plan was applied")
+	}
+	expectOutputContains(t, f.runRequest(request()), 0, "1 added, 2 removed")
+	if got := f.lastAuditedCommand(); !strings.Contains(got, "1 added, 2 removed") {
+		t.Errorf("the audit log lacks the confirmed difference: %s", got)
+	}
+}
