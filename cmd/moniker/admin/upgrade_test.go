@@ -12,7 +12,7 @@ import (
 func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
 	f := newEmptyCluster(t)
 	third.Name, third.ID = "n3", node3
-	f.status = cluster.Status{Level: 1, Nodes: []cluster.NodeStatus{
+	f.status = cluster.Status{Quorum: true, Level: 1, Nodes: []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Knows: 2, Release: "v1.4.0"},
 		{Name: "n2", ID: node2, Voter: true, Reachable: true, Knows: 2, Release: "v1.4.0"}, third,
 	}}
@@ -73,8 +73,9 @@ func TestUpgradeErrorsMapToExitStatuses(t *testing.T) {
 func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 1})
 	for want, s := range map[string]cluster.Status{
-		"feature level 1; level 2 needs a newer release on n3\n":           f.status,
-		"feature level 1; all nodes know level 2: moniker admin upgrade\n": {Level: 1, Nodes: f.status.Nodes[:2]},
+		"feature level 1; level 2 needs a newer release on n3\n":                         f.status,
+		"feature level 1; all nodes know level 2: moniker admin upgrade\n":               {Quorum: true, Level: 1, Nodes: f.status.Nodes[:2]},
+		"feature level 1; it may be higher, because this node cannot reach a majority\n": {Level: 1, Nodes: f.status.Nodes[:2]},
 		"feature level 2\n": {Level: 2, Nodes: f.status.Nodes[:2]},
 	} {
 		if got := featureLevelLine(s); got != want {
