@@ -184,6 +184,22 @@ func TestLineInterruptedByKickIsNotPostedInOtherRoom(t *testing.T) {
 	})
 }
 
+func TestCommandIsNotJoinedToInterruptedLine(t *testing.T) {
+	for _, slash := range []string{"/", "／", "、"} {
+		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+			alice.typeInput("for ops al")
+			synctest.Wait()
+			r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+			synctest.Wait()
+			alice.typeInput(slash + "join #ops\r")
+			synctest.Wait()
+			if all := alice.session.base.screen.Editor.History(); slices.Contains(all, "for ops al"+slash+"join #ops") {
+				t.Errorf("Up has %q", all)
+			}
+		})
+	}
+}
+
 // A message is refused because its author is kicked while it is in flight.
 func TestUnsentLinesMoveToPromptHistoryAfterKick(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
@@ -338,6 +354,17 @@ func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 		synctest.Wait()
 		if screen := alice.out.String(); strings.Count(screen, "bob deleted a message that alice sent") != 1 {
 			t.Errorf("want only the deletion before the kick in\n%s", screen)
+		}
+	})
+}
+
+func TestRenameToRegisteredNickIsNotShownAsJoin(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.apply(fsm.JoinTeam{Nick: nameOf("bob"), Owner: idOf("bob")})
+		r.apply(fsm.JoinTeam{Nick: nameOf("rob"), Owner: idOf("bob")})
+		if !alice.outputContains("bob is now rob") || alice.outputContains("rob joined") {
+			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 	})
 }

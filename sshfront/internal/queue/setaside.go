@@ -162,7 +162,7 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 	l := &q.interrupted
 	p = bytes.TrimPrefix(p, []byte(bracketedPasteStart))
 	edits := len(p) > 0 && p[0] < ' ' && !bytes.ContainsRune([]byte("\r\n\t\b"), rune(p[0]))
-	if now.Sub(l.lastTyped) >= InterruptionPause || edits || (q.screen.Editor.Typed() == "" && bytes.HasPrefix(p, []byte("/"))) {
+	if now.Sub(l.lastTyped) >= InterruptionPause || edits || (q.screen.Editor.Typed() == "" && chat.StartsWithSlash(p)) {
 		*l = interruptedLine{}
 	}
 	l.lastTyped = now

@@ -88,7 +88,9 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 	}
 	switch e.Kind {
 	case turn.Granted, turn.RoomJoined:
-		t.showPresence(e, screen.Joined)
+		if !isPartOfRename(events[i:], e) {
+			t.showPresence(e, screen.Joined)
+		}
 	case turn.Freed, turn.Reserved, turn.Graced:
 		t.showPresence(e, screen.Left)
 	case turn.RoomParted:
@@ -175,7 +177,7 @@ func (t *Timeline) ExplainLostAccess(place string) string {
 	return t.user.Texts().RoomClosed(place, t.lastDeparture.place == place)
 }
 
-// isPartOfRename reports whether the Attached event e was caused by /nick. events must start with e.
+// isPartOfRename reports whether e belongs to a rename of its session. events must start with e.
 func isPartOfRename(events []*turn.Event, e *turn.Event) bool {
 	return slices.ContainsFunc(events, func(o *turn.Event) bool {
 		return o.Kind == turn.Renamed && o.ID.Index == e.ID.Index && o.Session == e.Session
