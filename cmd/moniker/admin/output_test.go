@@ -249,7 +249,7 @@ func TestRoomDetailsOutput(t *testing.T) {
 		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
-	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
 
 // createModeratedRoom creates the private room #ops with alice as room operator. The room has a topic, slow mode, one

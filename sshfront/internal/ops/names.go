@@ -108,7 +108,7 @@ func ParseUser(typed string) (lease.Nick, error) {
 func ParseRoom(typed string) (string, error) {
 	n, err := parseRoom(typed)
 	if err != nil {
-		return "", err
+		return "", lang.New("Rooms are named like nicknames. %s", err)
 	}
 	if name := "#" + n.Key; room.Valid(name) {
 		return name, nil
@@ -150,7 +150,7 @@ func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 func MayLogInAs(st *fsm.State, key id.Fingerprint, user string) bool {
 	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
 	who, admitted := st.Keys().Who(key)
-	_, operator := st.Members().Operator(who)
+	operator := st.IsOperator(who)
 	admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
 	return admitted && (operator || err != nil || !IsOwnedByOther(st, who, lease.Nick(name)))
 }
