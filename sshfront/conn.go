@@ -14,6 +14,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 	"moniker/sshfront/resume"
@@ -148,7 +149,7 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			open--
 			mustReconnect := c.newClient().MustReconnect()
 			if mustReconnect { // otherwise quick retries would keep the connection open
-				c.refusal.Store(lang.New("%s was still catching up when you connected. Connect again.", c.srv.NodeName))
+				c.refusal.Store(host.ReconnectText(c.srv.NodeName))
 			}
 			if open > 0 {
 				continue

@@ -289,7 +289,7 @@ func (c *call) authorize() error {
 		return nil
 	}
 	ok := false
-	c.node.View(func(s *fsm.State) { _, ok = s.Members().Operator(c.Who) })
+	c.node.View(func(s *fsm.State) { ok = s.IsOperator(c.Who) })
 	if ok && c.Who != "" {
 		return nil
 	}

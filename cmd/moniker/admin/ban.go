@@ -203,7 +203,7 @@ func (c *call) applyBan(ctx context.Context, proposal fsm.Ban, found *resolvedTa
 func (c *call) dryRunBan(proposal fsm.Ban, found resolvedTarget) (result banJSON, err error) {
 	c.node.View(func(s *fsm.State) {
 		who := id.Identity(found.subject)
-		if _, operator := s.Members().Operator(who); operator {
+		if s.IsOperator(who) {
 			err = answerToError(fsm.Answer{Code: fsm.IsOperator}, found.shortName())
 		} else if who.Guest() {
 			err = answerToError(fsm.Answer{Code: fsm.NoKey}, found.shortName())

@@ -206,7 +206,7 @@ func (c *call) keyTakenError(key id.Fingerprint) error {
 	operator := false
 	c.node.View(func(s *fsm.State) {
 		owner = targetArg{key: pubkey.Key{Print: key}}.find(s)
-		_, operator = s.Members().Operator(key.Own())
+		operator = s.IsOperator(key.Own())
 	})
 	if operator {
 		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(key), "%s is the key of an operator.", shortKey(key))

@@ -60,7 +60,7 @@ func (c *call) usersInNetwork(subject string, exclude id.Identity) (names []stri
 	for group := range lease.Groups {
 		c.node.View(func(s *fsm.State) {
 			for _, person := range s.Origins().In(group) {
-				_, operator := s.Members().Operator(person.Who)
+				operator := s.IsOperator(person.Who)
 				from := slices.ContainsFunc(person.Addresses(), func(address string) bool {
 					a, err := netip.ParseAddr(address)
 					return err == nil && p.Contains(a.Unmap().WithZone(""))

@@ -109,7 +109,7 @@ func (c command) awaitCatchUp(line string) error {
 }
 
 func (c command) isOperator() (operator bool) {
-	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(c.Client.Identity()) })
+	c.Host.View(func(st *fsm.State) { operator = st.IsOperator(c.Client.Identity()) })
 	return operator
 }
 

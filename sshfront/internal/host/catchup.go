@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/lang"
 )
 
 const catchUpPoll = 50 * time.Millisecond
@@ -51,7 +52,11 @@ func (c *Client) notCaughtUpError() *End {
 	return &End{Cause: Unreachable, Text: text + h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)}
 }
 
-// wasBehindError asks a client to connect again, because the node identified it by an old state.
 func (c *Client) wasBehindError() *End {
-	return &End{Cause: Unreachable, Text: c.Lang().Text("%s was still catching up when you connected. Connect again.", c.host.NodeName)}
+	return &End{Cause: Unreachable, Text: ReconnectText(c.host.NodeName).In(c.Lang())}
+}
+
+// ReconnectText asks a client to connect again, because the named node identified it by an old state.
+func ReconnectText(node string) *lang.Phrase {
+	return lang.New("%s was still catching up when you connected. Connect again.", node)
 }

@@ -131,7 +131,7 @@ func (r *admissionResult) rejectionReason() string {
 // operator on a banned network can still log in and lift the ban.
 func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
-	_, operator := st.Members().Operator(who)
+	operator := st.IsOperator(who)
 	v := admissionResult{
 		who: who, removed: !admitted, now: st.Time(),
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,

@@ -81,7 +81,7 @@ func (a Actor) checkCanJoin(st *fsm.State, join fsm.Join) error {
 func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 	privileged := false
 	a.View(func(st *fsm.State) {
-		_, operator := st.Members().Operator(a.Who)
+		operator := st.IsOperator(a.Who)
 		privileged = operator && !st.Rooms().In(name, a.Who)
 	})
 	if !privileged {
