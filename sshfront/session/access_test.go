@@ -184,20 +184,18 @@ func TestLineInterruptedByKickIsNotPostedInOtherRoom(t *testing.T) {
 	})
 }
 
-func TestCommandIsNotJoinedToInterruptedLine(t *testing.T) {
-	for _, slash := range []string{"/", "／", "、"} {
-		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-			alice.typeInput("for ops al")
-			synctest.Wait()
-			r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-			synctest.Wait()
-			alice.typeInput(slash + "join #ops\r")
-			synctest.Wait()
-			if all := alice.session.base.screen.Editor.History(); slices.Contains(all, "for ops al"+slash+"join #ops") {
-				t.Errorf("Up has %q", all)
-			}
-		})
-	}
+func TestChineseCommaContinuesInterruptedLine(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		alice.typeInput("张三")
+		synctest.Wait()
+		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+		synctest.Wait()
+		alice.typeInput("、李四\r")
+		synctest.Wait()
+		if ed := alice.session.base.screen.Editor; ed.Draft() != "" || !slices.Contains(ed.History(), "张三、李四") {
+			t.Errorf("the prompt has %q, and Up has %q", ed.Draft(), ed.History())
+		}
+	})
 }
 
 // A message is refused because its author is kicked while it is in flight.

@@ -156,13 +156,14 @@ func (q *Queue) ClearForNickPrompt() {
 }
 
 // BeforeTyping inspects input before the editor receives it. The input ends an interrupted line if it follows a
-// pause, is an editing key, or starts a command.
+// pause, is an editing key, or starts with an ASCII slash. An input method's slash does not count, because 、 is also
+// a comma, and the rest of the line must not reach another place.
 func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 	q.WithdrawRestoredLine(p, now)
 	l := &q.interrupted
 	p = bytes.TrimPrefix(p, []byte(bracketedPasteStart))
 	edits := len(p) > 0 && p[0] < ' ' && !bytes.ContainsRune([]byte("\r\n\t\b"), rune(p[0]))
-	if now.Sub(l.lastTyped) >= InterruptionPause || edits || (q.screen.Editor.Typed() == "" && chat.StartsWithSlash(p)) {
+	if now.Sub(l.lastTyped) >= InterruptionPause || edits || (q.screen.Editor.Typed() == "" && bytes.HasPrefix(p, []byte("/"))) {
 		*l = interruptedLine{}
 	}
 	l.lastTyped = now
