@@ -175,7 +175,7 @@ func featureLevelLine(s cluster.Status) string {
 	possible, newest, behind := s.Levels()
 	line := fmt.Sprintf("feature level %d", s.Level)
 	switch {
-	case !s.Quorum && newest > s.Level: // the node may have missed an upgrade, or have read only its snapshot
+	case !s.Quorum && s.Level < fsm.Newest: // the node may have missed an upgrade, or have read only its snapshot
 		line += "; it may be higher, because this node cannot reach a majority"
 	case possible > s.Level:
 		line += fmt.Sprintf("; all nodes know level %d: moniker admin upgrade", possible)

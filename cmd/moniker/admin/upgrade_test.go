@@ -75,8 +75,8 @@ func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 	for want, s := range map[string]cluster.Status{
 		"feature level 1; level 2 needs a newer release on n3\n":                         f.status,
 		"feature level 1; all nodes know level 2: moniker admin upgrade\n":               {Quorum: true, Level: 1, Nodes: f.status.Nodes[:2]},
-		"feature level 1; it may be higher, because this node cannot reach a majority\n": {Level: 1, Nodes: f.status.Nodes[:2]},
-		"feature level 2\n": {Level: 2, Nodes: f.status.Nodes[:2]},
+		"feature level 1; it may be higher, because this node cannot reach a majority\n": {Level: 1},
+		"feature level 2\n": {Quorum: true, Level: 2, Nodes: f.status.Nodes[:2]},
 	} {
 		if got := featureLevelLine(s); got != want {
 			t.Errorf("got %q, want %q", got, want)
