@@ -116,9 +116,12 @@ func TestChatClientRestoresReadPositionsAfterReconnect(t *testing.T) {
 		alice.WaitForText("news")
 		alice.Type("/join #spare\r")
 		alice.WaitForText("#spare alice> ")
+		alice.MakeNodeUnreachable("n2") // n2 may store the position as soon as alice arrives
 		alice.MakeNodeUnreachable("n1")
-		alice.WaitForText("reconnected to n2")
+		s.Wait(confirmTime)
 		checkMarkedRead(s, message, false)
+		alice.MakeNodeReachable("n2")
+		alice.WaitForText("reconnected to n2")
 		s.Wait(confirmTime)
 		checkMarkedRead(s, message, true)
 	})
