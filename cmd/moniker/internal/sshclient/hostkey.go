@@ -126,7 +126,7 @@ func (k *hostKeyVerifier) acceptUnknownKey(key ssh.PublicKey, approve func() err
 	case k.accepted != nil:
 		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, fingerprint, ssh.FingerprintSHA256(k.accepted))
 	case k.prompter.firstLoginDone.Load():
-		return lang.New("%s: %s is not known", errHostKey, fingerprint)
+		return lang.New("%s: %s is not known. If an operator confirms it, log in once with ssh", errHostKey, fingerprint)
 	}
 	if err := approve(); err != nil {
 		return err

@@ -82,6 +82,18 @@ func TestHostKeyConflictIsReportedEvenForNodeThatWasNotReached(t *testing.T) {
 	}
 }
 
+func TestRunningClientAcceptsHostKeyOnceItIsRecorded(t *testing.T) {
+	dir, n := t.TempDir(), fakeNode{key: "host"}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, dir, n.address)
+	d.Settle()
+	if _, err := d.Dial(t.Context(), n.address); !errors.Is(err, errHostKey) || !strings.Contains(err.Error(), "log in once with ssh") {
+		t.Errorf("unknown key: %v", err)
+	}
+	writeFile(t, dir, "known_hosts", n.knownHostsLine("host"))
+	_, err := dialAndClose(t, d, n.address, n)
+	must(t, err)
+}
+
 func TestHostKeyErrorOfSkippedNodeIsShownAsWarning(t *testing.T) {
 	dir, u, a, b := t.TempDir(), &fakePrompter{}, fakeNode{key: "other"}.start(t), fakeNode{key: "host"}.start(t)
 	writeFile(t, dir, "known_hosts", a.knownHostsLine("host"))
