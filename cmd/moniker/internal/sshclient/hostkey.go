@@ -123,10 +123,10 @@ func (k *hostKeyVerifier) acceptUnknownKey(key ssh.PublicKey, approve func() err
 	switch fingerprint := ssh.FingerprintSHA256(key); {
 	case keysEqual(k.accepted, key):
 		return nil
-	case k.accepted != nil:
-		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, fingerprint, ssh.FingerprintSHA256(k.accepted))
 	case k.prompter.firstLoginDone.Load():
 		return lang.New("%s: %s is not known. If an operator confirms it, log in once with ssh", errHostKey, fingerprint)
+	case k.accepted != nil:
+		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, fingerprint, ssh.FingerprintSHA256(k.accepted))
 	}
 	if err := approve(); err != nil {
 		return err

@@ -85,6 +85,7 @@ func TestHostKeyConflictIsReportedEvenForNodeThatWasNotReached(t *testing.T) {
 func TestRunningClientAcceptsHostKeyOnceItIsRecorded(t *testing.T) {
 	dir, n := t.TempDir(), fakeNode{key: "host"}.start(t)
 	d := newTestDialer(t, &fakePrompter{}, dir, n.address)
+	d.verifier.accepted = testPublicKey("before the rotation")
 	d.Settle()
 	if _, err := d.Dial(t.Context(), n.address); !errors.Is(err, errHostKey) || !strings.Contains(err.Error(), "log in once with ssh") {
 		t.Errorf("unknown key: %v", err)
