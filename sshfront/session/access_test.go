@@ -184,18 +184,21 @@ func TestLineInterruptedByKickIsNotPostedInOtherRoom(t *testing.T) {
 	})
 }
 
-func TestChineseCommaContinuesInterruptedLine(t *testing.T) {
-	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.typeInput("张三")
-		synctest.Wait()
-		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-		synctest.Wait()
-		alice.typeInput("、李四\r")
-		synctest.Wait()
-		if ed := alice.session.base.screen.Editor; ed.Draft() != "" || !slices.Contains(ed.History(), "张三、李四") {
-			t.Errorf("the prompt has %q, and Up has %q", ed.Draft(), ed.History())
-		}
-	})
+func TestSlashEndsInterruptedLineButChineseCommaContinuesIt(t *testing.T) {
+	for typed, want := range map[string]string{"/who": "/who", "、李四": "张三、李四"} {
+		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+			alice.typeInput("张三")
+			synctest.Wait()
+			r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+			synctest.Wait()
+			alice.typeInput(typed + "\r")
+			synctest.Wait()
+			ed := alice.session.base.screen.Editor
+			if all := ed.History(); ed.Draft() != "" || all[len(all)-1] != want {
+				t.Errorf("after %q the prompt has %q, and Up has %q", typed, ed.Draft(), all)
+			}
+		})
+	}
 }
 
 // A message is refused because its author is kicked while it is in flight.

@@ -2,9 +2,11 @@ package admin
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"moniker/cluster"
+	"moniker/fsm"
 )
 
 // newClusterMidUpgrade returns a fake cluster at feature level 1 in which n1 and n2 support level 2. The caller
@@ -76,6 +78,7 @@ func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 		"feature level 1; level 2 needs a newer release on n3\n":                         f.status,
 		"feature level 1; all nodes know level 2: moniker admin upgrade\n":               {Quorum: true, Level: 1, Nodes: f.status.Nodes[:2]},
 		"feature level 1; it may be higher, because this node cannot reach a majority\n": {Level: 1},
+		fmt.Sprintln("feature level", fsm.Newest):                                        {Level: fsm.Newest},
 		"feature level 2\n": {Quorum: true, Level: 2, Nodes: f.status.Nodes[:2]},
 	} {
 		if got := featureLevelLine(s); got != want {
