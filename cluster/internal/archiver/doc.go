@@ -48,4 +48,9 @@
 //	state.go     recovering such entries from the state machine
 //	compare.go   finding and repairing differences between nodes
 //	pressure.go  backpressure on new messages
+//
+// # Tests
+//
+// The archiver is tested in whole clusters. In test/sim, archiver_test.go and loss_test.go cover writing, backfilling
+// and lost entries. test/damage covers repairs, and test/linear and test/year check the archives under random faults.
 package archiver

@@ -6,6 +6,9 @@
 // delay scrubbing.
 //
 // Raft's files and the archive are scrubbed in separate rounds, because the archive may have to wait for other nodes.
+//
+// Scrubbing is tested in whole clusters. test/sim/scrub_test.go covers the schedule, restarts and failed rounds, and
+// test/e2e/scrub_test.go searches the files of real nodes for erased text.
 package scrub
 
 import (
