@@ -76,14 +76,14 @@ func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 			shown, _ = countMatches(state+`\] Storm\d{3}`, room.String())
 			return shown == count
 		}
-		if !rig.WaitUntil(interval+3*waitTimeout, complete) {
+		if !rig.WaitUntil(interval+waitTimeout, complete) {
 			t.Fatalf("%d of %d alerts appear as %s. The webhook's log:\n%s", shown, count, state, hook.Err.Tail())
 		}
 		t.Logf("all are %s after %s", state, time.Since(began))
 	}
 	// This final post is delivered after all queued retries.
 	postJSON(hook.url, `{"text":"calm"}`)
-	rig.Eventually(t, 3*waitTimeout, "the queue is empty", func() bool { return room.Has("calm") })
+	rig.Eventually(t, waitTimeout, "the queue is empty", func() bool { return room.Has("calm") })
 	text := room.String()
 	for i := range count {
 		name := fmt.Sprintf("Storm%03d", i)

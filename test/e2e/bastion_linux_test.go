@@ -134,7 +134,7 @@ func TestReconnectDoesNotPromptForBastionPassphrase(t *testing.T) {
 	alice.typeKeys("for the chat\r")
 	alice.waitFor("unsent  for the chat", waitTimeout)
 	run(t, d.env, "", "ssh-keygen", "-p", "-P", bastionPassphrase, "-N", "", "-f", b.dir+"/locked").Want(t, 0)
-	bob.waitForMessage("alice", "for the chat", 2*waitTimeout) // Allow time for the reconnect backoff.
+	bob.waitForMessage("alice", "for the chat", waitTimeout)
 	alice.typeKeys("/quit\r")
 	if exit := alice.waitForExit(); exit != exitOK || strings.Count(alice.transcript(), "Enter passphrase") != 1 {
 		t.Errorf("exit status %d:\n%s", exit, alice.transcript())

@@ -40,7 +40,7 @@ func (d *demoCluster) startOnTerminal(t *testing.T) *terminal {
 		t.Fatal(err)
 	}
 	p := newTerminal(t, "the demo's user", d.env, program, "demo", "--dir", d.dir, "--ssh-port", strconv.Itoa(d.port))
-	p.waitForMatch(0, `n1( leader)?, n2( leader)?, n3( leader)?> `, readyTimeout)
+	p.waitForMatch(0, `n1( leader)?, n2( leader)?, n3( leader)?> `, waitTimeout)
 	return p
 }
 
@@ -262,7 +262,7 @@ func runDemoHelpCommands(t *testing.T, prompt *terminal) {
 	rig.Eventually(t, waitTimeout, "chaos begins", func() bool { // Retry, because the cluster may briefly have no leader.
 		return prompt.runStep(steps[last]) != "chaos requires"
 	})
-	prompt.waitForMatch(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, 2*waitTimeout)
+	prompt.waitForMatch(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, waitTimeout)
 	var shown []string
 	for _, m := range regexp.MustCompile(`(?m)^([a-z]+)( \S+)* {2,}\S`).FindAllStringSubmatch(prompt.transcript()[begin:], -1) {
 		shown = append(shown, m[1])

@@ -212,9 +212,9 @@ func TestStoppingDemoStopsAllNodes(t *testing.T) {
 		}
 		how()
 		for n, pid := range pids {
-			rig.Eventually(t, waitTimeout, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !isAlive(pid) })
+			rig.Eventually(t, stopLimit, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !isAlive(pid) })
 		}
-		if _, ok := d.main.Wait(waitTimeout); !ok {
+		if _, ok := d.main.Wait(stopLimit); !ok {
 			t.Error("the demo itself is still there")
 		}
 		d.scanLogs()
@@ -240,7 +240,7 @@ func TestStoppingDemoStopsAllNodes(t *testing.T) {
 		}
 		d.main = c
 		// Linking the program takes longer on a busy machine.
-		if err := c.AwaitOutput("Check  ", 4*readyTimeout); err != nil {
+		if err := c.AwaitOutput("Check  ", 4*waitTimeout); err != nil {
 			t.Fatal(err)
 		}
 		end(t, func() { c.Signal(syscall.SIGKILL) })

@@ -148,7 +148,7 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 		operate(line).Want(t, exitOK)
 	}
 	check := steps[len(steps)-1]
-	rig.Eventually(t, time.Minute+2*waitTimeout, "erasing has made room", func() bool {
+	rig.Eventually(t, time.Minute+waitTimeout, "erasing has made room", func() bool {
 		r := operate(check)
 		return strings.Count(r.Out, "almost full") == len(nodeNames()) && !strings.Contains(r.Out, "refused")
 	})

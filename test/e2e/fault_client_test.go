@@ -24,6 +24,8 @@ const (
 	// loginTimeLimit is the maximum time from starting ssh until the prompt appears. It is long enough for a
 	// handshake and a commit. A login that waited the 9 s for the user's dead connection to time out would exceed it.
 	loginTimeLimit = 2 * time.Second * leeway
+	// socketCloseLimit is the maximum time from the end of a session until the node has closed its socket.
+	socketCloseLimit = 20 * time.Second * slower
 )
 
 // clientFault describes a failure of a client's process, machine or network.
@@ -178,7 +180,7 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 		open = 1 // Only the reconnected user's new connection remains open.
 	}
 	// The nicknames were checked above. The node must also close the dead connections.
-	rig.Eventually(t, waitTimeout, "the node has closed its connections", func() bool {
+	rig.Eventually(t, socketCloseLimit, "the node has closed its connections", func() bool {
 		return countConnections(t, w.pids()[home], m) == open
 	})
 	reconnected, took := w.logInTimed(t, sharedCluster.reconnectFrom, absent.name, away)

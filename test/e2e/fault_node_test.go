@@ -88,7 +88,7 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	bob := w.startPeriodicPoster(t, w.net.addMachine(t, "bob"), "bob", away, time.Second)
 	// The cluster saves alice's read position only after her client has answered a keepalive and her node has renewed
 	// its lease. That normally takes up to 6.4 s, but can take longer on a busy machine.
-	rig.Eventually(t, 2*waitTimeout, "alice hears some", func() bool { return len(alice.seqNumbers()) >= 15 })
+	rig.Eventually(t, waitTimeout, "alice hears some", func() bool { return len(alice.seqNumbers()) >= 15 })
 
 	term := w.awaitLeaderStatus(t).Term
 	w.kill(t, home, syscall.SIGKILL)

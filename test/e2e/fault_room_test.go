@@ -131,8 +131,8 @@ func (a *roomLatencyTest) postAndMeasure(t *testing.T, lines int, every time.Dur
 		// Limit the messages in flight, so that bob posts more slowly on a slow machine. The limit cannot hide a
 		// stall, because a stall still delays enough messages to raise the 99th percentile.
 		if behind := first + i - maxInFlight; behind >= first {
-			if !rig.WaitUntilWithInterval(3*waitTimeout, postInterval, func() bool { return len(a.observers["eve"].seqNumbers()) > behind }) {
-				t.Fatalf("eve has not heard line %d within %s", behind, 3*waitTimeout)
+			if !rig.WaitUntilWithInterval(waitTimeout, postInterval, func() bool { return len(a.observers["eve"].seqNumbers()) > behind }) {
+				t.Fatalf("eve has not heard line %d within %s", behind, waitTimeout)
 			}
 		}
 		at[i] = time.Now()
@@ -142,7 +142,7 @@ func (a *roomLatencyTest) postAndMeasure(t *testing.T, lines int, every time.Dur
 	}
 	var latencies []time.Duration
 	for name, e := range a.observers {
-		rig.Eventually(t, 3*waitTimeout, name+" has heard all", func() bool { return len(e.seqNumbers()) >= first+lines })
+		rig.Eventually(t, waitTimeout, name+" has heard all", func() bool { return len(e.seqNumbers()) >= first+lines })
 		for i, n := range e.seqNumbers()[first:] {
 			if n != first+i {
 				t.Fatalf("%s heard number %d as the %dth", name, n, first+i)

@@ -16,8 +16,6 @@ import (
 	"moniker/test/rig"
 )
 
-const readyTimeout = 40 * time.Second * slower
-
 // demoCluster is a local test cluster, usually started by `moniker demo`. It holds the cluster's directory and
 // processes.
 type demoCluster struct {
@@ -117,7 +115,7 @@ func (d *demoCluster) start() error {
 		return err
 	}
 	d.main = c
-	if err := c.AwaitOutput("Check  ", readyTimeout); err != nil || !c.Out.Has("ready in") {
+	if err := c.AwaitOutput("Check  ", waitTimeout); err != nil || !c.Out.Has("ready in") {
 		return fmt.Errorf("the demo is not ready: %v\n%s\n%s", err, &c.Out, d.logTails())
 	}
 	return nil
@@ -127,9 +125,9 @@ func (d *demoCluster) start() error {
 func (d *demoCluster) stop(t *testing.T, sig syscall.Signal) int {
 	t.Helper()
 	d.main.Signal(sig)
-	exit, ok := d.main.Wait(waitTimeout)
+	exit, ok := d.main.Wait(stopLimit)
 	if !ok {
-		t.Fatalf("the demo did not end within %s of %v", waitTimeout, sig)
+		t.Fatalf("the demo did not end within %s of %v", stopLimit, sig)
 	}
 	d.scanLogs()
 	return exit
@@ -146,7 +144,7 @@ func (d *demoCluster) shutdown() error {
 		errs = append(errs, interrupt(d.main))
 	}
 	for node, pid := range pids {
-		if !rig.WaitUntil(waitTimeout, func() bool { return !isAlive(pid) }) {
+		if !rig.WaitUntil(stopLimit, func() bool { return !isAlive(pid) }) {
 			syscall.Kill(pid, syscall.SIGKILL)
 			errs = append(errs, fmt.Errorf("%s (pid %d) outlived the demo", node, pid))
 		}
@@ -279,7 +277,7 @@ func (d *demoCluster) launch(t *testing.T, line ...string) *rig.Process {
 func (d *demoCluster) launchAndAwaitOutput(t *testing.T, readyText string, line ...string) *rig.Process {
 	t.Helper()
 	p := d.launch(t, line...)
-	if err := p.AwaitOutput(readyText, readyTimeout); err != nil {
+	if err := p.AwaitOutput(readyText, waitTimeout); err != nil {
 		t.Fatal(err)
 	}
 	return p

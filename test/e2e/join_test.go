@@ -90,7 +90,7 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 		c.Signal(syscall.SIGTERM)
 	}
 	for _, c := range []*rig.Process{n1, n2, n3} {
-		if exit, ok := c.Wait(waitTimeout); !ok || exit != 0 {
+		if exit, ok := c.Wait(stopLimit); !ok || exit != 0 {
 			t.Fatalf("exit %d, %v: %s", exit, ok, c.Err.String())
 		}
 	}
@@ -99,7 +99,7 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 		restarted[i] = d.launch(t, append([]string{program}, line(i, more...)...)...)
 	}
 	for i, c := range restarted {
-		if err := c.AwaitOutput(nodeNames()[i]+" is ready", readyTimeout); err != nil {
+		if err := c.AwaitOutput(nodeNames()[i]+" is ready", waitTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -16,10 +16,7 @@ import (
 	"moniker/test/rig"
 )
 
-const (
-	exitRemoved = 5
-	stepTimeout = 3 * waitTimeout // allows for elections and for several of the nodes' periodic checks
-)
+const exitRemoved = 5
 
 // fleet is a cluster whose nodes join, leave and move between machines.
 type fleet struct {
@@ -86,8 +83,8 @@ func (f *fleet) peerAddr(name string) string { return f.nodes[name].ip + ":" + p
 
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
-	if !rig.WaitUntil(stepTimeout, ok) {
-		f.t.Fatalf("not within %s: %s\n%s", stepTimeout, what, f.runAdmin(f.t, "n2", "status"))
+	if !rig.WaitUntil(waitTimeout, ok) {
+		f.t.Fatalf("not within %s: %s\n%s", waitTimeout, what, f.runAdmin(f.t, "n2", "status"))
 	}
 }
 
@@ -95,8 +92,8 @@ func (f *fleet) await(what string, ok func() bool) {
 // at any time.
 func (f *fleet) retry(command func() rig.Result, ok func(rig.Result) bool) (r rig.Result) {
 	f.t.Helper()
-	if !rig.WaitUntil(stepTimeout, func() bool { r = command(); return ok(r) }) {
-		f.t.Fatalf("after %s the result is still %s", stepTimeout, r)
+	if !rig.WaitUntil(waitTimeout, func() bool { r = command(); return ok(r) }) {
+		f.t.Fatalf("after %s the result is still %s", waitTimeout, r)
 	}
 	return r
 }
@@ -270,7 +267,7 @@ func (f *fleet) rotateSecrets() {
 	for _, name := range f.memberNames() {
 		f.await(name+" has the new host key", func() bool { return fingerprint(f.t, f.path(name, "ssh_host_key")) != old })
 	}
-	bob.waitFor(f.post("n4"), stepTimeout)
+	bob.waitFor(f.post("n4"), waitTimeout)
 }
 
 // replaceBootstrapNode removes n1 and joins a new n1. The join goes through n4, which started as a non-voter and was
@@ -280,7 +277,7 @@ func (f *fleet) replaceBootstrapNode() {
 		f.runAdmin(f.t, "n2", "node", "lead", "n2")
 		return f.runAdmin(f.t, "n2", "node", "remove", "n1")
 	}, func(r rig.Result) bool { return r.Exit == exitOK || strings.Contains(r.Err, "there is no node") })
-	if exit, ok := f.running["n1"].Wait(stepTimeout); !ok || exit != exitRemoved {
+	if exit, ok := f.running["n1"].Wait(waitTimeout); !ok || exit != exitRemoved {
 		f.t.Fatalf("the removed node has ended: %t, with status %d", ok, exit)
 	}
 	f.run(f.commandLines["n1"]...).Want(f.t, exitRemoved, "removed")

@@ -157,7 +157,7 @@ func TestMemoryCappedNodeSurvivesWorstCaseInput(t *testing.T) {
 		}()
 	}
 	for _, n := range []int64{1, floodClientCount / 2, floodClientCount} {
-		rig.Eventually(t, 3*waitTimeout, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
+		rig.Eventually(t, waitTimeout, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
 		chats(fmt.Sprint("hello beside ", n))
 	}
 	for _, c := range clients {

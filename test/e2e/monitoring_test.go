@@ -79,7 +79,7 @@ func (p prometheus) await(t *testing.T, expr, pattern string, format func(sample
 	var got []string
 	var err error
 	want := regexp.MustCompile("^(" + pattern + ")$")
-	if !rig.WaitUntilWithInterval(2*waitTimeout, 100*time.Millisecond, func() bool {
+	if !rig.WaitUntilWithInterval(waitTimeout, 100*time.Millisecond, func() bool {
 		var samples []sample
 		samples, err = p.query(expr)
 		got = nil

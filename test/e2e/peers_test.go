@@ -42,7 +42,7 @@ func (c *peerListCluster) startNodes(t *testing.T, order ...string) {
 
 func (c *peerListCluster) awaitOutput(t *testing.T, node, text string) {
 	t.Helper()
-	if err := c.running[node].AwaitOutput(text, readyTimeout); err != nil {
+	if err := c.running[node].AwaitOutput(text, waitTimeout); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -71,7 +71,7 @@ func (c *peerListCluster) stopNodes(t *testing.T, sig syscall.Signal, which ...s
 		c.running[node].Signal(sig)
 	}
 	for _, node := range which {
-		if _, ok := c.running[node].Wait(waitTimeout); !ok {
+		if _, ok := c.running[node].Wait(stopLimit); !ok {
 			t.Fatalf("%s does not end", node)
 		}
 	}

@@ -17,7 +17,11 @@ import (
 
 // waitTimeout limits the wait for anything that a healthy cluster does in under a second. It is generous, because
 // other tests share the machine.
-const waitTimeout = 20 * time.Second * slower
+const waitTimeout = time.Minute * slower
+
+// stopLimit is the time in which a process must exit after a signal. It is below the product's timeouts of 30 s, so
+// that a shutdown which waits for such a timeout fails the test.
+const stopLimit = 20 * time.Second * slower
 
 // assertNever fails the test if the condition becomes true within the given duration.
 func assertNever(t *testing.T, during time.Duration, what string, happened func() bool) {
@@ -54,14 +58,14 @@ func startPiped(t *testing.T, cmd *exec.Cmd) (*rig.Process, io.WriteCloser) {
 }
 
 // interrupt sends SIGINT to a process, and kills the process if it does not exit in time.
-func interrupt(p *rig.Process) error { return p.Stop(os.Interrupt, waitTimeout) }
+func interrupt(p *rig.Process) error { return p.Stop(os.Interrupt, stopLimit) }
 
 // run runs a short-lived command and waits for it to exit.
 func run(t *testing.T, env []string, stdin, name string, args ...string) rig.Result {
 	t.Helper()
 	cmd := newCommand(env, append([]string{name}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
-	return rig.Run(t, cmd, 2*waitTimeout)
+	return rig.Run(t, cmd, waitTimeout)
 }
 
 // runMoniker runs the binary under test and waits for it to exit.

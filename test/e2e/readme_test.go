@@ -171,7 +171,7 @@ func (c *readmeCluster) run(t *testing.T, line string) {
 		all = append(all, c.demo.launch(t, on(i, fmt.Sprintf("%s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, c.port+i, peer(i)))...))
 	}
 	for _, node := range all {
-		if err := node.AwaitOutput(" is ready", readyTimeout); err != nil {
+		if err := node.AwaitOutput(" is ready", waitTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"moniker/test/chaos/autopsy"
 	"moniker/test/rig"
@@ -21,13 +22,16 @@ func (d *demoCluster) findWordsOnDisk(t *testing.T, node string, words ...string
 	return found
 }
 
+// scrubLimit is the time in which a node must scrub its files when erase.within is a few seconds.
+const scrubLimit = 40 * time.Second * slower
+
 // awaitScrubbed waits until the given nodes have applied all log entries and report that no erased text remains on
 // disk.
 func (d *demoCluster) awaitScrubbed(t *testing.T, nodes ...string) {
 	t.Helper()
 	for _, node := range nodes {
 		d.mustAdmin(t, node, "room", "list") // This linearizable read makes the node catch up with the log.
-		rig.Eventually(t, 2*waitTimeout, node+" has scrubbed", func() bool {
+		rig.Eventually(t, scrubLimit, node+" has scrubbed", func() bool {
 			return slices.ContainsFunc(d.awaitLeaderStatus(t, node).Nodes, func(n nodeJSON) bool {
 				return n.Name == node && n.Reachable && n.ErasedSince == nil
 			})

@@ -85,7 +85,7 @@ func (h *namedHost) start(line, awaited string) *rig.Process {
 func stopNode(t *testing.T, node *rig.Process, sig syscall.Signal) {
 	t.Helper()
 	node.Signal(sig)
-	if _, ok := node.Wait(waitTimeout); !ok {
+	if _, ok := node.Wait(stopLimit); !ok {
 		t.Fatalf("the node does not end at %v", sig)
 	}
 }
@@ -160,7 +160,7 @@ func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) {
 		nodes = append(nodes, h.demo.launch(t, h.shellCommandLine(grow[2])...))
 	}
 	for i, node := range nodes {
-		if err := node.AwaitOutput(others[i].name+" is ready", readyTimeout); err != nil {
+		if err := node.AwaitOutput(others[i].name+" is ready", waitTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -32,7 +32,7 @@ func (w *opsWebhook) start(name string) {
 
 func (w *opsWebhook) stop() {
 	w.t.Helper()
-	if err := w.Stop(syscall.SIGTERM, waitTimeout); err != nil {
+	if err := w.Stop(syscall.SIGTERM, stopLimit); err != nil {
 		w.t.Fatal(err)
 	}
 }

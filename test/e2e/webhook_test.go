@@ -98,7 +98,7 @@ func TestWebhookDeliversAlertmanagerAlertsAcrossFailover(t *testing.T) {
 	if text := alice.screenText(); strings.Count(text, "[FIRING:1] DiskFull") != 1 || strings.Count(text, "[RESOLVED]") != 1 {
 		t.Errorf("the alert and its end are not shown once each:\n%s", text)
 	}
-	if err := hook.Stop(syscall.SIGTERM, waitTimeout); err != nil || hook.ExitCode() != exitOK {
+	if err := hook.Stop(syscall.SIGTERM, stopLimit); err != nil || hook.ExitCode() != exitOK {
 		t.Errorf("exit status %d after SIGTERM, %v: %s", hook.ExitCode(), err, &hook.Err)
 	}
 	if hook.Out.Has(hook.secret) || hook.Err.Has(hook.secret) {
