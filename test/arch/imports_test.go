@@ -123,7 +123,7 @@ func isImpureImport(imp string) bool {
 }
 
 // The state machine must not use clocks, concurrency or I/O. Its package variables are checked separately, by
-// TestNoInitAndNoMutablePackageState.
+// TestStateMachineHasNoPackageState.
 func TestStateMachineIsPure(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {

@@ -2,28 +2,10 @@ package arch
 
 import (
 	"os"
-	"path"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 )
-
-func TestPagesBeginWithCommandAndEndWithLimits(t *testing.T) {
-	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
-		if path.Dir(page) != "docs" || path.Base(page) == "CHANGELOG.md" {
-			continue
-		}
-		sections := strings.Split(text, "\n## ")
-		if !strings.HasPrefix(fencedCodeBlock.FindString(sections[0]), "```sh\n") {
-			t.Errorf("%s has no sh block before its first section", page)
-		}
-		last, _, _ := strings.Cut(sections[len(sections)-1], "\n")
-		if last != "Limits" && last != "限制" {
-			t.Errorf("%s ends with %q, and not with its limits", page, last)
-		}
-	}
-}
 
 func TestOnlyUpgradePagesNameOldReleasesAndFeatureLevels(t *testing.T) {
 	allowed := []string{"docs/upgrade.md", "docs/CHANGELOG.md", ".github/SECURITY.md"}

@@ -59,29 +59,17 @@ func receiverTypeName(fn *ast.FuncDecl) string {
 	if fn.Recv == nil {
 		return ""
 	}
-	return rootIdent(fn.Recv.List[0].Type).Name
+	return firstName(fn.Recv.List[0].Type)
 }
 
-// rootIdent returns x for expressions such as x, *x, x[i], x[i:j] and x.field, and nil for others.
-func rootIdent(e ast.Expr) *ast.Ident {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		return e
-	case *ast.CallExpr: // a call of a function variable that returns a table
-		name, _ := e.Fun.(*ast.Ident)
-		return name
-	case *ast.StarExpr:
-		return rootIdent(e.X)
-	case *ast.IndexExpr:
-		return rootIdent(e.X)
-	case *ast.IndexListExpr:
-		return rootIdent(e.X)
-	case *ast.SliceExpr:
-		return rootIdent(e.X)
-	case *ast.SelectorExpr:
-		return rootIdent(e.X)
+// firstName returns the first identifier in an expression, such as x in *x, x[i] or x.field.
+func firstName(e ast.Expr) string {
+	for n := range ast.Preorder(e) {
+		if name, ok := n.(*ast.Ident); ok {
+			return name.Name
+		}
 	}
-	return nil
+	return ""
 }
 
 // isUnderDir reports whether pkg is one of the root directories or is below one of them.

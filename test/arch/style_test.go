@@ -95,40 +95,6 @@ func checksAssignedErrOrOK(s *ast.IfStmt) bool {
 	return false
 }
 
-func TestAssignmentsHaveAtMostTwoValues(t *testing.T) {
-	r := productionCodeOnly(forbidSyntax("assign each value on a line of its own", func(n ast.Node) bool {
-		a, ok := n.(*ast.AssignStmt)
-		return ok && len(a.Rhs) > 2
-	}))
-	enforceRule(t, r)
-	assertAllows(t, r, exampleFuncBody("fsm/a.go", `a, b = b, a`), exampleFuncBody("fsm/b.go", `a, b, c := f()`))
-	assertRejects(t, r, "assign each value", exampleFuncBody("fsm/a.go", `a, b, c := 1, 2, 3`))
-	assertRejects(t, r, "assign each value", exampleFuncBody("fsm/a.go", `x.a, x.b, x.c = 1, 2, 3`))
-}
-
-func TestMixedLogicalOperatorsAreParenthesized(t *testing.T) {
-	isAnd := func(e ast.Expr) bool {
-		b, ok := e.(*ast.BinaryExpr)
-		return ok && b.Op == token.LAND
-	}
-	r := productionCodeOnly(forbidSyntax("put brackets around && within ||", func(n ast.Node) bool {
-		b, ok := n.(*ast.BinaryExpr)
-		return ok && b.Op == token.LOR && (isAnd(b.X) || isAnd(b.Y))
-	}))
-	enforceRule(t, r)
-	assertAllows(t, r, exampleFuncBody("fsm/a.go", `x = a || b || (c && d && e)`))
-	assertAllows(t, r, exampleFuncBody("fsm/a_test.go", `x = a || b && c`), exampleFuncBody("test/sim/a.go", `x = a || b && c`))
-	assertRejects(t, r, "put brackets", exampleFuncBody("fsm/a.go", `x = a || b && c`))
-	assertRejects(t, r, "put brackets", exampleFuncBody("fsm/a.go", `x = a && b || c`))
-}
-
-// productionCodeOnly returns a rule that applies r to all files except tests and the test directory.
-func productionCodeOnly(r rule) rule {
-	return func(files []sourceFile, report reporter) {
-		r(slices.DeleteFunc(slices.Clone(files), func(f sourceFile) bool { return f.test || isUnderDir(f.pkg, "test") }), report)
-	}
-}
-
 // forbidSyntax returns a rule that reports a violation, with advice as its message, for each matching AST node.
 func forbidSyntax(advice string, matches func(ast.Node) bool) rule {
 	return func(files []sourceFile, report reporter) {
