@@ -3,6 +3,7 @@
 //
 //	build.go      Build and BuildForTest build a program of this module
 //	process.go    Start and Run start a process, and capture its output and exit status
+//	node.go       Node starts, joins and administers a node
 //	output.go     Output collects what a process or a node prints, and a test can wait for it
 //	poll.go       Eventually and WaitUntil wait for a change that another process makes
 //	ssh.go        Dial connects a user whose key is derived from the nickname

@@ -24,6 +24,13 @@ type Process struct {
 	endedAt time.Time // when the process ended; valid once the done channel is closed
 }
 
+// Command returns a command with the given environment and command line.
+func Command(env []string, line ...string) *exec.Cmd {
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = env
+	return cmd
+}
+
 // Start starts a command. The caller must end the process with Kill or Stop, or wait for it.
 func Start(cmd *exec.Cmd) (*Process, error) { return StartWithFunc(cmd, (*exec.Cmd).Start) }
 
@@ -114,6 +121,16 @@ func (p *Process) Wait(timeout time.Duration) (exit int, ok bool) {
 func (p *Process) Kill() {
 	p.Signal(os.Kill)
 	<-p.done
+}
+
+// KillOnCleanup kills a process at the end of the test, and logs its last output if the test has failed.
+func KillOnCleanup(t testing.TB, p *Process) {
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			t.Logf("%s ended with:\n%s%s", p, p.Out.Tail(), p.Err.Tail())
+		}
+	})
 }
 
 // Stop sends a signal and waits for the end of the process. If that takes too long, Stop kills the
