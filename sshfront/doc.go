@@ -79,6 +79,7 @@
 //	plain            reduces program output to what a terminal would show; charset: its encoding
 //	safe             sanitizes text before it is shown to other users
 //
-// Tests live in the package that they test, and use internal/fronttest and internal/fakecluster. The tests of this
-// package cover connections, and check every rule on every interface.
+// The tests of this package cover connections, and check every rule on every interface. They also test session, bot,
+// resume, host and search through a server, in files named after those packages. Package internal/fronttest explains
+// why. All other tests are in the package that they test.
 package sshfront

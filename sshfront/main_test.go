@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/fakecluster"
 )
 
 func TestMain(m *testing.M) {
@@ -12,5 +12,5 @@ func TestMain(m *testing.M) {
 		runIdleClients(addr)
 		return
 	}
-	fronttest.Main(m)
+	fakecluster.Main(m)
 }

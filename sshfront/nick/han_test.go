@@ -32,3 +32,11 @@ func TestHanTableParsesWithCRLF(t *testing.T) {
 		t.Error("the table depends on its line endings")
 	}
 }
+
+func TestRegionalHanVariantsFoldToSameCharacter(t *testing.T) {
+	for pair := range strings.FieldsSeq("查査 妍姸 俞兪 屏屛 宽寛 稻稲 净浄 曾曽 兔兎") {
+		if p := []rune(pair); FoldHan(p[0]) != FoldHan(p[1]) {
+			t.Errorf("%s are two", pair)
+		}
+	}
+}

@@ -1,9 +1,9 @@
-package resume_test
+package resume
 
 import (
 	"testing"
 
-	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/fakecluster"
 )
 
-func TestMain(m *testing.M) { fronttest.Main(m) }
+func TestMain(m *testing.M) { fakecluster.Main(m) }

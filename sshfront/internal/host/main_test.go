@@ -1,9 +1,9 @@
-package host_test
+package host
 
 import (
 	"testing"
 
-	"moniker/sshfront/internal/fronttest"
+	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { fronttest.Main(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -3,7 +3,7 @@ package online_test
 import (
 	"testing"
 
-	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/fakecluster"
 )
 
-func TestMain(m *testing.M) { fronttest.Main(m) }
+func TestMain(m *testing.M) { fakecluster.Main(m) }

@@ -1,9 +1,0 @@
-package search_test
-
-import (
-	"testing"
-
-	"moniker/sshfront/internal/fronttest"
-)
-
-func TestMain(m *testing.M) { fronttest.Main(m) }
