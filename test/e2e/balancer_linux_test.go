@@ -19,7 +19,6 @@ import (
 type loadBalancedCluster struct {
 	*demoCluster
 	ssh, peer, metrics string // the port numbers that the nodes listen on
-	running            []*rig.Process
 }
 
 func startLoadBalancedCluster(t *testing.T) *loadBalancedCluster {
@@ -28,17 +27,13 @@ func startLoadBalancedCluster(t *testing.T) *loadBalancedCluster {
 	port := ports.Free(t)
 	b := &loadBalancedCluster{demoCluster: d, ssh: strconv.Itoa(port), metrics: strconv.Itoa(port + 1), peer: strconv.Itoa(port + ports.PeerOffset)}
 	serve := func(name, host string, more ...string) {
-		b.running = append(b.running, d.launchAndAwaitOutput(t, name+" is ready", append([]string{
-			program, "serve", "--dir", d.path(name), "--name", name, "--ssh", host + ":" + b.ssh, "--peer", host + ":" + b.peer,
-			"--metrics", host + ":" + b.metrics, "--proxy-from", "127.0.0.1", "--advertise-ssh", "chat.example.org:2222",
-		}, more...)...))
+		n := d.node(name)
+		n.SSH, n.Peer = host+":"+b.ssh, host+":"+b.peer
+		n.Flags = []string{"--metrics", host + ":" + b.metrics, "--proxy-from", "127.0.0.1", "--advertise-ssh", "chat.example.org:2222"}
+		n.Start(t, more...)
 	}
 	serve("n2", "127.0.0.2", "--init", "--init-wait", "0")
-	token := filepath.Join(d.base, "token")
-	if err := os.WriteFile(token, []byte(d.mustAdmin(t, "n2", "token", "create").Want(t, exitOK).Out), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	serve("n3", "127.0.0.3", "--join", "127.0.0.2:"+b.peer, "--token", "@"+token)
+	serve("n3", "127.0.0.3", d.joinFlags(t, "n2")...)
 	return b
 }
 
@@ -133,7 +128,7 @@ func TestClientAddressesArePreservedBehindHAProxy(t *testing.T) {
 	})
 
 	dave := b.logInFrom(t, "dave", "127.0.3.1", "127.0.0.3") // This connection bypasses the load balancer.
-	if err := interrupt(b.running[1]); err != nil {
+	if err := interrupt(b.node("n3").Process); err != nil {
 		t.Fatal(err)
 	}
 	dave.waitFor("ssh -p 2222 dave@chat.example.org", waitTimeout)

@@ -182,7 +182,7 @@ func TestIRCAndWebhookFailOverThroughBastion(t *testing.T) {
 	b.writeSSHConfig(t, d, "plain", jump, "Host bastion outer", "StrictHostKeyChecking accept-new")
 	hook := d.launchAndAwaitOutput(t, "Listening on", append([]string{program}, line...)...)
 	secret, _ := os.ReadFile(b.dir + "/secret")
-	irc, in := startPiped(t, newCommand(d.env, program, "irc", "--stdio", "-F", config, "alice@n1"))
+	irc, in := startPiped(t, rig.Command(d.env, program, "irc", "--stdio", "-F", config, "alice@n1"))
 	t.Cleanup(irc.Kill)
 	fmt.Fprint(in, "NICK alice\r\nUSER alice 0 * :alice\r\nJOIN #lobby\r\n")
 	irc.Out.Await(t, " 366 ")

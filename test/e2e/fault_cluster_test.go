@@ -23,8 +23,8 @@ import (
 // on a machine of its own. Its nodes were started by moniker serve and not by the demo.
 type faultCluster struct {
 	*demoCluster
-	net   *network
-	nodes map[string]*machine
+	net      *network
+	machines map[string]*machine // by node name
 
 	mu          sync.Mutex
 	nickWaiters []chan nickSnapshot // callers waiting for the next nickname snapshot
@@ -42,7 +42,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	clusterStartMu.Lock()
 	defer clusterStartMu.Unlock()
 	n := newNetwork(t)
-	w := &faultCluster{demoCluster: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}}
+	w := &faultCluster{demoCluster: newDemo(n.dir, false), net: n, machines: map[string]*machine{}}
 	w.env = append(w.env, env...)
 	ok := false
 	defer func() {
@@ -52,17 +52,11 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 		}
 	}()
 	for _, name := range nodeNames() {
-		w.nodes[name] = n.addMachine(t, name)
+		w.placeNode(t, name)
 	}
-	w.startNewNode(t, "n1", "--init")
-	for _, name := range []string{"n2", "n3"} {
-		path := filepath.Join(w.base, "token-"+name)
-		token := w.mustAdmin(t, "n1", "token", "create").Out
-		if err := os.WriteFile(path, []byte(token), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		w.startNewNode(t, name, "--join", w.nodes["n1"].ip+":"+peerPort, "--token", "@"+path)
-	}
+	w.node("n1").Start(t, "--init")
+	w.node("n2").Start(t, w.joinFlags(t, "n1")...)
+	w.node("n3").Start(t, w.joinFlags(t, "n1")...)
 	w.mustAdmin(t, "n1", "setting", "set", "keepalive.hold", "0s") // Do not hold unresponsive connections open, because they never resume in these tests.
 	w.awaitConvergence(t)
 	rig.Eventually(t, waitTimeout, "all vote", func() bool {
@@ -92,17 +86,15 @@ func startDedicatedFaultCluster(t *testing.T, env ...string) *faultCluster {
 	return w
 }
 
-// startNewNode starts a node for the first time.
-func (w *faultCluster) startNewNode(t *testing.T, name string, flags ...string) {
+// placeNode assigns a node to a new machine, on which it runs from its next start.
+func (w *faultCluster) placeNode(t *testing.T, name string) *rig.Node {
 	t.Helper()
-	m := w.nodes[name]
-	w.serve(t, name, append([]string{"--name", name, "--ssh", m.ip + ":" + sshPort, "--peer", m.ip + ":" + peerPort}, flags...)...)
-}
-
-// serve starts a node on its machine and waits until it serves users.
-func (w *faultCluster) serve(t *testing.T, name string, flags ...string) *rig.Process {
-	t.Helper()
-	return w.launchAndAwaitOutput(t, name+" is ready", w.nodes[name].wrapCommand(append([]string{program, "serve", "--dir", w.path(name)}, flags...)...)...)
+	m := w.net.addMachine(t, name)
+	w.machines[name] = m
+	n := w.node(name)
+	n.Wrapper = m.wrapCommand()
+	n.SSH, n.Peer = m.ip+":"+sshPort, m.ip+":"+peerPort
+	return n
 }
 
 // checkLogs fails the test for errors in the nodes' logs, and prints the logs if the test failed.
@@ -126,7 +118,7 @@ func (w *faultCluster) writeSSHConfig(t *testing.T) {
 	known := filepath.Join(w.base, "known_hosts")
 	var config strings.Builder
 	for _, n := range nodeNames() {
-		fmt.Fprintf(&config, "Host %s\n  HostName %s\n  Port %s\n", n, w.nodes[n].ip, sshPort)
+		fmt.Fprintf(&config, "Host %s\n  HostName %s\n  Port %s\n", n, w.machines[n].ip, sshPort)
 	}
 	fmt.Fprintf(&config, "Match all\n  HostKeyAlias moniker\n  UserKnownHostsFile %s\n  GlobalKnownHostsFile /dev/null\n"+
 		"  StrictHostKeyChecking yes\n  UpdateHostKeys no\n  IdentitiesOnly yes\n  IdentityAgent none\n"+
@@ -317,7 +309,7 @@ const seqNumberLen = len("L000000x")
 func (w *faultCluster) startObserver(t *testing.T, from *machine, user, node string, options ...string) *observerClient {
 	t.Helper()
 	e := &observerClient{arrivalTimes: map[int]time.Time{}}
-	cmd := newCommand(w.env, w.sshCommandLine(t, from, user, node, options...)...)
+	cmd := rig.Command(w.env, w.sshCommandLine(t, from, user, node, options...)...)
 	cmd.Stdout = e
 	e.Process, e.in = startPiped(t, cmd)
 	rig.Eventually(t, waitTimeout, user+" listens", func() bool { return e.Out.Has("Here: ") || e.Ended() })

@@ -33,7 +33,7 @@ type periodicPoster struct {
 // only periodically. The interval must be long enough that all messages posted between two saves fit on one screen.
 func (w *faultCluster) startPeriodicPoster(t *testing.T, from *machine, who, node string, interval time.Duration) *periodicPoster {
 	t.Helper()
-	ssh, in := startPiped(t, newCommand(w.env, w.sshCommandLine(t, from, who, node, "-T")...))
+	ssh, in := startPiped(t, rig.Command(w.env, w.sshCommandLine(t, from, who, node, "-T")...))
 	t.Cleanup(ssh.Kill)
 	k := &periodicPoster{ending: make(chan struct{}), last: make(chan int, 1)}
 	go func() {
@@ -124,7 +124,7 @@ func testKilledNode(t *testing.T, isLeader bool) {
 	if n := w.mustSnapshotNicks(t).names["alice"]; n.State != "held" || len(n.Sessions) != 1 || n.Sessions[0].Node != away {
 		t.Errorf("alice is %+v", n)
 	}
-	w.serve(t, home)
+	w.restartNode(t, home)
 	w.awaitConvergence(t)
 }
 
@@ -223,7 +223,7 @@ func testStoppedNode(t *testing.T) {
 		p.waitForExit()
 		p.assertShown(leader + " is stopping. " + p.name + " stays yours for at least 10 min.")
 		for _, n := range otherNodes(leader) {
-			p.assertShown("    ssh -p " + sshPort + " " + p.name + "@" + w.nodes[n].ip + "\n")
+			p.assertShown("    ssh -p " + sshPort + " " + p.name + "@" + w.machines[n].ip + "\n")
 		}
 	}
 	alice.assertShown("Not sent: and if not, shall I")
@@ -283,7 +283,7 @@ func testIsolatedNode(t *testing.T, isLeader bool) {
 		c.homeNode, c.otherNode, c.row = leader, rest[0], "the user's node is cut off while it leads"
 	}
 	for _, n := range otherNodes(c.homeNode) {
-		c.dropRules = append(c.dropRules, partitionRules(w.nodes[c.homeNode], w.nodes[n])...)
+		c.dropRules = append(c.dropRules, partitionRules(w.machines[c.homeNode], w.machines[n])...)
 	}
 	c.observer = w.startObserver(t, w.net.addMachine(t, "judge"), "judge", c.otherNode, "-T")
 	c.alice, _ = w.logInTimed(t, c.clientMachine, "alice", c.homeNode)
@@ -372,7 +372,7 @@ func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	for _, p := range []*terminal{c.alice, c.dora} {
 		p.waitFor("Read-only. "+p.name+" stays yours for at least 10 min.", waitTimeout)
 		for _, n := range otherNodes(c.homeNode) {
-			p.waitFor("    ssh -p "+sshPort+" "+p.name+"@"+c.nodes[n].ip+"\n", waitTimeout)
+			p.waitFor("    ssh -p "+sshPort+" "+p.name+"@"+c.machines[n].ip+"\n", waitTimeout)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestBlockedClientDelaysNoOthers(t *testing.T) {
 		env = []string{"GOGC=100"}
 	}
 	w := startDedicatedFaultCluster(t, env...)
-	for _, m := range w.nodes {
+	for _, m := range w.machines {
 		m.shrinkSocketBuffers(t)
 	}
 	w.raiseRateLimits(t)
@@ -66,7 +66,7 @@ func TestBlockedClientDelaysNoOthers(t *testing.T) {
 		"dave":  w.startObserver(t, w.net.addMachine(t, "dave"), "dave", rest[1], "-T"),
 		"eve":   w.startObserver(t, w.net.addMachine(t, "eve"), "eve", leader, "-T"),
 	}}
-	bob, in := startPiped(t, newCommand(w.env, w.sshCommandLine(t, w.net.addMachine(t, "bob"), "bob", leader, "-T")...))
+	bob, in := startPiped(t, rig.Command(w.env, w.sshCommandLine(t, w.net.addMachine(t, "bob"), "bob", leader, "-T")...))
 	a.in = in
 	t.Cleanup(func() {
 		bob.Kill()
@@ -277,7 +277,7 @@ func (a *roomLatencyTest) reconnect(t *testing.T, name string) time.Duration {
 	t.Helper()
 	from, node := a.net.addMachine(t, "again"), otherNodes(a.home)[0]
 	began := time.Now()
-	p, _ := startPiped(t, newCommand(a.env, a.sshCommandLine(t, from, name, node, "-tt")...))
+	p, _ := startPiped(t, rig.Command(a.env, a.sshCommandLine(t, from, name, node, "-tt")...))
 	defer p.Kill()
 	if !rig.WaitUntilWithInterval(waitTimeout, postInterval, func() bool { return strings.Contains(p.Out.Tail(), "#lobby "+name+">") }) {
 		t.Fatalf("%s has no prompt on %s within %s:\n%s%s", name, node, waitTimeout, p.Out.Tail(), &p.Err)
@@ -296,7 +296,7 @@ func (a *roomLatencyTest) startSlowReader(t *testing.T, name, node string) *slow
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := newCommand(a.env, a.sshCommandLine(t, a.net.addMachine(t, "slow"), name, node, "-tt")...)
+	cmd := rig.Command(a.env, a.sshCommandLine(t, a.net.addMachine(t, "slow"), name, node, "-tt")...)
 	cmd.Stdout = w
 	s := &slowReader{}
 	s.Process, _ = startPiped(t, cmd)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,8 +25,9 @@ type demoCluster struct {
 	port         int    // SSH port of n1
 	releasePorts func() // releases the reserved ports; nil if there are none or if the test releases them itself
 	env          []string
-	operatorKey  string       // path of the local user's key, or empty
-	main         *rig.Process // the `moniker demo` process
+	operatorKey  string               // path of the local user's key, or empty
+	main         *rig.Process         // the `moniker demo` process
+	nodes        map[string]*rig.Node // see the node method
 	processes    []*rig.Process
 	logErrors    []string // errors found in logs
 }
@@ -36,7 +38,7 @@ func nodeNames() []string { return []string{"n1", "n2", "n3"} }
 // newDemo returns a demo that is not started yet. If withKey is set, it sets the path for the local user's SSH key,
 // which the demo registers as an operator.
 func newDemo(base string, withKey bool) *demoCluster {
-	d := &demoCluster{base: base, dir: filepath.Join(base, "d")}
+	d := &demoCluster{base: base, dir: filepath.Join(base, "d"), nodes: map[string]*rig.Node{}}
 	home := filepath.Join(base, "home")
 	d.env = isolatedEnv(home, filepath.Join(base, "race"))
 	if withKey {
@@ -256,16 +258,42 @@ func (d *demoCluster) kill(t *testing.T, node string, sig syscall.Signal) {
 	}
 }
 
-// restartNode restarts a killed node with only --dir as an argument, and waits until it serves users.
-func (d *demoCluster) restartNode(t *testing.T, node string) *rig.Process {
+// node returns the named node, for a test that starts the node itself. Its processes are stopped when the demo shuts
+// down. If d.port is set, the node has the addresses that the demo would give it, so the demo's ssh_config reaches it.
+func (d *demoCluster) node(name string) *rig.Node {
+	if n, ok := d.nodes[name]; ok {
+		return n
+	}
+	n := &rig.Node{
+		Name: name, Dir: d.path(name), Program: program, Env: d.env, Timeout: waitTimeout,
+		OnLaunch: func(p *rig.Process) { d.processes = append(d.processes, p) },
+	}
+	if d.port != 0 {
+		port := d.port + slices.Index(nodeNames(), name)
+		n.SSH = fmt.Sprint("127.0.0.1:", port)
+		n.Peer = fmt.Sprint("127.0.0.1:", port+ports.PeerOffset)
+	}
+	d.nodes[name] = n
+	return n
+}
+
+// joinFlags creates a join token on member and returns the flags that a new node needs to join.
+func (d *demoCluster) joinFlags(t *testing.T, member string) []string {
 	t.Helper()
-	return d.launchAndAwaitOutput(t, node+" is ready", program, "serve", "--dir", d.path(node))
+	return d.node(member).JoinFlags(t, d.mustAdmin(t, member, "token", "create").Out)
+}
+
+// restartNode restarts a killed node with only --dir as an argument, and waits until it serves users.
+func (d *demoCluster) restartNode(t *testing.T, name string) {
+	t.Helper()
+	d.node(name).Relaunch(t)
+	d.node(name).AwaitReady(t)
 }
 
 // launch starts a process that is stopped when the demo shuts down.
 func (d *demoCluster) launch(t *testing.T, line ...string) *rig.Process {
 	t.Helper()
-	p, err := rig.Start(newCommand(d.env, line...))
+	p, err := rig.Start(rig.Command(d.env, line...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,8 +22,6 @@ const exitRemoved = 5
 type fleet struct {
 	*faultCluster
 	t             *testing.T
-	commandLines  map[string][]string // the command line of each member
-	running       map[string]*rig.Process
 	sshAddrs      map[string]string // the address at which users reach each member
 	router        *router
 	clientMachine *machine // the machine that users connect from
@@ -61,12 +59,12 @@ func TestFiveNodesJoinChangeAddressAndLeave(t *testing.T) {
 func newFleet(t *testing.T) *fleet {
 	n := newNetwork(t)
 	f := &fleet{
-		faultCluster: &faultCluster{demoCluster: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}},
-		t:            t, commandLines: map[string][]string{}, running: map[string]*rig.Process{}, sshAddrs: map[string]string{},
+		faultCluster: &faultCluster{demoCluster: newDemo(n.dir, false), net: n, machines: map[string]*machine{}},
+		t:            t, sshAddrs: map[string]string{},
 	}
 	t.Cleanup(func() {
 		f.checkLogs(t)
-		for _, p := range f.running {
+		for _, p := range f.processes {
 			p.Kill() // Kill the node, because a graceful stop would wait for a majority.
 		}
 		if err := f.shutdown(); err != nil {
@@ -77,9 +75,7 @@ func newFleet(t *testing.T) *fleet {
 	return f
 }
 
-func (f *fleet) memberNames() []string { return slices.Sorted(maps.Keys(f.commandLines)) }
-
-func (f *fleet) peerAddr(name string) string { return f.nodes[name].ip + ":" + peerPort }
+func (f *fleet) memberNames() []string { return slices.Sorted(maps.Keys(f.sshAddrs)) }
 
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
@@ -104,12 +100,6 @@ func (f *fleet) awaitAdminOutput(text string, args ...string) {
 	f.retry(func() rig.Result { return f.runAdmin(f.t, args...) }, func(r rig.Result) bool { return strings.Contains(r.Out+r.Err, text) })
 }
 
-// retryAdmin repeats an admin command until it succeeds, and returns its output.
-func (f *fleet) retryAdmin(args ...string) string {
-	f.t.Helper()
-	return f.retry(func() rig.Result { return f.runAdmin(f.t, args...) }, func(r rig.Result) bool { return r.Exit == exitOK }).Out
-}
-
 func (f *fleet) awaitLogLine(name, text string) {
 	f.t.Helper()
 	f.await(name+" logs: "+text, func() bool {
@@ -127,37 +117,33 @@ func (f *fleet) writeFile(name, text string) string {
 	return path
 }
 
-// assignMachine creates a new machine for a node and builds the node's command line.
-func (f *fleet) assignMachine(name string, more ...string) {
-	m := f.net.addMachine(f.t, name)
-	f.nodes[name], f.sshAddrs[name] = m, m.ip+":"+sshPort
-	f.commandLines[name] = append(m.wrapCommand(program, "serve", "--dir", f.path(name), "--name", name, "--ssh", f.sshAddrs[name], "--peer", f.peerAddr(name)), more...)
+// assignMachine puts a member on a new machine and replaces its flags.
+func (f *fleet) assignMachine(name string, flags ...string) *rig.Node {
+	n := f.placeNode(f.t, name)
+	n.Flags = flags
+	f.sshAddrs[name] = n.SSH
+	return n
 }
 
-// joinFlags creates a join token on member and returns the flags that a new node needs to join.
-func (f *fleet) joinFlags(member string, options ...string) []string {
-	token := f.retryAdmin(append([]string{member, "token", "create"}, options...)...)
-	return []string{"--join", f.peerAddr(member), "--token", "@" + f.writeFile("token", token)}
+// retryJoinFlags returns the flags that a new node needs to join through member. It retries until it gets a token.
+func (f *fleet) retryJoinFlags(member string, options ...string) []string {
+	n := f.node(member)
+	return n.JoinFlags(f.t, n.RetryAdmin(f.t, append([]string{"token", "create"}, options...)...))
 }
 
 func (f *fleet) run(line ...string) rig.Result { return run(f.t, f.env, "", line[0], line[1:]...) }
 
-func (f *fleet) start(name string) { f.running[name] = f.launch(f.t, f.commandLines[name]...) }
-
-func (f *fleet) crash(name string) {
-	f.running[name].Kill()
-}
-
 // startAndJoin starts a new node and waits until the node serves users. If the node exits, startAndJoin restarts it
 // with the same command line. A join can fail during an election, and the restart resumes the join.
 func (f *fleet) startAndJoin(name string) {
-	f.start(name)
+	n := f.node(name)
+	n.Launch(f.t)
 	f.await(name+" is ready", func() bool {
-		if p := f.running[name]; p.Ended() {
-			f.t.Logf("%s: %s", name, p.Err.String())
-			f.start(name)
+		if n.Ended() {
+			f.t.Logf("%s: %s", name, &n.Err)
+			n.Launch(f.t)
 		}
-		return f.running[name].Out.Has(name + " is ready")
+		return n.Out.Has(name + " is ready")
 	})
 }
 
@@ -165,8 +151,8 @@ func (f *fleet) startAndJoin(name string) {
 func (f *fleet) awaitVoters() {
 	f.t.Helper()
 	f.await("all nodes vote", func() bool {
-		s := decodeStrictJSON[statusJSON](f.t, f.retryAdmin("n2", "status", "-o", "json"))
-		return s.Quorum && len(s.Nodes) == len(f.commandLines) &&
+		s := decodeStrictJSON[statusJSON](f.t, f.node("n2").RetryAdmin(f.t, "status", "-o", "json"))
+		return s.Quorum && len(s.Nodes) == len(f.sshAddrs) &&
 			!slices.ContainsFunc(s.Nodes, func(n nodeJSON) bool { return !n.Voter || !n.Reachable || n.SSH != f.sshAddrs[n.Name] })
 	})
 }
@@ -204,28 +190,28 @@ func (f *fleet) checkAllNodesServe() {
 func (f *fleet) joinAndPromote() {
 	f.assignMachine("n1", "--init")
 	f.startAndJoin("n1")
-	f.retryAdmin("n1", "setting", "set", "rate.lines", "60000")
+	f.node("n1").RetryAdmin(f.t, "setting", "set", "rate.lines", "60000")
 	for _, name := range []string{"n2", "n3", "n4", "n5"} {
-		f.assignMachine(name, f.joinFlags("n1", "--non-voter")...)
+		f.assignMachine(name, f.retryJoinFlags("n1", "--non-voter")...)
 		wrong := f.router.ip + ":1"
 		f.retry(func() rig.Result {
-			return f.run(slices.Concat(f.commandLines[name], []string{"--advertise-peer", wrong})...)
+			return rig.Run(f.t, f.node(name).ServeCommand("--advertise-peer", wrong), waitTimeout)
 		},
 			func(r rig.Result) bool { return strings.Contains(r.Err, "n1 cannot reach "+name+" at "+wrong) })
 		f.startAndJoin(name) // The failed join did not use up the token.
 	}
 	f.writeSSHConfig(f.t)
 	for _, name := range f.memberNames()[1:] {
-		f.retryAdmin("n1", "node", "promote", name)
+		f.node("n1").RetryAdmin(f.t, "node", "promote", name)
 	}
 }
 
 // checkClonedNodeIsRejected checks that a copy of a running node's data directory cannot be started on another
 // machine.
 func (f *fleet) checkClonedNodeIsRejected() {
-	f.crash("n5")
+	f.node("n5").Kill()
 	f.run("cp", "-a", f.path("n5"), f.path("twin")).Want(f.t, 0)
-	f.start("n5")
+	f.node("n5").Launch(f.t)
 	f.post("n5")
 	f.awaitVoters()
 	m := f.net.addMachine(f.t, "twin")
@@ -234,9 +220,9 @@ func (f *fleet) checkClonedNodeIsRejected() {
 }
 
 func (f *fleet) restartNodeOnNewMachine() {
-	f.crash("n3")
+	f.node("n3").Kill()
 	f.assignMachine("n3")
-	f.start("n3")
+	f.node("n3").Launch(f.t)
 }
 
 // rotateSecrets rotates the host key, and then rotates the CA while a node is down. A user stays connected
@@ -254,16 +240,18 @@ func (f *fleet) rotateSecrets() {
 	})
 	f.awaitAdminOutput("there is no new host key yet", "n2", "hostkey", "rotate", "--finish")
 
-	f.crash("n4")
+	f.node("n4").Kill()
 	ca := decodeStrictJSON[struct {
 		Fingerprint string   `json:"fingerprint"`
 		NotReached  []string `json:"not_reached"`
-	}](f.t, f.retryAdmin("n2", "ca", "rotate", "-o", "json"))
+	}](f.t, f.node("n2").RetryAdmin(f.t, "ca", "rotate", "-o", "json"))
 	if !slices.Contains(ca.NotReached, "n4") {
 		f.t.Errorf("n4 is down, and the answer is %+v", ca)
 	}
-	f.start("n4")
-	f.await("all nodes have the new CA", func() bool { return strings.Count(f.retryAdmin("n2", "ca", "show", "-o", "json"), ca.Fingerprint) == 5 })
+	f.node("n4").Launch(f.t)
+	f.await("all nodes have the new CA", func() bool {
+		return strings.Count(f.node("n2").RetryAdmin(f.t, "ca", "show", "-o", "json"), ca.Fingerprint) == 5
+	})
 	for _, name := range f.memberNames() {
 		f.await(name+" has the new host key", func() bool { return fingerprint(f.t, f.path(name, "ssh_host_key")) != old })
 	}
@@ -277,14 +265,12 @@ func (f *fleet) replaceBootstrapNode() {
 		f.runAdmin(f.t, "n2", "node", "lead", "n2")
 		return f.runAdmin(f.t, "n2", "node", "remove", "n1")
 	}, func(r rig.Result) bool { return r.Exit == exitOK || strings.Contains(r.Err, "there is no node") })
-	if exit, ok := f.running["n1"].Wait(waitTimeout); !ok || exit != exitRemoved {
+	if exit, ok := f.node("n1").Wait(waitTimeout); !ok || exit != exitRemoved {
 		f.t.Fatalf("the removed node has ended: %t, with status %d", ok, exit)
 	}
-	f.run(f.commandLines["n1"]...).Want(f.t, exitRemoved, "removed")
-	if err := os.RemoveAll(f.path("n1")); err != nil {
-		f.t.Fatal(err)
-	}
-	f.assignMachine("n1", f.joinFlags("n4")...)
+	rig.Run(f.t, f.node("n1").ServeCommand(), waitTimeout).Want(f.t, exitRemoved, "removed")
+	f.node("n1").Wipe(f.t)
+	f.assignMachine("n1", f.retryJoinFlags("n4")...)
 	f.startAndJoin("n1")
 }
 
@@ -292,21 +278,21 @@ func (f *fleet) replaceBootstrapNode() {
 func (f *fleet) moveAllBehindSlowNAT() {
 	hint := ""
 	for _, name := range f.memberNames() {
-		f.crash(name)
-		f.assignMachine(name)
-		peer := f.router.forwardPort(f.t, f.peerAddr(name))
+		f.node(name).Kill()
+		n := f.assignMachine(name)
+		peer := f.router.forwardPort(f.t, n.Peer)
 		if name == "n1" {
 			hint = peer
 		}
 		f.sshAddrs[name] = f.router.forwardPort(f.t, f.sshAddrs[name])
-		f.commandLines[name] = append(f.commandLines[name], "--advertise-peer", peer, "--advertise-ssh", f.sshAddrs[name], "--join", hint)
+		n.Flags = []string{"--advertise-peer", peer, "--advertise-ssh", f.sshAddrs[name], "--join", hint}
 	}
 	f.router.delay.Store(int64(150 * time.Millisecond))
 	defer f.router.delay.Store(0)
-	f.start("n1")
+	f.node("n1").Launch(f.t)
 	f.awaitLogLine("n1", "this node waits for a leader: no other node answers")
 	for _, name := range f.memberNames()[1:] {
-		f.start(name)
+		f.node(name).Launch(f.t)
 	}
 	f.awaitVoters()
 	f.post("n3")
@@ -317,10 +303,10 @@ func (f *fleet) moveAllBehindSlowNAT() {
 // checkSlowDiskIsReported delays each fsync of a node and waits until `admin status` reports the slow disk.
 func (f *fleet) checkSlowDiskIsReported() {
 	tracer := f.launch(f.t, "strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=200000",
-		"-p", strconv.Itoa(f.running["n5"].Pid()))
+		"-p", strconv.Itoa(f.node("n5").Pid()))
 	f.await("status names the disk", func() bool {
 		f.post("n5")
-		return strings.Contains(f.retryAdmin("n5", "status"), "the disk of n5 takes")
+		return strings.Contains(f.node("n5").RetryAdmin(f.t, "status"), "the disk of n5 takes")
 	})
 	tracer.Kill()
 }
@@ -329,8 +315,8 @@ func (f *fleet) checkSlowDiskIsReported() {
 // warnings. The binary runs in a terminal, because it exits when its stdin is closed.
 func (f *fleet) checkClockSkewIsReported() {
 	node := rig.BuildForTest(f.t, "moniker/test/chaos/node")
-	f.crash("n4")
-	newTerminal(f.t, "n4", f.env, f.nodes["n4"].wrapCommand("env", "MONIKER_CHAOS_CLOCK="+f.writeFile("clock", "1h"), node, "--dir", f.path("n4"))...)
+	f.node("n4").Kill()
+	newTerminal(f.t, "n4", f.env, f.machines["n4"].wrapCommand("env", "MONIKER_CHAOS_CLOCK="+f.writeFile("clock", "1h"), node, "--dir", f.path("n4"))...)
 	f.awaitLogLine("n4", "the clock of this node differs")
 	f.awaitAdminOutput("The clock of n4 is ", "n4", "status")
 }

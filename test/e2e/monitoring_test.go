@@ -178,19 +178,13 @@ func TestPrometheusAlertsOnDeadNodes(t *testing.T) {
 	targets := []string{ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)}
 	slices.Sort(targets)
 	p := startPrometheus(t, d, targets)
-	first, how := ports.FreeAddr(t), []string{"--init"}
+	d.port = ports.Free(t)
 	for i, name := range nodeNames() {
-		peer := first
-		if i > 0 {
-			token := filepath.Join(d.base, name+".token")
-			if err := os.WriteFile(token, []byte(d.mustAdmin(t, "n1", "token", "create").Out), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			peer, how = ports.FreeAddr(t), []string{"--join", first, "--token", "@" + token}
-		}
-		line := []string{program, "serve", "--dir", d.path(name), "--name", name, "--ssh", ports.FreeAddr(t), "--peer", peer, "--metrics", targets[i]}
-		d.launchAndAwaitOutput(t, name+" is ready", append(line, how...)...)
+		d.node(name).Flags = []string{"--metrics", targets[i]}
 	}
+	d.node("n1").Start(t, "--init")
+	d.node("n2").Start(t, d.joinFlags(t, "n1")...)
+	d.node("n3").Start(t, d.joinFlags(t, "n1")...)
 	p.await(t, "min(moniker_voters_up)", "3", panel{}.formatSample)
 	p.awaitPanels(t, map[string]string{
 		"Leader": `127\S+ green`, "Nodes that serve": "3 green", "Voters down": "0 green", "Lag": `\S+ green`, "Age of the last backup": "none red",
@@ -212,7 +206,7 @@ func TestPrometheusAlertsOnDeadNodes(t *testing.T) {
 		"State of each node": "down, down, (read-only|waiting|lost)",
 	})
 
-	d.launch(t, program, "serve", "--dir", d.path("n2"))
+	d.node("n2").Relaunch(t)
 	d.restartNode(t, "n3")
 	p.awaitAlerts(t)
 }

@@ -1,49 +1,34 @@
 package e2e
 
 import (
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"moniker/test/ports"
-	"moniker/test/rig"
 )
 
 // peerListCluster has three nodes that get the same peer list and shared secret from their environment.
-type peerListCluster struct {
-	*demoCluster
-	basePort int // SSH port of n1
-	running  map[string]*rig.Process
-}
+type peerListCluster struct{ *demoCluster }
 
 func newPeerListCluster(t *testing.T) *peerListCluster {
-	e := &peerListCluster{demoCluster: prepareDemo(t), basePort: ports.Free(t), running: map[string]*rig.Process{}}
-	e.env = append(e.env, "MONIKER_PEERS="+e.peerAddr("n2")+","+e.peerAddr("n3")+","+e.peerAddr("n1"), "MONIKER_SECRET="+strings.Repeat("a test ", 8))
-	return e
-}
-
-func (c *peerListCluster) port(node string) int { return c.basePort + slices.Index(nodeNames(), node) }
-
-func (c *peerListCluster) peerAddr(node string) string {
-	return fmt.Sprintf("127.0.0.1:%d", c.port(node)+ports.PeerOffset)
+	d := prepareDemo(t)
+	d.port = ports.Free(t)
+	peers := d.node("n2").Peer + "," + d.node("n3").Peer + "," + d.node("n1").Peer
+	d.env = append(d.env, "MONIKER_PEERS="+peers, "MONIKER_SECRET="+strings.Repeat("a test ", 8))
+	for _, n := range d.nodes {
+		n.Env = d.env
+	}
+	return &peerListCluster{d}
 }
 
 // startNodes starts the nodes in the given order, and waits for each process to run before starting the next.
 func (c *peerListCluster) startNodes(t *testing.T, order ...string) {
 	t.Helper()
 	for _, node := range order {
-		c.running[node] = c.launchAndAwaitOutput(t, node+" is starting", program, "serve",
-			"--dir", c.path(node), "--name", node, "--ssh", fmt.Sprintf("127.0.0.1:%d", c.port(node)), "--peer", c.peerAddr(node))
-	}
-}
-
-func (c *peerListCluster) awaitOutput(t *testing.T, node, text string) {
-	t.Helper()
-	if err := c.running[node].AwaitOutput(text, waitTimeout); err != nil {
-		t.Fatal(err)
+		c.node(node).Launch(t)
+		c.node(node).Await(t, node+" is starting")
 	}
 }
 
@@ -52,7 +37,7 @@ func (c *peerListCluster) awaitOutput(t *testing.T, node, text string) {
 func (c *peerListCluster) awaitSingleCluster(t *testing.T) (id string) {
 	t.Helper()
 	for _, node := range nodeNames() {
-		c.awaitOutput(t, node, node+" is ready")
+		c.node(node).AwaitReady(t)
 	}
 	for _, node := range nodeNames() {
 		s := c.awaitLeaderStatus(t, node)
@@ -68,19 +53,12 @@ func (c *peerListCluster) awaitSingleCluster(t *testing.T) (id string) {
 func (c *peerListCluster) stopNodes(t *testing.T, sig syscall.Signal, which ...string) {
 	t.Helper()
 	for _, node := range which {
-		c.running[node].Signal(sig)
+		c.node(node).Signal(sig)
 	}
 	for _, node := range which {
-		if _, ok := c.running[node].Wait(stopLimit); !ok {
+		if _, ok := c.node(node).Wait(stopLimit); !ok {
 			t.Fatalf("%s does not end", node)
 		}
-	}
-}
-
-func (c *peerListCluster) wipeDataDir(t *testing.T, node string) {
-	t.Helper()
-	if err := os.RemoveAll(c.path(node)); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -111,9 +89,9 @@ func TestClusterWithPeerListSurvivesRollingDiskWipe(t *testing.T) {
 	// Wipe each node as soon as the previous one is ready, as in a rolling replacement.
 	for i, node := range slices.Concat(nodeNames(), []string{"n1"}) {
 		e.stopNodes(t, []syscall.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGTERM, syscall.SIGKILL}[i], node)
-		e.wipeDataDir(t, node)
+		e.node(node).Wipe(t)
 		e.startNodes(t, node)
-		e.awaitOutput(t, node, node+" is ready")
+		e.node(node).AwaitReady(t)
 	}
 	if now := e.awaitSingleCluster(t); now != id {
 		t.Fatalf("cluster %s has become %s", id, now)
@@ -126,18 +104,18 @@ func TestClusterWithPeerListSurvivesRollingDiskWipe(t *testing.T) {
 	// nodes must not bootstrap a new cluster while the third node still has its data.
 	e.stopNodes(t, syscall.SIGTERM, "n1")
 	e.stopNodes(t, syscall.SIGKILL, "n2", "n3")
-	e.wipeDataDir(t, "n1")
+	e.node("n1").Wipe(t)
 	e.startNodes(t, "n1")
-	e.awaitOutput(t, "n1", "a new cluster needs all 3 peers")
+	e.node("n1").Await(t, "a new cluster needs all 3 peers")
 	e.startNodes(t, "n2", "n3")
 	if now := e.awaitSingleCluster(t); now != id {
 		t.Fatalf("cluster %s has become %s", id, now)
 	}
 	e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
-	e.wipeDataDir(t, "n1")
-	e.wipeDataDir(t, "n2")
+	e.node("n1").Wipe(t)
+	e.node("n2").Wipe(t)
 	e.startNodes(t, nodeNames()...)
-	e.awaitOutput(t, "n1", "waiting to join cluster "+id+" at "+e.peerAddr("n3")+": n3 knows no leader")
+	e.node("n1").Await(t, "waiting to join cluster "+id+" at "+e.node("n3").Peer+": n3 knows no leader")
 	e.runAdmin(t, "n2", "status").Want(t, exitNoLeader, "n2 is in no cluster yet.")
 	e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
 }

@@ -31,16 +31,9 @@ func assertNever(t *testing.T, during time.Duration, what string, happened func(
 	}
 }
 
-// newCommand returns an exec.Cmd for the given command line and environment.
-func newCommand(env []string, line ...string) *exec.Cmd {
-	cmd := exec.Command(line[0], line[1:]...)
-	cmd.Env = env
-	return cmd
-}
-
 // spawn starts a process, which the caller must stop.
 func spawn(name string, env []string, args ...string) (*rig.Process, error) {
-	return rig.Start(newCommand(env, append([]string{name}, args...)...))
+	return rig.Start(rig.Command(env, append([]string{name}, args...)...))
 }
 
 // startPiped starts a command whose input stays open until the caller closes it.
@@ -63,7 +56,7 @@ func interrupt(p *rig.Process) error { return p.Stop(os.Interrupt, stopLimit) }
 // run runs a short-lived command and waits for it to exit.
 func run(t *testing.T, env []string, stdin, name string, args ...string) rig.Result {
 	t.Helper()
-	cmd := newCommand(env, append([]string{name}, args...)...)
+	cmd := rig.Command(env, append([]string{name}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
 	return rig.Run(t, cmd, waitTimeout)
 }

@@ -20,7 +20,7 @@ func TestReadPositionSyncAndPushNotificationsWorkEndToEnd(t *testing.T) {
 	post := func(text string) { d.runSSH(t, "alice", "alice", "n3", "", "send", "ops", text).Want(t, exitOK) }
 	post("an unread line, which keeps the mention unread at a login")
 	post("bob: one")
-	phone, _ := startPiped(t, newCommand(d.env, "sh", "-c", pushNotificationScript(t, d)))
+	phone, _ := startPiped(t, rig.Command(d.env, "sh", "-c", pushNotificationScript(t, d)))
 	awaitNotification := func(text string) {
 		t.Helper()
 		rig.Eventually(t, waitTimeout, text+" reaches the phone", func() bool { return strings.Contains(phone.Out.String(), text) })

@@ -11,31 +11,20 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
 	"moniker/test/rig"
 )
 
-// addressFlags returns the --ssh and --peer flags of the demo node with the given number. A replacement node that
-// uses them is reachable through the demo's ssh_config.
-func (d *demoCluster) addressFlags(number int) []string {
-	at := d.port + number - 1
-	return []string{"--ssh", fmt.Sprintf("127.0.0.1:%d", at), "--peer", fmt.Sprintf("127.0.0.1:%d", at+ports.PeerOffset)}
+// restoreArgs returns the arguments that restore a backup as the given node.
+func restoreArgs(n *rig.Node, backup string) []string {
+	return []string{"restore", "--dir", n.Dir, "--from", backup, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer}
 }
 
 // joinFreshNode starts a node with an empty data directory and joins it to the cluster through member.
-func (d *demoCluster) joinFreshNode(t *testing.T, node string, number int, member string) {
+func (d *demoCluster) joinFreshNode(t *testing.T, name, member string) {
 	t.Helper()
-	token := filepath.Join(d.base, "token")
-	if err := os.WriteFile(token, []byte(d.runAdmin(t, member, "token", "create").Want(t, exitOK).Out), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(d.path(node)); err != nil {
-		t.Fatal(err)
-	}
-	var at int
-	fmt.Sscanf(member, "n%d", &at)
-	line := []string{program, "serve", "--dir", d.path(node), "--name", node, "--join", d.addressFlags(at)[3], "--token", "@" + token}
-	d.launchAndAwaitOutput(t, node+" is ready", append(line, d.addressFlags(number)...)...)
+	token := d.node(member).CreateToken(t)
+	d.node(name).Wipe(t)
+	d.node(name).Start(t, d.node(member).JoinFlags(t, token)...)
 }
 
 // awaitVoters waits until all n nodes of the cluster vote.
@@ -101,18 +90,16 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 		t.Errorf("the demo ended with status %d", exit)
 	}
 	for _, n := range nodeNames() {
-		if err := os.RemoveAll(d.path(n)); err != nil {
-			t.Fatal(err)
-		}
+		d.node(n).Wipe(t)
 	}
 
-	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addressFlags(1)...)
+	restore := restoreArgs(d.node("n1"), backup)
 	runMoniker(t, d.env, restore...).Want(t, exitOK, "Restored the backup that n2 created on ", "moniker serve --dir ")
 	runMoniker(t, d.env, restore...).Want(t, exitRefused, "n1 is not empty.")
 	d.restartNode(t, "n1")
 	checkChatDataRecovered(t, d, "n1", token)
-	d.joinFreshNode(t, "n2", 2, "n1")
-	d.joinFreshNode(t, "n3", 3, "n1")
+	d.joinFreshNode(t, "n2", "n1")
+	d.joinFreshNode(t, "n3", "n1")
 	d.awaitVoters(t, "n3", 3)
 	bob := d.logIn(t, "bob", "n2")
 	bob.assertMessageOnce("alice", "hello from before")
@@ -127,9 +114,7 @@ func TestClusterIsRecoveredFromSingleSurvivingNode(t *testing.T) {
 	token := seedChatData(t, d)
 	runMoniker(t, d.env, "recover", "--dir", d.path("n2"), "--yes").Want(t, exitRefused, "n2 is in use by a running node")
 	d.stop(t, syscall.SIGTERM)
-	if err := os.RemoveAll(d.path("n3")); err != nil {
-		t.Fatal(err)
-	}
+	d.node("n3").Wipe(t)
 
 	operator := newTerminal(t, "the operator", d.env, program, "recover", "--dir", d.path("n2"))
 	operator.waitFor("Type yes to continue:", waitTimeout)
@@ -142,20 +127,20 @@ func TestClusterIsRecoveredFromSingleSurvivingNode(t *testing.T) {
 	d.restartNode(t, "n2")
 	checkChatDataRecovered(t, d, "n2", token)
 
-	old := d.launch(t, program, "serve", "--dir", d.path("n1"))
+	old := d.node("n1")
+	old.Relaunch(t)
 	rig.Eventually(t, waitTimeout, "n1 runs alone", func() bool {
 		return strings.Contains(d.runAdmin(t, "n1", "status").Out, "quorum no")
 	})
-	d.joinFreshNode(t, "n3", 3, "n2")
+	d.joinFreshNode(t, "n3", "n2")
 	if s := d.awaitLeaderStatus(t, "n2"); len(s.Nodes) != 2 {
 		t.Errorf("the new cluster has %+v", s.Nodes)
 	}
 	if old.Out.Has("n1 is ready") {
 		t.Error("a node of the old cluster serves users")
 	}
-	old.Signal(syscall.SIGTERM)
-	old.Wait(waitTimeout)
-	d.joinFreshNode(t, "n1", 1, "n2")
+	stopNode(t, old.Process, syscall.SIGTERM)
+	d.joinFreshNode(t, "n1", "n2")
 	d.awaitVoters(t, "n1", 3)
 	d.logIn(t, "bob", "n1").assertMessageOnce("alice", "hello from after")
 }
@@ -189,15 +174,10 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 	if err := os.Rename(d.path("n2"), saved); err != nil {
 		t.Fatal(err)
 	}
-	remove := func(node string) {
-		if err := os.RemoveAll(d.path(node)); err != nil {
-			t.Fatal(err)
-		}
-	}
 
 	recoverArgs := []string{"recover", "--dir", d.path("n2"), "--yes"}
 	d.killAtIncreasingDelays(t, recoverArgs, func() {
-		remove("n2")
+		d.node("n2").Wipe(t)
 		if out, err := exec.Command("cp", "-a", saved, d.path("n2")).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
@@ -207,8 +187,8 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 	d.restartNode(t, "n2")
 	checkChatDataRecovered(t, d, "n2", token)
 
-	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addressFlags(1)...)
-	d.killAtIncreasingDelays(t, restore, func() { remove("n1") }, func() {
+	restore := restoreArgs(d.node("n1"), backup)
+	d.killAtIncreasingDelays(t, restore, func() { d.node("n1").Wipe(t) }, func() {
 		if r := runMoniker(t, d.env, restore...); r.Exit == exitRefused { // The killed restore had already finished.
 			r.Want(t, exitRefused, "n1 is not empty.")
 			runMoniker(t, d.env, "recover", "--dir", d.path("n1")).Want(t, exitOK, "n1 needs no other node for a majority.")

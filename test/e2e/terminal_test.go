@@ -45,7 +45,7 @@ func newTerminal(t *testing.T, name string, env []string, line ...string) *termi
 
 func newTerminalOfWidth(t *testing.T, width int, name string, env []string, line ...string) *terminal {
 	t.Helper()
-	term, err := rig.StartInTerminal(newCommand(env, line...), width, screenHeight)
+	term, err := rig.StartInTerminal(rig.Command(env, line...), width, screenHeight)
 	if err != nil {
 		t.Fatal(err)
 	}
