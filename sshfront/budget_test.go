@@ -142,10 +142,7 @@ func TestClientThatIgnoresItsEvictionIsDropped(t *testing.T) {
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
 	deaf := &discardingConn{Conn: nc}
-	conn, channels, requests, err := ssh.NewClientConn(deaf, h.Addr, testkey.ClientConfig("mallory", ssh.PublicKeys(testkey.Signer("mallory"))))
-	h.Must(err)
-	c := ssh.NewClient(conn, channels, requests)
-	defer c.Close()
+	c := h.MustHandshake(deaf, testkey.Login("mallory", "mallory"))
 	h.Must(h.NewSession(c).Session.Setenv("LANG", "C")) // the reply to Setenv proves that the node is serving the channel
 	deaf.on.Store(true)
 	_, _, _ = c.SendRequest("large", false, make([]byte, 200<<10))

@@ -38,13 +38,12 @@ func measureLoginTime(h *fronttest.Server, ip, name string) (time.Duration, erro
 	if err != nil {
 		return 0, err
 	}
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
+	c, err := testkey.Handshake(nc, testkey.Login(name, name))
 	if err != nil {
-		nc.Close()
 		return 0, err
 	}
 	took := time.Since(began)
-	ssh.NewClient(sc, chans, reqs).Close()
+	c.Close()
 	return took, nil
 }
 

@@ -55,9 +55,7 @@ func (k *oneShotPublicKey) Marshal() []byte {
 
 func TestIdentityIsTheKeyThatAuthenticated(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(offerOnlySigner{testkey.Signer("alice")}, testkey.Signer("mallory"))))
-	h.Must(err)
-	t.Cleanup(func() { c.Close() })
+	c := h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(offerOnlySigner{testkey.Signer("alice")}, testkey.Signer("mallory"))))
 	p := h.OpenShell(c, true, 80, 24)
 	p.WaitForText("#lobby alice> ")
 	if got, want := h.Cluster.NickStatus("alice").Owner, testkey.ID("mallory"); got != want {
@@ -101,11 +99,9 @@ func TestUserWithoutKeyGetsKeygenInstructions(t *testing.T) {
 		t.Errorf("banner %q, want %q", got, want)
 	}
 	banner.Reset()
-	conf = testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
+	conf = testkey.Login("alice", "alice")
 	conf.BannerCallback = func(m string) error { banner.WriteString(m); return nil }
-	c, err := ssh.Dial("tcp", h.Addr, conf)
-	h.Must(err)
-	c.Close()
+	h.DialWithConfig(conf).Close()
 	if banner.Len() > 0 {
 		t.Errorf("somebody with a key was told %q", banner.String())
 	}
@@ -117,9 +113,7 @@ func TestLoginSucceedsWithManyKeysInAgent(t *testing.T) {
 	for i := range 15 {
 		keys = append(keys, offerOnlySigner{testkey.Signer(strings.Repeat("k", i+1))})
 	}
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(append(keys, testkey.Signer("alice"))...)))
-	h.Must(err)
-	c.Close()
+	h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(append(keys, testkey.Signer("alice"))...))).Close()
 }
 
 func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
@@ -267,10 +261,7 @@ func TestConnectionLostAfterHandshakeLeaksNoGoroutines(t *testing.T) {
 	nc, err := h.Connect()
 	h.Must(err)
 	client := &writeCountingConn{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(client, h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
-	h.Must(err)
-	c := ssh.NewClient(sc, chans, reqs)
-	defer c.Close()
+	c := h.MustHandshake(client, testkey.Login("alice", "alice"))
 	before := client.wrote.Load()
 	var asking sync.WaitGroup
 	const asks = 24 // the SSH library buffers 16

@@ -63,10 +63,8 @@ func TestUserWithKeyIsNotTreatedAsGuest(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.Guests, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")), ssh.KeyboardInteractive(
+	c := h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")), ssh.KeyboardInteractive(
 		func(string, string, []string, []bool) ([]string, error) { return nil, nil })))
-	h.Must(err)
-	t.Cleanup(func() { c.Close() })
 	h.OpenShell(c, true, 80, 24).WaitForText("if you /register")
 	if got := w.NickStatus("alice").Owner; got != testkey.ID("alice") {
 		t.Errorf("alice is %s's", got)

@@ -82,7 +82,7 @@ func TestReadConfirmationsAreBatchedInBusyRoom(t *testing.T) {
 		h := fronttest.StartServer(s.T, s.Cluster.N2, nil)
 		nc, err := h.Connect()
 		s.Must(err)
-		sc, chans, requests, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
+		sc, chans, requests, err := ssh.NewClientConn(nc, h.Addr, testkey.Login("alice", "alice"))
 		s.Must(err)
 		passed, asked := make(chan *ssh.Request), new(atomic.Int64)
 		go func() {

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,55 +21,6 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/test/long"
 )
-
-// faultyConn is a client connection into which a test can inject faults. A fault takes effect at the next Read or
-// Write.
-type faultyConn struct {
-	net.Conn
-	mu          sync.Mutex
-	slow        chan struct{}       // if not nil, Read returns one byte per second until this channel is closed
-	slowStarted chan struct{}       // closed when slow reading begins
-	tamper      func([]byte) []byte // if not nil, rewrites outgoing data
-	sent        int
-}
-
-func (c *faultyConn) Read(b []byte) (int, error) {
-	c.mu.Lock()
-	slow := c.slow
-	if slow != nil && c.slowStarted != nil {
-		close(c.slowStarted)
-		c.slowStarted = nil
-	}
-	c.mu.Unlock()
-	if slow != nil {
-		b = b[:min(len(b), 1)]
-		select {
-		case <-time.After(time.Second):
-		case <-slow:
-		}
-	}
-	return c.Conn.Read(b)
-}
-
-func (c *faultyConn) Write(b []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := b
-	if c.tamper != nil {
-		out = c.tamper(b)
-	}
-	c.sent += len(out)
-	if _, err := c.Conn.Write(out); err != nil {
-		return 0, err
-	}
-	return len(b), nil
-}
-
-func (c *faultyConn) update(f func(*faultyConn)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	f(c)
-}
 
 // smallBufferListener gives its connections a small send buffer, so that writes to a client that does not read block
 // quickly. The server then detects the stuck write before TCP ends the connection, which happens after 3 s of zero
@@ -90,7 +40,7 @@ type hostileFixture struct {
 	*fronttest.Server
 	alice   *fronttest.User
 	hostile *fronttest.User
-	wire    *faultyConn
+	link    fronttest.Link
 	log     *fake.Tape
 	before  int // goroutine count before the hostile client connected
 	lines   int
@@ -119,15 +69,11 @@ func newHostileFixture(t *testing.T, change func(*sshfront.Config), client func(
 	nc, err := net.Dial("tcp", s.Addr)
 	s.Must(err)
 	s.Must(nc.(*net.TCPConn).SetReadBuffer(16 << 10))
-	s.wire = &faultyConn{Conn: nc}
-	conf := testkey.ClientConfig("mallory", ssh.PublicKeys(testkey.Signer("mallory")))
+	conf := testkey.Login("mallory", "mallory")
 	if client != nil {
 		client(conf)
 	}
-	sc, chans, reqs, err := ssh.NewClientConn(s.wire, s.Addr, conf)
-	s.Must(err)
-	s.hostile = s.NewSession(ssh.NewClient(sc, chans, reqs))
-	t.Cleanup(func() { s.hostile.Client.Close() })
+	s.hostile = s.NewSession(s.MustHandshake(s.link.Wrap(nc), conf))
 	return s
 }
 

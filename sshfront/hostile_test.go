@@ -25,8 +25,7 @@ func TestClientThatReadsOneBytePerSecondIsDropped(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	s := newHostileFixture(t, nil, nil)
 	s.startHostileSession()
-	slow := make(chan struct{})
-	s.wire.update(func(w *faultyConn) { w.slow = slow })
+	s.link.SlowDown()
 	var typing sync.WaitGroup
 	typing.Go(func() {
 		tick := time.NewTicker(100 * time.Millisecond)
@@ -42,7 +41,7 @@ func TestClientThatReadsOneBytePerSecondIsDropped(t *testing.T) {
 		}
 	})
 	defer typing.Wait()
-	defer close(slow)
+	defer s.link.Resume()
 	long := strings.Repeat("0123456789abcde ", 240)
 	for s.Srv.Counts().Connections == 2 && s.lines < 5000 {
 		s.lines++
@@ -64,9 +63,8 @@ func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	s := newHostileFixture(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 4 << 10 })
 	s.startHostileSession()
-	slow := make(chan struct{})
-	defer close(slow)
-	s.wire.update(func(w *faultyConn) { w.slow = slow })
+	defer s.link.Resume()
+	s.link.SlowDown()
 	s.alice.Type("to wake its reader up\n")
 	var typed sync.WaitGroup
 	defer typed.Wait()
@@ -131,15 +129,13 @@ func TestTruncatedPacketEndsConnection(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	s := newHostileFixture(t, nil, nil)
 	s.startHostileSession()
-	s.wire.update(func(w *faultyConn) {
-		whole := true
-		w.tamper = func(b []byte) []byte {
-			if whole {
-				whole = false
-				return b[:len(b)/2]
-			}
-			return nil
+	whole := true
+	s.link.Tamper(func(b []byte) []byte {
+		if whole {
+			whole = false
+			return b[:len(b)/2]
 		}
+		return nil
 	})
 	s.hostile.Type("x")
 	s.waitForHostileDisconnect()
@@ -149,7 +145,7 @@ func TestTruncatedPacketEndsConnection(t *testing.T) {
 func TestGarbageEndsTheConnection(t *testing.T) {
 	s := newHostileFixture(t, nil, nil)
 	s.startHostileSession()
-	s.wire.update(func(w *faultyConn) { w.tamper = func(b []byte) []byte { return bytes.Repeat([]byte("!"), len(b)) } })
+	s.link.Tamper(func(b []byte) []byte { return bytes.Repeat([]byte("!"), len(b)) })
 	s.hostile.Type("x")
 	s.waitForHostileDisconnect()
 }
@@ -159,10 +155,8 @@ func TestGarbageEndsTheConnection(t *testing.T) {
 func TestRequestsAfterExitStatusAreDrained(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
 	s := newHostileFixture(t, nil, nil)
-	slow, crawls := make(chan struct{}), make(chan struct{})
-	defer close(slow)
-	s.wire.update(func(w *faultyConn) { w.slow, w.slowStarted = slow, crawls })
-	<-crawls // slow reading starts after the next keepalive
+	defer s.link.Resume()
+	<-s.link.SlowDown() // slow reading starts after the next keepalive
 	_, err := s.hostile.Session.SendRequest("exec", false, ssh.Marshal(struct{ Command string }{"help"}))
 	s.Must(err)
 	tick := time.NewTicker(time.Millisecond)

@@ -43,7 +43,7 @@ func TestHostKeyProofIsRefusedIfAnyKeyIsUnknown(t *testing.T) {
 
 func checkClientLearnsHostKeys(t *testing.T, version string) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	config := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
+	config := testkey.Login("alice", "alice")
 	config.ClientVersion = version
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
@@ -104,7 +104,7 @@ func startServerWithKeyRotation(t *testing.T, node *fakecluster.Node) (h *frontt
 // requests proof of a second announced key before it replies to the next request.
 func dialAndCountAnnouncements(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
 	h.T.Helper()
-	config := testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name)))
+	config := testkey.Login(name, name)
 	config.ClientVersion, announcements = version, new(atomic.Int32)
 	nc, err := h.Connect()
 	h.Must(err)

@@ -113,7 +113,7 @@ func TestEvictedConnectionFailsHandshakeEvenIfAuthenticated(t *testing.T) {
 		}
 		client, handshakeDone := make(chan error, 1), make(chan struct{})
 		go func() {
-			c, err := ssh.Dial("tcp", l.Addr().String(), testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
+			c, err := ssh.Dial("tcp", l.Addr().String(), testkey.Login("alice", "alice"))
 			if err == nil {
 				<-handshakeDone
 				err = c.Close()

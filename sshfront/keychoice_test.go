@@ -114,9 +114,7 @@ func newCertSigner(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 
 func openTerminalWithSigner(h *fronttest.Server, user string, s ssh.Signer) *fronttest.User {
 	h.T.Helper()
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(s)))
-	h.Must(err)
-	h.T.Cleanup(func() { c.Close() })
+	c := h.DialWithConfig(testkey.ClientConfig(user, ssh.PublicKeys(s)))
 	return h.OpenShell(c, true, 80, 24)
 }
 
@@ -216,9 +214,7 @@ func TestSecurityKeyCanLogInWithoutBeingTouched(t *testing.T) {
 	point := testkey.Signer("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
 	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
 	h.Must(err)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(noTouchSigner{testkey.Signer("alice"), pub})))
-	h.Must(err)
-	c.Close()
+	h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(noTouchSigner{testkey.Signer("alice"), pub}))).Close()
 }
 
 func TestServerPrefersTeamMembersKeyOverUnknownKey(t *testing.T) {

@@ -83,7 +83,7 @@ func connectUnresponsiveUser(h *fronttest.Server, name string) *fronttest.User {
 	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
-	sc, chans, _, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
+	sc, chans, _, err := ssh.NewClientConn(nc, h.Addr, testkey.Login(name, name))
 	h.Must(err)
 	none := make(chan *ssh.Request)
 	client := ssh.NewClient(sc, chans, none)

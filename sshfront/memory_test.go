@@ -30,7 +30,7 @@ const (
 func runIdleClients(addr string) {
 	for i := range numIdleClients {
 		name := fmt.Sprint("p", i)
-		c, err := ssh.Dial("tcp", addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
+		c, err := ssh.Dial("tcp", addr, testkey.Login(name, name))
 		if err != nil {
 			panic(err)
 		}

@@ -2,7 +2,6 @@ package sshfront_test
 
 import (
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -19,19 +18,6 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 )
-
-// dialPausable connects a client whose connection can be made to stop reading.
-func dialPausable(h *fronttest.Server, name string) (*ssh.Client, *fronttest.PausableConn) {
-	h.T.Helper()
-	nc, err := net.Dial("tcp", h.Addr)
-	h.Must(err)
-	c := &fronttest.PausableConn{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
-	h.Must(err)
-	client := ssh.NewClient(sc, chans, reqs)
-	h.T.Cleanup(func() { c.Resume(); client.Close() })
-	return client, c
-}
 
 // startStuckBot starts a bot that never reads, and makes the server overfill the bot's channel window. It does this
 // by sending invalid requests with huge IDs, which the refusals echo.
@@ -72,8 +58,10 @@ func TestSuspendedBotIsDetachedDuringStuckWrite(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = time.Hour })
 	w.Set(setting.KeepaliveInterval, int64(id.Second))
 	w.Set(setting.KeepaliveMisses, 2)
-	client, tap := dialPausable(h, "echo")
-	startStuckBot(h, client)
-	tap.Pause()
+	nc, err := h.Connect()
+	h.Must(err)
+	var link fronttest.Link
+	startStuckBot(h, h.MustHandshake(link.Wrap(nc), testkey.Login("echo", "echo")))
+	link.Pause()
 	fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("echo").State == lease.Grace })
 }

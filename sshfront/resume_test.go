@@ -93,7 +93,7 @@ func TestTerminalFailsOverWhenNodeHangs(t *testing.T) {
 	alice.Type("half a li")
 	alice.WaitForText("half a li")
 	alice.Mu.Lock()
-	alice.Conns["n1"].Stall()
+	alice.Links["n1"].Stall()
 	alice.Mu.Unlock()
 	alice.Type("ne\r")
 	alice.WaitForText("reconnected to n2")

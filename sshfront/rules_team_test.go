@@ -1,10 +1,8 @@
 package sshfront_test
 
 import (
-	"net"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,34 +49,17 @@ func checkSessionSurvivesUnlistingOfOtherKey(s *fronttest.Fixture) {
 	v.AssertRunning()
 }
 
-// sleepingConn simulates a sleeping client. While the asleep flag is set, reads block until the awake channel is
-// closed.
-type sleepingConn struct {
-	net.Conn
-	asleep *atomic.Bool
-	awake  chan struct{}
-}
-
-func (c sleepingConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if c.asleep.Load() {
-		<-c.awake
-	}
-	return n, err
-}
-
 func checkUnlistingKeyEndsSuspendedClient(s *fronttest.Fixture) {
-	var asleep atomic.Bool
-	awake := make(chan struct{})
-	s.Wrap = func(c net.Conn) net.Conn { return sleepingConn{c, &asleep, awake} }
+	var link fronttest.Link
+	s.Wrap = link.Wrap
 	allowlistTwoKeys(s)
 	v := s.Open(s.Interface, s.MustDial(), "ops")
-	asleep.Store(true)
+	link.Sleep()
 	s.Wait(time.Minute)
 	s.AssertEqual("sessions of a suspended client", len(s.Sessions()), 0)
 	keyUnlisted.apply(s)
 	s.Post("bob", "ops", "classified")
-	close(awake)
+	link.Resume()
 	s.Wait(time.Minute)
 	s.AssertEqual("clients that have ended", len(v.ExitStatuses()), 1)
 	s.AssertEqual("sessions", len(s.Sessions()), 0)
@@ -91,15 +72,14 @@ func canReattachAfterSuspension(w fronttest.Interface) bool {
 }
 
 func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
-	var asleep atomic.Bool
-	awake := make(chan struct{})
-	s.Wrap = func(c net.Conn) net.Conn { return sleepingConn{c, &asleep, awake} }
+	var link fronttest.Link
+	s.Wrap = link.Wrap
 	s.ApplyAdmin(teamSetupCommands("alice")...)
 	s.Open(s.Interface, s.MustDial(), "ops")
-	asleep.Store(true)
+	link.Sleep()
 	s.Wait(time.Minute)
 	s.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("ali"), Owner: testkey.ID("alice")})
-	close(awake)
+	link.Resume()
 	s.Wait(time.Minute)
 	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Name("ali").Live), 1)
 }

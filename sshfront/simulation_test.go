@@ -7,7 +7,6 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -304,20 +303,8 @@ func (d *simulation) dial(a *actor, name, node string) (*ssh.Client, error) {
 	d.mu.Lock()
 	d.links[a] = simConn{node, conn.(*fake.Conn), time.Now()}
 	d.mu.Unlock()
-	c, channels, requests, err := ssh.NewClientConn(delayedConn{conn}, node, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(a.login))))
-	if err != nil {
-		return nil, err
-	}
-	return ssh.NewClient(c, channels, requests), nil
-}
-
-// delayedConn delays every read to simulate network latency.
-type delayedConn struct{ net.Conn }
-
-func (c delayedConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	time.Sleep(time.Millisecond)
-	return n, err
+	link := fronttest.Link{Latency: time.Millisecond}
+	return testkey.Handshake(link.Wrap(conn), testkey.Login(name, a.login))
 }
 
 // currentConn returns a user's connection. It returns the zero value between the death of the user's node and the

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/line"
 	"moniker/test/long"
 )
@@ -62,6 +63,10 @@ func startScriptedNode(t *testing.T, frames []byte) string {
 	return ln.Addr().String()
 }
 
+func dialScriptedNode(_ context.Context, address string) (*ssh.Client, error) {
+	return ssh.Dial("tcp", address, testkey.ClientConfig(""))
+}
+
 // A node dies after sending output but before sending the matching state. The next node writes that output again, and
 // it must appear only once.
 func TestFailoverDiscardsOutputReceivedAfterLastStateUpdate(t *testing.T) {
@@ -74,9 +79,7 @@ func TestFailoverDiscardsOutputReceivedAfterLastStateUpdate(t *testing.T) {
 	var screen fake.Tape
 	status, err := Run(ctx, Config{
 		Nodes: []string{dies, next},
-		Dial: func(_ context.Context, address string) (*ssh.Client, error) {
-			return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
-		},
+		Dial:  dialScriptedNode,
 		Open: func() (Terminal, error) {
 			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
 		},
@@ -131,7 +134,7 @@ func TestFailoverTriesDiscoveredNodesWithoutBlockingOnThem(t *testing.T) {
 					if err != nil {
 						return nil, err
 					}
-					return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+					return dialScriptedNode(ctx, address)
 				},
 				Open: func() (Terminal, error) {
 					return Terminal{Screen: new(fake.Tape), Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
@@ -158,9 +161,9 @@ func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 		var dials atomic.Int64
 		status, err := Run(t.Context(), Config{
 			Nodes: []string{dies},
-			Dial: func(_ context.Context, address string) (*ssh.Client, error) {
+			Dial: func(ctx context.Context, address string) (*ssh.Client, error) {
 				if dials.Add(1) == 1 {
-					return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+					return dialScriptedNode(ctx, address)
 				}
 				keys <- []byte("gun\rleft behind\x1b2two\x1b\rrows")
 				return nil, refusal
@@ -189,11 +192,11 @@ func TestDiscoveredNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
 		defer close(done)
 		_, _ = Run(ctx, Config{
 			Nodes: []string{dies}, Learned: func() []string { return []string{"n2", "n3", "n4", "n5", "far"} },
-			Dial: func(_ context.Context, address string) (*ssh.Client, error) {
+			Dial: func(ctx context.Context, address string) (*ssh.Client, error) {
 				if err := errs[address]; err != nil {
 					return nil, err
 				}
-				return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+				return dialScriptedNode(ctx, address)
 			},
 			Open: func() (Terminal, error) {
 				return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 200, 24 }}, nil
@@ -247,7 +250,7 @@ func TestDiscoveredNodeIsTriedImmediatelyAfterConfiguredNodeFails(t *testing.T) 
 }
 
 func TestKeepalivesAreInfrequentUnlessInputIsPending(t *testing.T) {
-	conn, err := ssh.Dial("tcp", startScriptedNode(t, nil), &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+	conn, err := dialScriptedNode(t.Context(), startScriptedNode(t, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/fsm/id"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/line"
@@ -138,9 +136,7 @@ func TestClientExitsAndPrintsUnsentTextIfStateIsTooLarge(t *testing.T) {
 	var screen fake.Tape
 	status, err := Run(ctx, Config{
 		Nodes: []string{dies, next},
-		Dial: func(_ context.Context, address string) (*ssh.Client, error) {
-			return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
-		},
+		Dial:  dialScriptedNode,
 		Open: func() (Terminal, error) {
 			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
 		},

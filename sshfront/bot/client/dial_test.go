@@ -12,6 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/testkey"
 )
 
 // sshNode is an in-memory SSH server.
@@ -39,11 +40,11 @@ func (n *sshNode) connect(t *testing.T) ssh.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn, channels, requests, err := ssh.NewClientConn(nc, "n1", &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+	c, err := testkey.Handshake(nc, testkey.ClientConfig(""))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ssh.NewClient(conn, channels, requests)
+	return c
 }
 
 func (n *sshNode) handleRequests(requests <-chan *ssh.Request) {

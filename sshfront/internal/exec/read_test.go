@@ -214,7 +214,7 @@ func TestTailFollowSurvivesClientThatStopsReading(t *testing.T) {
 	h.LogInToLobby("bob")
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig("x", ssh.PublicKeys(testkey.Signer("bob"))))
+	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.Login("x", "bob"))
 	h.Must(err)
 	none := make(chan *ssh.Request)
 	close(none)

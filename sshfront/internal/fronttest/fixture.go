@@ -215,11 +215,7 @@ func (f *Fixture) Dial() (*ssh.Client, error) {
 	if f.Wrap != nil {
 		nc = f.Wrap(nc)
 	}
-	conn, channels, requests, err := ssh.NewClientConn(nc, "n1", testkey.ClientConfig(cmp.Or(f.User, "alice"), auth))
-	if err != nil {
-		return nil, err
-	}
-	return ssh.NewClient(conn, channels, requests), nil
+	return testkey.Handshake(nc, testkey.ClientConfig(cmp.Or(f.User, "alice"), auth))
 }
 
 // MustDial returns a new connection for alice, which is closed when the test ends.

@@ -43,7 +43,7 @@ func WithFuzzFixture(t *testing.T, size int, use func(FuzzFixture)) {
 		t.Fatal(err)
 	}
 	f := FuzzFixture{Server: StartServerOnListener(t, ln, fakecluster.New(t).N1, nil)}
-	c, err := ssh.Dial("unix", f.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
+	c, err := ssh.Dial("unix", f.Addr, testkey.Login("alice", "alice"))
 	f.Must(err)
 	defer c.Close()
 	f.Must(f.NewSession(c).Session.Run("send lobby hello"))

@@ -75,11 +75,7 @@ func (s ProxiedServer) DialAndSend(from string, pieces ...string) net.Conn {
 
 // Handshake performs the named user's SSH handshake on an existing connection.
 func (s ProxiedServer) Handshake(nc net.Conn, name string) (*ssh.Client, error) {
-	sc, chans, reqs, err := ssh.NewClientConn(nc, s.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
-	if err != nil {
-		return nil, err
-	}
-	return ssh.NewClient(sc, chans, reqs), nil
+	return testkey.Handshake(nc, testkey.Login(name, name))
 }
 
 // DialViaBalancer connects a user through the load balancer, from the given client address.

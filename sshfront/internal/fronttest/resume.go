@@ -29,57 +29,8 @@ type ChatClient struct {
 	Width, Height int
 	nodes         map[string]*Server
 	down          map[string]bool // nodes that accept no connection
-	Conns         map[string]*StallableConn
-}
-
-// StallableConn is a connection that can be made to hang, as if the remote machine had frozen.
-type StallableConn struct {
-	net.Conn
-	mu      sync.Mutex
-	stalled chan struct{} // nil until Stall is called; closed by Close
-}
-
-// Stall blocks reads and writes until the connection is closed.
-func (s *StallableConn) Stall() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.stalled = make(chan struct{})
-}
-
-func (s *StallableConn) wait() {
-	s.mu.Lock()
-	still := s.stalled
-	s.mu.Unlock()
-	if still != nil {
-		<-still
-	}
-}
-
-// Read does not return while the connection is stalled.
-func (s *StallableConn) Read(p []byte) (int, error) {
-	n, err := s.Conn.Read(p)
-	s.wait()
-	return n, err
-}
-
-// Write waits while the connection is stalled.
-func (s *StallableConn) Write(p []byte) (int, error) {
-	s.wait()
-	return s.Conn.Write(p)
-}
-
-// Close ends a stall and closes the connection.
-func (s *StallableConn) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stalled != nil {
-		select {
-		case <-s.stalled:
-		default:
-			close(s.stalled)
-		}
-	}
-	return s.Conn.Close()
+	conns         map[string]net.Conn
+	Links         map[string]*Link // the link of the latest connection to each node
 }
 
 // StartChatClient starts moniker chat for a user. The first node is tried first.
@@ -91,7 +42,7 @@ func StartChatClient(t *testing.T, user string, nodes ...*Server) *ChatClient {
 func StartChatClientWithLocale(t *testing.T, locale, user string, nodes ...*Server) *ChatClient {
 	c := &ChatClient{
 		t: t, keys: make(chan []byte, 100), Resized: make(chan struct{}, 1), ended: make(chan struct{}), Width: 80, Height: 24,
-		nodes: map[string]*Server{}, down: map[string]bool{}, Conns: map[string]*StallableConn{},
+		nodes: map[string]*Server{}, down: map[string]bool{}, conns: map[string]net.Conn{}, Links: map[string]*Link{},
 	}
 	var names []string
 	for _, n := range nodes {
@@ -133,14 +84,9 @@ func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &StallableConn{Conn: nc}
-	conn, chans, reqs, err := ssh.NewClientConn(s, node, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Signer(user))))
-	if err != nil {
-		nc.Close()
-		return nil, err
-	}
-	c.Conns[node] = s
-	return ssh.NewClient(conn, chans, reqs), nil
+	c.Links[node] = new(Link)
+	c.conns[node] = c.Links[node].Wrap(nc)
+	return testkey.Handshake(c.conns[node], testkey.Login(user, user))
 }
 
 // MakeNodeUnreachable closes the connection to a node and makes the node unreachable until
@@ -149,7 +95,7 @@ func (c *ChatClient) MakeNodeUnreachable(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.down[node] = true
-	if conn := c.Conns[node]; conn != nil {
+	if conn := c.conns[node]; conn != nil {
 		conn.Close()
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/bot"
 	"moniker/sshfront/fake"
@@ -96,11 +97,22 @@ func (h *Server) Connect() (net.Conn, error) {
 // Dial connects with the given SSH user name and the test key for keyName.
 func (h *Server) Dial(user, keyName string) *ssh.Client {
 	h.T.Helper()
+	return h.DialWithConfig(testkey.Login(user, keyName))
+}
+
+// DialWithConfig connects a client, which is closed when the test ends.
+func (h *Server) DialWithConfig(config *ssh.ClientConfig) *ssh.Client {
+	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Signer(keyName))))
+	return h.MustHandshake(nc, config)
+}
+
+// MustHandshake logs in on an existing connection. The client is closed when the test ends.
+func (h *Server) MustHandshake(nc net.Conn, config *ssh.ClientConfig) *ssh.Client {
+	h.T.Helper()
+	c, err := testkey.Handshake(nc, config)
 	h.Must(err)
-	c := ssh.NewClient(sc, chans, reqs)
 	h.T.Cleanup(func() { c.Close() })
 	return c
 }
@@ -212,9 +224,7 @@ func (h *Server) LogInGuest(user string) *User {
 		h.T.Errorf("a guest is asked %q", questions)
 		return nil, nil
 	}))
-	c, err := ssh.Dial("tcp", h.Addr, conf)
-	h.Must(err)
-	h.T.Cleanup(func() { c.Close() })
+	c := h.DialWithConfig(conf)
 	return h.OpenShell(c, true, 80, 24)
 }
 
@@ -240,22 +250,16 @@ func BlockingAdmin(running chan<- struct{}) func(context.Context, sshfront.Admin
 }
 
 // LogInPausable connects a user over a connection whose reads can be paused.
-func (h *Server) LogInPausable(name string) (*User, *PausableConn) {
+func (h *Server) LogInPausable(name string) (*User, *Link) {
 	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		h.Must(tcp.SetReadBuffer(16 << 10))
 	}
-	c := &PausableConn{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
-	h.Must(err)
-	client := ssh.NewClient(sc, chans, reqs)
-	h.T.Cleanup(func() {
-		c.Resume()
-		client.Close()
-	})
-	return h.OpenShell(client, true, 80, 24), c
+	link := new(Link)
+	client := h.MustHandshake(link.Wrap(nc), testkey.Login(name, name))
+	return h.OpenShell(client, true, 80, 24), link
 }
 
 // LogInToOps connects a user and joins #ops, creating the room if necessary.
@@ -281,4 +285,12 @@ func (h *Server) ExecWithInput(keyName, cmd, input string) (int, string, string)
 	p.In.Close()
 	status := p.WaitExit()
 	return status, p.Out.String(), p.Err.String()
+}
+
+// NewShortKeepaliveCluster returns a cluster that considers a client gone after one second of silence.
+func NewShortKeepaliveCluster(t *testing.T) *fakecluster.Cluster {
+	w := fakecluster.New(t)
+	w.Set(setting.KeepaliveInterval, int64(id.Second/2))
+	w.Set(setting.KeepaliveMisses, 2)
+	return w
 }

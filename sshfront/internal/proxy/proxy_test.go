@@ -111,7 +111,7 @@ func TestHangUpBeforeAuthenticationIsNotLoggedAsFailure(t *testing.T) {
 		impatient := h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.1"), fronttest.ChatVersion+"\r\n")
 		synctest.Wait()
 		impatient.Close()
-		wary := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
+		wary := testkey.Login("alice", "alice")
 		wary.HostKeyCallback = ssh.FixedHostKey(testkey.Signer("retired host").PublicKey())
 		for client, config := range map[string]*ssh.ClientConfig{"192.0.2.2": wary, "192.0.2.3": testkey.ClientConfig("keyless", ssh.Password("x"))} {
 			if _, _, _, err := ssh.NewClientConn(h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, client)), "", config); err == nil {

@@ -1,13 +1,16 @@
-// Package testkey has the SSH keys of the users and the server in tests. A name always has the same key.
+// Package testkey has the SSH keys of the users and the server in tests, and logs in with them. A name always has the
+// same key.
 package testkey
 
 import (
+	"net"
 	"sync"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/fake"
+	"moniker/test/long"
 )
 
 var (
@@ -36,6 +39,26 @@ func memoize[T any](derive func(name string) T) func(string) T {
 // ClientConfig returns the configuration of a client that trusts only the test server's host key.
 func ClientConfig(user string, auth ...ssh.AuthMethod) *ssh.ClientConfig {
 	return &ssh.ClientConfig{User: user, Auth: auth, HostKeyCallback: ssh.FixedHostKey(Signer("host").PublicKey()), Timeout: fake.Patience}
+}
+
+// Login returns the configuration of a client that sends an SSH user name and the key for keyName.
+func Login(user, keyName string) *ssh.ClientConfig {
+	return ClientConfig(user, ssh.PublicKeys(Signer(keyName)))
+}
+
+// Handshake performs a client's SSH handshake on a connection. It closes the connection if the handshake fails.
+func Handshake(nc net.Conn, config *ssh.ClientConfig) (*ssh.Client, error) {
+	if config.KeyExchanges == nil && !long.Enabled() {
+		// The tests log in thousands of times, and P-256 needs much less CPU time than the default key exchange.
+		fast := *config
+		fast.KeyExchanges = []string{ssh.KeyExchangeECDHP256}
+		config = &fast
+	}
+	conn, channels, requests, err := ssh.NewClientConn(nc, "", config)
+	if err != nil {
+		return nil, err
+	}
+	return ssh.NewClient(conn, channels, requests), nil
 }
 
 // HostKeys returns the host key of a test server.
