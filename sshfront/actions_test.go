@@ -355,8 +355,12 @@ func TestBotRequestsWithMalformedFieldsGetReplies(t *testing.T) {
 			func(r *fronttest.Req, v string) { r.Of, r.ReplyTo, r.After, r.Page = v, v, v, v },
 		}
 		sent := 0
-		for _, do := range slices.DeleteFunc(p.Hello.Requests, func(do string) bool { return do == "quit" || do == "leave" || do == "delete" }) {
+		stride := long.Size(4, 4, 1)
+		for n, do := range slices.DeleteFunc(p.Hello.Requests, func(do string) bool { return do == "quit" || do == "leave" || do == "delete" }) {
 			for i, v := range odd {
+				if len(v) > 1000 && (n+i)%stride != 0 { // the requests take turns with the long values
+					continue
+				}
 				for j, change := range changes {
 					if len(v) > 1000 && j != 3 && (i+j+len(do))%4 != 0 { // skip most cases with long values, because they are slow
 						continue

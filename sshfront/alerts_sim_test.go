@@ -137,7 +137,7 @@ func (s *alertSim) sendBurst() {
 
 // hasFlood reports whether this run floods a room's queue until it overflows. Only a few seeds include a flood,
 // because floods are slow.
-func (s *alertSim) hasFlood() bool { return s.seed%defaultSeeds == 0 }
+func (s *alertSim) hasFlood() bool { return s.seed%alertSeeds == 0 }
 
 // overflowQueue overfills the queue of a room.
 func (s *alertSim) overflowQueue() {

@@ -13,6 +13,8 @@ import (
 	"moniker/test/long"
 )
 
+const alertSeeds = 12 // enough seeds for every alertCase to occur
+
 // TestNoAlertIsLost posts to two rooms through the webhook while nodes die, replies are lost and commits stall. It
 // compares each room's messages with the HTTP requests for that room, counting a retry as a new request:
 //
@@ -23,7 +25,7 @@ import (
 //   - Each response is 200, or 503 with Retry-After.
 func TestNoAlertIsLost(t *testing.T) {
 	seeds, cases := 0, map[alertCase]int{}
-	forEachSeed(t, long.Size(1, defaultSeeds, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, alertSeeds, 150), func(t *testing.T, seed uint64) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) {
 			d := newAlertSim(newSimulation(t, seed), cases)
@@ -43,7 +45,7 @@ func TestNoAlertIsLost(t *testing.T) {
 	})
 	for _, c := range []alertCase{alertAccepted, alertDeferred, alertAbandoned, alertRetried, alertAnswerLost, alertRefused} {
 		t.Logf("%d posts %s", cases[c], c)
-		if seeds >= defaultSeeds && cases[c] == 0 {
+		if seeds >= alertSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no posts %s", c)
 		}
 	}

@@ -32,7 +32,7 @@ var (
 //     when the node dies.
 //   - If nothing disturbs the writer of a text, the text is posted without any further keystroke.
 func TestMessagesReachOnlyTheirAudience(t *testing.T) {
-	forEachSeed(t, long.Size(1, 12, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, 4, 150), func(t *testing.T, seed uint64) {
 		var screen *scrollScreen
 		synctest.Test(t, func(t *testing.T) { screen = newSimulation(t, seed).runAudienceScenario() })
 		if seed == *firstSeed {

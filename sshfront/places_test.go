@@ -62,6 +62,7 @@ func TestMessagesDoNotLeakAcrossPlaces(t *testing.T) {
 			t.Log(shortest)
 		}
 	}()
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		// Nested slices give longer sequences than a flat rapid slice, and still shrink to a single step.
 		steps := slices.Concat(rapid.SliceOfN(rapid.SliceOfN(step, 0, 12), 8, 8).Draw(rt, "steps")...)
@@ -505,11 +506,7 @@ func (r *placeSim) dial(ctx context.Context, pc *placeClient) (*ssh.Client, erro
 	}
 	pc.conn.Store(conn)
 	context.AfterFunc(ctx, func() { conn.Close() })
-	c, channels, requests, err := ssh.NewClientConn(conn, "n1", testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
-	if err != nil {
-		return nil, err
-	}
-	return ssh.NewClient(c, channels, requests), nil
+	return testkey.Handshake(conn, testkey.Login("alice", "alice"))
 }
 
 // startSSHClient starts a plain SSH client. The begin function requests a shell, a command or a subsystem.

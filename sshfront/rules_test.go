@@ -205,19 +205,16 @@ var rules = []rule{
 
 func TestEveryInterfaceEnforcesEveryRule(t *testing.T) {
 	cells := map[string]int{}
-	stride := long.Size(5, 1, 1) // with -short, each rule is checked on every fifth interface
-	for _, r := range rules {
-		if !slices.ContainsFunc(fronttest.Interfaces, r.covers) {
+	// A long run checks every pair. Other runs check each rule on a sample of its interfaces, which differs by rule.
+	stride := long.Size(5, 3, 1)
+	for i, r := range rules {
+		covered := slices.DeleteFunc(slices.Clone(fronttest.Interfaces), func(w fronttest.Interface) bool { return !r.covers(w) })
+		if len(covered) == 0 {
 			t.Errorf("the rule %q applies to no way", r.name)
 		}
-		covered := 0
-		for _, w := range fronttest.Interfaces {
-			if !r.covers(w) {
-				continue
-			}
+		for j, w := range covered {
 			cells[w.Name]++
-			covered++
-			if (covered-1)%stride != 0 {
+			if (i+j)%min(stride, len(covered)) != 0 {
 				continue
 			}
 			t.Run(r.name+"/"+w.Name, func(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	maxPrinted   = 200             // max unread lines that are printed in response to one keystroke, per place and for the list of mentions
-	maxReplayed  = 100             // max unread lines per place replayed to an IRC client
-	reportTime   = 5 * time.Second // time allowed for a client's confirmation and the next lease renewal
-	defaultSeeds = 12
+	maxPrinted  = 200             // max unread lines that are printed in response to one keystroke, per place and for the list of mentions
+	maxReplayed = 100             // max unread lines per place replayed to an IRC client
+	reportTime  = 5 * time.Second // time allowed for a client's confirmation and the next lease renewal
+	readSeeds   = 4               // enough seeds for every coverageCase to occur
 )
 
 // TestReadMeansSeen simulates one user who connects and disconnects on up to three devices while other users post. A
@@ -36,13 +36,13 @@ const (
 //     /mentions list the unread messages addressed to the user, up to the limit on printed lines.
 func TestReadMeansSeen(t *testing.T) {
 	seeds, cases := 0, map[coverageCase]int{}
-	forEachSeed(t, long.Size(1, defaultSeeds, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, readSeeds, 150), func(t *testing.T, seed uint64) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, seed), cases).runScenario() })
 	})
 	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead} {
 		t.Logf("%d messages %s", cases[c], c)
-		if seeds >= defaultSeeds && cases[c] == 0 {
+		if seeds >= readSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no messages %s", c)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/test/long"
 )
 
 // newBusyRoom returns a cluster in which alice is viewing #crew and is its operator. bob and carol are members of
@@ -90,6 +91,7 @@ func TestExtraArgumentIsNeverSilentlyIgnored(t *testing.T) {
 func TestSpacesAndQuotesDoNotChangeCommandOutcome(t *testing.T) {
 	w := newBusyRoom(t)
 	blank := rapid.SampledFrom([]string{" ", "   ", "\t", "\u00a0", "\u3000", " \u200b"})
+	long.ReduceRandomCases()
 	rapid.Check(t, func(t *rapid.T) {
 		for _, cmd := range Commands() {
 			args := rapid.SampledFrom(sampleArguments).Draw(t, "arguments")

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"moniker/test/long"
 )
 
 func TestEscapedMessageRoundTripsThroughParse(t *testing.T) {
 	piece := rapid.SampledFrom([]string{"/", "/", " ", "\t", "\n", "msg ", "me ", "quit", "usr", "bob", "／", "、"})
+	long.ReduceRandomCases()
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(piece, 1, 6).Draw(t, "pieces"), "")
 		again := Parse(Message(text).Typed)

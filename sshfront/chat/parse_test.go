@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/test/long"
 )
 
 func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
@@ -115,17 +116,24 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 		}
 		return r + 0xfee0
 	}, code.String())
-	for _, typed := range []string{code.String(), strings.ToLower(code.String()), run, wide, wide + "。", "“" + run + "”", run[:4] + "-" + run[4:8] + "-" + run[8:], run[:8] + " " + run[8:]} {
-		for _, line := range []string{typed, "my code is " + typed, "我的码是" + typed + "，谢谢", "one\n" + typed + "\ntwo", " /key " + typed, "1234 " + typed} {
+	stride := long.Size(4, 4, 1) // the spellings take turns with the lines, because each line derives a slow proof
+	for i, typed := range []string{code.String(), strings.ToLower(code.String()), run, wide, wide + "。", "“" + run + "”", run[:4] + "-" + run[4:8] + "-" + run[8:], run[:8] + " " + run[8:]} {
+		for j, line := range []string{typed, "my code is " + typed, "我的码是" + typed + "，谢谢", "one\n" + typed + "\ntwo", " /key " + typed, "1234 " + typed} {
+			if (i+j)%stride != 0 {
+				continue
+			}
 			if out := Say(w.newCall("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}
-		for _, line := range []string{
+		for j, line := range []string{
 			"/me " + typed, "/msg bob it is " + typed, "、msg bob " + typed, "/reply " + typed, "/edit " + typed,
 			"/topic " + typed, "/away " + typed, "/set bio " + typed,
 			"/kick bob " + typed, "/mute bob 5m " + typed, "/nick " + typed, "/join #" + typed, "/react " + typed,
 		} {
+			if (i+j)%stride != 0 {
+				continue
+			}
 			if out := w.run("alice", line); !out.Refused || out.Propose != nil || out.Take != nil {
 				t.Errorf("%q comes to %+v", line, out)
 			}

@@ -89,7 +89,7 @@ func mutateOneField[T any](r *rand.Rand, base, x T) T {
 // by the user, or contains the user's search words.
 func TestCachedOutputMatchesUncachedRendering(t *testing.T) {
 	long.SkipIfShort(t, "it draws many messages")
-	for seed := range uint64(10) {
+	for seed := range long.Size[uint64](3, 3, 10) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			c, r := NewCache(), rand.New(rand.NewPCG(seed, 0))

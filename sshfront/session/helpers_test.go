@@ -2,9 +2,10 @@ package session
 
 import (
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/testkey"
 )
 
 var (
-	idOf   = fake.ID
+	idOf   = testkey.ID
 	nameOf = fake.Name
 )

@@ -18,6 +18,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/fakecluster"
+	"moniker/test/long"
 )
 
 // TestPlaceIsolationHoldsUnderRandomActions runs random sequences of actions against users whose node falls behind,
@@ -31,6 +32,7 @@ func TestPlaceIsolationHoldsUnderRandomActions(t *testing.T) {
 	one := rapid.Custom(func(t *rapid.T) action {
 		return action{rapid.SampledFrom(actions).Draw(t, "what"), rapid.IntRange(0, 1).Draw(t, "terminal"), rapid.IntRange(0, 1).Draw(t, "room")}
 	})
+	long.ReduceRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		all := rapid.SliceOfN(one, 1, 40).Draw(rt, "actions")
 		broken := ""

@@ -157,7 +157,7 @@ func TestLargeFileArrivesCompleteDespiteLostResponses(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Cluster = flakyNode{w.N1} })
 	var file strings.Builder
-	for n := 0; file.Len() < long.Size(1<<20, 3<<20, 10<<20); n++ {
+	for n := 0; file.Len() < long.Size(1<<20, 1<<20, 10<<20); n++ {
 		fmt.Fprintf(&file, "%08d %s\n", n, strings.Repeat("0123456789", 20))
 	}
 	if status, _, err := h.ExecWithInput("alice", "send lobby", file.String()); status != 0 {
