@@ -3,29 +3,31 @@ package compat
 import (
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
 
-// node is a `moniker serve` process and its data directory.
+// node is a rig.Node that can run another release at each start.
 type node struct {
-	name, dir          string
-	ssh, peer, metrics string   // listen addresses; the metrics address may be empty
-	program            string   // path of the binary that the node runs
-	env                []string // additional environment variables
-	*rig.Process
+	rig.Node
+	metrics string   // listen address; may be empty
+	env     []string // additional environment variables of serve
+
+	name, dir, ssh, peer, program string // see configured
 }
 
-// newNode returns a node that is not started yet.
+// newNode returns a node on free ports that is not started yet.
 func newNode(t *testing.T, base, name string) *node {
-	return &node{
-		name: name, dir: filepath.Join(base, name),
-		ssh: ports.FreeAddr(t), peer: ports.FreeAddr(t), metrics: ports.FreeAddr(t),
-	}
+	n := newNodeAt(base, name, ports.FreeAddr(t), ports.FreeAddr(t))
+	n.metrics = ports.FreeAddr(t)
+	return n
+}
+
+// newNodeAt returns a node with the given addresses and without metrics.
+func newNodeAt(base, name, ssh, peer string) *node {
+	return &node{name: name, dir: filepath.Join(base, name), ssh: ssh, peer: peer}
 }
 
 // start runs the node with the given binary and waits until it serves users. extraArgs are needed only for the first
@@ -39,20 +41,22 @@ func (n *node) start(t *testing.T, program string, extraArgs ...string) {
 // launch starts the node's process without waiting until it serves users.
 func (n *node) launch(t *testing.T, program string, extraArgs ...string) {
 	t.Helper()
-	args := []string{"serve", "--dir", n.dir}
-	if len(extraArgs) > 0 {
-		args = append(args, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer)
-	}
-	env := slices.Clone(n.env)
-	if n.metrics != "" {
-		env = append(env, "MONIKER_METRICS="+n.metrics)
-	}
 	n.program = program
-	n.Process = startProcess(t, program, env, append(args, extraArgs...)...)
+	n.Wrapper = append([]string{"env"}, n.env...)
+	if n.metrics != "" {
+		n.Wrapper = append(n.Wrapper, "MONIKER_METRICS="+n.metrics)
+	}
+	if len(extraArgs) == 0 {
+		n.configured().Relaunch(t)
+	} else {
+		n.configured().Launch(t, extraArgs...)
+	}
 }
 
+// awaitServing waits until the node accepts a login and answers an admin command.
 func (n *node) awaitServing(t *testing.T) {
 	t.Helper()
+	n.configured()
 	rig.Eventually(t, waitTimeout, n.name+" serves", func() bool {
 		if n.Ended() {
 			t.Fatalf("%s ended:\n%s%s", n.name, n.Out.String(), n.Err.String())
@@ -66,52 +70,29 @@ func (n *node) awaitServing(t *testing.T) {
 	})
 }
 
-// awaitReadyMessage waits until the node has printed that it is ready. Clients that know several nodes skip a node
-// that is not ready yet.
-func (n *node) awaitReadyMessage(t *testing.T) {
-	t.Helper()
-	must(t, n.AwaitOutput(n.name+" is ready", waitTimeout))
-}
-
-// stop sends a signal and waits for the node to exit.
-func (n *node) stop(t *testing.T, sig os.Signal) {
-	t.Helper()
-	must(t, n.Stop(sig, waitTimeout))
-}
-
-// runAdmin runs an admin command on the node, using the node's own binary.
-func (n *node) runAdmin(t *testing.T, args ...string) rig.Result {
-	t.Helper()
-	return run(t, n.program, append([]string{"admin", "--dir", n.dir}, args...)...)
-}
-
-// retryAdmin repeats an admin command until it succeeds, and returns its output.
-func (n *node) retryAdmin(t *testing.T, args ...string) string {
-	t.Helper()
-	var r rig.Result
-	rig.WaitUntil(waitTimeout, func() bool {
-		r = n.runAdmin(t, args...)
-		return r.Exit == 0
-	})
-	return r.Want(t, 0).Out
-}
-
 // join starts the node and joins it to the cluster that member belongs to.
 func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...string) {
 	t.Helper()
-	n.start(t, program, "--join", member.peer, "--token", n.createJoinToken(t, member, tokenFlags...))
+	n.start(t, program, member.JoinFlags(t, member.CreateToken(t, tokenFlags...))...)
 }
 
-// createJoinToken creates a join token on member and returns it as a value for --token.
+// configured copies the node's settings into its rig.Node.
+func (n *node) configured() *rig.Node {
+	n.Name, n.Dir = n.name, n.dir
+	n.SSH, n.Peer = n.ssh, n.peer
+	n.Program, n.Env = n.program, cleanEnv()
+	n.Timeout = waitTimeout
+	return &n.Node
+}
+
+func (n *node) awaitReadyMessage(t *testing.T) { n.AwaitReady(t) }
+
+func (n *node) stop(t *testing.T, sig os.Signal) { n.Stop(t, sig) }
+
+func (n *node) runAdmin(t *testing.T, args ...string) rig.Result { return n.Admin(t, args...) }
+
+func (n *node) retryAdmin(t *testing.T, args ...string) string { return n.RetryAdmin(t, args...) }
+
 func (n *node) createJoinToken(t *testing.T, member *node, flags ...string) string {
-	t.Helper()
-	r := member.runAdmin(t, append([]string{"token", "create"}, flags...)...)
-	if r.Exit != 0 {
-		t.Fatalf("token create: %s", r)
-	}
-	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte(strings.TrimSpace(r.Out)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return "@" + file
+	return rig.TokenFile(t, member.CreateToken(t, flags...))
 }

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -38,28 +37,16 @@ func cleanEnv(extra ...string) []string {
 // startProcess runs a program in the background and kills it when the test ends.
 func startProcess(t *testing.T, program string, env []string, args ...string) *rig.Process {
 	t.Helper()
-	cmd := exec.Command(program, args...)
-	cmd.Env = cleanEnv(env...)
-	p, err := rig.Start(cmd)
+	p, err := rig.Start(rig.Command(cleanEnv(env...), append([]string{program}, args...)...))
 	must(t, err)
 	killOnCleanup(t, p)
 	return p
 }
 
-// killOnCleanup kills a process at the end of the test, and logs its last output if the test has failed.
-func killOnCleanup(t *testing.T, p *rig.Process) {
-	t.Cleanup(func() {
-		p.Kill()
-		if t.Failed() {
-			t.Logf("%s ended with:\n%s%s", p, p.Out.Tail(), p.Err.Tail())
-		}
-	})
-}
+func killOnCleanup(t *testing.T, p *rig.Process) { rig.KillOnCleanup(t, p) }
 
 // run runs a program and waits for it to exit.
 func run(t *testing.T, program string, args ...string) rig.Result {
 	t.Helper()
-	cmd := exec.Command(program, args...)
-	cmd.Env = cleanEnv()
-	return rig.Run(t, cmd, waitTimeout)
+	return rig.Run(t, rig.Command(cleanEnv(), append([]string{program}, args...)...), waitTimeout)
 }
