@@ -63,8 +63,8 @@
 // settings, defaults, bounds, refusals, events and bug fixes. A release freezes its level, and the first such change
 // after a release increments Newest.
 //
-// Levels 1 to 3 are frozen, so every change to the effect of an entry belongs to level 4. level1_test.go,
-// level2_test.go and level3_hash_test.go replay long logs at the frozen levels and compare a hash of the results.
+// Levels 1 to 4 are frozen, so every change to the effect of an entry belongs to level 5. Each frozen level has a test
+// that replays long logs and compares a hash of the results, such as level4_hash_test.go.
 //
 // To add a command, write its type with the methods Kind, serializeFields and run in the file of its subject. In
 // command.go, add its Kind constant before kindEnd, and a row with its feature level to commandSpecs. In

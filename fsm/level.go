@@ -69,7 +69,7 @@ import (
 //   - erasure (erase.go): ForgetPerson, ForgetSelf, DeleteRoom and the table of package forgotten. Clear and
 //     RoomClear erase all matching messages in one command, and DeleteMessage deletes a message of any age
 //
-// Level 4 adds:
+// Level 4 (release 0.4.0) adds:
 //
 //   - an allowlist of keys instead of users (allowlist.go), and DisallowKey. Removing a key from the list cancels its
 //     user's pending code, and an unlisted key cannot create a new code
