@@ -46,8 +46,7 @@ func listingKinds() []listingKind {
 // release. New entries are allowed. An entry that is missing or has a different type would break users' scripts,
 // habits or dashboards.
 //
-// Some parts of the interface are compared only with MONIKER_LONG=1, because probing them needs hundreds of logins
-// and processes or waits for a node's timeout.
+// Each listing is a subtest, and most of them are long runs. The test builds no release unless it records one.
 func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
@@ -58,8 +57,7 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	}
 	actual := map[string]listing{"bot.txt": recordBotTranscript(t), "names.txt": exportedNames(t)}
 	actual["requests.txt"] = recordRemainingBotRequests(t, actual["bot.txt"])
-	all := long.Enabled() || *recordAs != ""
-	if all {
+	if long.Enabled() || *recordAs != "" {
 		maps.Copy(actual, probeInterface(t))
 		effects, metrics := probeEnvVars(t, actual["commands.txt"])
 		actual["variables.txt"] = effects
@@ -69,15 +67,17 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 		recordInterface(t, actual)
 	}
 	for _, p := range listingKinds() {
-		if !all && actual[p.file] == nil {
-			t.Log("only with MONIKER_LONG=1: " + p.file)
-			continue
-		}
-		for _, r := range releasesSince(p.since) {
-			for _, broken := range findIncompatibilities(readListing(t, filepath.Join("testdata", r.name, "interface", p.file)), actual[p.file], p.isCompatible) {
-				t.Errorf("%s/%s: %s", r.name, p.file, broken)
+		t.Run(p.file, func(t *testing.T) {
+			if actual[p.file] == nil {
+				long.Only(t, "it needs hundreds of logins and processes, and waits for a node's timeout")
 			}
-		}
+			for _, r := range releasesSince(p.since) {
+				recorded := readListing(t, filepath.Join("testdata", r.name, "interface", p.file))
+				for _, broken := range findIncompatibilities(recorded, actual[p.file], p.isCompatible) {
+					t.Errorf("%s: %s", r.name, broken)
+				}
+			}
+		})
 	}
 }
 
