@@ -10,6 +10,13 @@ import (
 	"moniker/fsm"
 )
 
+func TestRecordedBackupGivesSameAdminOutput(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
+		checkRecordedOutputs(t, readBackup(t, r.dataPath("backup")), readRecordedOutputs(t, r.dataPath("backup.json")))
+	})
+}
+
 // TestBackupFromEachReleaseCanBeRestored restores each release's recorded backup with the current binary. The
 // restored cluster must have the original host key and user data. The old release must in turn be able to restore a
 // backup of that cluster.
@@ -17,8 +24,7 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
-		checkRecordedOutputs(t, readBackup(t, r.dataPath("backup")), readRecordedOutputs(t, r.dataPath("backup.json")))
-
+		skipOlderReleaseUnlessLong(t, r)
 		n := restoreCluster(t, program, r.dataPath("backup"))
 		old := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)

@@ -47,7 +47,7 @@ func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
 			{"MONIKER edit secret", "Name the room or DM"},
 			{"PART #notes", "You are still in #notes"},
 			{"MONIKER #notes keep nothing", "permanently"},
-			{"MODE #notes -i", "lets every user enter"},
+			{"MODE #notes -i", "enter #notes and read all"},
 			{"MODE #notes", " 324 carol #notes +nti"},
 			{"MODE #notes -i", " MODE #notes -i"},
 			{"MONIKER #notes history", "<carol> precious"},

@@ -15,8 +15,6 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/test/rig"
 )
 
@@ -61,6 +59,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")
 	c.recordOfflineCalls()
+	c.recordArchiveRepairCalls()
 	c.assertAllCommandsCalled(commands, slashCommands)
 	return map[string]listing{
 		"commands.txt": commands, "calls.txt": c.calls, "json.txt": c.fields.toListing(), "chat.txt": slashCommands,
@@ -329,6 +328,8 @@ func (c *callRecorder) recordChatCalls() {
 	c.sendLines("bob", "/notify #lobby mentions", "/notify nothing", "/notify all", "/notify")
 	c.sendLines("bob", "/raw")
 	c.sendLines("bob", "/pick")
+	c.sendLines("bob", "/search hello", "/search more")
+	c.sendLines("bob", "/private #den", "a/b", "/edit s|a/b|c|", "/delete", "/part")
 	c.sendLines("bob", "/history", "/search hello", "/search all hello", "/names", "/who", "/whois alice", "/rooms", "/cluster", "/motd", "/bans")
 	c.sendLines("bob", "/search hello from:bob in:#lobby after:2d", "/context 1", "/history #lobby 5", "/history @alice")
 	c.sendLines("bob", "/focus #lobby", "/focus off", "/ignore alice", "/ignore", "/unignore alice", "/away", "/back")
@@ -401,18 +402,48 @@ func (c *callRecorder) recordModerationCalls() {
 	c.callSSHAdmin("person forget", "zoe --yes")
 }
 
-// recordTeamSyncCalls records `admin team sync`. The command enables the allowlist, so only alice and one new user
+// recordTeamSyncCalls records `admin team sync`. The command enables the allowlist, so only alice and two new users
 // can log in afterwards.
 func (c *callRecorder) recordTeamSyncCalls() {
-	line := func(user string) string {
-		return user + " " + string(ssh.MarshalAuthorizedKey(rig.Key(user).PublicKey()))
-	}
-	c.id = filepath.Join(c.t.TempDir(), "team")
-	must(c.t, os.WriteFile(c.id, []byte(line("alice")+line("yara")), 0o600))
+	c.id = writeTeamFile(c.t, "alice", "yara")
 	c.callSSHAdmin("team sync", "") // Stdin is empty.
 	c.callLocalAdmin("team sync", "$id --dry-run -o json").Want(c.t, 0)
 	c.callLocalAdmin("team sync", "$id --yes -o json").Want(c.t, 0)
 	c.callLocalAdmin("team sync", "$id").Want(c.t, 0)
+	c.callSSHAdmin("nick show", "yara")
+	c.callSSHAdmin("nick list", "")
+	c.callSSHAdmin("nick release", "yara")
+	c.callSSHAdmin("nick unregister", "yara")
+	c.sendLines("yara", "/unregister")
+	c.sendLines("stranger", "hello")
+	c.callSSH("whois --json", "yara") // The fields are listed apart from those of whois, whose user is always away.
+	c.callSSH("whois --json", "mallory")
+	c.callSSHAdmin("setting set", "forget 0")
+	c.sendLines("yara", "/forget")
+	c.id = filepath.Join(c.t.TempDir(), "keys")
+	must(c.t, os.WriteFile(c.id, []byte(fingerprint("alice")+"\n"+fingerprint("yara")+"\n"+fingerprint("stranger")), 0o600))
+	c.callLocalAdmin("allow sync", "$id --dry-run -o json")
+	c.callLocalAdmin("allow sync", "$id")
+	c.callLocalAdmin("allow sync", "$id --yes -o json")
+}
+
+// recordArchiveRepairCalls records `admin archive` on a node that has lost a message.
+func (c *callRecorder) recordArchiveRepairCalls() {
+	n, _, intactBackup := newNodeWithDamagedArchive(c.t, program, program)
+	n.start(c.t, program)
+	c.id = intactBackup
+	for _, call := range [][2]string{
+		{"archive check", ""}, // The JSON of this call would depend on whether the node has found the damage by itself.
+		{"archive check", "-o json"},
+		{"status", "--strict"},
+		{"archive accept-loss", ""},
+		{"archive accept-loss", "--yes -o json"},
+		{"archive fill", "--from $id --yes -o json"},
+		{"archive check", ""},
+	} {
+		r := n.runAdmin(c.t, strings.Fields(call[0]+" "+c.expandArgs(call[1]))...)
+		c.recordResult("after damage: moniker", "admin "+call[0], call[1], r)
+	}
 }
 
 // recordExecCalls records the `ssh HOST` commands that need no terminal.

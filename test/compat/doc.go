@@ -1,9 +1,9 @@
 // Package compat tests that the current code is compatible with the interfaces and the stored data of earlier
 // releases.
 //
-// release_test.go lists the releases: 0.1.0, 0.2.0 and 0.3.0. Each has a directory in testdata, which was recorded
-// with the release's own binary and is never recorded again. The files in interface/ describe the release's public
-// interface, with one entry and its type per line:
+// release_test.go lists the releases. Each has a directory in testdata, which was recorded with the release's own
+// binary and is never recorded again. The files in interface/ describe the release's public interface, with one entry
+// and its type per line:
 //
 //	commands.txt   commands and their flags
 //	calls.txt      calls of all kinds, with their exit statuses
@@ -33,6 +33,10 @@
 // erasures and a checksum of each place's rows. reads.json holds the release's responses to history, search and
 // mentions.
 //
+// From 0.4.0 on, the cluster has a team and enforces an allowlist of keys, and the archives have sums. The release has
+// repaired a damaged row in the archive of n1, and a destroyed page in the archive of n3. record_level4_test.go
+// generates that data.
+//
 // Other tests build the releases from the git history. TestRollingUpgrade upgrades and rolls back the nodes of a
 // cluster one at a time while users chat. TestChatClientResumesOnNodesOfAnotherRelease runs each release's `moniker
 // chat` against current nodes, and the current client against each release's nodes.
@@ -46,8 +50,8 @@
 // The mode determines which tests run:
 //
 //	-short          reads the recorded data of all releases, and starts no program
-//	by default      also starts nodes on that data, restores the backups, and compares bots and Go names
-//	MONIKER_LONG=1  also compares the rest of the interface, and builds and runs the releases
+//	by default      also starts nodes on the newest release's data and backup, and compares bots and Go names
+//	MONIKER_LONG=1  also starts nodes on older data, compares the other listings, and builds and runs the releases
 //
 // To record a release, change only this package after the release commit. Add the release to the releases table, and
 // add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run
@@ -55,7 +59,7 @@
 //	go test ./test/compat -run 'TestInterfaceIsCompatibleWithEveryRelease|TestRecordedDataGives' -record NAME
 //
 // and add the checksum that TestReleaseFixturesAreUnchanged prints to releases. If the release has a
-// new feature level, give it a test like fsm/level3_hash_test.go. Last, raise comingRelease in
+// new feature level, give it a test like fsm/level4_hash_test.go. Last, raise comingRelease in
 // cmd/moniker/app/version.go, and begin a section for it in the changelog.
 //
 // # Beside older releases

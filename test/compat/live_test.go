@@ -16,12 +16,16 @@ func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 		t.Parallel()
 	}
 	forEachRelease(t, releases(), func(t *testing.T, r release) {
+		skipOlderReleaseUnlessLong(t, r)
 		nodes := startNodesFromRecordedData(t, r, program)
 		checkRecordedUserData(t, r, nodes...)
 		if r.level < 3 {
 			return
 		}
-		checkRecordedHistory(t, r, joinBySecret(t, program, nodes))
+		t.Run("a new node gets the archive", func(t *testing.T) {
+			long.Only(t, "it copies and indexes the archive")
+			checkRecordedHistory(t, r, joinBySecret(t, program, nodes))
+		})
 		t.Run("erased text leaves the files", func(t *testing.T) {
 			long.Only(t, "it waits for a round of scrubbing")
 			clusterDriver{t, nodes[0]}.runSSHAdmin("setting set erase.within 5s")
@@ -79,6 +83,9 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 		if r := runChatSession(t, nodes[1].ssh, "erin", "/join #"+phase+"-news", "hello"); r.Exit == 0 {
 			t.Errorf("erin can talk in a read-only room: %s", r)
 		}
+	}
+	if rel.level >= 4 {
+		checkRecordedTeam(t, nodes[2])
 	}
 }
 

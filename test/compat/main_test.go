@@ -27,6 +27,7 @@ var program string
 
 func TestMain(m *testing.M) {
 	long.Parallel(6) // the tests mostly wait for nodes to start and to stop
+	long.CollectGarbageLessOften()
 	flag.Parse()
 	os.Exit(buildAndRunTests(m))
 }

@@ -39,14 +39,19 @@ func recordData(t *testing.T, rel release) {
 	r.createLevel2Data("early")
 	r.createLevel3Data("early")
 	r.createErasures("early")
+	team := r.createLevel4Data("early", []string{"alice laptop", "frank"})
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
+	damageAndRepairArchive(t, n1, flipBit)
+	damageAndRepairArchive(t, n3, zeroPage)
 	r.createLogOnlyData()
 	r.createLevel2Data("late")
 	r.createLevel3Data("late")
 	r.expireRoomMessages()
 	r.createErasures("late")
+	r.createLevel4Data("late", team)
+	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")
 	r.sendLines("pete", "/hostkey done")
@@ -265,7 +270,7 @@ func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path strin
 	commands := []string{
 		"nick list", "session list", "room list", "ban list", "mute list", "allow list", "motd show", "node list", "token list",
 		"operator list", "setting list", "setting get lease.ttl", "audit", "bot list", "nick refused",
-		"key list alice", "key list early-user", "key list late-user",
+		"key list alice", "key list early-user", "key list late-user", "key list early-mate", "key list late-mate",
 	}
 	for _, n := range state.Lease().Names() {
 		commands = append(commands, "nick show "+n.Display, "nick history "+n.Display)

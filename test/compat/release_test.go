@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"moniker/test/long"
 )
 
 // release describes a published version of moniker.
@@ -21,6 +23,7 @@ func releases() []release {
 		{"0.1.0", "3bdabb2", 1, "127.77.0.", "b5e6599d06f26c990895efc02b0d271a9c0fac87c077db0f3de9c642c56ceae9"},
 		{"0.2.0", "54d71fb", 2, "127.77.2.", "357bbba467b7376ff98484df25f01b6e735eb1e03530f90789862ee58c0063d8"},
 		{"0.3.0", "07fa671", 3, "127.77.3.", "1cc3516054423c09768f82db82388bd874ab74c84c052c9ad5661ba32a27e0f6"},
+		{"0.4.0", "83aa87f0", 4, "127.77.4.", "9940995bd35105b54a0474b29d3627693bbd40c9567e0b7b97fa5cac99de8195"},
 	}
 }
 
@@ -28,6 +31,15 @@ func releases() []release {
 func releasesSince(name string) []release {
 	all := releases()
 	return all[slices.IndexFunc(all, func(r release) bool { return r.name == name }):]
+}
+
+// skipOlderReleaseUnlessLong makes a test a long run for every release but the newest, so that a new release adds no
+// nodes to the usual run.
+func skipOlderReleaseUnlessLong(t *testing.T, r release) {
+	t.Helper()
+	if len(releasesSince(r.name)) > 1 {
+		long.Only(t, "it starts nodes on the data of an older release")
+	}
 }
 
 // dataPath returns the path of a file of the release's recorded data.

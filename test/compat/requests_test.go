@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature level
-// 3. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature levels
+// 3 and 4. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
 // appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
@@ -41,6 +41,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordLine("bob is erased", bob.nextEvent("bye"))
 	c.recordRequest(`{"do":"sync"}`)
 	c.recordRequest(`{"do":"quit"}`)
+	c.recordInteractiveRequests(n)
 
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
@@ -90,6 +91,29 @@ func (b *botTranscript) recordMessageRequests(bob *bot) {
 	b.recordRequest(`{"do":"join","room":"#alone"}`, "joined")
 	b.recordRequest(`{"do":"say","room":"#alone","text":"this closes with the room"}`, "message")
 	b.recordRequest(`{"do":"leave","room":"#alone"}`, "left")
+}
+
+// recordInteractiveRequests records the requests of an interactive client whose user is on a team.
+func (b *botTranscript) recordInteractiveRequests(n *node) {
+	t := b.bot.t
+	r := clusterDriver{t, n}
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "carol", "dave"))
+	b.bot = connectBot(t, n, "carol")
+	b.recordRequest(`{"do":"hello","version":1,"person":true}`)
+	b.recordRequest(`{"do":"whois","nick":"carol"}`)
+	b.recordRequest(`{"do":"command","text":"/me has no default room"}`)
+	b.recordRequest(`{"do":"command","text":"/private #team"}`)
+	b.recordRequest(`{"do":"say","room":"#team","text":"carol: a note to myself"}`, "message")
+	b.recordRequest(`{"do":"leave","room":"#team"}`)
+	b.recordRequest(`{"do":"invite","room":"#team","nick":"dave"}`)
+	r.mustExec("dave", "join team")
+	b.recordRequest(`{"do":"rooms","room":"#team"}`)
+	b.recordRequest(`{"do":"command","room":"#team","text":"/open"}`)
+	b.recordRequest(`{"do":"command","room":"#team","text":"/open"}`, "public")
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "carol"))
+	b.recordRequest(`{"do":"whois","owner":"` + fingerprint("dave") + `"}`)
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "dave"))
+	b.recordEvents("carol leaves the team", "bye")
 }
 
 // recordModerationRequests records the requests of a room operator.

@@ -19,18 +19,25 @@ var (
 	seedFlag   = flag.Int("seed", 1, "the seed of the first round of bursts")
 )
 
-// TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each 0.3.0 node to the current binary during a burst of faults.
+// TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each node of a release to the current binary during a burst of
+// faults.
 func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
-	runUpgradeTrials(t, releasesSince("0.3.0")[0], func(r *upgradeTrial) {
-		for _, i := range r.rng.Perm(len(r.nodes)) {
-			r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
-		}
+	requireReleaseBinaries(t)
+	t.Parallel()
+	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, from release) {
+		runUpgradeTrials(t, from, func(r *upgradeTrial) {
+			for _, i := range r.rng.Perm(len(r.nodes)) {
+				r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
+			}
+		})
 	})
 }
 
 // TestBurstsOfFaultsDoNotBreakAdminUpgrade runs `admin upgrade` on a cluster at feature level 2 during a burst of
 // faults. The faults may make the command fail, so the test retries in up to five bursts.
 func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
 	runUpgradeTrials(t, releasesSince("0.2.0")[0], func(r *upgradeTrial) {
 		t := r.t
 		for _, n := range r.nodes {
@@ -64,8 +71,6 @@ type upgradeTrial struct {
 // runUpgradeTrials bootstraps a cluster of the given release for each seed, calls upgrade on it, and checks the
 // result.
 func runUpgradeTrials(t *testing.T, from release, upgrade func(*upgradeTrial)) {
-	requireReleaseBinaries(t)
-	t.Parallel()
 	released := buildRelease(t, from)
 	for seed := *seedFlag; seed < *seedFlag+*roundsFlag; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {

@@ -122,7 +122,7 @@ func openArchive(t *testing.T, dir string) *archive.DB {
 	must(t, err)
 	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.NewSearchable(), hclog.NewNullLogger())
 	must(t, err)
-	if c := db.Coverage(); len(c.Gaps)+len(c.Lost) > 0 {
+	if c := db.Coverage(); len(c.Gaps)+len(c.Holes)+len(c.Lost) > 0 {
 		t.Errorf("%s has the coverage %+v", dir, c)
 	}
 	return db

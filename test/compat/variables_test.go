@@ -44,6 +44,8 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 	}
 	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.dir}, "recover", "--yes")
 	v.recordExitStatus([]string{"MONIKER_INIT_WAIT=-1s"}, "serve", "--dir", n1.dir)
+	v.recordDefaultDataDir("XDG_DATA_HOME", "moniker/node")
+	v.recordDefaultDataDir("HOME", ".local/share/moniker/node")
 
 	for command := range commands {
 		flag, ok := strings.CutPrefix(command, "moniker serve --")
@@ -71,6 +73,21 @@ func (v envVarRecorder) recordServeCommand(n *node, options []string, requiredEn
 	n.awaitServing(v.t)
 	v.recordEffect("serve", requiredEnv, "the node serves")
 	v.recordPersistedVars("serve", n, options)
+}
+
+// recordDefaultDataDir records where `serve --init` keeps its data without --dir. It does not run `admin` without
+// --dir, because that command would prefer the node of an installed service.
+func (v envVarRecorder) recordDefaultDataDir(variable, subdir string) {
+	v.t.Helper()
+	base := v.t.TempDir()
+	n := newNode(v.t, base, "n1")
+	n.dir = filepath.Join(base, subdir)
+	n.program = program
+	env := []string{"XDG_DATA_HOME=", variable + "=" + base}
+	n.Process = startProcess(v.t, program, append(nodeAddressEnv(n), env...), "serve", "--init")
+	n.awaitServing(v.t)
+	v.effects["serve "+variable] = "the data directory is " + subdir
+	n.stop(v.t, syscall.SIGKILL)
 }
 
 // recordPersistedVars records which environment variables a command has saved in the node's data directory.
