@@ -79,7 +79,6 @@
 //	plain            reduces program output to what a terminal would show; charset: its encoding
 //	safe             sanitizes text before it is shown to other users
 //
-// The tests of this package cover connections, and check every rule on every interface. They also test session, bot,
-// resume, host and search through a server, in files named after those packages. Package internal/fronttest explains
-// why. All other tests are in the package that they test.
+// Tests live in or below the package that they test, and use internal/fronttest and internal/fakecluster. The tests of
+// this package cover connections, resume, host and search through a server, and check every rule on every interface.
 package sshfront

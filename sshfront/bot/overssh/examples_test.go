@@ -1,4 +1,4 @@
-package sshfront_test
+package overssh
 
 import (
 	"crypto/ed25519"
@@ -68,12 +68,12 @@ func startProcess(t *testing.T, name string, args ...string) *rig.Process {
 func buildExample(t *testing.T, name string) string {
 	t.Helper()
 	long.Only(t, "it builds a program")
-	return rig.BuildForTest(t, "./bot/examples/"+name)
+	return rig.BuildForTest(t, "../examples/"+name)
 }
 
 func startEchoBot(t *testing.T, h *fronttest.Server) *rig.Process {
 	t.Helper()
-	const script = "bot/examples/echo.py"
+	const script = "../examples/echo.py"
 	_, err := os.Stat(script) // makes a change to the script invalidate the test cache
 	h.Must(err)
 	return startProcess(t, fronttest.RequireTool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSHArgs(h, t, "echo")...)...)

@@ -1,4 +1,4 @@
-package sshfront_test
+package overssh
 
 import (
 	"net"
@@ -17,7 +17,7 @@ import (
 // number of blocks equals want, so that a new block cannot go untested.
 func docCodeBlocks(t *testing.T, language string, want int) (blocks []string) {
 	t.Helper()
-	page, err := os.ReadFile("../docs/bots.md")
+	page, err := os.ReadFile("../../../docs/bots.md")
 	if err != nil {
 		t.Fatal(err)
 	}

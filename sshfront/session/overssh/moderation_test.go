@@ -1,4 +1,4 @@
-package sshfront_test
+package overssh
 
 import (
 	"strings"

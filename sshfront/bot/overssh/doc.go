@@ -1,0 +1,3 @@
+// Package overssh tests package bot through an SSH server. Package fronttest says why these tests have a directory
+// of their own.
+package overssh
