@@ -260,6 +260,7 @@ func compareCounters(t testingT, d *DB, model *memarchive.Archive) {
 }
 
 func TestDBMatchesInMemoryArchive(t *testing.T) {
+	long.SkipIfShort(t, "it fills many archives")
 	long.ReduceRandomCases()
 	t.Parallel()
 	top := t.TempDir()

@@ -112,6 +112,7 @@ func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 }
 
 func TestRepairPreservesUndamagedRecords(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	t.Parallel()
 	s := newSampleArchive(t)
 	r := s.rows[400]

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/test/long"
 	"moniker/test/memarchive"
 )
 
@@ -86,7 +87,7 @@ func TestOperationCostDoesNotGrowWithErasureCount(t *testing.T) {
 func TestOverlappingErasuresGiveSameResultInAnyOrder(t *testing.T) {
 	t.Parallel()
 	places := []string{"#x", room.Conversation("ann", guestIdentity(1))}
-	for seed := range uint64(20) {
+	for seed := range long.Size[uint64](2, 5, 20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var b archival.Batch
 		for i := 1; i < 200; i++ {

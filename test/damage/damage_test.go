@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { sim.Main(m) }
 
 func TestHistorySurvivesDiskFaultsAcrossRandomSeeds(t *testing.T) {
 	long.SkipIfShort(t, "it simulates clusters with SQLite")
-	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRunSeeds))
+	seeds := cmp.Or(*seedCount, long.Size(0, 1, longRunSeeds))
 	var mu sync.Mutex
 	reached := map[string]int{}
 	t.Run("all", func(t *testing.T) {

@@ -48,7 +48,7 @@
 //
 // # How to run it
 //
-//	go test ./test/linear                                     four seeds, or 24 with MONIKER_LONG=1
+//	go test ./test/linear                                     two seeds, or 24 with MONIKER_LONG=1
 //	go test ./test/linear -run Seeds -seeds 5000 -from 1 -timeout 0
 //	go test ./test/linear -run Seeds -seeds 1 -from 77 -v     one seed with its history
 //

@@ -59,7 +59,7 @@ func planForSeed(seed uint64) Plan {
 }
 
 func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
-	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, 24))
+	*seedCount = cmp.Or(*seedCount, long.Size(1, 2, 24))
 	var mu sync.Mutex
 	var sum Activity
 	var passed, done, undecided int

@@ -164,7 +164,7 @@ func isAcceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
 // TestSaboteurIsCaughtReadingStaleState records a run in which clients read from partitioned nodes without a read
 // barrier. The checkers must detect the stale reads.
 func TestSaboteurIsCaughtReadingStaleState(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 11, Nodes: 3, Length: 30 * time.Second, StaleReads: true, Steps: []Step{
 		{At: time.Second, For: 6 * time.Second, Fault: "isolate", Seed: 1},
 		{At: 9 * time.Second, For: 6 * time.Second, Fault: "isolate leader", Seed: 2},
@@ -436,7 +436,7 @@ func TestSaboteurIsCaughtAcceptingPostAfterAuthorLeft(t *testing.T) {
 }
 
 func TestSaboteurRunWithoutFaultsIsInconclusive(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster to test the checks")
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
 }
 
@@ -506,7 +506,7 @@ func TestSaboteurIsCaughtLettingNonVoterLead(t *testing.T) {
 // TestSaboteurIsCaughtCausingRepeatedElections records a real run in which two healthy nodes keep transferring
 // leadership to each other.
 func TestSaboteurIsCaughtCausingRepeatedElections(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster to test the checks")
 	burst := Burst{Steps: []Step{{Fault: "lead in turn", Persistent: true}}, CountsElections: true}
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 2, Bursts: []Burst{burst}}), "elections")
 }
@@ -514,7 +514,7 @@ func TestSaboteurIsCaughtCausingRepeatedElections(t *testing.T) {
 // TestSaboteurIsCaughtHidingFailedVoterFromStatus records a real run in which `status --strict` ignores a voter that
 // is down.
 func TestSaboteurIsCaughtHidingFailedVoterFromStatus(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster to test the checks")
 	burst := Burst{Steps: []Step{{Fault: "crash", Persistent: true}}}
 	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, LenientStatus: true, Bursts: []Burst{burst}}), "status")
 }

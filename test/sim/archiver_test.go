@@ -266,6 +266,7 @@ func TestSingleNodeRebuildsArchiveFromLog(t *testing.T) {
 }
 
 func TestOnlyUnrecoverableArchiveGapCanBeMarkedAsLost(t *testing.T) {
+	skipUnlessLong(t)
 	for _, returns := range []bool{true, false} {
 		t.Run(fmt.Sprint("returns=", returns), func(t *testing.T) {
 			withArchiveFixture(t, 3, func(a *archiveFixture) {

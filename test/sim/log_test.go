@@ -164,6 +164,7 @@ func TestImportantEventsAreLogged(t *testing.T) {
 // TestLogLevelsMatchEventSeverity takes a cluster through joins, restarts, crashes and a removal. Each step must log
 // the expected lines and no other warning or error.
 func TestLogLevelsMatchEventSeverity(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		logs := &logCollector{}

@@ -14,6 +14,7 @@ import (
 // A node started with --init listens for 2 s to detect whether its address belongs to a member of an existing
 // cluster. Nodes must therefore dial a dead member at least every 2 s, however long it has been down.
 func TestDeadMemberIsRedialledAtLeastEveryTwoSeconds(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	for name, others := range map[string][]member.Role{
 		"a majority": {member.Voter, member.Voter}, "a voter without a leader": {member.Voter}, "a non-voter without a leader": {member.NonVoter},

@@ -96,6 +96,7 @@ func TestRoomRetentionPeriodErasesOldMessagesPromptly(t *testing.T) {
 }
 
 func TestHistorySizeLimitIsEnforcedDespiteFailingArchiveOnLeader(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)

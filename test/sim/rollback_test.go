@@ -57,6 +57,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 // Rollback detection must not stop a node whose data is current. The test covers a crash after a snapshot install and
 // rolling restarts of all nodes.
 func TestNormalRestartsDoNotTriggerRollbackDetection(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, enableFrequentSnapshots)

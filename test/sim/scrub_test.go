@@ -70,6 +70,7 @@ func (f scrubFixture) assertOnDisk(n *Node, word string, wantPresent bool) {
 }
 
 func TestDeletedTextIsScrubbedDespiteFrequentRestarts(t *testing.T) {
+	skipUnlessLong(t)
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		n3 := e.Nodes[2]
 		e.post("keptword")
@@ -104,6 +105,7 @@ func TestDeletedTextIsScrubbedDespiteFrequentRestarts(t *testing.T) {
 }
 
 func TestScrubbingIsBatchedAndDoesNotTriggerSnapshotTransfer(t *testing.T) {
+	skipUnlessLong(t)
 	withScrubFixture(t, nil, func(e scrubFixture) {
 		const each = eraseWithin / 8
 		for i := range 16 {

@@ -47,6 +47,7 @@ func TestLocalSnapshotRacingWithInstallDoesNotRewindLog(t *testing.T) {
 // An isolated leader appends entries that are never committed. After reconnecting it receives a snapshot that ends
 // before, at or after the last of these entries. It must discard the entries and keep running.
 func TestSnapshotReplacesUncommittedTailOfDeposedLeader(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	// Each event happens before the next append, while Raft still caches the last index of the discarded log.
 	events := map[string]func(c *Cluster, old, next *Node){

@@ -186,7 +186,7 @@ func TestMismatchBetweenNodeStateAndEventsIsDetected(t *testing.T) {
 // TestFaultyArchivesAreDetected injects one bug at a time into the archives of a new cluster. After some traffic, it
 // rolls back one node's archive to force a backfill.
 func TestFaultyArchivesAreDetected(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster for each faulty archive")
 	for name, c := range map[string]struct {
 		plant func(cluster.ArchiveStore) cluster.ArchiveStore
 		law   string

@@ -24,6 +24,7 @@ import (
 // TestOnlyListedKeysAndOperatorsLogIn runs a random sequence of operations and checks the guarantees of
 // docs/access.md after each step.
 func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
+	long.SkipIfShort(t, "it runs hundreds of commands")
 	long.ReduceRandomCases()
 	var keys []id.Fingerprint
 	for _, comment := range strings.Fields("a b c d e f g") {

@@ -28,8 +28,11 @@ func TestEveryPlantedBugAppliesAndTypeChecks(t *testing.T) {
 	long.SkipIfShort(t, "it checks the types of the program once for each bug")
 	sources.Depend(t, nodeProgram)
 	program := listPackages(t)
-	for _, s := range All() {
+	for i, s := range All() {
 		t.Run(s.Name, func(t *testing.T) {
+			if i > 0 {
+				long.Only(t, "it checks the types of the program once more")
+			}
 			for _, err := range program.typeCheck(t, s) {
 				t.Error(err)
 			}

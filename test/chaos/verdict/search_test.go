@@ -338,7 +338,7 @@ func TestLinearizabilitySearchReportsTimeoutAsUndecided(t *testing.T) {
 // repeatedly without an answer. Each of dozens of logins on one nickname may or may not have happened. The search
 // must still reach a result quickly.
 func TestLinearizabilitySearchFinishesDespiteManyUnansweredLogins(t *testing.T) {
-	long.SkipIfShort(t, "it searches a large history to its end")
+	long.Only(t, "it searches a large history to its end")
 	for _, token := range []string{"2", "1"} { // alice's lease expires during the outage, so only a new token is legal
 		run := withDefaults(outageRun(token))
 		c := newClusterClock(run)

@@ -33,7 +33,14 @@ type testNode struct {
 	open map[string][]io.Closer // maps each user to the SSH connections of that user's bridges
 }
 
+// startNode starts a node for a long run.
 func startNode(t *testing.T) *testNode {
+	long.Only(t, "it starts a node of its own")
+	return startNodeByDefault(t)
+}
+
+// startNodeByDefault starts a node for one of the few tests that also run without MONIKER_LONG.
+func startNodeByDefault(t *testing.T) *testNode {
 	long.SkipIfShort(t, "it waits for a real node")
 	t.Parallel()
 	n := &testNode{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}

@@ -18,7 +18,7 @@ import (
 )
 
 func TestLoginRequiresCorrectPassword(t *testing.T) {
-	n := startNode(t)
+	n := startNodeByDefault(t)
 	srv := &irc.Server{Cluster: n.clientConfig("alice"), Password: "the password"}
 	srv.Cluster.Nick = "alice"
 	address := n.startBridge(srv)
@@ -66,7 +66,7 @@ func TestUnavailableNicksAreRefusedAndRenamesAreAnnounced(t *testing.T) {
 }
 
 func TestChannelCommandsReturnStandardReplies(t *testing.T) {
-	n := startNode(t)
+	n := startNodeByDefault(t)
 	alice, bob := n.logIn("alice"), n.logIn("bob")
 	alice.sendAndExpect("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
 		"NOTICE #ops :#ops is a new room, open to all.", "403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
@@ -121,7 +121,7 @@ func TestRoomOperatorCanMuteKickInviteAndBan(t *testing.T) {
 }
 
 func TestLongMessagesArriveIntactAndCannotInjectCommands(t *testing.T) {
-	n := startNode(t)
+	n := startNodeByDefault(t)
 	alice, bob, carol := n.logIn("alice", "batch", "draft/multiline"), n.logIn("bob"), n.logIn("carol", "batch", "draft/multiline")
 	alice.sync()
 	bob.sync()
@@ -235,7 +235,7 @@ func TestChatHistoryReturnsRequestedRangesAndReadMarkersSync(t *testing.T) {
 }
 
 func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
-	n := startNode(t)
+	n := startNodeByDefault(t)
 	alice, bob := n.logIn("alice", "draft/chathistory"), n.logIn("bob")
 	bob.sync("PRIVMSG alice :hi", "PRIVMSG #lobby :by the first")
 	bob.quit()
@@ -271,7 +271,7 @@ func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
 }
 
 func TestMessagesArePostedExactlyOnceAcrossReconnects(t *testing.T) {
-	n := startNode(t)
+	n := startNodeByDefault(t)
 	alice, bob := n.setUpOpsRoom()
 	alice.send(numberedLines("PRIVMSG #ops :line %d.", 0, 200)...)
 	all := bob.readUntil("line 20.")

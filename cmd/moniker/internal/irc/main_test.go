@@ -8,6 +8,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	long.CollectGarbageLessOften()
 	long.Parallel(8) // run many tests in parallel, because they spend most of their time waiting for a real node
 	os.Exit(m.Run())
 }
