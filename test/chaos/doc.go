@@ -8,6 +8,9 @@
 // during development. Ctrl-C repairs all faults and checks the run so far. A second Ctrl-C terminates the program and
 // its nodes immediately.
 //
+// With -each, the run ends when each selected fault has been injected. It is inconclusive if one is missing at the end
+// of -for, even if this machine cannot inject it.
+//
 // As root on Linux, each node runs in its own network namespace. It also has its own file system if a fault needs
 // one. Namespaces and file systems disappear with this process, so nothing has to be cleaned up and several runs can
 // execute concurrently. On other systems the nodes listen on loopback and are connected by proxies. The report lists

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/load"
+	"moniker/test/chaos/record"
 	"moniker/test/chaos/sabotage"
 	"moniker/test/chaos/stage"
 )
@@ -69,4 +70,13 @@ func selectFaults(from []fault, wanted string) ([]fault, error) {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(from), func(f fault) bool { return !in[f.name] }), nil
+}
+
+// notInjected returns the wanted faults that have not been injected, or only without an effect.
+func notInjected(wanted []fault, injected []record.Fault) []fault {
+	return slices.DeleteFunc(slices.Clone(wanted), func(f fault) bool {
+		return slices.ContainsFunc(injected, func(r record.Fault) bool {
+			return r.Kind == f.name && r.Effect != record.NoEffect
+		})
+	})
 }

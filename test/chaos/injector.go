@@ -20,6 +20,7 @@ type injector struct {
 	rng       *rand.Rand
 	faults    []fault
 	queue     []fault // faults not yet injected in the current pass over the fault list
+	each      bool    // a fault leaves the list once it has been injected
 	quick     bool
 	end       time.Time // the time by which all faults must be repaired
 	start     time.Time // when the run began
@@ -32,8 +33,8 @@ type injector struct {
 	repairErrors []error
 }
 
-// run injects one to three faults at once, repairs them and pauses. It repeats this cycle until s.end or until ctx is
-// done. No fault is in effect when run returns.
+// run injects one to three faults at once, repairs them and pauses. It repeats this cycle until s.end, until ctx is
+// done or until no fault is left. No fault is in effect when run returns.
 func (s *injector) run(ctx context.Context) {
 	for round := 0; ctx.Err() == nil && time.Until(s.end) > 2*time.Second && len(s.faults) > 0; round++ {
 		width := []int{1, 1, 2, 3}[s.rng.IntN(4)]
@@ -43,6 +44,10 @@ func (s *injector) run(ctx context.Context) {
 			s.wait(ctx, time.Duration(s.rng.Int64N(int64(1500*time.Millisecond))))
 		}
 		all.Wait()
+		if s.each {
+			s.faults = notInjected(s.faults, s.finished)
+			s.queue = notInjected(s.queue, s.finished)
+		}
 		s.wait(ctx, s.pauseDuration())
 	}
 }

@@ -64,6 +64,7 @@ type options struct {
 	nodes      int
 	clients    int
 	out        string
+	each       bool
 	quick      bool
 	race       bool
 	loopback   bool
@@ -80,6 +81,7 @@ const usage = `Starts a cluster of real nodes, injects faults, repairs them, and
   go run ./test/chaos -for 10m -nodes 5 -clients 60
   go run ./test/chaos -seed 7 -faults kill,cut-leader,client
   go run ./test/chaos -faults all,-damage            all faults except the damage family
+  go run ./test/chaos -each -quick -for 20m          each fault at least once
   go run ./test/chaos -prove                         run the builds with a planted bug; each must be detected
   go run ./test/chaos -list                          list all faults and all builds with a planted bug
 
@@ -100,6 +102,7 @@ func parseOptions(args []string) (options, error) {
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.IntVar(&o.clients, "clients", 24, "number of SSH clients")
 	f.StringVar(&o.out, "out", "", "folder for the report (default: a new temporary folder)")
+	f.BoolVar(&o.each, "each", false, "end when each fault has been injected, and fail if -for is too short for that")
 	f.BoolVar(&o.quick, "quick", false, "a short run: 30s, fewer clients, short faults")
 	f.BoolVar(&o.race, "race", false, "build the nodes with the race detector")
 	f.BoolVar(&o.loopback, "loopback", false, "connect the nodes over loopback with proxies, even if network namespaces are available")
@@ -151,7 +154,7 @@ func (o options) command() string {
 	for _, f := range []struct {
 		name string
 		on   bool
-	}{{" -quick", o.quick}, {" -race", o.race}, {" -loopback", o.loopback}} {
+	}{{" -each", o.each}, {" -quick", o.quick}, {" -race", o.race}, {" -loopback", o.loopback}} {
 		if f.on {
 			line += f.name
 		}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"moniker/test/chaos/record"
 )
 
 func TestFaultsAreSelectedByNameAndFamily(t *testing.T) {
@@ -32,8 +34,21 @@ func TestFaultsAreSelectedByNameAndFamily(t *testing.T) {
 	}
 }
 
+func TestFaultIsRepeatedUntilItHasAnEffect(t *testing.T) {
+	wanted := []fault{{name: "kill-one"}, {name: "kill-all"}, {name: "lead"}, {name: "move"}}
+	left := notInjected(wanted, []record.Fault{
+		{Kind: "kill-one"},
+		{Kind: "lead", Effect: record.NoEffect},
+		{Kind: "move", Effect: record.NoEffect},
+		{Kind: "move", Effect: record.Confirmed},
+	})
+	if len(left) != 2 || left[0].name != "kill-all" || left[1].name != "lead" {
+		t.Errorf("left to inject: %v, want kill-all and lead", left)
+	}
+}
+
 func TestCommandLineReproducesTheOptions(t *testing.T) {
-	for _, args := range [][]string{{}, {"-quick"},
+	for _, args := range [][]string{{}, {"-quick"}, {"-each"},
 		{"-seed", "7", "-for", "2m", "-faults", "all,-kill", "-nodes", "5", "-race", "-loopback", "-sabotage", "no-grace"}} {
 		o, err := parseOptions(args)
 		if err != nil {

@@ -154,6 +154,9 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 		Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses,
 	}
 	for _, f := range wanted {
+		if h.each {
+			h.run.Required = append(h.run.Required, f.name)
+		}
 		if reason := h.stage.UnavailableReason(f.kind); reason != "" {
 			h.run.Unavailable = append(h.run.Unavailable, f.name+": "+reason)
 			continue
@@ -190,7 +193,7 @@ func (h *harness) injectFaults(ctx context.Context) {
 	now := time.Now()
 	h.injector = &injector{
 		stage: h.stage, generator: h.generator, rng: rand.New(rand.NewPCG(uint64(h.seed), 7)), faults: h.faults, quick: h.quick,
-		end: now.Add(h.duration), start: h.run.Began, logf: h.log.debug, active: map[int]string{},
+		each: h.each, end: now.Add(h.duration), start: h.run.Began, logf: h.log.debug, active: map[int]string{},
 	}
 	// Run without faults first, to have a baseline.
 	h.runWithSampling(func() {

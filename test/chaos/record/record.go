@@ -239,8 +239,9 @@ type Run struct {
 	Environment      string            `json:"where"` // how the nodes were connected
 	TTL              time.Duration     `json:"ttl"`
 	Grace            time.Duration     `json:"grace"`
-	Unavailable      []string          `json:"cannot,omitempty"` // faults that this machine cannot inject, and why
-	KeepaliveTimeout time.Duration     `json:"silence"`          // a client that sends nothing for this long is disconnected
+	Required         []string          `json:"required,omitempty"` // faults without which the run is inconclusive
+	Unavailable      []string          `json:"cannot,omitempty"`   // faults that this machine cannot inject, and why
+	KeepaliveTimeout time.Duration     `json:"silence"`            // a client that sends nothing for this long is disconnected
 	Ops              []Op              `json:"ops"`
 	Lines            []ScreenMessage   `json:"lines"`
 	Skips            []SkipNotice      `json:"skips"`

@@ -44,6 +44,18 @@ func TestRunWithoutErasuresLeavesArchiveInvariantsUnchecked(t *testing.T) {
 	}
 }
 
+func TestRunIsInconclusiveWithoutRequiredFault(t *testing.T) {
+	r := largeRun()
+	r.Required = []string{"move"}
+	if err := CheckConclusive(r); err == nil || !strings.Contains(err.Error(), "move was not injected") {
+		t.Errorf("without the fault: %v", err)
+	}
+	r.Faults = append(r.Faults, record.Fault{Kind: "move", Effect: record.Confirmed})
+	if err := CheckConclusive(r); err != nil {
+		t.Errorf("with the fault: %v", err)
+	}
+}
+
 func TestRunIsInconclusiveIfFaultHadNoEffect(t *testing.T) {
 	r := largeRun()
 	r.Faults = append(r.Faults, record.Fault{Kind: "cut", What: "n3 | n1 n2", Node: []string{"n3"}, From: secs(55), To: secs(56)})

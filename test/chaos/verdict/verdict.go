@@ -86,8 +86,8 @@ const (
 	minReads    = 15
 )
 
-// CheckConclusive returns an error if the run is inconclusive, because it had too little traffic or faults
-// without any effect.
+// CheckConclusive returns an error if the run is inconclusive, because it had too little traffic, lacks a required
+// fault, or had faults without any effect.
 func CheckConclusive(run *record.Run) error {
 	run = withDefaults(run)
 	var posts, claims, denials, reads int
@@ -114,6 +114,11 @@ func CheckConclusive(run *record.Run) error {
 	want("names refused", denials, minRefusals)
 	want("returning owners", len(findNameReclaims(run)), minReclaims)
 	want("reads of names", reads, minReads)
+	for _, kind := range run.Required {
+		if !slices.ContainsFunc(run.Faults, func(f record.Fault) bool { return f.Kind == kind }) {
+			errs = append(errs, fmt.Errorf("the fault %s was not injected", kind))
+		}
+	}
 	for _, f := range run.Faults {
 		if !hadEffect(run, f) {
 			errs = append(errs, fmt.Errorf("the fault %s (%s) at %s had no visible effect", f.Kind, f.What, formatDuration(f.From)))
