@@ -51,7 +51,7 @@ func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 	restart := func(program string) {
 		t.Helper()
 		for _, n := range nodes {
-			n.stop(t, syscall.SIGTERM)
+			n.Stop(t, syscall.SIGTERM)
 			n.start(t, program)
 			want.check(t, n)
 		}
@@ -63,7 +63,7 @@ func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 	restart(program)
 
 	open := openTerminalSession(t, n2, "bob2")
-	n1.retryAdmin(t, "upgrade")
+	n1.RetryAdmin(t, "upgrade")
 	if level := featureLevel(t, n1); level < fsm.KeyListLevel {
 		t.Fatalf("the level is %d", level)
 	}
@@ -90,16 +90,16 @@ func (a expectedAccess) check(t *testing.T, nodes ...*node) {
 	slices.Sort(want)
 	reason := regexp.MustCompile(`list|removed`)
 	for _, n := range nodes {
-		n.awaitReadyMessage(t)
-		if got := allowlistedKeys(t, n); n.program == program && !slices.Equal(got, want) {
-			t.Errorf("%s lists %v, want %v", n.name, got, want)
+		n.AwaitReady(t)
+		if got := allowlistedKeys(t, n); n.Program == program && !slices.Equal(got, want) {
+			t.Errorf("%s lists %v, want %v", n.Name, got, want)
 		}
 		for _, key := range slices.Concat(a.operators, a.listed) {
-			runChatSession(t, n.ssh, key, "/who").Want(t, 0)
+			runChatSession(t, n.SSH, key, "/who").Want(t, 0)
 		}
 		for _, key := range a.refused {
-			if r := runChatSession(t, n.ssh, key, "/who"); r.Exit == 0 || !reason.MatchString(r.Out+r.Err) {
-				t.Errorf("%s answers the key %s with %s", n.name, key, r)
+			if r := runChatSession(t, n.SSH, key, "/who"); r.Exit == 0 || !reason.MatchString(r.Out+r.Err) {
+				t.Errorf("%s answers the key %s with %s", n.Name, key, r)
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func (a expectedAccess) check(t *testing.T, nodes ...*node) {
 func allowlistedKeys(t *testing.T, n *node) (keys []string) {
 	t.Helper()
 	var rows []struct{ Key string }
-	must(t, json.Unmarshal([]byte(n.retryAdmin(t, "allow", "list", "-o", "json")), &rows))
+	must(t, json.Unmarshal([]byte(n.RetryAdmin(t, "allow", "list", "-o", "json")), &rows))
 	for _, row := range rows {
 		keys = append(keys, row.Key)
 	}

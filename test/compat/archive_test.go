@@ -33,7 +33,7 @@ func recordedNodes(t *testing.T, r release) []*node {
 	base := t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		host := r.network + name[1:]
-		n := &node{name: name, dir: filepath.Join(base, name), ssh: host + ":7641", peer: host + ":7642"}
+		n := newNodeAt(base, name, host+":7641", host+":7642")
 		if r.level >= 3 {
 			n.env = []string{secretEnvVar}
 		}

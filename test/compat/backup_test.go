@@ -28,7 +28,7 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 		n := restoreCluster(t, program, r.dataPath("backup"))
 		old := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)
-		if !bytes.Equal(readHostKey(t, n.dir).Marshal(), readHostKey(t, old).Marshal()) {
+		if !bytes.Equal(readHostKey(t, n.Dir).Marshal(), readHostKey(t, old).Marshal()) {
 			t.Error("the restored cluster has another host key")
 		}
 		newBackup := filepath.Join(t.TempDir(), "backup")
@@ -47,7 +47,7 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
-	if r := run(t, program, "restore", "--from", file, "--dir", n.dir, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer); r.Exit != 0 {
+	if r := run(t, program, "restore", "--from", file, "--dir", n.Dir, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer); r.Exit != 0 {
 		t.Fatalf("restore: %s", r)
 	}
 	n.start(t, program)

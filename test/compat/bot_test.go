@@ -111,7 +111,7 @@ func recordBotTranscript(t *testing.T) listing {
 	last := c.recordEvents("admin motd set hello", "motd")
 
 	c.bot.close()
-	r.requireSuccess("send", sshExec(t, n.ssh, "bob", "send lobby while the bot was away"))
+	r.requireSuccess("send", sshExec(t, n.SSH, "bob", "send lobby while the bot was away"))
 	c.bot = connectBot(t, n, "remind")
 	c.recordLine(`{"do":"hello","version":1,"after":"EVENT"}`, c.bot.request(fmt.Sprintf(`{"do":"hello","version":1,"after":%q}`, last["id"])))
 	c.recordEvents("what was missed", "message")

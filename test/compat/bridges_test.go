@@ -40,7 +40,7 @@ func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
 	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
 		n1 := newNode(t, t.TempDir(), "n1")
 		n1.start(t, buildRelease(t, r), "--init")
-		n1.awaitReadyMessage(t)
+		n1.AwaitReady(t)
 		irc := startIRC(t, program, n1)
 		irc.typeText("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
 		for _, step := range [][2]string{
@@ -64,7 +64,7 @@ func TestIRCBridgeMarksMessagesReadRegardlessOfServerVersion(t *testing.T) {
 	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
 		n1 := newNode(t, t.TempDir(), "n1")
 		n1.start(t, buildRelease(t, r), "--init")
-		n1.awaitReadyMessage(t)
+		n1.AwaitReady(t)
 		irc := startIRC(t, program, n1)
 		clusterDriver{t, n1}.sendLines("bob", "carol: look")
 		irc.awaitOutput("PING :received-1")
@@ -80,7 +80,7 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
 	n1.start(t, server, "--init")
 	n2.join(t, server, n1, "--non-voter") // n1 must have a quorum without n2.
-	n2.awaitReadyMessage(t)
+	n2.AwaitReady(t)
 	clusterDriver{t, n1}.mustExec("alice", "join lobby") // Alice must be a member to read the lobby's history.
 	post := startWebhook(t, client, n2, n1)
 	var irc *interactiveSession
@@ -104,7 +104,7 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 		irc.awaitOutput("TOPIC #" + when + " :a topic")
 	}
 	talk("before")
-	n2.stop(t, syscall.SIGKILL)
+	n2.Stop(t, syscall.SIGKILL)
 	talk("after")
 	if got := lobbyMessages(t, n1); !slices.Equal(got, want) {
 		t.Errorf("the lobby has %q, want %q", got, want)
@@ -123,7 +123,7 @@ func startBridge(t *testing.T, cmd *exec.Cmd, secretFlag string) (addr, secret s
 	cmd.Args = append(cmd.Args, "--listen", addr, secretFlag, file)
 	p, err := rig.Start(cmd)
 	must(t, err)
-	killOnCleanup(t, p)
+	rig.KillOnCleanup(t, p)
 	must(t, p.AwaitOutput(addr, waitTimeout))
 	data, err := os.ReadFile(file)
 	must(t, err)

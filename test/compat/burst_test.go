@@ -54,19 +54,19 @@ func (b *faultBurst) runRandomStep() {
 	n := b.randomRunningNode()
 	switch b.rng.IntN(5) {
 	case 0:
-		b.logf("%s is killed", n.name)
+		b.logf("%s is killed", n.Name)
 		n.Kill()
 		b.faulty = append(b.faulty, n)
 	case 1:
-		b.logf("%s is suspended", n.name)
+		b.logf("%s is suspended", n.Name)
 		must(b.t, n.Signal(syscall.SIGSTOP))
 		b.faulty = append(b.faulty, n)
 	case 2:
-		b.startAdminCommand("node", "lead", n.name)
+		b.startAdminCommand("node", "lead", n.Name)
 	case 3:
-		b.startAdminCommand("node", "demote", b.demotable.name)
+		b.startAdminCommand("node", "demote", b.demotable.Name)
 	default:
-		b.startAdminCommand("node", "promote", b.demotable.name)
+		b.startAdminCommand("node", "promote", b.demotable.Name)
 	}
 }
 
@@ -75,7 +75,7 @@ func (b *faultBurst) randomRunningNode() *node {
 	running := slices.DeleteFunc(slices.Clone(b.nodes), func(n *node) bool { return slices.Contains(b.faulty, n) })
 	n := running[b.rng.IntN(len(running))]
 	if n.Ended() {
-		b.t.Fatalf("%s has ended by itself", n.name)
+		b.t.Fatalf("%s has ended by itself", n.Name)
 	}
 	return n
 }
@@ -87,9 +87,9 @@ func (b *faultBurst) repair(n *node) {
 		return
 	}
 	b.faulty = slices.Delete(b.faulty, i, i+1)
-	b.logf("%s is back", n.name)
+	b.logf("%s is back", n.Name)
 	if n.Ended() {
-		n.launch(b.t, n.program)
+		n.launch(b.t, n.Program)
 		return
 	}
 	must(b.t, n.Signal(syscall.SIGCONT))
@@ -98,15 +98,15 @@ func (b *faultBurst) repair(n *node) {
 // startAdminCommand starts an admin command on a random node. The cluster may refuse it.
 func (b *faultBurst) startAdminCommand(args ...string) {
 	n := b.randomRunningNode()
-	b.logf("%s is asked for %v", n.name, args)
-	b.commands = append(b.commands, startProcess(b.t, n.program, nil, append([]string{"admin", "--dir", n.dir}, args...)...))
+	b.logf("%s is asked for %v", n.Name, args)
+	b.commands = append(b.commands, startProcess(b.t, n.Program, nil, append([]string{"admin", "--dir", n.Dir}, args...)...))
 }
 
 // upgradeNode stops a node gracefully and restarts it with the current binary.
 func (b *faultBurst) upgradeNode(n *node) {
 	b.repair(n)
-	b.logf("%s gets today's program", n.name)
-	n.stop(b.t, syscall.SIGTERM)
+	b.logf("%s gets today's program", n.Name)
+	n.Stop(b.t, syscall.SIGTERM)
 	n.launch(b.t, program)
 }
 

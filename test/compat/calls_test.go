@@ -54,7 +54,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")
 	c.recordHTTPStatuses()
-	c.n1.stop(t, syscall.SIGTERM)
+	c.n1.Stop(t, syscall.SIGTERM)
 	c.callLocalAdmin("status", "")
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")
@@ -72,7 +72,7 @@ func probeInterface(t *testing.T) map[string]listing {
 func (c *callRecorder) recordInterruptedCall(other *node) {
 	other.Signal(syscall.SIGSTOP)
 	defer other.Signal(syscall.SIGCONT)
-	p := startProcess(c.t, program, nil, "admin", "--dir", c.n1.dir, "motd", "clear")
+	p := startProcess(c.t, program, nil, "admin", "--dir", c.n1.Dir, "motd", "clear")
 	rig.Eventually(c.t, waitTimeout, "the call is connected to the node", func() bool {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.Pid()))
 		return slices.ContainsFunc(files, func(file string) bool {
@@ -131,7 +131,7 @@ func (c *callRecorder) expandArgs(args string) string {
 		case "uid":
 			return fmt.Sprint(os.Getuid())
 		case "dir":
-			return c.n1.dir
+			return c.n1.Dir
 		}
 		return fingerprint(name)
 	})
@@ -140,13 +140,13 @@ func (c *callRecorder) expandArgs(args string) string {
 // callLocalAdmin calls `moniker admin command args`.
 func (c *callRecorder) callLocalAdmin(command, args string) rig.Result {
 	c.t.Helper()
-	return c.recordResult("moniker", "admin "+command, args, c.n1.runAdmin(c.t, strings.Fields(command+" "+c.expandArgs(args))...))
+	return c.recordResult("moniker", "admin "+command, args, c.n1.Admin(c.t, strings.Fields(command+" "+c.expandArgs(args))...))
 }
 
 // callSSH calls `ssh HOST command args` as alice, who is an operator.
 func (c *callRecorder) callSSH(command, args string) rig.Result {
 	c.t.Helper()
-	return c.recordResult("ssh HOST", command, args, sshExec(c.t, c.n1.ssh, "alice", command+" "+c.expandArgs(args)))
+	return c.recordResult("ssh HOST", command, args, sshExec(c.t, c.n1.SSH, "alice", command+" "+c.expandArgs(args)))
 }
 
 // callSSHAdmin calls `ssh HOST admin command args -o json` as alice. SSH is faster than starting a process for each
@@ -162,7 +162,7 @@ func (c *callRecorder) retryAdmin(command, args string) {
 	c.t.Helper()
 	var r rig.Result
 	rig.Eventually(c.t, waitTimeout, command+" "+args+" succeeds", func() bool {
-		r = sshExec(c.t, c.n1.ssh, "alice", "admin "+command+" "+args)
+		r = sshExec(c.t, c.n1.SSH, "alice", "admin "+command+" "+args)
 		return r.Exit == 0
 	})
 	c.recordResult("ssh HOST", "admin "+command, args, r)
@@ -172,7 +172,7 @@ func (c *callRecorder) retryAdmin(command, args string) {
 // accepted.
 func (c *callRecorder) sendLines(user string, lines ...string) {
 	c.t.Helper()
-	c.recordResult(user+">", strings.Join(lines, " ; "), "", runChatSession(c.t, c.n1.ssh, user, lines...))
+	c.recordResult(user+">", strings.Join(lines, " ; "), "", runChatSession(c.t, c.n1.SSH, user, lines...))
 }
 
 // captureID sets c.id to the id of the first element of a JSON array in which the given field has the given value.
@@ -194,7 +194,7 @@ func (c *callRecorder) captureID(r rig.Result, field, value string) {
 // listSlashCommands returns the slash commands with their arguments, as /help shows them.
 func (c *callRecorder) listSlashCommands() listing {
 	l := listing{}
-	overview := runChatSession(c.t, c.n1.ssh, "alice", "/help")
+	overview := runChatSession(c.t, c.n1.SSH, "alice", "/help")
 	for _, command := range regexp.MustCompile(`(?:^|\s)(/[a-z]+)`).FindAllStringSubmatch(overview.Out, -1) {
 		l[command[1]] = ""
 	}
@@ -202,7 +202,7 @@ func (c *callRecorder) listSlashCommands() listing {
 	for command := range l {
 		ask = append(ask, "/help "+command[1:])
 	}
-	for line := range strings.Lines(runChatSession(c.t, c.n1.ssh, "alice", ask...).Out) {
+	for line := range strings.Lines(runChatSession(c.t, c.n1.SSH, "alice", ask...).Out) {
 		command, arguments, _ := strings.Cut(line, " ")
 		if _, ok := l[command]; ok {
 			arguments, _, _ = strings.Cut(arguments, "  ")
@@ -261,13 +261,13 @@ func readMetrics(t *testing.T, addr string) listing {
 
 // startWatch starts `admin watch`. The returned function stops the command and records its output.
 func (c *callRecorder) startWatch() (end func()) {
-	p := startProcess(c.t, program, nil, "admin", "--dir", c.n1.dir, "watch", "-o", "json")
+	p := startProcess(c.t, program, nil, "admin", "--dir", c.n1.Dir, "watch", "-o", "json")
 	rig.Eventually(c.t, waitTimeout, "watch shows a change", func() bool {
-		sshExec(c.t, c.n1.ssh, "alice", "admin setting set rate.burst 9998")
+		sshExec(c.t, c.n1.SSH, "alice", "admin setting set rate.burst 9998")
 		return p.Out.String() != ""
 	})
 	return func() {
-		sshExec(c.t, c.n1.ssh, "alice", "admin setting set rate.burst 9999")
+		sshExec(c.t, c.n1.SSH, "alice", "admin setting set rate.burst 9999")
 		rig.Eventually(c.t, waitTimeout, "watch shows the last change", func() bool { return strings.Contains(p.Out.String(), `"9999"`) })
 		must(c.t, p.Stop(syscall.SIGINT, waitTimeout))
 		c.recordResult("moniker", "admin watch", "-o json", rig.Result{Exit: p.ExitCode(), Out: p.Out.String(), Err: p.Err.String()})
@@ -441,7 +441,7 @@ func (c *callRecorder) recordArchiveRepairCalls() {
 		{"archive fill", "--from $id --yes -o json"},
 		{"archive check", ""},
 	} {
-		r := n.runAdmin(c.t, strings.Fields(call[0]+" "+c.expandArgs(call[1]))...)
+		r := n.Admin(c.t, strings.Fields(call[0]+" "+c.expandArgs(call[1]))...)
 		c.recordResult("after damage: moniker", "admin "+call[0], call[1], r)
 	}
 }
@@ -545,7 +545,7 @@ func (c *callRecorder) recordMembershipCalls(n2 *node) {
 	c.callSSHAdmin("token list", "")
 	c.callSSHAdmin("node list", "")
 	rig.Eventually(c.t, waitTimeout, "n1 reports the text that earlier calls have erased", func() bool {
-		return strings.Contains(sshExec(c.t, c.n1.ssh, "alice", "admin status -o json").Out, `"erased_text_since":"`)
+		return strings.Contains(sshExec(c.t, c.n1.SSH, "alice", "admin status -o json").Out, `"erased_text_since":"`)
 	})
 	c.callSSHAdmin("status", "")
 	c.callSSHAdmin("node promote", "n2")

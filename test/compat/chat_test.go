@@ -33,38 +33,38 @@ func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 				n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 				n1.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
 				rig.Eventually(t, waitTimeout, "the release has founded the cluster", func() bool {
-					return strings.Contains(n1.runAdmin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
+					return strings.Contains(n1.Admin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
 				})
-				n1.stop(t, syscall.SIGTERM)
+				n1.Stop(t, syscall.SIGTERM)
 				n1.start(t, other)
 				n2.join(t, other, n1, "--non-voter") // n1 must have a quorum without n2 and n3.
 				n3.join(t, own, n1, "--non-voter")
-				n2.awaitReadyMessage(t)
-				n3.awaitReadyMessage(t)
+				n2.AwaitReady(t)
+				n3.AwaitReady(t)
 
 				client, alice := startChat(t, own, "alice", n2, n3, n1)
 				// The client selects its next node at random. Hold n1 at its connection limit until the client has
 				// resumed on n3.
 				startChat(t, own, "bob", n1)
 				limit := func(connections string) {
-					if r := n1.runAdmin(t, "setting", "set", "limit.connections", connections); r.Exit != 0 {
+					if r := n1.Admin(t, "setting", "set", "limit.connections", connections); r.Exit != 0 {
 						t.Fatalf("setting set: %s", r)
 					}
 				}
 				limit("1")
 				var want []string
 				for _, n := range []*node{n2, n3} {
-					alice.typeText("begun at " + n.name)
-					alice.awaitOutput("begun at " + n.name)
-					n.stop(t, syscall.SIGKILL)
+					alice.typeText("begun at " + n.Name)
+					alice.awaitOutput("begun at " + n.Name)
+					n.Stop(t, syscall.SIGKILL)
 					alice.typeText(" and ended later\r")
 					if n == n2 {
 						rig.Eventually(t, waitTimeout, "the client is at n3", func() bool {
-							return strings.Contains(n1.runAdmin(t, "session", "list", "-o", "json").Out, `"node":"n3"`)
+							return strings.Contains(n1.Admin(t, "session", "list", "-o", "json").Out, `"node":"n3"`)
 						})
 						limit("100")
 					}
-					want = append(want, "begun at "+n.name+" and ended later")
+					want = append(want, "begun at "+n.Name+" and ended later")
 					rig.Eventually(t, waitTimeout, "the line is said", func() bool { return len(lobbyMessages(t, n1)) >= len(want) })
 				}
 				alice.typeText("/quit\r")
@@ -80,7 +80,7 @@ func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 // lobbyMessages returns the texts of the lobby's messages.
 func lobbyMessages(t *testing.T, n *node) (texts []string) {
 	t.Helper()
-	r := clusterDriver{t, n}.requireSuccess("history", sshExec(t, n.ssh, "alice", "history --json lobby"))
+	r := clusterDriver{t, n}.requireSuccess("history", sshExec(t, n.SSH, "alice", "history --json lobby"))
 	for line := range strings.Lines(r.Out) {
 		texts = append(texts, fmt.Sprint(parseJSON(t, []byte(line)).(map[string]any)["text"]))
 	}
@@ -93,7 +93,7 @@ func startChat(t *testing.T, program, user string, nodes ...*node) (*rig.Process
 	term, err := rig.StartInTerminal(clientCommand(t, program, "chat", user, nodes), 120, 40)
 	must(t, err)
 	t.Cleanup(term.Close)
-	killOnCleanup(t, term.Process)
+	rig.KillOnCleanup(t, term.Process)
 	c := &interactiveSession{t: t, in: term.Keyboard, out: &term.Out}
 	c.awaitOutput(user + "> ")
 	return term.Process, c
@@ -105,14 +105,14 @@ func clientCommand(t *testing.T, program, command, user string, nodes []*node) *
 	t.Helper()
 	var addrs []string
 	for _, n := range nodes {
-		addrs = append(addrs, n.ssh)
+		addrs = append(addrs, n.SSH)
 	}
 	home := t.TempDir()
 	private, err := ssh.MarshalPrivateKey(rig.PrivateKey(user), "")
 	must(t, err)
 	must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519"), pem.EncodeToMemory(private), 0o600))
-	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, readHostKey(t, nodes[0].dir))+"\n"), 0o600))
+	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, readHostKey(t, nodes[0].Dir))+"\n"), 0o600))
 
 	cmd := exec.Command(program, command, user+"@"+strings.Join(addrs, ","))
 	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}

@@ -26,21 +26,21 @@ func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
 	first.start(t, bootstrapProgram, "--init")
-	first.retryAdmin(t, "setting", "set", "limit.history.messages", "20")
-	first.stop(t, syscall.SIGTERM)
+	first.RetryAdmin(t, "setting", "set", "limit.history.messages", "20")
+	first.Stop(t, syscall.SIGTERM)
 	first.start(t, program)
-	first.retryAdmin(t, "setting", "set", "rate.burst", "100")
+	first.RetryAdmin(t, "setting", "set", "rate.burst", "100")
 	var lines []string
 	for i := range archivedLines {
 		lines = append(lines, fmt.Sprintf("line %02d.", i))
 	}
-	runChatSession(t, first.ssh, "alice", lines...).Want(t, 0)
+	runChatSession(t, first.SSH, "alice", lines...).Want(t, 0)
 	ancestorBackup = first.takeBackup(t)
-	first.stop(t, syscall.SIGTERM)
+	first.Stop(t, syscall.SIGTERM)
 	n = restoreCluster(t, program, ancestorBackup)
 	ownBackup = n.takeBackup(t)
-	n.stop(t, syscall.SIGTERM)
-	file := filepath.Join(n.dir, archive.File)
+	n.Stop(t, syscall.SIGTERM)
+	file := filepath.Join(n.Dir, archive.File)
 	data, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, bytes.ReplaceAll(data, []byte(damagedLine), []byte("lane 07.")), 0o600))
@@ -50,7 +50,7 @@ func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (
 func (n *node) takeBackup(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "backup")
-	n.retryAdmin(t, "backup", "--to", file)
+	n.RetryAdmin(t, "backup", "--to", file)
 	return file
 }
 
@@ -59,18 +59,18 @@ func (n *node) awaitExportedLines(t *testing.T, lines int) {
 	t.Helper()
 	var r rig.Result
 	if !rig.WaitUntil(waitTimeout, func() bool {
-		r = n.runAdmin(t, "room", "export", "lobby")
+		r = n.Admin(t, "room", "export", "lobby")
 		return r.Exit == 0 && strings.Count(r.Out, `"text":"line `) == lines
 	}) {
-		t.Fatalf("want %d lines of %s: %s", lines, n.name, r)
+		t.Fatalf("want %d lines of %s: %s", lines, n.Name, r)
 	}
 }
 
 // assertAdminOutput retries an admin command until it succeeds, and checks that its output contains text.
 func (n *node) assertAdminOutput(t *testing.T, text string, args ...string) {
 	t.Helper()
-	if out := n.retryAdmin(t, args...); !strings.Contains(out, text) {
-		t.Errorf("%s of %s has no %q:\n%s", args, n.name, text, out)
+	if out := n.RetryAdmin(t, args...); !strings.Contains(out, text) {
+		t.Errorf("%s of %s has no %q:\n%s", args, n.Name, text, out)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 	n1.awaitExportedLines(t, archivedLines-1)
 	n1.assertAdminOutput(t, "may be missing", "status")
 	marked := n1.takeBackup(t)
-	n1.stop(t, syscall.SIGTERM)
+	n1.Stop(t, syscall.SIGTERM)
 	n1.start(t, program)
 
 	for from, n := range map[string]*node{ownBackup: n1, ancestorBackup: restoreCluster(t, program, marked)} {
@@ -95,8 +95,8 @@ func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 		n.assertAdminOutput(t, "may be missing", "status", "--strict")
 		n2 := newNode(t, t.TempDir(), "n2")
 		n2.join(t, program, n)
-		n.retryAdmin(t, "node", "lead", "n2")
-		n2.retryAdmin(t, "node", "remove", "n1")
+		n.RetryAdmin(t, "node", "lead", "n2")
+		n2.RetryAdmin(t, "node", "remove", "n1")
 		n.Kill()
 		n2.awaitExportedLines(t, archivedLines-1)
 		n2.assertAdminOutput(t, "Filled", "archive", "fill", "--from", from, "--yes")
@@ -111,15 +111,15 @@ func TestOldReleaseOpensArchiveAndBackupDespiteMissingMessage(t *testing.T) {
 	old := buildRelease(t, releasesSince("0.3.0")[0])
 	n, _, intactBackup := newNodeWithDamagedArchive(t, old, program)
 	n.start(t, program)
-	n.runAdmin(t, "archive", "check").Want(t, 6)
+	n.Admin(t, "archive", "check").Want(t, 6)
 	restoreCluster(t, old, n.takeBackup(t)).awaitExportedLines(t, archivedLines-1)
-	n.stop(t, syscall.SIGTERM)
+	n.Stop(t, syscall.SIGTERM)
 
 	n.start(t, old)
 	n.awaitExportedLines(t, archivedLines-1)
-	runChatSession(t, n.ssh, "alice", "/edit line of the release", "line 60.", "line 61.", "/delete").Want(t, 0)
+	runChatSession(t, n.SSH, "alice", "/edit line of the release", "line 60.", "line 61.", "/delete").Want(t, 0)
 	n.awaitExportedLines(t, archivedLines)
-	n.stop(t, syscall.SIGTERM)
+	n.Stop(t, syscall.SIGTERM)
 
 	n.start(t, program)
 	n.assertAdminOutput(t, "is complete", "archive", "fill", "--from", intactBackup, "--yes")

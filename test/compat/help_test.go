@@ -20,7 +20,7 @@ func (c *callRecorder) runHelp(command string, flags ...string) rig.Result {
 	c.t.Helper()
 	words := append(strings.Fields(command)[1:], append(flags, "--help")...)
 	if strings.HasPrefix(command, "moniker admin ") {
-		return sshExec(c.t, c.n1.ssh, "alice", strings.Join(words, " "))
+		return sshExec(c.t, c.n1.SSH, "alice", strings.Join(words, " "))
 	}
 	return run(c.t, program, words...)
 }

@@ -124,25 +124,25 @@ func checkRecordedHistory(t *testing.T, rel release, n *node) {
 	must(t, json.Unmarshal(data, &reads))
 	for _, c := range reads {
 		if now := c.run(t, n); !isJSONSuperset("", c.Messages, now) {
-			t.Errorf("%s: %s answered\n%v\nand answers\n%v", n.name, c.Command, c.Messages, now)
+			t.Errorf("%s: %s answered\n%v\nand answers\n%v", n.Name, c.Command, c.Messages, now)
 		}
 	}
 	r := clusterDriver{t, n}
 	for place, lines := range map[string]int{"attic": atticLines, "@pete": directLines} {
 		if all := r.mustExec("olga", "history --raw "+place).Out; !strings.HasSuffix(all, fillerText(lines)) {
-			t.Errorf("%s: the history of %s has %d lines, and does not end with the %d numbered ones", n.name, place, strings.Count(all, "\n"), lines)
+			t.Errorf("%s: the history of %s has %d lines, and does not end with the %d numbered ones", n.Name, place, strings.Count(all, "\n"), lines)
 		}
 	}
 	if found := (recordedQuery{User: "olga", Command: "search --json " + erasedWord}).run(t, n); len(found) > 0 {
-		t.Errorf("%s: erased text is back: %v", n.name, found)
+		t.Errorf("%s: erased text is back: %v", n.Name, found)
 	}
 }
 
 // awaitScrubbed waits until no file in the data directory of a running node contains text.
 func awaitScrubbed(t *testing.T, n *node, text string) {
 	t.Helper()
-	rig.Eventually(t, waitTimeout, n.name+" removes erased text from its files", func() bool {
-		found, err := autopsy.FindWords(n.dir, text)
+	rig.Eventually(t, waitTimeout, n.Name+" removes erased text from its files", func() bool {
+		found, err := autopsy.FindWords(n.Dir, text)
 		return err == nil && len(found) == 0
 	})
 }
@@ -153,8 +153,8 @@ func joinBySecret(t *testing.T, program string, members []*node) *node {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n4")
 	n.env = members[0].env
-	n.start(t, program, "--peers", peersFlagValue(members)+","+n.peer)
-	n.awaitReadyMessage(t)
+	n.start(t, program, "--peers", peersFlagValue(members)+","+n.Peer)
+	n.AwaitReady(t)
 	return n
 }
 
@@ -162,7 +162,7 @@ func joinBySecret(t *testing.T, program string, members []*node) *node {
 func peersFlagValue(nodes []*node) string {
 	var addrs []string
 	for _, n := range nodes {
-		addrs = append(addrs, n.peer)
+		addrs = append(addrs, n.Peer)
 	}
 	return strings.Join(addrs, ",")
 }

@@ -20,7 +20,7 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	n.start(t, released, "--init")
 	r := clusterDriver{t, n}
 	for _, set := range []string{"rate.lines 600000", "rate.burst 1000", "limit.history.messages 20"} {
-		n.retryAdmin(t, strings.Fields("setting set "+set)...)
+		n.RetryAdmin(t, strings.Fields("setting set "+set)...)
 	}
 	r.sendLines("olga", "/register", "明天的會議室", "un café", "don’t")
 	r.sendLines("pete", "/register", "機密 "+erasedWord)
@@ -49,7 +49,7 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	for _, next := range []string{program, released, program} {
 		backups = append(backups, filepath.Join(t.TempDir(), "backup"))
 		r.writeBackup(backups[len(backups)-1])
-		n.stop(t, syscall.SIGTERM)
+		n.Stop(t, syscall.SIGTERM)
 		n.start(t, next)
 		search(n, next)
 		parts = awaitIndexRebuild(t, n, parts)
@@ -61,8 +61,8 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 		search(restored, other)
 	}
 
-	n.retryAdmin(t, "setting", "set", "erase.within", "5s")
-	n.retryAdmin(t, "person", "forget", "pete", "--yes")
+	n.RetryAdmin(t, "setting", "set", "erase.within", "5s")
+	n.RetryAdmin(t, "person", "forget", "pete", "--yes")
 	awaitScrubbed(t, n, erasedWord)
 	awaitIndexRebuild(t, n, parts)
 	hits["機密"] = 0
@@ -73,10 +73,10 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 // The index counts as rebuilt when all its parts have numbers above oldLast.
 func awaitIndexRebuild(t *testing.T, n *node, oldLast int64) (last int64) {
 	t.Helper()
-	db, err := sql.Open("sqlite", "file:"+filepath.Join(n.dir, archive.File)+"?mode=ro")
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(n.Dir, archive.File)+"?mode=ro")
 	must(t, err)
 	defer db.Close()
-	rig.Eventually(t, waitTimeout, n.name+" builds its search index", func() bool {
+	rig.Eventually(t, waitTimeout, n.Name+" builds its search index", func() bool {
 		var first int64
 		err := db.QueryRow("SELECT min(n), max(n) FROM postings").Scan(&first, &last)
 		return err == nil && first > oldLast

@@ -114,10 +114,10 @@ func queryArchive(t *testing.T, dir, statement string, args ...any) (n int64) {
 func checkRecordedTeam(t *testing.T, n *node) {
 	t.Helper()
 	for _, prefix := range []string{"early", "late"} {
-		runChatSession(t, n.ssh, prefix+"-mate", "/join #"+prefix+"-team", "/topic set by the acting moderator").Want(t, 0)
-		runChatSession(t, n.ssh, prefix+"-mate", "/unregister").Want(t, 1)
+		runChatSession(t, n.SSH, prefix+"-mate", "/join #"+prefix+"-team", "/topic set by the acting moderator").Want(t, 0)
+		runChatSession(t, n.SSH, prefix+"-mate", "/unregister").Want(t, 1)
 		for _, key := range []string{prefix + "-former", prefix + "-phone"} {
-			if r := runChatSession(t, n.ssh, key, "hello"); r.Exit == 0 {
+			if r := runChatSession(t, n.SSH, key, "hello"); r.Exit == 0 {
 				t.Errorf("%s, which is not on the allowlist, can log in: %s", key, r)
 			}
 		}

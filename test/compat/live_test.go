@@ -41,11 +41,11 @@ func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	t.Helper()
 	for i, user := range []string{"alice", "bob", "erin"} {
-		if r := runChatSession(t, nodes[i].ssh, user, "here again"); r.Exit != 0 {
+		if r := runChatSession(t, nodes[i].SSH, user, "here again"); r.Exit != 0 {
 			t.Errorf("%s cannot talk: %s", user, r)
 		}
 	}
-	r := runChatSession(t, nodes[2].ssh, "alice", "/history 40", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
+	r := runChatSession(t, nodes[2].SSH, "alice", "/history 40", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
 	for _, want := range []string{
 		"大家好，備份完成了", "all green 🎉", "edited: 日本語も", "after the snapshot, edited", "between us: 🤫", "the pager is mine",
 		"the disks of n3 💽", "maintenance is over", "Europe/Berlin", "備份管理員", fingerprint("laptop")[:12],
@@ -54,10 +54,10 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 			t.Errorf("alice does not see %q: %s", want, r)
 		}
 	}
-	if r := runChatSession(t, nodes[0].ssh, "mallory", "hello"); r.Exit == 0 {
+	if r := runChatSession(t, nodes[0].SSH, "mallory", "hello"); r.Exit == 0 {
 		t.Errorf("mallory, who is banned, can talk: %s", r)
 	}
-	if r := runChatSession(t, nodes[1].ssh, "team", "hello"); r.Exit == 0 {
+	if r := runChatSession(t, nodes[1].SSH, "team", "hello"); r.Exit == 0 {
 		t.Errorf("another key can have a name that is reserved: %s", r)
 	}
 	if rel.level < 2 {
@@ -68,10 +68,10 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 		if !strings.Contains(r.Out, phase+" from a script") || strings.Contains(r.Out, "spam in the lobby") {
 			t.Errorf("alice must see what a script sent, and no deleted spam: %s", r)
 		}
-		if r := runChatSession(t, nodes[i].ssh, phase+"-refused", "hello"); r.Exit == 0 {
+		if r := runChatSession(t, nodes[i].SSH, phase+"-refused", "hello"); r.Exit == 0 {
 			t.Errorf("a name that is refused can be taken: %s", r)
 		}
-		if r := runChatSession(t, nodes[i].ssh, "erin", "/join #"+phase, "hello"); r.Exit == 0 {
+		if r := runChatSession(t, nodes[i].SSH, "erin", "/join #"+phase, "hello"); r.Exit == 0 {
 			t.Errorf("erin, who is not registered, can talk in #%s: %s", phase, r)
 		}
 	}
@@ -80,7 +80,7 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	}
 	checkRecordedHistory(t, rel, nodes[1]) // the recorded n2 has a search index that is up to date
 	for _, phase := range []string{"early", "late"} {
-		if r := runChatSession(t, nodes[1].ssh, "erin", "/join #"+phase+"-news", "hello"); r.Exit == 0 {
+		if r := runChatSession(t, nodes[1].SSH, "erin", "/join #"+phase+"-news", "hello"); r.Exit == 0 {
 			t.Errorf("erin can talk in a read-only room: %s", r)
 		}
 	}
@@ -94,7 +94,7 @@ func startNodesFromRecordedData(t *testing.T, r release, program string) []*node
 	t.Helper()
 	nodes := recordedNodes(t, r)
 	for _, n := range nodes {
-		unpackDataDir(t, r.dataPath(n.name+".tar.gz"), n.dir)
+		unpackDataDir(t, r.dataPath(n.Name+".tar.gz"), n.Dir)
 	}
 	for _, n := range nodes {
 		n.launch(t, program)

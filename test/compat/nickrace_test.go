@@ -22,9 +22,9 @@ func (c *nickRaces) start(nodes []*node) {
 	c.count++
 	name := fmt.Sprint("prize", c.count)
 	for _, n := range nodes {
-		contender := name + " through " + n.name
+		contender := name + " through " + n.Name
 		c.running.Go(func() {
-			client, err := rig.Login{User: name, Key: rig.Key(contender), Timeout: waitTimeout}.Dial(n.ssh)
+			client, err := rig.Login{User: name, Key: rig.Key(contender), Timeout: waitTimeout}.Dial(n.SSH)
 			if err != nil {
 				return
 			}
@@ -47,11 +47,11 @@ func (c *nickRaces) check(t *testing.T, n *node) {
 	for contender, name := range c.winners.Range {
 		won++
 		if owner := fmt.Sprint(owners[name.(string)]); !strings.HasPrefix(owner, fingerprint(contender.(string))+" ") {
-			t.Errorf("the claim of %s was granted, and %s has the owner and token %s", contender, n.name, owner)
+			t.Errorf("the claim of %s was granted, and %s has the owner and token %s", contender, n.Name, owner)
 		}
 	}
 	if won == 0 {
 		t.Errorf("none of %d names was granted", c.count)
 	}
-	t.Logf("%s has the owners of %d contested names", n.name, won)
+	t.Logf("%s has the owners of %d contested names", n.Name, won)
 }

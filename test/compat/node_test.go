@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -15,7 +14,6 @@ type node struct {
 	metrics string   // listen address; may be empty
 	env     []string // additional environment variables of serve
 
-	name, dir, ssh, peer, program string // see configured
 }
 
 // newNode returns a node on free ports that is not started yet.
@@ -27,7 +25,9 @@ func newNode(t *testing.T, base, name string) *node {
 
 // newNodeAt returns a node with the given addresses and without metrics.
 func newNodeAt(base, name, ssh, peer string) *node {
-	return &node{name: name, dir: filepath.Join(base, name), ssh: ssh, peer: peer}
+	return &node{Node: rig.Node{
+		Name: name, Dir: filepath.Join(base, name), SSH: ssh, Peer: peer, Env: cleanEnv(), Timeout: waitTimeout,
+	}}
 }
 
 // start runs the node with the given binary and waits until it serves users. extraArgs are needed only for the first
@@ -41,32 +41,31 @@ func (n *node) start(t *testing.T, program string, extraArgs ...string) {
 // launch starts the node's process without waiting until it serves users.
 func (n *node) launch(t *testing.T, program string, extraArgs ...string) {
 	t.Helper()
-	n.program = program
+	n.Program = program
 	n.Wrapper = append([]string{"env"}, n.env...)
 	if n.metrics != "" {
 		n.Wrapper = append(n.Wrapper, "MONIKER_METRICS="+n.metrics)
 	}
 	if len(extraArgs) == 0 {
-		n.configured().Relaunch(t)
+		n.Relaunch(t)
 	} else {
-		n.configured().Launch(t, extraArgs...)
+		n.Launch(t, extraArgs...)
 	}
 }
 
 // awaitServing waits until the node accepts a login and answers an admin command.
 func (n *node) awaitServing(t *testing.T) {
 	t.Helper()
-	n.configured()
-	rig.Eventually(t, waitTimeout, n.name+" serves", func() bool {
+	rig.Eventually(t, waitTimeout, n.Name+" serves", func() bool {
 		if n.Ended() {
-			t.Fatalf("%s ended:\n%s%s", n.name, n.Out.String(), n.Err.String())
+			t.Fatalf("%s ended:\n%s%s", n.Name, n.Out.String(), n.Err.String())
 		}
-		client, err := dial(n.ssh, "alice")
+		client, err := dial(n.SSH, "alice")
 		if err != nil {
 			return false
 		}
 		client.Close()
-		return n.runAdmin(t, "setting", "get", "guests").Exit == 0
+		return n.Admin(t, "setting", "get", "guests").Exit == 0
 	})
 }
 
@@ -74,25 +73,4 @@ func (n *node) awaitServing(t *testing.T) {
 func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...string) {
 	t.Helper()
 	n.start(t, program, member.JoinFlags(t, member.CreateToken(t, tokenFlags...))...)
-}
-
-// configured copies the node's settings into its rig.Node.
-func (n *node) configured() *rig.Node {
-	n.Name, n.Dir = n.name, n.dir
-	n.SSH, n.Peer = n.ssh, n.peer
-	n.Program, n.Env = n.program, cleanEnv()
-	n.Timeout = waitTimeout
-	return &n.Node
-}
-
-func (n *node) awaitReadyMessage(t *testing.T) { n.AwaitReady(t) }
-
-func (n *node) stop(t *testing.T, sig os.Signal) { n.Stop(t, sig) }
-
-func (n *node) runAdmin(t *testing.T, args ...string) rig.Result { return n.Admin(t, args...) }
-
-func (n *node) retryAdmin(t *testing.T, args ...string) string { return n.RetryAdmin(t, args...) }
-
-func (n *node) createJoinToken(t *testing.T, member *node, flags ...string) string {
-	return rig.TokenFile(t, member.CreateToken(t, flags...))
 }

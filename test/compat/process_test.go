@@ -39,11 +39,9 @@ func startProcess(t *testing.T, program string, env []string, args ...string) *r
 	t.Helper()
 	p, err := rig.Start(rig.Command(cleanEnv(env...), append([]string{program}, args...)...))
 	must(t, err)
-	killOnCleanup(t, p)
+	rig.KillOnCleanup(t, p)
 	return p
 }
-
-func killOnCleanup(t *testing.T, p *rig.Process) { rig.KillOnCleanup(t, p) }
 
 // run runs a program and waits for it to exit.
 func run(t *testing.T, program string, args ...string) rig.Result {

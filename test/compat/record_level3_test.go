@@ -25,7 +25,7 @@ const expiryTimeout = 4 * time.Minute
 
 func (d clusterDriver) mustExec(user, command string) rig.Result {
 	d.t.Helper()
-	return d.requireSuccess(command, sshExec(d.t, d.n1.ssh, user, command))
+	return d.requireSuccess(command, sshExec(d.t, d.n1.SSH, user, command))
 }
 
 // sendMessage runs `ssh HOST send` and returns the ID of the new message.
@@ -85,7 +85,7 @@ func (d clusterDriver) createArchiveOnlyMessages() (end string) {
 // postFillerMessages posts numbered messages to a place as olga.
 func (d clusterDriver) postFillerMessages(place string, lines int) {
 	d.t.Helper()
-	res, err := runSession(mustDial(d.t, d.n1.ssh, "olga"), func(s *ssh.Session) error {
+	res, err := runSession(mustDial(d.t, d.n1.SSH, "olga"), func(s *ssh.Session) error {
 		s.Stdin = strings.NewReader(fillerText(lines))
 		return s.Run("send --lines " + place)
 	})

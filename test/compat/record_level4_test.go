@@ -68,17 +68,17 @@ func (d clusterDriver) restrictAccess() {
 // repaired it.
 func damageAndRepairArchive(t *testing.T, n *node, damage func(file []byte, offset int)) {
 	t.Helper()
-	n.stop(t, syscall.SIGTERM)
-	path := filepath.Join(n.dir, archive.File)
+	n.Stop(t, syscall.SIGTERM)
+	path := filepath.Join(n.Dir, archive.File)
 	file, err := os.ReadFile(path)
 	must(t, err)
 	for bytes.Contains(file, []byte(repairedLine)) {
 		damage(file, bytes.Index(file, []byte(repairedLine)))
 	}
 	must(t, os.WriteFile(path, file, 0o600))
-	n.start(t, n.program)
-	n.retryAdmin(t, "archive", "check")
-	n.retryAdmin(t, "status", "--strict")
+	n.start(t, n.Program)
+	n.RetryAdmin(t, "archive", "check")
+	n.RetryAdmin(t, "status", "--strict")
 }
 
 // flipBit damages one row, which a node repairs in place.

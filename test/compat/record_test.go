@@ -66,10 +66,10 @@ func recordData(t *testing.T, rel release) {
 		n.Kill()
 	}
 	for _, n := range nodes {
-		n.stop(t, syscall.SIGKILL)
-		packDataDir(t, n.dir, rel.dataPath(n.name+".tar.gz"))
+		n.Stop(t, syscall.SIGKILL)
+		packDataDir(t, n.Dir, rel.dataPath(n.Name+".tar.gz"))
 	}
-	state, err := autopsy.Replay(n1.dir, index)
+	state, err := autopsy.Replay(n1.Dir, index)
 	must(t, err)
 	recordAdminOutputs(t, state, index, rel.dataPath("answers.json"))
 	state = readBackup(t, rel.dataPath("backup"))
@@ -86,18 +86,18 @@ type clusterDriver struct {
 // runLocalAdmin runs an admin command through the node's local socket.
 func (d clusterDriver) runLocalAdmin(command string) {
 	d.t.Helper()
-	d.requireSuccess(command, d.n1.runAdmin(d.t, strings.Fields(command)...))
+	d.requireSuccess(command, d.n1.Admin(d.t, strings.Fields(command)...))
 }
 
 // runSSHAdmin runs an admin command over SSH as alice.
 func (d clusterDriver) runSSHAdmin(command string) {
 	d.t.Helper()
-	d.requireSuccess(command, sshExec(d.t, d.n1.ssh, "alice", "admin "+command))
+	d.requireSuccess(command, sshExec(d.t, d.n1.SSH, "alice", "admin "+command))
 }
 
 func (d clusterDriver) sendLines(user string, lines ...string) rig.Result {
 	d.t.Helper()
-	return d.requireSuccess(user, runChatSession(d.t, d.n1.ssh, user, lines...))
+	return d.requireSuccess(user, runChatSession(d.t, d.n1.SSH, user, lines...))
 }
 
 func (d clusterDriver) requireSuccess(what string, res rig.Result) rig.Result {
@@ -168,8 +168,8 @@ func (d clusterDriver) forceSnapshots(nodes []*node) {
 		d.sendLines("bob", slices.Repeat([]string{"/set emoji off", "/set emoji on"}, 50)...)
 	}
 	for _, n := range nodes {
-		rig.Eventually(d.t, waitTimeout, n.name+" has a snapshot", func() bool {
-			done, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*[0-9]", "state.bin"))
+		rig.Eventually(d.t, waitTimeout, n.Name+" has a snapshot", func() bool {
+			done, _ := filepath.Glob(filepath.Join(n.Dir, "snapshots", "*[0-9]", "state.bin"))
 			return len(done) > 0
 		})
 	}
@@ -207,7 +207,7 @@ func (d clusterDriver) createLevel2Data(prefix string) {
 	d.runSSHAdmin("nick refuse " + prefix + "-permitted")
 	d.runSSHAdmin("nick permit " + prefix + "-permitted")
 	d.runSSHAdmin("bot add " + spammer)
-	d.requireSuccess("send", sshExec(t, d.n1.ssh, prefix+"-script", "send lobby "+prefix+" from a script"))
+	d.requireSuccess("send", sshExec(t, d.n1.SSH, prefix+"-script", "send lobby "+prefix+" from a script"))
 
 	b := connectBot(t, d.n1, prefix+"-bot")
 	b.request(`{"do":"hello","version":1}`)
@@ -225,19 +225,19 @@ func (d clusterDriver) createLevel2Data(prefix string) {
 		c.typeText(typed)
 		c.awaitOutput(typed)
 		c.close()
-		rig.Eventually(t, waitTimeout, "the draft is kept", func() bool { return !strings.Contains(d.n1.runAdmin(t, "session", "list").Out, user) })
+		rig.Eventually(t, waitTimeout, "the draft is kept", func() bool { return !strings.Contains(d.n1.Admin(t, "session", "list").Out, user) })
 	}
 
 	gone := newNode(t, t.TempDir(), prefix)
-	gone.join(t, d.n1.program, d.n1, "--non-voter")
+	gone.join(t, d.n1.Program, d.n1, "--non-voter")
 	d.runLocalAdmin("node remove " + prefix)
-	gone.stop(t, syscall.SIGTERM)
+	gone.Stop(t, syscall.SIGTERM)
 }
 
 // writeBackup writes a backup to a file.
 func (d clusterDriver) writeBackup(path string) {
 	d.t.Helper()
-	must(d.t, os.WriteFile(path, []byte(d.requireSuccess("backup", d.n1.runAdmin(d.t, "backup")).Out), 0o644))
+	must(d.t, os.WriteFile(path, []byte(d.requireSuccess("backup", d.n1.Admin(d.t, "backup")).Out), 0o644))
 }
 
 // awaitAllApplied waits until every node has reached the highest applied index in the cluster, and returns that
@@ -250,7 +250,7 @@ func awaitAllApplied(t *testing.T, n *node) uint64 {
 				Applied uint64 `json:"applied_index"`
 			}
 		}
-		if err := json.Unmarshal([]byte(n.runAdmin(t, "status", "-o", "json").Out), &status); err != nil {
+		if err := json.Unmarshal([]byte(n.Admin(t, "status", "-o", "json").Out), &status); err != nil {
 			t.Fatal(err)
 		}
 		var all []uint64

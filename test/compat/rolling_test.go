@@ -33,7 +33,7 @@ func TestRollingUpgrade(t *testing.T) {
 		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 		before := nickOwnersAndTokens(t, n1)
 		rig.Eventually(t, waitTimeout, "the state keeps all lines of a slow run", func() bool {
-			return n1.runAdmin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
+			return n1.Admin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
 		})
 		users := startChatWorkload(t, nodes, "alice", "bob", "erin")
 		for _, step := range []struct {
@@ -53,25 +53,25 @@ func TestRollingUpgrade(t *testing.T) {
 			makeLeader(t, step.leader)
 			users.awaitProgress(t)
 			if step.killed {
-				step.leader.stop(t, syscall.SIGKILL)
+				step.leader.Stop(t, syscall.SIGKILL)
 				users.awaitProgress(t)
-				step.leader.start(t, step.leader.program)
+				step.leader.start(t, step.leader.Program)
 				users.awaitProgress(t)
 			}
-			if r.level < fsm.Newest && step.node.program == released && step.leader.program == program {
-				if r := step.leader.runAdmin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.name+" runs ") {
-					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)
+			if r.level < fsm.Newest && step.node.Program == released && step.leader.Program == program {
+				if r := step.leader.Admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.Name+" runs ") {
+					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.Name, r)
 				}
 			}
-			step.node.stop(t, syscall.SIGTERM)
+			step.node.Stop(t, syscall.SIGTERM)
 			step.node.start(t, step.program)
 			users.awaitProgress(t)
 		}
-		if r := n2.runAdmin(t, "upgrade"); r.Exit != 0 {
+		if r := n2.Admin(t, "upgrade"); r.Exit != 0 {
 			t.Fatalf("upgrade: %s", r)
 		}
 		users.awaitProgress(t)
-		n3.stop(t, syscall.SIGTERM)
+		n3.Stop(t, syscall.SIGTERM)
 		if r.level < fsm.Newest {
 			assertReleaseRejectsDataDir(t, n3, r, released)
 			n3.start(t, program)
@@ -90,7 +90,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		index := awaitAllApplied(t, n1)
 		for _, n := range nodes {
-			n.stop(t, syscall.SIGTERM)
+			n.Stop(t, syscall.SIGTERM)
 			users.checkStoredHistory(t, n, index)
 		}
 	})
@@ -126,21 +126,21 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 		awaitAllVotersUp(t, n2)
 		for _, old := range []*node{n1, n3} {
 			makeLeader(t, n2)
-			old.stop(t, syscall.SIGTERM)
+			old.Stop(t, syscall.SIGTERM)
 			old.start(t, program)
 		}
-		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { return n1.runAdmin(t, "upgrade").Exit == 0 })
+		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { return n1.Admin(t, "upgrade").Exit == 0 })
 		if r.level == fsm.Newest {
 			n4.join(t, released, n1)
 			return
 		}
-		token := n4.createJoinToken(t, n1)
-		n4.launch(t, released, "--join", n1.peer, "--token", token)
+		token := rig.TokenFile(t, n1.CreateToken(t))
+		n4.launch(t, released, "--join", n1.Peer, "--token", token)
 		rig.Eventually(t, waitTimeout, "the release is refused", n4.Ended)
 		if stderr := n4.Err.String(); !strings.Contains(stderr, "install the release of n1 there") {
 			t.Errorf("it is refused with: %s", stderr)
 		}
-		n4.start(t, program, "--join", n1.peer, "--token", token)
+		n4.start(t, program, "--join", n1.Peer, "--token", token)
 	})
 }
 
@@ -148,14 +148,14 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 // while the other nodes may run any release.
 func awaitAllVotersUp(t *testing.T, n *node) {
 	t.Helper()
-	rig.Eventually(t, waitTimeout, n.name+" counts three voters as up", func() bool {
+	rig.Eventually(t, waitTimeout, n.Name+" counts three voters as up", func() bool {
 		answer, err := http.Get("http://" + n.metrics + "/metrics")
 		if err != nil {
 			return false
 		}
 		defer answer.Body.Close()
 		text, _ := io.ReadAll(answer.Body) // A truncated body only fails the check below.
-		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.runAdmin(t, "status", "--strict").Exit == 0
+		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.Admin(t, "status", "--strict").Exit == 0
 	})
 }
 
@@ -163,7 +163,7 @@ func awaitAllVotersUp(t *testing.T, n *node) {
 func nickOwnersAndTokens(t *testing.T, n *node) map[string]any {
 	t.Helper()
 	var names []struct{ Nick, Owner, Token string }
-	r := n.runAdmin(t, "nick", "list", "-o", "json")
+	r := n.Admin(t, "nick", "list", "-o", "json")
 	if err := json.Unmarshal([]byte(r.Out), &names); err != nil {
 		t.Fatalf("%v: %s", err, r)
 	}
@@ -177,7 +177,7 @@ func nickOwnersAndTokens(t *testing.T, n *node) map[string]any {
 // makeLeader makes a node the leader.
 func makeLeader(t *testing.T, n *node) {
 	t.Helper()
-	rig.Eventually(t, waitTimeout, n.name+" leads", func() bool { return n.runAdmin(t, "node", "lead", n.name).Exit == 0 })
+	rig.Eventually(t, waitTimeout, n.Name+" leads", func() bool { return n.Admin(t, "node", "lead", n.Name).Exit == 0 })
 }
 
 // chatWorkload is a group of users who post continuously, using a new session for each message.
@@ -217,7 +217,7 @@ func (u *workloadUser) run(ctx context.Context, nodes []*node, at int) {
 	for n := 0; ; n++ {
 		line := fmt.Sprintf("line %d of %s", n, u.name)
 		for ; ctx.Err() == nil; at++ {
-			if u.tryPost(nodes[at%len(nodes)].ssh, line) {
+			if u.tryPost(nodes[at%len(nodes)].SSH, line) {
 				break
 			}
 		}
@@ -267,17 +267,17 @@ func (w *chatWorkload) awaitProgress(t *testing.T) {
 func (w *chatWorkload) postViaNode(t *testing.T, n *node) {
 	t.Helper()
 	u, try := w.users[0], 0
-	rig.Eventually(t, waitTimeout, n.name+" accepts a line", func() bool {
+	rig.Eventually(t, waitTimeout, n.Name+" accepts a line", func() bool {
 		try++
-		line := fmt.Sprintf("try %d through %s", try, n.name)
-		return u.tryPost(n.ssh, line) && u.minCounts[line] == 1
+		line := fmt.Sprintf("try %d through %s", try, n.Name)
+		return u.tryPost(n.SSH, line) && u.minCounts[line] == 1
 	})
 }
 
 // checkStoredHistory compares the history in a node's data directory with the posted messages.
 func (w *chatWorkload) checkStoredHistory(t *testing.T, n *node, index uint64) {
 	t.Helper()
-	state, err := autopsy.Replay(n.dir, index)
+	state, err := autopsy.Replay(n.Dir, index)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -285,7 +285,7 @@ func (w *chatWorkload) checkStoredHistory(t *testing.T, n *node, index uint64) {
 	for _, m := range state.History().Last(room.Lobby, math.MaxInt) {
 		occurrences[m.Text]++
 	}
-	w.checkMessageCounts(t, n.name, occurrences)
+	w.checkMessageCounts(t, n.Name, occurrences)
 }
 
 // checkMessageCounts checks that each acknowledged message occurs exactly once in a history, and every other posted

@@ -101,7 +101,7 @@ type interactiveSession struct {
 // openSession opens an SSH session and calls begin to start its shell or subsystem.
 func openSession(t *testing.T, n *node, user string, begin func(*ssh.Session) error) *interactiveSession {
 	t.Helper()
-	client := mustDial(t, n.ssh, user)
+	client := mustDial(t, n.SSH, user)
 	s, err := client.NewSession()
 	must(t, err)
 	c := &interactiveSession{t: t, out: &rig.Output{}, close: func() { client.Close() }}
@@ -147,7 +147,7 @@ func openIdleSession(t *testing.T, n *node, user string) (leave func()) {
 	t.Helper()
 	c := openSession(t, n, user, (*ssh.Session).Shell)
 	rig.Eventually(t, waitTimeout, user+" is there", func() bool {
-		return strings.Contains(sshExec(t, n.ssh, "alice", "who --json").Out, `"`+user+`"`)
+		return strings.Contains(sshExec(t, n.SSH, "alice", "who --json").Out, `"`+user+`"`)
 	})
 	return c.close
 }

@@ -22,13 +22,13 @@ func TestLeaderTransfersLeadershipWhenOldFollowersCannotDialIt(t *testing.T) {
 	defer endProxy()
 	n1.start(t, released, "--init")
 	n2.join(t, released, n1)
-	n3.start(t, program, "--join", n1.peer, "--token", n3.createJoinToken(t, n1), "--advertise-peer", startTCPProxy(proxying, t, n3.peer))
+	n3.start(t, program, "--join", n1.Peer, "--token", rig.TokenFile(t, n1.CreateToken(t)), "--advertise-peer", startTCPProxy(proxying, t, n3.Peer))
 	awaitAllVotersUp(t, n3)
 	makeLeader(t, n3)
 
 	endProxy()
 	for _, n := range []*node{n1, n2} {
-		rig.Eventually(t, waitTimeout, n.name+" accepts a command", func() bool { return n.runAdmin(t, "motd", "set", n.name).Exit == 0 })
+		rig.Eventually(t, waitTimeout, n.Name+" accepts a command", func() bool { return n.Admin(t, "motd", "set", n.Name).Exit == 0 })
 	}
 }
 
@@ -43,12 +43,12 @@ func TestLeaderAbandonsLeadershipTransferToUnelectableOldFollower(t *testing.T) 
 	proxying, endProxy := context.WithCancel(t.Context())
 	defer endProxy()
 	n1.start(t, buildRelease(t, releasesSince("0.3.0")[0]), "--init")
-	n2.start(t, program, "--join", n1.peer, "--token", n2.createJoinToken(t, n1), "--advertise-peer", startTCPProxy(proxying, t, n2.peer))
+	n2.start(t, program, "--join", n1.Peer, "--token", rig.TokenFile(t, n1.CreateToken(t)), "--advertise-peer", startTCPProxy(proxying, t, n2.Peer))
 	makeLeader(t, n2)
 
 	endProxy()
 	rig.Eventually(t, waitTimeout, "n2 stays leader", func() bool {
-		n2.runAdmin(t, "node", "demote", "n2") // The demotion cannot complete.
+		n2.Admin(t, "node", "demote", "n2") // The demotion cannot complete.
 		return strings.Contains(n2.Err.String(), "this node cannot hand leadership over yet")
 	})
 }

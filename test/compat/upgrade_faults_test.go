@@ -41,7 +41,7 @@ func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
 	runUpgradeTrials(t, releasesSince("0.2.0")[0], func(r *upgradeTrial) {
 		t := r.t
 		for _, n := range r.nodes {
-			n.stop(t, syscall.SIGTERM)
+			n.Stop(t, syscall.SIGTERM)
 			n.start(t, program)
 		}
 		if level := featureLevel(t, r.nodes[0]); level != 2 {
@@ -54,7 +54,7 @@ func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
 			}
 		}
 		t.Log("the faults have prevented every upgrade")
-		r.nodes[0].retryAdmin(t, "upgrade")
+		r.nodes[0].RetryAdmin(t, "upgrade")
 	})
 }
 
@@ -90,7 +90,7 @@ func (r *upgradeTrial) bootstrap(released string) {
 	r.nodes = []*node{first, newNode(t, base, "n2"), newNode(t, base, "n3")}
 	first.start(t, released, "--init")
 	for _, limit := range []string{"limit.history.messages", "rate.burst", "limit.address.unproven"} {
-		first.retryAdmin(t, "setting", "set", limit, "10000")
+		first.RetryAdmin(t, "setting", "set", limit, "10000")
 	}
 	for _, n := range r.nodes[1:] {
 		n.join(t, released, first)
@@ -115,7 +115,7 @@ func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 	for _, n := range r.nodes {
 		n.awaitServing(r.t)
 		// Send the promotion through every node, so that it is ordered after any demotion that a node still has in flight.
-		n.retryAdmin(r.t, "node", "promote", b.demotable.name)
+		n.RetryAdmin(r.t, "node", "promote", b.demotable.Name)
 	}
 	r.awaitVoters()
 	r.users.awaitProgress(r.t)
@@ -125,15 +125,15 @@ func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 // restartOldNodesIfLeaderless restarts the nodes that run the old release if no leader is elected. A 0.3.0 node that
 // has lost an election can reject all vote requests until it restarts. Current nodes must recover without a restart.
 func (r *upgradeTrial) restartOldNodesIfLeaderless() {
-	hasLeader := func(n *node) bool { return n.runAdmin(r.t, "status", "--check").Exit == 0 }
+	hasLeader := func(n *node) bool { return n.Admin(r.t, "status", "--check").Exit == 0 }
 	if rig.WaitUntil(20*time.Second, func() bool { return slices.ContainsFunc(r.nodes, hasLeader) }) {
 		return
 	}
 	for _, n := range r.nodes {
-		if n.program != program {
-			r.t.Logf("no node leads, so %s of the release is restarted", n.name)
+		if n.Program != program {
+			r.t.Logf("no node leads, so %s of the release is restarted", n.Name)
 			n.Kill()
-			n.launch(r.t, n.program)
+			n.launch(r.t, n.Program)
 		}
 	}
 }
@@ -142,9 +142,9 @@ func (r *upgradeTrial) restartOldNodesIfLeaderless() {
 func (r *upgradeTrial) awaitVoters() {
 	type row struct{ Voter bool }
 	for _, n := range r.nodes {
-		rig.Eventually(r.t, waitTimeout, n.name+" counts three voters", func() bool {
+		rig.Eventually(r.t, waitTimeout, n.Name+" counts three voters", func() bool {
 			var status struct{ Nodes []row }
-			must(r.t, json.Unmarshal([]byte(n.retryAdmin(r.t, "status", "-o", "json")), &status))
+			must(r.t, json.Unmarshal([]byte(n.RetryAdmin(r.t, "status", "-o", "json")), &status))
 			return len(status.Nodes) == len(r.nodes) && !slices.Contains(status.Nodes, row{Voter: false})
 		})
 	}
@@ -156,22 +156,22 @@ func (r *upgradeTrial) check(tokensBefore map[string]any) {
 	t := r.t
 	r.users.stop()
 	for _, n := range r.nodes {
-		n.retryAdmin(t, "status", "--strict")
+		n.RetryAdmin(t, "status", "--strict")
 		r.users.postViaNode(t, n)
 		r.races.check(t, n)
 		if after := nickOwnersAndTokens(t, n); !isJSONSuperset("", tokensBefore, after) {
-			t.Errorf("names and tokens were\n%v\nand on %s are\n%v", tokensBefore, n.name, after)
+			t.Errorf("names and tokens were\n%v\nand on %s are\n%v", tokensBefore, n.Name, after)
 		}
 	}
 	index := awaitAllApplied(t, r.nodes[0])
 	for _, n := range r.nodes {
-		n.stop(t, syscall.SIGTERM)
+		n.Stop(t, syscall.SIGTERM)
 		r.users.checkStoredHistory(t, n, index)
 		occurrences := map[string]int{}
 		for _, row := range readArchivedRows(t, n) {
 			occurrences[row.Text]++
 		}
-		r.users.checkMessageCounts(t, "the archive of "+n.name, occurrences)
+		r.users.checkMessageCounts(t, "the archive of "+n.Name, occurrences)
 	}
 }
 
@@ -180,6 +180,6 @@ func featureLevel(t *testing.T, n *node) uint64 {
 	var status struct {
 		Level uint64 `json:"feature_level"`
 	}
-	must(t, json.Unmarshal([]byte(n.retryAdmin(t, "status", "-o", "json")), &status))
+	must(t, json.Unmarshal([]byte(n.RetryAdmin(t, "status", "-o", "json")), &status))
 	return status.Level
 }

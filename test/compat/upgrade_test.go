@@ -30,7 +30,7 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 	mustAdmin := func(n *node, args ...string) string {
 		t.Helper()
-		r := n.runAdmin(t, args...)
+		r := n.Admin(t, args...)
 		if r.Exit != 0 {
 			t.Fatalf("%v: %s", args, r)
 		}
@@ -42,14 +42,14 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 		for i := range 25 {
 			lines = append(lines, fmt.Sprint(text, " ", i))
 		}
-		runChatSession(t, n.ssh, "alice", lines...)
+		runChatSession(t, n.SSH, "alice", lines...)
 	}
 	n1.start(t, released, "--init")
 	n2.join(t, released, n1)
 	mustAdmin(n1, "setting", "set", "limit.history.messages", "20")
 	mustAdmin(n1, "setting", "set", "rate.burst", "1000")
 	flood(n1, "old")
-	runChatSession(t, n2.ssh, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
+	runChatSession(t, n2.SSH, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
 	file := filepath.Join(base, "backup")
 	clusterDriver{t, n1}.writeBackup(file)
 	var want []archival.Row
@@ -69,16 +69,16 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 		node    *node
 		program string
 	}{{n2, program}, {n2, released}, {n1, program}, {n2, program}} {
-		step.node.stop(t, syscall.SIGTERM)
-		if _, err := os.Stat(filepath.Join(step.node.dir, archive.File)); err == nil {
-			t.Errorf("%s has an archive before the upgrade", step.node.name)
+		step.node.Stop(t, syscall.SIGTERM)
+		if _, err := os.Stat(filepath.Join(step.node.Dir, archive.File)); err == nil {
+			t.Errorf("%s has an archive before the upgrade", step.node.Name)
 		}
 		step.node.start(t, step.program)
 	}
 	restored := restoreCluster(t, program, file)
 	for _, n := range []*node{n1, restored} {
 		var r rig.Result
-		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { r = n.runAdmin(t, "upgrade"); return r.Exit == 0 })
+		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { r = n.Admin(t, "upgrade"); return r.Exit == 0 })
 		if !strings.Contains(r.Out, "They are kept\nwithout a time limit, up to ") {
 			t.Errorf("upgrade: %s", r)
 		}
@@ -90,9 +90,9 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 		mustAdmin(n, "setting", "get", "guests") // The read ensures that the node has applied all messages.
 	}
 	for _, n := range []*node{n3, n2, n1, restored} {
-		n.stop(t, syscall.SIGTERM)
+		n.Stop(t, syscall.SIGTERM)
 		if got := readArchivedRows(t, n); len(got) != len(want)+25 || !reflect.DeepEqual(got[:len(want)], want) {
-			t.Errorf("%s has\n%v\nwant 25 more than\n%v", n.dir, got, want)
+			t.Errorf("%s has\n%v\nwant 25 more than\n%v", n.Dir, got, want)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 // readArchivedRows returns the rows of a stopped node, whose archive must be complete.
 func readArchivedRows(t *testing.T, n *node) []archival.Row {
 	t.Helper()
-	db := openArchive(t, n.dir)
+	db := openArchive(t, n.Dir)
 	defer db.Close()
 	var rows []archival.Row
 	q := archival.Query{Everywhere: true, Forward: true, Limit: 1000}

@@ -29,21 +29,21 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 		"MONIKER_LOG_FORMAT=json", "MONIKER_LOG_LEVEL=warn",
 	}
 	v.recordServeCommand(n1, options, "MONIKER_INIT=yes", secretEnvVar)
-	advertised := "MONIKER_ADVERTISE_PEER=" + strings.Replace(n2.peer, "127.0.0.1", "localhost", 1)
-	v.recordServeCommand(n2, []string{advertised}, "MONIKER_JOIN="+n1.peer, "MONIKER_TOKEN="+n2.createJoinToken(t, n1, "--non-voter"))
+	advertised := "MONIKER_ADVERTISE_PEER=" + strings.Replace(n2.Peer, "127.0.0.1", "localhost", 1)
+	v.recordServeCommand(n2, []string{advertised}, "MONIKER_JOIN="+n1.Peer, "MONIKER_TOKEN="+rig.TokenFile(t, n1.CreateToken(t, "--non-voter")))
 	v.recordServeCommand(n3, nil, "MONIKER_PEERS="+peersFlagValue([]*node{n1, n3}), secretEnvVar)
 	metrics = readMetrics(t, n1.metrics)
 
 	file := filepath.Join(base, "backup")
-	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.dir}, "admin", "backup", "--to", file)
+	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.Dir}, "admin", "backup", "--to", file)
 	options = append(nodeAddressEnv(restored), "MONIKER_ADVERTISE_SSH=localhost:2022")
-	v.recordExitStatus(append(options, "MONIKER_DIR="+restored.dir), "restore", "--from", file)
+	v.recordExitStatus(append(options, "MONIKER_DIR="+restored.Dir), "restore", "--from", file)
 	v.recordPersistedVars("restore", restored, options)
 	for _, n := range []*node{n1, n2, n3} {
-		n.stop(t, syscall.SIGKILL)
+		n.Stop(t, syscall.SIGKILL)
 	}
-	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.dir}, "recover", "--yes")
-	v.recordExitStatus([]string{"MONIKER_INIT_WAIT=-1s"}, "serve", "--dir", n1.dir)
+	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.Dir}, "recover", "--yes")
+	v.recordExitStatus([]string{"MONIKER_INIT_WAIT=-1s"}, "serve", "--dir", n1.Dir)
 	v.recordDefaultDataDir("XDG_DATA_HOME", "moniker/node")
 	v.recordDefaultDataDir("HOME", ".local/share/moniker/node")
 
@@ -59,7 +59,7 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 
 // nodeAddressEnv returns the environment variables that set a node's name and addresses.
 func nodeAddressEnv(n *node) []string {
-	return []string{"MONIKER_NAME=" + n.name, "MONIKER_SSH=" + n.ssh, "MONIKER_PEER=" + n.peer}
+	return []string{"MONIKER_NAME=" + n.Name, "MONIKER_SSH=" + n.SSH, "MONIKER_PEER=" + n.Peer}
 }
 
 // recordServeCommand starts a node that is configured only through environment variables, and records the effect of
@@ -67,8 +67,8 @@ func nodeAddressEnv(n *node) []string {
 func (v envVarRecorder) recordServeCommand(n *node, options []string, requiredEnv ...string) {
 	v.t.Helper()
 	options = append(options, nodeAddressEnv(n)...)
-	requiredEnv = append(requiredEnv, "MONIKER_DIR="+n.dir)
-	n.program = program
+	requiredEnv = append(requiredEnv, "MONIKER_DIR="+n.Dir)
+	n.Program = program
 	n.Process = startProcess(v.t, program, append(requiredEnv, options...), "serve")
 	n.awaitServing(v.t)
 	v.recordEffect("serve", requiredEnv, "the node serves")
@@ -81,19 +81,19 @@ func (v envVarRecorder) recordDefaultDataDir(variable, subdir string) {
 	v.t.Helper()
 	base := v.t.TempDir()
 	n := newNode(v.t, base, "n1")
-	n.dir = filepath.Join(base, subdir)
-	n.program = program
+	n.Dir = filepath.Join(base, subdir)
+	n.Program = program
 	env := []string{"XDG_DATA_HOME=", variable + "=" + base}
 	n.Process = startProcess(v.t, program, append(nodeAddressEnv(n), env...), "serve", "--init")
 	n.awaitServing(v.t)
 	v.effects["serve "+variable] = "the data directory is " + subdir
-	n.stop(v.t, syscall.SIGKILL)
+	n.Stop(v.t, syscall.SIGKILL)
 }
 
 // recordPersistedVars records which environment variables a command has saved in the node's data directory.
 func (v envVarRecorder) recordPersistedVars(command string, n *node, env []string) {
 	v.t.Helper()
-	files, err := filepath.Glob(filepath.Join(n.dir, "*.json"))
+	files, err := filepath.Glob(filepath.Join(n.Dir, "*.json"))
 	must(v.t, err)
 	for _, file := range files {
 		stored, err := os.ReadFile(file)
