@@ -43,7 +43,7 @@ func TestRoomHasActingOperatorWhileOperatorsAreLockedOut(t *testing.T) {
 }
 
 func TestAppointingOperatorMakesActingOperatorPermanent(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "zoe")
 	st.enableAllowlistFor(u[1:]...)
 	name := RoomOperator{Room: chess, Who: u[2].who, On: true}
@@ -55,7 +55,7 @@ func TestAppointingOperatorMakesActingOperatorPermanent(t *testing.T) {
 }
 
 func TestActingOperatorCannotResign(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo")
 	st.enableAllowlistFor(u[1])
 	u[1].wantRefused(RoomOperator{Room: chess, Who: u[1].who}, LastOperator)
@@ -72,7 +72,7 @@ func TestOperatorSuccessionPrefersAllowlistedMembers(t *testing.T) {
 }
 
 func TestFirstMemberToRegainAccessBecomesActingOperator(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "gone", "zoe")
 	st.enableAllowlistFor(u[0])
 	u[0].mustApply(Part{Room: chess})
@@ -81,7 +81,7 @@ func TestFirstMemberToRegainAccessBecomesActingOperator(t *testing.T) {
 }
 
 func TestBotIsActingOperatorOnlyIfNoHumanIsEligible(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ci", "ivo")
 	st.mustApply(upgradedIncA, MarkBot{Who: u[1].who, Bot: true})
 	st.enableAllowlistFor(u[1:]...)

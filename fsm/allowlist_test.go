@@ -128,7 +128,7 @@ func TestFullAllowlistAcceptsNewKeyOfListedUser(t *testing.T) {
 // which are allowlisted too. The memory limit for user data must stop this growth.
 func TestUsersCannotGrowAllowlistWithoutBound(t *testing.T) {
 	const memory = 32 << 10
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllowed, 1, ""})
 	st.mustApply(upgradedIncA, SetSetting{setting.LimitPeople, 10, ""})
 	st.mustApply(upgradedIncA, SetSetting{setting.LimitPeopleBytes, memory, ""})

@@ -12,7 +12,7 @@ import (
 )
 
 func TestAuditEntryIsRecordedBeforeCommandFinishes(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.attach(sessionID(incB+200, 1), alice, nick("alice"))
 	st.advanceTime(id.Second)
 	check := func(begin BeginAct, want audit.Act) {

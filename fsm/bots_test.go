@@ -21,7 +21,7 @@ func botCommands(names ...string) (all []bot.Command) {
 
 // newBotHarness returns a cluster with the users alice and bob. bob is a bot that offers the command "remind".
 func newBotHarness(t *testing.T) (st *harness, a, b id.Session, tokenA, tokenB id.Token) {
-	st = newHarnessAtNewestLevel(t)
+	st = newUpgradedHarness(t)
 	a, b = sessionID(incA+200, 1), sessionID(incA+200, 2)
 	tokenA, tokenB = st.attach(a, alice, nick("alice")).Token, st.attach(b, bob, nick("bob")).Token
 	st.mustApply(incA+200, SetBot{b, tokenB, true, botCommands("remind")})

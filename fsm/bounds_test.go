@@ -119,7 +119,7 @@ type stateFiller struct {
 
 // newStateFiller returns a filler for a state whose global limits are divided by scale.
 func newStateFiller(t testing.TB, scale int) *stateFiller {
-	m := &stateFiller{harness: newHarnessAtNewestLevel(t), scale: scale}
+	m := &stateFiller{harness: newUpgradedHarness(t), scale: scale}
 	for _, name := range []setting.Name{
 		setting.LimitAllMessages, setting.LimitAllBytes, setting.LimitPeopleBytes, setting.LimitPeople, setting.LimitAllNames,
 		setting.LimitAllSessions, setting.LimitAllKeys, setting.LimitAllRooms, setting.LimitTrail, setting.LimitBans,
@@ -369,7 +369,7 @@ func (st *harness) postManyMessages(inc id.Incarnation) {
 }
 
 func TestHistoryIsBoundedInBytes(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	const each, all = 512 << 10, 1 << 20
 	st.mustApply(inc, SetSetting{setting.LimitRoomBytes, each, ""})
 	st.mustApply(inc, SetSetting{setting.LimitAllBytes, all, ""})
@@ -392,9 +392,9 @@ func TestHistoryIsBoundedInBytes(t *testing.T) {
 // frozen, the next command evicts all excess rows at once.
 func TestLoweredLimitEvictsIncrementally(t *testing.T) {
 	for level := range uint64(2) {
-		st, inc := newHarness(t), incA
+		st, inc := newHarnessFoundedAt(t, 1), incA
 		if level > 0 {
-			st, inc = newHarnessAtNewestLevel(t), incA+200
+			st, inc = newUpgradedHarness(t), incA+200
 		}
 		st.mustApply(inc, SetSetting{setting.LimitRoomMessages, 100_000, ""})
 		st.mustApply(inc, SetSetting{setting.LimitRoomBytes, 16 << 20, ""})
@@ -418,7 +418,7 @@ func TestLoweredLimitEvictsIncrementally(t *testing.T) {
 }
 
 func TestHistoryByteLimitEvictsIncrementallyAfterUpgrade(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.mustApply(incA, SetSetting{setting.LimitRoomMessages, 100_000, ""})
 	st.mustApply(incA, SetSetting{setting.LimitRoomBytes, 16 << 20, ""})
 	st.postManyMessages(incA)
@@ -433,7 +433,7 @@ func TestHistoryByteLimitEvictsIncrementallyAfterUpgrade(t *testing.T) {
 
 // A cluster whose user data exceeds the newly introduced memory limit must continue to work after the upgrade.
 func TestUpgradeRaisesUserDataLimitToFitExistingUsers(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	st.mustApply(inc, SetSetting{setting.LimitPeopleBytes, 16 << 10, ""}) // a small stand-in for the default limit
 	for i := range 7 {
 		st.attach(sessionID(inc, uint64(i+1)), id.Identity(fmt.Sprint("SHA256:", i)), nick(fmt.Sprint("n", i)))
@@ -446,7 +446,7 @@ func TestUpgradeRaisesUserDataLimitToFitExistingUsers(t *testing.T) {
 }
 
 func TestUsersAreEvictedInSmallBatches(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	logInAndOut := func(i int) Answer {
 		s := sessionID(inc, uint64(i+1))
 		a := st.applyCommand(inc, Attach{Session: s, Identity: id.Identity(fmt.Sprintf("SHA256:%03d", i)), Nick: nick(fmt.Sprint("n", i))})
@@ -466,7 +466,7 @@ func TestUsersAreEvictedInSmallBatches(t *testing.T) {
 }
 
 func TestUserWithManyConversationsIsEvictedIncrementally(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	for i := range 11 {
 		s := sessionID(inc, uint64(i+1))
 		st.attach(s, id.Identity(fmt.Sprintf("SHA256:%02d", i)), nick(fmt.Sprint("n", i)))
@@ -499,7 +499,7 @@ func TestUserWithManyConversationsIsEvictedIncrementally(t *testing.T) {
 // When user data is at its limit, existing users can still post and log in. Commands that would add user data are
 // refused.
 func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	st.mustApply(inc, SetSetting{setting.LimitPeopleBytes, 16 << 10, ""})
 	n := 0
 	who := func(i int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%03d", i)) }
@@ -533,7 +533,7 @@ func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
 // Expired one-time codes for adding a key count towards limit.all.keys. Tick must therefore remove them, even if no
 // user creates a new code.
 func TestTickRemovesExpiredPairingCodes(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	token := st.attach(sessionID(inc, 1), alice, nick("alice")).Token
 	st.mustApply(inc, OpenCode{sessionID(inc, 1), token, keyring.Proof{1}})
 	st.now = st.now.Add(keyring.CodeLife)

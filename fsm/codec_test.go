@@ -91,11 +91,11 @@ func sampleEntry() []byte {
 	return EncodeEntry(nil, stamp, 3, body)
 }
 
-// sampleState returns a state of level 1 with a row in every table.
-func sampleState(t testing.TB) *State { return newLevel1SampleHarness(t).s }
+// level1SampleState returns a state of level 1 with a row in every table.
+func level1SampleState(t testing.TB) *State { return newLevel1SampleHarness(t).s }
 
 func newLevel1SampleHarness(t testing.TB) *harness {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.advanceTime(id.Second)
 	st.setSetting(setting.LimitNames, 3)
 	st.mustApply(incA, AddOperator{alice, "her key", ""})
@@ -278,7 +278,7 @@ func TestEntryBytesAreStable(t *testing.T) {
 }
 
 func TestSnapshotBytesAreStable(t *testing.T) {
-	s := sampleState(t)
+	s := level1SampleState(t)
 	lines := [][2]string{{"hash", fmt.Sprintf("%016x", s.Check().Hash)}}
 	for _, sec := range s.Image().sections {
 		var e wire.Encoder
@@ -488,7 +488,7 @@ func TestCommandWithOversizedFieldIsReportedAsUndecodable(t *testing.T) {
 func emptyPositions(n int) []Position { return make([]Position, n) }
 
 func TestRestoreRejectsCorruptOrInconsistentSnapshots(t *testing.T) {
-	s := sampleState(t)
+	s := level1SampleState(t)
 	good := s.Image().Encode()
 	for _, at := range []int{0, 5, 16, 17, 40, len(good) / 2, len(good) - 1} {
 		bad := bytes.Clone(good)
@@ -525,7 +525,7 @@ func TestRestoreRejectsCorruptOrInconsistentSnapshots(t *testing.T) {
 			s.members.NoteIncarnation(&turn.Turn{}, member.Member{ID: "x", Name: "n1", Role: member.Voter})
 		},
 	} {
-		bad := sampleState(t)
+		bad := level1SampleState(t)
 		corrupt(bad)
 		if _, err := Restore(bad.Image().Encode()); err == nil {
 			t.Errorf("%s: the snapshot is taken", name)
@@ -535,7 +535,7 @@ func TestRestoreRejectsCorruptOrInconsistentSnapshots(t *testing.T) {
 
 // A snapshot is rejected if its rows are out of order or duplicated, or if a number is out of range.
 func TestSnapshotsAreCanonical(t *testing.T) {
-	st := sampleState(t)
+	st := level1SampleState(t)
 	bodies := encodeSections(st)
 	row := func(who id.Identity, e *wire.Encoder) { (&member.Operator{ID: who, Note: "n"}).Code(e.Coder()) }
 	section := func(write func(*wire.Encoder)) []byte {
@@ -566,7 +566,7 @@ func TestSnapshotsAreCanonical(t *testing.T) {
 		"one byte more":       {ops, append(operators("a"), 0), false},
 		"one row missing":     {ops, operators("a", "b")[:8], false},
 	} {
-		s, err := Restore(buildSnapshot(bodies, c.which, c.body))
+		s, err := Restore(buildSnapshot(1, bodies, c.which, c.body))
 		if (err == nil) != c.taken {
 			t.Errorf("%s: %v, %v", name, s != nil, err)
 		}

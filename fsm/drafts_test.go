@@ -39,7 +39,7 @@ func TestDraftIsRetainedUntilRestored(t *testing.T) {
 }
 
 func TestInvalidDraftsAreRefused(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	st.mustApply(inc, SetSetting{setting.Guests, 1, ""})
 	s, guest := sessionID(inc, 1), sessionID(inc, 2)
 	token := st.attach(s, alice, nick("alice")).Token
@@ -55,7 +55,7 @@ func TestInvalidDraftsAreRefused(t *testing.T) {
 }
 
 func TestDraftExpires(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	s := sessionID(inc, 1)
 	st.mustApply(inc, KeepDraft{s, st.attach(s, alice, nick("alice")).Token, draftText("#lobby", "x")})
 	until := st.now.Add(draft.Life)
@@ -76,7 +76,7 @@ func TestDraftExpires(t *testing.T) {
 }
 
 func TestDraftIsDeletedWithItsUser(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	s := sessionID(inc, 1)
 	st.mustApply(inc, KeepDraft{s, st.attach(s, bob, nick("bob")).Token, draftText("#lobby", "x")})
 	st.mustApply(inc, Release{Session: s})
@@ -98,7 +98,7 @@ func (st *harness) formatDrafts() string {
 }
 
 func TestDraftsFromSeveralTerminalsAreRetained(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	s := sessionID(inc, 1)
 	token := st.attach(s, alice, nick("alice")).Token
 	keep := func(place, text string) Proposal {

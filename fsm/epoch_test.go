@@ -35,7 +35,7 @@ func (st *harness) beginEpoch(inc id.Incarnation) {
 }
 
 func TestNewEpochPreservesUserData(t *testing.T) {
-	st := &harness{t: t, s: sampleState(t), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
+	st := &harness{t: t, s: newestSampleState(t), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
 	st.now = st.s.Time()
 	before := cloneViaSnapshot(t, st.s)
 	level, last := st.s.Level(), st.s.Lease().Last()
@@ -82,9 +82,8 @@ func TestNewEpochPreservesUserData(t *testing.T) {
 // incarnations and streams of the old cluster end.
 func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 	long.ReduceRandomCases()
-	rapid.Check(t, func(rt *rapid.T) {
-		st := newHarness(t)
-		c := newLogGenerator(rapidSource(rt), st)
+	checkAtLevels(t, func(t *testing.T, rt *rapid.T, level uint64) {
+		st, c := startRandomLog(t, rapidSource(rt), level, rapid.SampledFrom([]commandMix{mixAll, mixLimits}).Draw(rt, "mix"))
 		for index := st.index + 1; index < st.index+60; index++ {
 			term, data, _, _ := c.randomEntry()
 			if _, err := st.s.Apply(index, term, data); err != nil {
@@ -104,7 +103,8 @@ func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 				if current.State != lease.Free {
 					rt.Errorf("%s, a guest's name, is %+v", old.Nick.Key, current)
 				}
-			case current.Owner != old.Owner || current.State != lease.Grace && current.State != lease.Reserved || current.Until < old.Until && old.State != lease.Held:
+			case current.Team != old.Team || current.Registered != old.Registered,
+				current.Owner != old.Owner || current.State != lease.Grace && current.State != lease.Reserved || current.Until < old.Until && old.State != lease.Held:
 				rt.Errorf("%s was %+v and is %+v", old.Nick.Key, old, current)
 			case current.State == lease.Grace && current.Token <= newest:
 				rt.Errorf("%s has token %d, and %d was granted before", old.Nick.Key, current.Token, newest)
@@ -202,7 +202,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 }
 
 func TestNewEpochAddsAuditEntryAtLevel2AndAbove(t *testing.T) {
-	for _, s := range []*State{newHarness(t).s, sampleState(t), newLevel2SampleHarness(t).s} {
+	for _, s := range []*State{newHarnessFoundedAt(t, 1).s, newHarness(t).s, level1SampleState(t), newLevel2SampleHarness(t).s} {
 		if err := s.BeginEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)
 		}

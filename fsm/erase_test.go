@@ -26,7 +26,7 @@ import (
 // newArchiveHarness returns a cluster at the newest feature level that applies every entry's changes to an in-memory
 // archive.
 func newArchiveHarness(t testing.TB) *harness {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.archive = &memarchive.Archive{}
 	return st
 }

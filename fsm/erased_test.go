@@ -14,7 +14,7 @@ func (st *harness) applyAndCheckErasedIndex(want bool, c Command) Answer {
 }
 
 func TestStateTracksLogIndexOfLastErasure(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
 	post := Post{Session: a, Token: at, Room: "#r", Text: "first", Line: "1"}
 	posted := st.applyAndCheckErasedIndex(false, post).Event
@@ -31,7 +31,7 @@ func TestStateTracksLogIndexOfLastErasure(t *testing.T) {
 }
 
 func TestRetryOfDeletedPostCountsAsNewErasure(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
 	post := st.nextProposal(upgradedIncA, Post{Session: a, Token: at, Room: "#r", Text: "twice in the log"})
 	posted := st.applyEntry(post).Answers[0].Event

@@ -10,7 +10,7 @@ import (
 )
 
 func TestArchivedConversationRetainsReadPositions(t *testing.T) {
-	st, inc := newHarnessAtNewestLevel(t), incA+200
+	st, inc := newUpgradedHarness(t), incA+200
 	st.mustApply(inc, SetSetting{Name: setting.Guests, Value: 1})
 	st.mustApply(inc, SetSetting{Name: setting.LimitAllMessages, Value: 100})
 	st.attach(sessionID(inc, 1), alice, nick("alice"))

@@ -40,8 +40,8 @@ func Example() {
 		status := state.Lease().Name(nick.Key)
 		fmt.Printf("%s: %s, owner %q\n", step, states[status.State], status.Owner)
 	}
-	apply(fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222"}})
-	apply(fsm.Proposal{Command: fsm.Register{Node: node, Incarnation: incarnation, Version: 1}})
+	apply(fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}})
+	apply(fsm.Proposal{Command: fsm.Register{Node: node, Incarnation: incarnation, Version: fsm.Newest}})
 	alice := id.Session{Incarnation: incarnation, Number: 1}
 	bob := id.Session{Incarnation: incarnation, Number: 2}
 
@@ -84,7 +84,7 @@ func Example() {
 // This example writes a snapshot and restores a replica from it.
 func ExampleRead() {
 	state := fsm.New()
-	found := fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: "SHA256:n1", Name: "n1", Peer: "n1:7201", SSH: "n1:2222"}}
+	found := fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: "SHA256:n1", Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}}
 	if _, err := state.Apply(1, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 1, found.Encode(nil))); err != nil {
 		log.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func FuzzDecodeEntry(f *testing.F) {
 		e := EncodeEntry(nil, Stamp{Term: 1, Now: 1 << 40}, 1, sampleProposal(c).Encode(nil))
 		f.Add(e[:len(e)-4])
 	}
-	state := sampleState(f).Image().Encode()
+	states := [][]byte{newestSampleState(f).Image().Encode(), newHarness(f).s.Image().Encode(), level1SampleState(f).Image().Encode()}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		data := appendChecksum(body)
 		e, err := DecodeEntry(data)
@@ -53,28 +53,30 @@ func FuzzDecodeEntry(f *testing.F) {
 		if again := EncodeEntry(nil, e.Stamp, len(e.Proposals), proposals); !bytes.Equal(again, data) {
 			t.Fatalf("%x was decoded to %+v and encoded to %x", data, e, again)
 		}
-		s, err := Restore(state)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Apply(s.Applied()+1, 1, data); err != nil {
-			return
-		}
-		if err := s.Invariants(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Restore(s.Image().Encode()); err != nil {
-			t.Fatal(err)
+		for _, state := range states {
+			s, err := Restore(state)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Apply(s.Applied()+1, 1, data); err != nil {
+				continue
+			}
+			if err := s.Invariants(); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Restore(s.Image().Encode()); err != nil {
+				t.Fatal(err)
+			}
 		}
 	})
 }
 
 // A snapshot with a valid checksum must either be rejected, or produce a valid state that encodes to the same bytes.
 func FuzzRestore(f *testing.F) {
-	good := sampleState(f).Image().Encode()
-	f.Add(good[:len(good)-sha256.Size])
-	empty := New().Image().Encode()
-	f.Add(empty[:len(empty)-sha256.Size])
+	for _, s := range []*State{newestSampleState(f), level1SampleState(f), New()} {
+		good := s.Image().Encode()
+		f.Add(good[:len(good)-sha256.Size])
+	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		sum := sha256.Sum256(body)
 		data := append(bytes.Clone(body), sum[:]...)
@@ -121,11 +123,16 @@ func encodeSections(s *State) (bodies [][]byte) {
 	return bodies
 }
 
-// buildSnapshot assembles a level 1 snapshot from section bodies, replacing the body at the given index. A negative
-// index replaces nothing.
-func buildSnapshot(bodies [][]byte, which int, section []byte) []byte {
+// buildSnapshot assembles a snapshot of a feature level from section bodies, replacing the body at the given index. A
+// negative index replaces nothing.
+func buildSnapshot(level uint64, bodies [][]byte, which int, section []byte) []byte {
 	e := wire.NewEncoder([]byte(snapshotMagic))
-	e.Byte(snapshotVersion)
+	if level == 1 {
+		e.Byte(snapshotVersion)
+	} else {
+		e.Byte(snapshotVersionWithLevel)
+		e.Uint(level)
+	}
 	for i, body := range bodies {
 		if i == which {
 			body = section
@@ -139,12 +146,19 @@ func buildSnapshot(bodies [][]byte, which int, section []byte) []byte {
 
 // FuzzRestoreSection restores snapshots in which one section is fuzzed and all other sections are valid.
 func FuzzRestoreSection(f *testing.F) {
-	bodies := encodeSections(sampleState(f))
-	for i, body := range bodies {
-		f.Add(byte(i), body)
+	oldest, newest := encodeSections(level1SampleState(f)), encodeSections(newestSampleState(f))
+	for i, body := range newest {
+		f.Add(false, byte(i), body)
 	}
-	f.Fuzz(func(t *testing.T, which byte, section []byte) {
-		data := buildSnapshot(bodies, int(which)%len(bodies), section)
+	for i, body := range oldest {
+		f.Add(true, byte(i), body)
+	}
+	f.Fuzz(func(t *testing.T, atLevel1 bool, which byte, section []byte) {
+		level, bodies := uint64(Newest), newest
+		if atLevel1 {
+			level, bodies = 1, oldest
+		}
+		data := buildSnapshot(level, bodies, int(which)%len(bodies), section)
 		s, err := Restore(data)
 		if err != nil {
 			return

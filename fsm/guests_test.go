@@ -19,7 +19,7 @@ const (
 // newHarnessWithGuest returns a cluster in which the guest carol is logged in on n1. She has created a room and has a
 // direct conversation with alice, who is on n2 and ignores her.
 func newHarnessWithGuest(t *testing.T) (st *harness, guestSession id.Session, token id.Token) {
-	st = newHarnessAllowingGuests(t)
+	st = newHarness(t).allowGuests()
 	guestSession = sessionID(incA, 1)
 	token = st.attach(guestSession, carol, nick("carol")).Token
 	aliceToken := st.attach(sessionID(incB, 1), alice, nick("alice")).Token
@@ -70,7 +70,7 @@ func TestGuestDataIsRemovedWhenSessionEnds(t *testing.T) {
 		"an operator, frees": func(st *harness, s id.Session) { st.mustApply(incB, FreeName{"carol", alice}) },
 		"the node stops":     func(st *harness, s id.Session) { st.mustApply(0, Exit{incA}) },
 		"the node begins anew": func(st *harness, s id.Session) {
-			st.mustApply(0, Register{Node: nodeA, Incarnation: 7, Replaces: incA, Version: 1})
+			st.mustApply(0, Register{Node: nodeA, Incarnation: 7, Replaces: incA, Version: Newest})
 		},
 		"the node expires": func(st *harness, s id.Session) {
 			st.advanceTime(ttl / 2)
@@ -103,12 +103,12 @@ func TestGuestDataIsRemovedWhenSessionEnds(t *testing.T) {
 
 func TestGuestReclaimsNickOnlyIfStillFree(t *testing.T) {
 	st, _, _ := newHarnessWithGuest(t)
-	st.mustApply(0, Register{Node: nodeA, Incarnation: 7, Replaces: incA, Version: 1})
+	st.mustApply(0, Register{Node: nodeA, Incarnation: 7, Replaces: incA, Version: Newest})
 	again := st.mustApply(7, Attach{Session: sessionID(7, 1), Identity: carol, Nick: nick("carol")})
 	if got := st.wantNick("carol", lease.Held, carol); got.Token != again.Token {
 		t.Errorf("carol is %+v", got)
 	}
-	st.mustApply(0, Register{Node: nodeA, Incarnation: 8, Replaces: 7, Version: 1})
+	st.mustApply(0, Register{Node: nodeA, Incarnation: 8, Replaces: 7, Version: Newest})
 	st.attach(sessionID(incB, 2), bob, nick("carol"))
 	st.wantRefused(8, Attach{Session: sessionID(8, 1), Identity: carol, Nick: nick("carol")}, Taken)
 	st.wantUnknownUser(carol)
@@ -165,7 +165,7 @@ func TestGuestCannotUseFeaturesThatRequireKey(t *testing.T) {
 // With a session limit of one, a guest's second login evicts the guest's first session. Guests have no grace period,
 // so the eviction releases the nickname before the second login claims it again.
 func TestGuestNickIsReleasedWhenSessionIsEvicted(t *testing.T) {
-	st := newHarnessAllowingGuests(t)
+	st := newHarness(t).allowGuests()
 	st.setSetting(setting.LimitSessions, 1)
 	obs := newObserver(st.s)
 	for n := range 2 {

@@ -36,20 +36,34 @@ const (
 	grace = 10 * id.Minute
 )
 
-// newHarness returns a cluster of two nodes with live incarnations.
-func newHarness(t testing.TB) *harness {
+// newHarness returns a cluster of two nodes at the newest feature level. Their incarnations are incA and incB.
+func newHarness(t testing.TB) *harness { return newHarnessFoundedAt(t, Newest) }
+
+// newHarnessFoundedAt returns a cluster of two nodes that was bootstrapped at a feature level. The nodes support no
+// higher level.
+func newHarnessFoundedAt(t testing.TB, level uint64) *harness {
+	found := Found{"c1", nodeA, "n1", "a:1", "a:2", level}
+	if level == 1 {
+		found.Level = 0 // release 0.1.0 writes no level, and the golden hashes cover this entry
+	}
 	st := &harness{t: t, s: New(), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
-	st.mustApply(0, Found{"c1", nodeA, "n1", "a:1", "a:2", 0})
-	st.mustApply(0, Register{Node: nodeA, Incarnation: incA, Version: 1})
+	st.mustApply(0, found)
+	st.mustApply(0, Register{Node: nodeA, Incarnation: incA, Version: level})
 	st.mustApply(incA, MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
 	st.mustApply(incA, AddMember{"t", nodeB, "n2", "b:1", "b:2"})
-	st.mustApply(0, Register{Node: nodeB, Incarnation: incB, Version: 1})
+	st.mustApply(0, Register{Node: nodeB, Incarnation: incB, Version: level})
 	return st
 }
 
-// newHarnessAllowingGuests returns a cluster of two nodes in which guests may log in.
-func newHarnessAllowingGuests(t testing.TB) *harness {
-	st := newHarness(t)
+// atNewestAndLevel1 runs a test of behaviour that has changed since level 1, on a new cluster of either level.
+func atNewestAndLevel1(t *testing.T, test func(t *testing.T, st *harness)) {
+	for _, level := range []uint64{Newest, 1} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { test(t, newHarnessFoundedAt(t, level)) })
+	}
+}
+
+// allowGuests lets guests log in, and returns the harness.
+func (st *harness) allowGuests() *harness {
 	st.setSetting(setting.Guests, 1)
 	return st
 }
@@ -215,6 +229,25 @@ func (st *harness) wantNick(key string, state lease.State, owner id.Identity) le
 		st.t.Fatalf("%s is %d of %q (%+v), want %d of %q", key, got.State, got.Owner, got, state, owner)
 	}
 	return got
+}
+
+// wantVacated checks an unregistered nickname after its last session was renamed. It is free at level 1, and otherwise
+// in its grace period.
+func (st *harness) wantVacated(key string, owner id.Identity) {
+	st.t.Helper()
+	if st.s.Level() == 1 {
+		st.wantNick(key, lease.Free, "")
+		return
+	}
+	st.wantNick(key, lease.Grace, owner)
+}
+
+// vacatedEvent returns the kind of event that a rename emits for the unregistered nickname that it vacates.
+func (st *harness) vacatedEvent() turn.Kind {
+	if st.s.Level() == 1 {
+		return turn.Freed
+	}
+	return turn.Graced
 }
 
 func (st *harness) leaseDeadline(inc id.Incarnation) id.Time {

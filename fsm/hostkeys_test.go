@@ -11,7 +11,7 @@ import (
 )
 
 func TestStateRecordsOnlyLastHostKeyThatClientLearned(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	st.mustApply(incA+200, LearnHostKey{"SHA256:a", "SHA256:first", "n1"})
 	st.mustApply(incA+200, LearnHostKey{"SHA256:a", "SHA256:second", "n1"})
 	st.wantRefused(incA+200, LearnHostKey{id.Fingerprint(id.Guest("g")), "SHA256:second", "n1"}, NoKey)
@@ -22,7 +22,7 @@ func TestStateRecordsOnlyLastHostKeyThatClientLearned(t *testing.T) {
 }
 
 func TestOldestHostKeyRecordsAreEvicted(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	limitRows := func(rows int64) {
 		st.mustApply(incA+200, SetSetting{Name: setting.LimitPeopleBytes, Value: 16 * rows * learned.RowBytes})
 	}
@@ -49,7 +49,7 @@ func TestOldestHostKeyRecordsAreEvicted(t *testing.T) {
 }
 
 func TestHostKeyRecordIsEvictedWithItsUser(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	st.mustApply(incA+200, SetSetting{Name: setting.LimitPeople, Value: 10})
 	gone := st.logIn("gone", ForUser)
 	st.mustApply(incA+200, LearnHostKey{gone.who.First(), "SHA256:h", "n1"})
@@ -63,7 +63,7 @@ func TestHostKeyRecordIsEvictedWithItsUser(t *testing.T) {
 }
 
 func TestHostKeyLearnedByClientCoversAllNodesAtSameAddress(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	st.mustApply(incA+200, MakeToken{ID: "u", Role: member.Voter, TTL: id.Hour})
 	st.mustApply(incA+200, AddMember{"u", "SHA256:c", "n3", "c:1", "chat:22"})
 	st.mustApply(incA+200, MakeToken{ID: "v", Role: member.Voter, TTL: id.Hour})

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,20 +23,27 @@ func (st *harness) wantLimitExceeded(from id.Incarnation, c Command, limit int64
 }
 
 func TestPerUserNickLimitIsEnforced(t *testing.T) {
-	st := newHarness(t)
-	st.setSetting(setting.LimitNames, 2)
-	st.attach(sessionID(incA, 1), alice, nick("a1"))
-	st.attach(sessionID(incA, 2), alice, nick("a2"))
-	st.mustApply(incA, Detach{Session: sessionID(incA, 2)}) // a nickname in its grace period counts towards the limit
-	st.wantLimitExceeded(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a3")}, 2)
-	st.attach(sessionID(incA, 3), alice, nick("a2")) // the limit does not apply, because alice already owns this nickname
-	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
-	st.wantNick("a2", lease.Free, "")
-	st.attach(sessionID(incB, 1), alice, nick("a3"))
-	// the rename would exceed the limit, because alice's other session would still hold the nickname a3
-	st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2)
-	st.mustApply(incA, Claim{sessionID(incA, 3), nick("a1")})
-	st.attach(sessionID(incB, 2), bob, nick("b"))
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		st.setSetting(setting.LimitNames, 2)
+		st.attach(sessionID(incA, 1), alice, nick("a1"))
+		st.attach(sessionID(incA, 2), alice, nick("a2"))
+		st.mustApply(incA, Detach{Session: sessionID(incA, 2)})
+		if st.s.Level() > 1 { // a nickname in its grace period counts towards the limit only at level 1
+			st.attach(sessionID(incA, 4), alice, nick("a5"))
+		}
+		st.wantLimitExceeded(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a3")}, 2)
+		if st.s.Level() > 1 {
+			st.mustApply(incA, Release{Session: sessionID(incA, 4)})
+		}
+		st.attach(sessionID(incA, 3), alice, nick("a2")) // the limit does not apply, because alice already owns this nickname
+		st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
+		st.wantVacated("a2", alice)
+		st.attach(sessionID(incB, 1), alice, nick("a3"))
+		// the rename would exceed the limit, because alice's other session would still hold the nickname a3
+		st.wantLimitExceeded(incA, Claim{sessionID(incA, 3), nick("a4")}, 2)
+		st.mustApply(incA, Claim{sessionID(incA, 3), nick("a1")})
+		st.attach(sessionID(incB, 2), bob, nick("b"))
+	})
 }
 
 func TestSessionLimitEvictsLeastActiveSession(t *testing.T) {
@@ -88,62 +96,72 @@ func TestSessionOnUnresponsiveNodeIsEvictedFirst(t *testing.T) {
 }
 
 func TestGlobalNickAndSessionLimitsAreEnforced(t *testing.T) {
-	st := newHarness(t)
-	st.setSetting(setting.LimitAllNames, 10)
-	st.setSetting(setting.LimitAllSessions, 12)
-	for i := range 10 {
-		st.attach(sessionID(incA, uint64(i+1)), id.Identity(fmt.Sprint("SHA256:", i)), nick(fmt.Sprint("n", i)))
-	}
-	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("bob")}, 10)
-	st.mustApply(incA, Claim{sessionID(incA, 1), nick("bob")}) // a rename does not increase the number of nicknames
-	st.mustApply(incA, Claim{sessionID(incA, 1), nick("n0")})
-	st.attach(sessionID(incB, 1), "SHA256:1", nick("n1"))
-	// the rename would exceed the limit, because another session would still hold the nickname n1
-	st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10)
-	st.attach(sessionID(incB, 2), "SHA256:2", nick("n2"))
-	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 3), Identity: "SHA256:3", Nick: nick("n3")}, 12)
-	st.mustApply(incB, Detach{Session: sessionID(incB, 2)})
-	st.attach(sessionID(incB, 3), "SHA256:3", nick("n3"))
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		st.setSetting(setting.LimitAllNames, 10)
+		st.setSetting(setting.LimitAllSessions, 12)
+		for i := range 10 {
+			st.attach(sessionID(incA, uint64(i+1)), id.Identity(fmt.Sprint("SHA256:", i)), nick(fmt.Sprint("n", i)))
+		}
+		st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("bob")}, 10)
+		if st.s.Level() == 1 {
+			st.mustApply(incA, Claim{sessionID(incA, 1), nick("bob")}) // a rename does not increase the number of nicknames
+			st.mustApply(incA, Claim{sessionID(incA, 1), nick("n0")})
+		} else {
+			st.wantLimitExceeded(incA, Claim{sessionID(incA, 1), nick("bob")}, 10) // n0 would stay, in its grace period
+		}
+		st.attach(sessionID(incB, 1), "SHA256:1", nick("n1"))
+		// the rename would exceed the limit, because another session would still hold the nickname n1
+		st.wantLimitExceeded(incB, Claim{sessionID(incB, 1), nick("bob")}, 10)
+		st.attach(sessionID(incB, 2), "SHA256:2", nick("n2"))
+		st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 3), Identity: "SHA256:3", Nick: nick("n3")}, 12)
+		st.mustApply(incB, Detach{Session: sessionID(incB, 2)})
+		st.attach(sessionID(incB, 3), "SHA256:3", nick("n3"))
+	})
 }
 
 func TestUserLimitEvictsLongestOfflineUser(t *testing.T) {
-	st := newHarness(t)
-	st.setSetting(setting.LimitPeople, 10)
-	who := func(i int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%02d", i)) }
-	for i := range 10 {
-		st.advanceTime(id.Second)
-		st.renew(incA, incB)
-		st.attach(sessionID(incA, uint64(i+1)), who(i), nick(fmt.Sprint("n", i)))
-	}
-	st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("bob")}, 10) // no user can be evicted, because all are online
-	// User 3 leaves before user 1. Both have a room and a read position.
-	for _, i := range []int{3, 1} {
-		s := sessionID(incA, uint64(i+1))
-		st.advanceTime(id.Second)
-		tok := st.s.Lease().Name(fmt.Sprint("n", i)).Token
-		st.mustApply(incA, joinCommand(s, tok, fmt.Sprint("#r", i)))
-		st.mustApply(incA, Post{Session: s, Token: tok, Room: fmt.Sprint("#r", i), Text: "x"})
-		st.mustApply(incA, Release{Session: s, Reads: []Position{{s.Number, fmt.Sprint("#r", i), id.Event{Index: st.index}}}})
-	}
-	st.attach(sessionID(incB, 1), bob, nick("bob"))
-	if _, ok := st.s.People().Get(who(3)); ok {
-		t.Fatal("the one gone longest is remembered")
-	}
-	if _, ok := st.s.People().Get(who(1)); !ok {
-		t.Fatal("one gone for less is forgotten")
-	}
-	if got := st.s.Rooms().Of(who(3)); len(got) > 0 {
-		t.Fatalf("forgotten, and still in %v", got)
-	}
-	if got := st.s.Rooms().Reads(who(3)); len(got) > 0 {
-		t.Fatalf("forgotten, and has read %v", got)
-	}
-	if _, ok := st.s.Rooms().Room("#r3"); ok || len(st.s.History().Last("#r3", 1)) > 0 {
-		t.Fatal("the room with nobody in it is there")
-	}
-	if st.s.People().Len() != 10 {
-		t.Fatalf("%d are remembered", st.s.People().Len())
-	}
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		st.setSetting(setting.LimitPeople, 10)
+		who := func(i int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%02d", i)) }
+		for i := range 10 {
+			st.advanceTime(id.Second)
+			st.renew(incA, incB)
+			st.attach(sessionID(incA, uint64(i+1)), who(i), nick(fmt.Sprint("n", i)))
+		}
+		st.wantLimitExceeded(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("bob")}, 10) // no user can be evicted, because all are online
+		// User 3 leaves before user 1. Both have a room and a read position.
+		for _, i := range []int{3, 1} {
+			s := sessionID(incA, uint64(i+1))
+			st.advanceTime(id.Second)
+			tok := st.s.Lease().Name(fmt.Sprint("n", i)).Token
+			st.mustApply(incA, joinCommand(s, tok, fmt.Sprint("#r", i)))
+			st.mustApply(incA, Post{Session: s, Token: tok, Room: fmt.Sprint("#r", i), Text: "x"})
+			st.mustApply(incA, Release{Session: s, Reads: []Position{{s.Number, fmt.Sprint("#r", i), id.Event{Index: st.index}}}})
+		}
+		st.attach(sessionID(incB, 1), bob, nick("bob"))
+		if _, ok := st.s.People().Get(who(3)); ok {
+			t.Fatal("the one gone longest is remembered")
+		}
+		remaining := 9 // up to maxEvictedUsers are evicted at once
+		if st.s.Level() == 1 {
+			remaining = 10
+		}
+		if _, ok := st.s.People().Get(who(1)); ok != (st.s.Level() == 1) {
+			t.Fatalf("the user who left later is remembered: %v", ok)
+		}
+		if got := st.s.Rooms().Of(who(3)); len(got) > 0 {
+			t.Fatalf("forgotten, and still in %v", got)
+		}
+		if got := st.s.Rooms().Reads(who(3)); len(got) > 0 {
+			t.Fatalf("forgotten, and has read %v", got)
+		}
+		if _, ok := st.s.Rooms().Room("#r3"); ok || len(st.s.History().Last("#r3", 1)) > 0 {
+			t.Fatal("the room with nobody in it is there")
+		}
+		if st.s.People().Len() != remaining {
+			t.Fatalf("%d are remembered", st.s.People().Len())
+		}
+	})
 }
 
 func TestRoomLimitsAreEnforced(t *testing.T) {
@@ -184,57 +202,62 @@ func TestMessageLengthLimitIsEnforced(t *testing.T) {
 }
 
 func TestHistoryLimitsEvictOldestMessages(t *testing.T) {
-	st := newHarness(t)
-	st.setSetting(setting.LimitRoomMessages, 30)
-	st.setSetting(setting.LimitRoomBytes, 4<<10)
-	st.setSetting(setting.LimitAllMessages, 100)
-	s, b := sessionID(incA, 1), sessionID(incB, 1)
-	tok := st.attach(s, alice, nick("alice")).Token
-	st.attach(b, bob, nick("bob"))
-	place := ""
-	for i := range 6 { // the room messages below will evict this conversation
-		st.mustApply(incA, Post{Session: s, Token: tok, To: "bob", Text: fmt.Sprint(i)})
-		place = st.last.Events[0].Place
-	}
-	at := id.Event{Index: st.index, Sub: 1}
-	st.applyEntry()
-	st.mustApply(0, Renew{Incarnation: incB, Counter: 1, Reads: []Position{{1, place, at}}})
-	if got := st.s.Rooms().Reads(bob); len(got) != 2 {
-		t.Fatalf("bob has read %v", got)
-	}
-	for r := range 4 {
-		room := fmt.Sprint("#r", r)
-		st.mustApply(incA, joinCommand(s, tok, room))
-		for i := range 40 {
-			st.mustApply(incA, Post{Session: s, Token: tok, Room: room, Text: fmt.Sprint(i)})
-			if got := len(st.s.History().Last(room, 100)); got != min(30, i+1) {
-				t.Fatalf("%s keeps %d after %d", room, got, i+1)
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		st.setSetting(setting.LimitRoomMessages, 30)
+		st.setSetting(setting.LimitRoomBytes, 4<<10)
+		st.setSetting(setting.LimitAllMessages, 100)
+		s, b := sessionID(incA, 1), sessionID(incB, 1)
+		tok := st.attach(s, alice, nick("alice")).Token
+		st.attach(b, bob, nick("bob"))
+		place := ""
+		for i := range 6 { // the room messages below will evict this conversation
+			st.mustApply(incA, Post{Session: s, Token: tok, To: "bob", Text: fmt.Sprint(i)})
+			place = st.last.Events[0].Place
+		}
+		at := id.Event{Index: st.index, Sub: 1}
+		st.applyEntry()
+		st.mustApply(0, Renew{Incarnation: incB, Counter: 1, Reads: []Position{{1, place, at}}})
+		if got := st.s.Rooms().Reads(bob); len(got) != 2 {
+			t.Fatalf("bob has read %v", got)
+		}
+		for r := range 4 {
+			room := fmt.Sprint("#r", r)
+			st.mustApply(incA, joinCommand(s, tok, room))
+			for i := range 40 {
+				st.mustApply(incA, Post{Session: s, Token: tok, Room: room, Text: fmt.Sprint(i)})
+				if got := len(st.s.History().Last(room, 100)); got != min(30, i+1) {
+					t.Fatalf("%s keeps %d after %d", room, got, i+1)
+				}
+				if got := st.s.History().Len(); got > 100 {
+					t.Fatalf("%d are kept in all", got)
+				}
 			}
-			if got := st.s.History().Len(); got > 100 {
-				t.Fatalf("%d are kept in all", got)
+		}
+		if got := st.s.History().Last(place, 9); len(got) > 0 {
+			t.Fatalf("the oldest of all are kept: %+v", got)
+		}
+		want := []string{"#lobby"}
+		if st.s.HasArchive() {
+			want = append(want, place) // the archive still has the conversation
+		}
+		if got := st.s.Rooms().Reads(bob); !slices.Equal(got, want) {
+			t.Fatalf("bob has read positions in %v, want %v", got, want)
+		}
+		for range 40 {
+			st.mustApply(incA, Post{Session: s, Token: tok, Room: "#lobby", Text: strings.Repeat("x", 1000)})
+			bytes := 0
+			for _, m := range st.s.History().Last("#lobby", 100) {
+				bytes += len(m.Text)
+			}
+			if bytes > 4<<10 {
+				t.Fatalf("%d bytes are kept", bytes)
 			}
 		}
-	}
-	if got := st.s.History().Last(place, 9); len(got) > 0 {
-		t.Fatalf("the oldest of all are kept: %+v", got)
-	}
-	if got := st.s.Rooms().Reads(bob); len(got) != 1 || got[0] != "#lobby" {
-		t.Fatalf("nothing is left of %v and bob's place in it is", got)
-	}
-	for range 40 {
-		st.mustApply(incA, Post{Session: s, Token: tok, Room: "#lobby", Text: strings.Repeat("x", 1000)})
-		bytes := 0
-		for _, m := range st.s.History().Last("#lobby", 100) {
-			bytes += len(m.Text)
+		st.mustApply(incA, Post{Session: s, Token: tok, Room: "#lobby", Text: strings.Repeat("\U0001F600", history.MaxText/4)})
+		if got := st.s.History().Last("#lobby", 100); len(got) != 1 {
+			t.Fatalf("of one message over the limit alone, %d are kept", len(got))
 		}
-		if bytes > 4<<10 {
-			t.Fatalf("%d bytes are kept", bytes)
-		}
-	}
-	st.mustApply(incA, Post{Session: s, Token: tok, Room: "#lobby", Text: strings.Repeat("\U0001F600", history.MaxText/4)})
-	if got := st.s.History().Last("#lobby", 100); len(got) != 1 {
-		t.Fatalf("of one message over the limit alone, %d are kept", len(got))
-	}
+	})
 }
 
 func TestLimitsOnNodesJoinTokensAndOperatorsAreEnforced(t *testing.T) {
@@ -270,7 +293,7 @@ func TestLimitsOnNodesJoinTokensAndOperatorsAreEnforced(t *testing.T) {
 // The limit on rooms per user is lowered below the number of rooms that an offline user is in. At the next login, the
 // user is still in all of those rooms. The observer must not report these memberships as a violation of the limit.
 func TestLoweredLimitDoesNotAffectExistingRooms(t *testing.T) {
-	st := newHarnessAllowingGuests(t)
+	st := newHarness(t).allowGuests()
 	token := st.attach(sessionID(incA, 1), alice, nick("alice")).Token
 	st.mustApply(incA, joinCommand(sessionID(incA, 1), token, "#r"))
 	st.mustApply(incA, Release{Session: sessionID(incA, 1)})

@@ -201,10 +201,12 @@ func TestStaleFencingTokenIsRefused(t *testing.T) {
 
 func TestEndedIncarnationIsRefused(t *testing.T) {
 	for how, end := range map[string]func(*harness){
-		"expired":  func(st *harness) { st.advanceTime(ttl); st.renew(incB); st.tick() },
-		"exited":   func(st *harness) { st.mustApply(0, Exit{incA}) },
-		"replaced": func(st *harness) { st.mustApply(0, Register{Node: nodeA, Incarnation: 77, Replaces: incA}) },
-		"removed":  func(st *harness) { st.mustApply(incB, RemoveMember{nodeA}) },
+		"expired": func(st *harness) { st.advanceTime(ttl); st.renew(incB); st.tick() },
+		"exited":  func(st *harness) { st.mustApply(0, Exit{incA}) },
+		"replaced": func(st *harness) {
+			st.mustApply(0, Register{Node: nodeA, Incarnation: 77, Replaces: incA, Version: Newest})
+		},
+		"removed": func(st *harness) { st.mustApply(incB, RemoveMember{nodeA}) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			st := newHarness(t)
@@ -229,7 +231,7 @@ func TestEndedIncarnationIsRefused(t *testing.T) {
 				}
 			}
 			for _, late := range []Command{
-				Register{Node: nodeA, Incarnation: incA}, Register{Node: nodeA, Incarnation: incA, Replaces: incA},
+				Register{Node: nodeA, Incarnation: incA, Version: Newest}, Register{Node: nodeA, Incarnation: incA, Replaces: incA, Version: Newest},
 			} {
 				if a := st.applyCommand(0, late); a.Code == OK || st.s.Lease().Live(incA) {
 					t.Fatalf("it lives again: %+v was answered %d", late, a.Code)

@@ -145,7 +145,7 @@ func TestNickWithSeveralSessionsGetsLongestGracePeriod(t *testing.T) {
 	st.mustApply(incB, SetSetting{setting.LeaseGrace, int64(id.Second), alice})
 	st.wantNick("alice", lease.Held, alice)
 	st.advanceTime(id.Second)
-	st.mustApply(0, Register{Node: nodeA, Incarnation: 77, Replaces: incA})
+	st.mustApply(0, Register{Node: nodeA, Incarnation: 77, Replaces: incA, Version: Newest})
 	ended := st.now - id.Time(id.Second)
 	st.mustApply(0, Exit{incB}) // starts a grace period of one second
 	if got, want := st.wantNick("alice", lease.Grace, alice).Until, ended.Add(id.Hour); got != want {

@@ -29,7 +29,7 @@ func TestLevel1ReplayHashIsStable(t *testing.T) {
 	t.Parallel()
 	sum := sha256.New()
 	for seed := range uint64(60) {
-		workload := &level1Workload{harness: newHarnessAllowingGuests(t), rand: rand.New(rand.NewPCG(seed, 7)), inc: incA}
+		workload := &level1Workload{harness: newHarnessFoundedAt(t, 1).allowGuests(), rand: rand.New(rand.NewPCG(seed, 7)), inc: incA}
 		for name, v := range map[setting.Name]int64{
 			setting.LimitPeople: 15, setting.LimitAllMessages: 100, setting.LimitRoomMessages: 20, setting.LimitRoomBytes: 4 << 10,
 			setting.LimitTrail: 100, setting.LimitNameTrail: 5, setting.LimitAllKeys: 30,

@@ -33,8 +33,8 @@ func TestLevel2ReplayHashIsStable(t *testing.T) {
 	sum := sha256.New()
 	accepted := map[Kind]bool{KindFound: true} // the harness applies Found during setup
 	for seed := range uint64(24) {
-		c := &level2Workload{level1Workload: &level1Workload{harness: newHarnessAllowingGuests(t), rand: rand.New(rand.NewPCG(seed, 2)), inc: incA},
-			accepted: accepted}
+		workload := &level1Workload{harness: newHarnessFoundedAt(t, 1).allowGuests(), rand: rand.New(rand.NewPCG(seed, 2)), inc: incA}
+		c := &level2Workload{level1Workload: workload, accepted: accepted}
 		c.mustApply(0, Register{Node: nodeB, Incarnation: incB + 1, Replaces: incB, Version: 2})
 		c.restartNode()
 		for i := range 500 {

@@ -35,7 +35,7 @@ func TestLevel3ReplayHashIsStable(t *testing.T) {
 	sum := sha256.New()
 	accepted := map[Kind]bool{KindFound: true} // the harness applies Found during setup
 	for seed := range 24 {
-		workload := &level1Workload{harness: newHarnessAllowingGuests(t), rand: rand.New(rand.NewPCG(uint64(seed), 3)), inc: incA}
+		workload := &level1Workload{harness: newHarnessFoundedAt(t, 1).allowGuests(), rand: rand.New(rand.NewPCG(uint64(seed), 3)), inc: incA}
 		c := &level3Workload{level2Workload: &level2Workload{level1Workload: workload, accepted: accepted}, sum: sum}
 		c.mustApply(0, Register{Node: nodeB, Incarnation: incB + 1, Replaces: incB, Version: 3})
 		c.restartNode()

@@ -95,7 +95,7 @@ func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {
 }
 
 func TestBotLoginIsAnnouncedLikeUserLogin(t *testing.T) {
-	st, s := newHarnessAtNewestLevel(t), sessionID(incA+200, 1)
+	st, s := newUpgradedHarness(t), sessionID(incA+200, 1)
 	token := st.mustApply(s.Incarnation, Attach{Session: s, Identity: alice, Nick: nick("alice"), For: ForBot}).Token
 	if e := st.last.Events[0]; e.Kind != turn.Granted || e.Why != turn.WasFree {
 		t.Errorf("the event is %+v", e)
@@ -219,7 +219,7 @@ func TestRoomsCreatedBeforeLevel3HaveNoCreationEvent(t *testing.T) {
 }
 
 func TestNoticeIsQueuedForUserWhoHasOnlyExecSession(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	owner, script := st.logIn("alice", ForUser), st.logIn("bob", ForCommand)
 	owner.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 	script.mustApply(joinCommand(id.Session{}, 0, "#ops"))
@@ -250,7 +250,7 @@ func TestEndingExecSessionPreservesLastSeenAndNotices(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := newHarnessAtNewestLevel(t)
+			st := newUpgradedHarness(t)
 			owner, script := st.logIn("alice", ForUser), st.logIn("bob", ForCommand)
 			owner.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 			script.mustApply(joinCommand(id.Session{}, 0, "#ops"))

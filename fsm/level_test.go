@@ -21,12 +21,13 @@ func (st *harness) upgradeNode(node id.Node, inc, replaces id.Incarnation) {
 	st.next[inc] = 0
 }
 
-// newHarnessAtNewestLevel returns a cluster of two nodes at the newest feature level.
-func newHarnessAtNewestLevel(t testing.TB) *harness { return newHarnessAtLevel(t, Newest) }
+// newUpgradedHarness returns a cluster of two nodes that was upgraded from level 1 to the newest feature level.
+func newUpgradedHarness(t testing.TB) *harness { return newHarnessAtLevel(t, Newest) }
 
-// newHarnessAtLevel returns a cluster of two nodes at a feature level. Their incarnations are incA+200 and incB+200.
+// newHarnessAtLevel returns a cluster of two nodes that was upgraded from level 1 to a feature level. Their
+// incarnations are incA+200 and incB+200.
 func newHarnessAtLevel(t testing.TB, level uint64) *harness {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	for node, inc := range map[id.Node]id.Incarnation{nodeA: incA, nodeB: incB} {
 		st.upgradeNode(node, inc+100, inc)
 		st.upgradeNode(node, inc+200, inc+100)
@@ -36,7 +37,7 @@ func newHarnessAtLevel(t testing.TB, level uint64) *harness {
 }
 
 func TestRaiseLevelRequiresSupportFromAllMembers(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	if got := st.s.Level(); got != 1 {
 		t.Fatalf("the level is %d", got)
 	}
@@ -64,7 +65,7 @@ func TestRaiseLevelRequiresSupportFromAllMembers(t *testing.T) {
 }
 
 func TestMemberThatNeverStartedBlocksFeatureLevelUpgrade(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.upgradeNode(nodeA, 71, incA)
 	st.upgradeNode(nodeB, 72, incB)
 	st.mustApply(71, MakeToken{ID: "u", Role: 1, TTL: id.Hour})
@@ -73,7 +74,7 @@ func TestMemberThatNeverStartedBlocksFeatureLevelUpgrade(t *testing.T) {
 }
 
 func TestOutdatedNonVoterBlocksFeatureLevelUpgrade(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.upgradeNode(nodeA, 71, incA)
 	st.mustApply(71, SetRole{Node: nodeB, Role: member.NonVoter})
 	st.wantRefused(0, RaiseLevel{Level: 2}, HeldBack)
@@ -82,7 +83,7 @@ func TestOutdatedNonVoterBlocksFeatureLevelUpgrade(t *testing.T) {
 }
 
 func TestOutdatedNodeCannotRegister(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.upgradeNode(nodeA, 71, incA)
 	st.upgradeNode(nodeB, 72, incB)
 	st.mustApply(0, Register{Node: nodeB, Incarnation: 73, Replaces: 72, Version: 1}) // a downgrade is allowed until the level is raised
@@ -93,7 +94,7 @@ func TestOutdatedNodeCannotRegister(t *testing.T) {
 
 // A replica rejects an entry or snapshot with an unsupported feature level, without changing its state.
 func TestReplicaStopsAtUnsupportedLevel(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	before := st.s.Digest()
 	entry := EncodeEntry(nil, Stamp{}, 1, sampleProposal(RaiseLevel{Level: Newest + 1}).Encode(nil))
 	if _, err := st.s.Apply(st.index+1, 1, entry); !errors.As(err, new(TooNew)) {
@@ -128,7 +129,7 @@ func TestLevel1EncodingStaysBackwardCompatible(t *testing.T) {
 	if _, err := DecodeEntry(wrapInEntry(zero)); err == nil {
 		t.Fatal("a level of zero has two encodings")
 	}
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.upgradeNode(nodeA, 71, incA)
 	st.upgradeNode(nodeB, 72, incB)
 	low := st.s.Image().Encode()

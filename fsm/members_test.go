@@ -14,7 +14,7 @@ func TestNodeRegistrationMustNameIncarnationItReplaces(t *testing.T) {
 	const inc1, inc2 = id.Incarnation(71), id.Incarnation(72)
 	st := newHarness(t)
 	reg := func(inc, replaces id.Incarnation) Command {
-		return Register{Node: nodeA, Incarnation: inc, Replaces: replaces, Peer: "p", SSH: "s", Version: 1}
+		return Register{Node: nodeA, Incarnation: inc, Replaces: replaces, Peer: "p", SSH: "s", Version: Newest}
 	}
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.wantRefused(0, reg(inc1, 0), Superseded)
@@ -78,7 +78,7 @@ func TestRemovedMemberLosesLeaseAndCannotRejoin(t *testing.T) {
 }
 
 func TestRemovedNodeRecordCanBeDeletedAfter30Days(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.mustApply(upgradedIncA, MakeToken{ID: "long", Role: member.Voter, TTL: 30 * id.Day})
 	add := AddMember{"long", "SHA256:nodeC", "n3", "a", "b"}
 	st.mustApply(upgradedIncA, add)
@@ -97,7 +97,7 @@ func TestRemovedNodeRecordCanBeDeletedAfter30Days(t *testing.T) {
 }
 
 func TestRemovedNodesAreRememberedFor30DaysAfterUpgrade(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.upgradeNode(nodeA, 71, incA)
 	st.mustApply(71, RemoveMember{nodeB})
 	st.advanceTime(40 * id.Day)

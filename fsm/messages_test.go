@@ -20,8 +20,11 @@ type chatHarness struct {
 	tokA, tokB id.Token
 }
 
-func newChatHarness(t *testing.T) *chatHarness {
-	st := &chatHarness{harness: newHarness(t), a: sessionID(incA, 1), b: sessionID(incB, 1)}
+func newChatHarness(t *testing.T) *chatHarness { return startChat(newHarness(t)) }
+
+// startChat logs alice and bob in to a cluster.
+func startChat(cluster *harness) *chatHarness {
+	st := &chatHarness{harness: cluster, a: sessionID(incA, 1), b: sessionID(incB, 1)}
 	st.tokA = st.attach(st.a, alice, nick("alice")).Token
 	st.tokB = st.attach(st.b, bob, nick("bob")).Token
 	return st
@@ -125,30 +128,36 @@ func TestAmendRequiresCurrentFencingToken(t *testing.T) {
 }
 
 func TestAmendEnforcesAgeAndLengthLimits(t *testing.T) {
-	st := newChatHarness(t)
-	first := st.postAsAlice("first")
-	for range AmendOwn - 1 {
-		st.postAsBob("between")
-		st.postAsAlice("more")
-	}
-	st.mustApply(incA, st.newEditByAlice(first, "still"))
-	st.postAsAlice("one more")
-	if a := st.wantRefused(incA, st.newEditByAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
-		t.Fatalf("%+v", a.Refusal)
-	}
-	st.setSetting(setting.LimitText, 100)
-	last := st.postAsAlice("last")
-	if a := st.wantRefused(incA, st.newEditByAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
-		t.Fatalf("%+v", a.Refusal)
-	}
-	st.setSetting(setting.LimitRoomMessages, AmendBack+10)
-	st.mustApply(incA, AddOperator{alice, "", ""})
-	old := st.postAsBob("old")
-	for range AmendBack {
-		st.postAsAlice("x")
-	}
-	st.wantRefused(incA, React{st.a, st.tokA, "#lobby", old, "+1", true}, TooOld)
-	st.wantRefused(incA, st.newEditByAlice(old, ""), TooOld)
+	atNewestAndLevel1(t, func(t *testing.T, cluster *harness) {
+		st := startChat(cluster)
+		first := st.postAsAlice("first")
+		for range AmendOwn - 1 {
+			st.postAsBob("between")
+			st.postAsAlice("more")
+		}
+		st.mustApply(incA, st.newEditByAlice(first, "still"))
+		st.postAsAlice("one more")
+		if a := st.wantRefused(incA, st.newEditByAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
+			t.Fatalf("%+v", a.Refusal)
+		}
+		st.setSetting(setting.LimitText, 100)
+		last := st.postAsAlice("last")
+		if a := st.wantRefused(incA, st.newEditByAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
+			t.Fatalf("%+v", a.Refusal)
+		}
+		st.setSetting(setting.LimitRoomMessages, AmendBack+10)
+		st.mustApply(incA, AddOperator{alice, "", ""})
+		old := st.postAsBob("old")
+		for range AmendBack {
+			st.postAsAlice("x")
+		}
+		st.wantRefused(incA, React{st.a, st.tokA, "#lobby", old, "+1", true}, TooOld)
+		if st.s.HasArchive() {
+			st.mustApply(incA, st.newEditByAlice(old, "")) // a message of any age can be deleted
+		} else {
+			st.wantRefused(incA, st.newEditByAlice(old, ""), TooOld)
+		}
+	})
 }
 
 // An edit that lengthens a message evicts the oldest messages, so that the room stays within its byte limit.

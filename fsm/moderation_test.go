@@ -55,7 +55,7 @@ func TestBulkMessageDeletionRunsInBatchesAtLevel2(t *testing.T) {
 }
 
 func TestRegisteredOnlyModeRefusesUnregisteredUsers(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	a, b, at, bt := st.createRoomWithAliceAndBob()
 	st.mustApply(upgradedIncA, SetRegistered{a, at, "#r", true})
 	st.reloadFromSnapshot()
@@ -78,7 +78,7 @@ func TestRegisteredOnlyModeRefusesUnregisteredUsers(t *testing.T) {
 }
 
 func TestBlockedNickCannotBeClaimedUntilPermitted(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	a, b, _, _ := st.createRoomWithAliceAndBob()
 	bad := nickWithSkeletons("sh1thead", "shithead")
 	st.mustApply(upgradedIncB, Claim{b, bad})
@@ -99,7 +99,7 @@ func TestBlockedNickCannotBeClaimedUntilPermitted(t *testing.T) {
 }
 
 func TestLoginAddressesAreRecorded(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	login := func(n uint64, address string) {
 		t.Helper()
 		st.mustApply(upgradedIncA, Attach{Session: sessionID(upgradedIncA, n), Identity: alice, Nick: nick("alice"), Address: address})
@@ -120,7 +120,7 @@ func TestLoginAddressesAreRecorded(t *testing.T) {
 // retains the nickname. The owner's next login updates its skeletons, and from then on no other user can claim the
 // look-alike.
 func TestNickSkeletonsAreUpdatedWhenOwnerLogsIn(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.attach(sessionID(upgradedIncA, 1), alice, nick("張偉"))
 	st.attach(sessionID(upgradedIncA, 2), alice, lease.Nick{Display: "張偉", Key: "張偉", Skeletons: [2]string{"张伟", "张伟"}})
 	st.wantRefused(upgradedIncB, Attach{Session: sessionID(upgradedIncB, 1), Identity: bob, Nick: nick("张伟")}, Taken)

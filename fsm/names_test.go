@@ -10,70 +10,73 @@ import (
 )
 
 func TestClaimIsAtomic(t *testing.T) {
-	st := newHarness(t)
-	s := sessionID(incA, 1)
-	old := st.attach(s, alice, nick("alice")).Token
-	st.attach(sessionID(incB, 1), bob, nick("bob"))
-	st.wantRefused(incA, Claim{s, nick("bob")}, Taken)
-	st.wantRefused(incA, Claim{s, lease.Nick{Display: "x", Key: "x"}}, BadName)
-	st.wantRefused(incB, Claim{s, nick("x")}, NoSession)
-	st.wantNick("alice", lease.Held, alice)
-	a := st.mustApply(incA, Claim{s, nick("al")})
-	st.wantEvents(turn.Detached, turn.Freed, turn.Granted, turn.Renamed)
-	if e := st.last.Events[3]; e.ID != a.Event || e.Old != "alice" || e.Nick != "al" || e.Token != a.Token || e.Session != s {
-		t.Fatalf("it is told as %+v", e)
-	}
-	if a.Token <= old {
-		t.Fatalf("granted under %d, after %d", a.Token, old)
-	}
-	st.wantNick("alice", lease.Free, "")
-	if row, _ := st.s.Lease().Session(s); row.Nick != "al" || row.Since != st.now || row.Identity != alice {
-		t.Fatalf("the session is %+v", row)
-	}
-	if p, _ := st.s.People().Get(alice); p.Nick != "al" {
-		t.Fatalf("she is remembered as %q", p.Nick)
-	}
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		s := sessionID(incA, 1)
+		old := st.attach(s, alice, nick("alice")).Token
+		st.attach(sessionID(incB, 1), bob, nick("bob"))
+		st.wantRefused(incA, Claim{s, nick("bob")}, Taken)
+		st.wantRefused(incA, Claim{s, lease.Nick{Display: "x", Key: "x"}}, BadName)
+		st.wantRefused(incB, Claim{s, nick("x")}, NoSession)
+		st.wantNick("alice", lease.Held, alice)
+		a := st.mustApply(incA, Claim{s, nick("al")})
+		st.wantEvents(turn.Detached, st.vacatedEvent(), turn.Granted, turn.Renamed)
+		if e := st.last.Events[3]; e.ID != a.Event || e.Old != "alice" || e.Nick != "al" || e.Token != a.Token || e.Session != s {
+			t.Fatalf("it is told as %+v", e)
+		}
+		if a.Token <= old {
+			t.Fatalf("granted under %d, after %d", a.Token, old)
+		}
+		st.wantVacated("alice", alice)
+		if row, _ := st.s.Lease().Session(s); row.Nick != "al" || row.Since != st.now || row.Identity != alice {
+			t.Fatalf("the session is %+v", row)
+		}
+		if p, _ := st.s.People().Get(alice); p.Nick != "al" {
+			t.Fatalf("she is remembered as %q", p.Nick)
+		}
+	})
 }
 
 func TestRenameAffectsOnlySessionThatRequestedIt(t *testing.T) {
-	st := newHarness(t)
-	a, b := sessionID(incA, 1), sessionID(incB, 1)
-	tok := st.attach(a, alice, nick("alice")).Token
-	st.attach(b, alice, nick("alice"))
-	moved := st.mustApply(incA, Claim{a, nick("al")}).Token
-	st.wantEvents(turn.Detached, turn.Granted, turn.Renamed)
-	st.wantNick("alice", lease.Held, alice)
-	st.wantNick("al", lease.Held, alice)
-	st.mustApply(incB, Post{Session: b, Token: tok, Room: "#lobby", Text: "x"})
-	st.mustApply(incA, Post{Session: a, Token: moved, Room: "#lobby", Text: "x"})
-	// alice switches back to a nickname that she still owns, so its fencing token is unchanged. The nickname that she
-	// was using until now is released.
-	if got := st.mustApply(incA, Claim{a, nick("alice")}).Token; got != tok {
-		t.Fatalf("back under %d, want %d", got, tok)
-	}
-	st.wantEvents(turn.Detached, turn.Freed, turn.Attached, turn.Renamed)
-	if got := st.mustApply(incA, Claim{a, nick("alice")}); got.Token != tok || len(st.last.Events) > 0 {
-		t.Fatalf("onto the name she is on: %+v", got)
-	}
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		a, b := sessionID(incA, 1), sessionID(incB, 1)
+		tok := st.attach(a, alice, nick("alice")).Token
+		st.attach(b, alice, nick("alice"))
+		moved := st.mustApply(incA, Claim{a, nick("al")}).Token
+		st.wantEvents(turn.Detached, turn.Granted, turn.Renamed)
+		st.wantNick("alice", lease.Held, alice)
+		st.wantNick("al", lease.Held, alice)
+		st.mustApply(incB, Post{Session: b, Token: tok, Room: "#lobby", Text: "x"})
+		st.mustApply(incA, Post{Session: a, Token: moved, Room: "#lobby", Text: "x"})
+		// alice switches back to a nickname that she still owns, so its fencing token is unchanged. The nickname that she
+		// was using until now is released.
+		if got := st.mustApply(incA, Claim{a, nick("alice")}).Token; got != tok {
+			t.Fatalf("back under %d, want %d", got, tok)
+		}
+		st.wantEvents(turn.Detached, st.vacatedEvent(), turn.Attached, turn.Renamed)
+		if got := st.mustApply(incA, Claim{a, nick("alice")}); got.Token != tok || len(st.last.Events) > 0 {
+			t.Fatalf("onto the name she is on: %+v", got)
+		}
+	})
 }
 
 func TestOwnerCanClaimNickOrLookAlikeDuringGracePeriod(t *testing.T) {
-	st := newHarness(t)
-	s := sessionID(incA, 1)
-	away := st.attach(sessionID(incA, 2), alice, nickWithSkeletons("away", "s")).Token
-	st.mustApply(incA, Detach{Session: sessionID(incA, 2)})
-	st.attach(s, alice, nick("alice"))
-	if got := st.mustApply(incA, Claim{s, nickWithSkeletons("away", "s")}).Token; got != away {
-		t.Fatalf("under %d, want %d", got, away)
-	}
-	if got := st.mustApply(incA, Claim{s, nickWithSkeletons("аway", "s")}).Token; got <= away {
-		t.Fatalf("a look-alike is a name of its own: under %d, after %d", got, away)
-	}
-	st.wantNick("away", lease.Free, "")
-	st.advanceTime(grace)
-	st.renew(incA)
-	st.tick() // the earlier grace period was cancelled when the nickname was claimed again
-	st.wantNick("аway", lease.Held, alice)
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		s := sessionID(incA, 1)
+		away := st.attach(sessionID(incA, 2), alice, nickWithSkeletons("away", "s")).Token
+		st.mustApply(incA, Detach{Session: sessionID(incA, 2)})
+		st.attach(s, alice, nick("alice"))
+		if got := st.mustApply(incA, Claim{s, nickWithSkeletons("away", "s")}).Token; got != away {
+			t.Fatalf("under %d, want %d", got, away)
+		}
+		if got := st.mustApply(incA, Claim{s, nickWithSkeletons("аway", "s")}).Token; got <= away {
+			t.Fatalf("a look-alike is a name of its own: under %d, after %d", got, away)
+		}
+		st.wantVacated("away", alice)
+		st.advanceTime(grace)
+		st.renew(incA)
+		st.tick() // the earlier grace period was cancelled when the nickname was claimed again
+		st.wantNick("аway", lease.Held, alice)
+	})
 }
 
 func TestGracePeriodRestartsAfterReconnect(t *testing.T) {
@@ -237,14 +240,21 @@ func TestOwnerCanUnregisterNick(t *testing.T) {
 }
 
 func TestRenameLeavesRegisteredNickReserved(t *testing.T) {
-	st := newHarness(t)
-	s := sessionID(incA, 1)
-	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
-	st.mustApply(incA, Claim{s, nick("al")})
-	st.wantNick("alice", lease.Reserved, alice)
-	st.mustApply(incA, Claim{s, nick("alice")})
-	st.wantNick("alice", lease.Held, alice)
-	st.wantNick("al", lease.Free, "")
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		s := sessionID(incA, 1)
+		st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
+		st.mustApply(incA, Claim{s, nick("al")})
+		if st.s.Level() > 1 {
+			st.wantNick("alice", lease.Grace, alice)
+			st.advanceTime(grace)
+			st.renew(incA)
+			st.tick()
+		}
+		st.wantNick("alice", lease.Reserved, alice)
+		st.mustApply(incA, Claim{s, nick("alice")})
+		st.wantNick("alice", lease.Held, alice)
+		st.wantVacated("al", alice)
+	})
 }
 
 // Reserved nicknames count towards the limits. Otherwise a user could collect any number of nicknames by alternating
@@ -315,7 +325,7 @@ func TestOperatorCanReserveNick(t *testing.T) {
 // their owner from claiming other nicknames. If a user has too many nicknames in a grace period, the oldest expires
 // early.
 func TestNickGetsGracePeriodAfterRenameOrQuit(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	incA, incB := incA+200, incB+200
 	st.mustApply(incA, SetSetting{Name: setting.LimitNames, Value: 2})
 	s := sessionID(incA, 1)

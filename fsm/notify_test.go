@@ -11,7 +11,7 @@ import (
 )
 
 func TestNotificationLevelIsResetOnLeavingRoom(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	hana, ivo, tea := u[0], u[1], u[2]
 	ivo.wantRefused(SetNotify{Room: "#elsewhere", Level: profile.NotifyNothing}, NotInRoom)
@@ -33,7 +33,7 @@ func TestNotificationLevelIsResetOnLeavingRoom(t *testing.T) {
 }
 
 func TestAtHereMentionOverLimitIsPostedWithoutAlert(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	set := func(name setting.Name, value int64) {
 		st.mustApply(u[0].s.Incarnation, SetSetting{Name: name, Value: value})
@@ -60,7 +60,7 @@ func TestAtHereMentionOverLimitIsPostedWithoutAlert(t *testing.T) {
 }
 
 func TestAtHereMentionReachesOnlyConnectedUsers(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	hana, script := st.logIn("hana", ForUser), st.logIn("ci", ForCommand)
 	at := hana.mustApply(Post{Room: room.Lobby, Text: "@here", Form: Here}).Event
 	late := st.logIn("ivo", ForUser)

@@ -3,7 +3,6 @@ package fsm
 import (
 	"slices"
 
-	"moniker/fsm/room"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
 )
@@ -13,7 +12,7 @@ func (o *observer) checkAmendEvent(e turn.Event) {
 	who := e.Identity
 	if e.By != "" {
 		who = e.By
-		if !o.rooms.operators[who] && !o.rooms.roomOperators[room.Participant{Place: e.Place, Who: who}] || e.Text != "" {
+		if !o.runsRoom(e.Place, who) || e.Text != "" {
 			o.recordViolation(fenced, "%s amends what %s said in %s to %q", who, e.Identity, e.Place, e.Text)
 		}
 	}

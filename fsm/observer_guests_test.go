@@ -7,7 +7,7 @@ import (
 )
 
 // removeDepartedGuest deletes the observer's records of a guest whose last nickname was released.
-func (o *observer) removeDepartedGuest(e turn.Event) {
+func (o *observer) removeDepartedGuest(t *observedEntry, e turn.Event) {
 	if !e.Identity.Guest() || e.Why == turn.Nick || e.Why == turn.Moved {
 		return
 	}
@@ -16,17 +16,7 @@ func (o *observer) removeDepartedGuest(e turn.Event) {
 			return
 		}
 	}
-	for at := range o.preferences {
-		if at.who == e.Identity {
-			delete(o.preferences, at)
-		}
-	}
-	o.departedGuestPosts = append(o.departedGuestPosts, o.idempotencyKeys[e.Identity]...)
-	delete(o.idempotencyKeys, e.Identity)
-	delete(o.ignores, e.Identity)
-	for _, ignored := range o.ignores {
-		delete(ignored, e.Identity)
-	}
+	o.deleteUserRecords(t, e)
 	for place := range o.messages {
 		if a, b, private := room.Partners(place); private && (a == e.Identity || b == e.Identity) {
 			delete(o.messages, place)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -32,24 +31,29 @@ func (o *observer) checkEvents(t *observedEntry) {
 		case turn.Granted, turn.Attached:
 			o.checkAttach(t, e)
 		case turn.Detached:
-			delete(o.sessions, e.Session)
-			t.touchedNicks[e.Key] = t.touchedNicks[e.Key] || e.Why == turn.Quit || e.Why == turn.Nick
+			o.checkDetach(t, e)
+		case turn.Registered, turn.NotRegistered:
+			o.recordRegistration(e.Key, e.Kind == turn.Registered)
 		case turn.Reserved:
 			o.checkNickExpiry(t, e)
+			o.checkNickRelease(t, e)
 			if e.Why == turn.ByOperator {
 				o.checkNickGrant(t, e)
+				o.recordRegistration(e.Key, true)
 			}
 		case turn.Freed:
 			o.checkNickExpiry(t, e)
+			o.checkNickRelease(t, e)
+			o.checkTeamNickRelease(t, e)
 			delete(o.names, e.Key)
-			o.removeDepartedGuest(e)
+			o.removeDepartedGuest(t, e)
 		case turn.Said:
 			o.checkAuthorFencing(e)
 			if !o.rooms.keepsNothing[e.Place] {
 				o.messages[e.Place] = append(o.messages[e.Place], messageRecord{at: e.ID, text: e.Text, by: e.Identity})
 			}
-		case turn.Expired:
-			o.dropExpiredMessages(e)
+		case turn.Expired, turn.Cleared, turn.RoomDeleted:
+			o.recordMessageErasure(t, e)
 		case turn.Amended:
 			o.checkAmendEvent(e)
 		case turn.Reacted, turn.Unreacted:
@@ -63,24 +67,9 @@ func (o *observer) checkEvents(t *observedEntry) {
 			print := id.Fingerprint(e.Key)
 			o.keys[print] = keyring.Key{Print: print, Who: e.Identity, Removed: e.Kind == turn.KeyRemoved}
 		case turn.Forgotten:
-			maps.DeleteFunc(o.keys, func(_ id.Fingerprint, k keyring.Key) bool { return k.Who == e.Identity })
+			o.checkUserErasure(t, e)
 		}
 		o.checkRoomEvent(t, e)
-	}
-}
-
-// dropExpiredMessages removes the messages up to an Expired event's low watermark from the observer's records.
-func (o *observer) dropExpiredMessages(e turn.Event) {
-	for place, all := range o.messages {
-		if e.Place != "" && e.Place != place {
-			continue
-		}
-		left := slices.DeleteFunc(all, func(m messageRecord) bool { return !m.at.After(e.Of) })
-		o.previous.counts["messages in "+place] = min(o.previous.counts["messages in "+place], len(left))
-		o.messages[place] = left
-		if len(left) == 0 {
-			delete(o.messages, place)
-		}
 	}
 }
 
@@ -122,10 +111,16 @@ func (o *observer) checkNickGrant(t *observedEntry, e turn.Event) {
 	if r := o.findConflictingNick(o.nicks[e.Key], e.Identity); r != "" {
 		o.recordViolation(oneOwner, "%q is granted to %s, and %q is %s's", e.Key, e.Identity, r, o.names[r].owner)
 	}
-	o.names[e.Key] = nickRecord{e.Identity, e.Token}
+	n, owned := o.names[e.Key]
+	if !owned {
+		o.checkNickLimit(t, e)
+	}
+	n.owner, n.token = e.Identity, e.Token
+	o.names[e.Key] = n
 }
 
-// checkNickExpiry checks that a grace period or reservation expires only in a Tick, and not before its deadline.
+// checkNickExpiry checks that a grace period or reservation expires only in a Tick, and not before its deadline. The
+// only exception is the limit on nicknames in their grace period.
 func (o *observer) checkNickExpiry(t *observedEntry, e turn.Event) {
 	if e.Why != turn.GraceOver && e.Why != turn.Unused {
 		t.touchedNicks[e.Key] = true
@@ -134,6 +129,7 @@ func (o *observer) checkNickExpiry(t *observedEntry, e turn.Event) {
 	was := o.previous.names[e.Key]
 	minGrace, _ := t.settingRange(setting.LeaseGrace)
 	switch {
+	case o.isExcessGracePeriod(t, e):
 	case !t.ticked:
 		o.recordViolation(neverEarly, "%q ends in entry %d, which has no Tick", e.Key, t.index)
 	case t.touchedNicks[e.Key]:
@@ -289,7 +285,7 @@ func (o *observer) checkPosts(t *observedEntry) {
 			delete(o.idempotencyKeys, who)
 		}
 	}
-	o.departedGuestPosts = nil
+	o.deletedUserPosts = nil
 }
 
 func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
@@ -299,8 +295,8 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 			return // a retry with the same idempotency key
 		}
 	}
-	if slices.Contains(o.departedGuestPosts, before) {
-		return // a retry by a guest who left later in this entry
+	if slices.Contains(o.deletedUserPosts, before) {
+		return // a retry by a user who was deleted later in this entry
 	}
 	if a.Event.Index != t.index {
 		o.recordViolation(acked, "the author of %q was told %v", c.Text, a.Event)
@@ -320,6 +316,10 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 	if c.Line == "" {
 		return
 	}
+	if t.deletedUsers[e.Identity].After(e.ID) {
+		o.deletedUserPosts = append(o.deletedUserPosts, before)
+		return
+	}
 	mine := o.idempotencyKeys[e.Identity]
 	for _, l := range mine {
 		if l.ID == c.Line {
@@ -334,10 +334,7 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 func (o *observer) checkHistory(t *observedEntry, place string, all []messageRecord) {
 	got := t.s.History().Last(place, 1<<20)
 	full := int64(t.s.History().Len()) >= t.settingRanges[setting.LimitAllMessages][0]
-	if len(got) == 0 && full {
-		return
-	}
-	if len(got) == 0 || len(got) > len(all) {
+	if len(got) > len(all) {
 		o.recordViolation(acked, "%s has %d messages, of %d that were said", place, len(got), len(all))
 		return
 	}
@@ -347,18 +344,26 @@ func (o *observer) checkHistory(t *observedEntry, place string, all []messageRec
 			return
 		}
 	}
-	o.checkHistoryEviction(t, place, got, len(all), full)
+	o.checkHistoryEviction(t, place, got, all, full)
+	for i := range all {
+		all[i].evicted = i < len(all)-len(got)
+	}
 }
 
 // checkHistoryEviction checks that no message was evicted before a limit was reached.
-func (o *observer) checkHistoryEviction(t *observedEntry, place string, got []history.Message, posted int, full bool) {
+func (o *observer) checkHistoryEviction(t *observedEntry, place string, got []history.Message, all []messageRecord, full bool) {
 	size := 0
 	for _, m := range got {
 		size += m.Cost()
 	}
-	had, has := o.previous.counts["messages in "+place], len(got)
+	had, has := 0, len(got)
+	for _, m := range all {
+		if !m.evicted {
+			had++
+		}
+	}
 	if has < had && !full && int64(has) < t.settingRanges[setting.LimitRoomMessages][0] && int64(size) < t.settingRanges[setting.LimitRoomBytes][0]/2 {
-		o.recordViolation(acked, "%s had %d messages and has %d of %d, at no limit", place, had, has, posted)
+		o.recordViolation(acked, "%s had %d messages and has %d of %d, at no limit", place, had, has, len(all))
 	}
 }
 

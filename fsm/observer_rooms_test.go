@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
 )
@@ -24,12 +26,13 @@ type roomRecords struct {
 	lastPost      map[room.Participant]id.Time
 
 	keepsNothing map[string]bool
+	members      map[room.Participant]bool
 }
 
 func newRoomRecords(s *State) roomRecords {
 	r := roomRecords{
 		bans: map[ban.Key]id.Time{}, operators: map[id.Identity]bool{}, private: map[string]bool{}, readOnly: map[string]bool{},
-		slow: map[string]id.Duration{}, keepsNothing: map[string]bool{},
+		slow: map[string]id.Duration{}, keepsNothing: map[string]bool{}, members: map[room.Participant]bool{},
 		roomOperators: map[room.Participant]bool{}, invited: map[room.Participant]bool{}, memberCount: map[string]int{}, lastPost: map[room.Participant]id.Time{},
 	}
 	for _, o := range s.Members().Operators() {
@@ -38,6 +41,9 @@ func newRoomRecords(s *State) roomRecords {
 	for _, x := range s.Rooms().Rooms() {
 		r.private[x.Name], r.slow[x.Name], r.memberCount[x.Name] = x.Private, x.Slow, s.Rooms().Size(x.Name)
 		r.readOnly[x.Name], r.keepsNothing[x.Name] = x.ReadOnly, x.Keeps == room.KeepsNothing
+		for _, who := range s.Rooms().Members(x.Name) {
+			r.members[participant(x.Name, who)] = true
+		}
 		for _, who := range s.Rooms().Operators(x.Name) {
 			r.roomOperators[room.Participant{Place: x.Name, Who: who}] = true
 		}
@@ -68,11 +74,18 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 		if e.Why != turn.Nick && e.Why != turn.Moved && e.Session != (id.Session{}) && r.isBannedOrMuted("", ban.Out, e.Identity) {
 			o.recordViolation(fenced, "%s, who is banned, is on %q", e.Identity, e.Key)
 		}
+	case turn.Allowed, turn.NotAllowed:
+		o.allowlist.keys[cmp.Or(id.Fingerprint(e.Key), e.Identity.First())] = e.Kind == turn.Allowed
+	case turn.SettingSet:
+		if e.Key == string(setting.Allowlist) {
+			o.allowlist.enabled = e.Text == "1"
+		}
 	case turn.RoomJoined:
 		o.checkRoomJoin(seat)
 	case turn.RoomParted:
 		delete(r.roomOperators, seat)
 		delete(r.lastPost, seat)
+		delete(r.members, seat)
 		r.memberCount[e.Place]--
 		if r.memberCount[e.Place] == 0 && e.Place != room.Lobby {
 			o.deleteRoomRecords(e.Place)
@@ -125,9 +138,58 @@ func raisesFeatureLevel(t *observedEntry) bool {
 	return slices.ContainsFunc(t.out.Events, func(e turn.Event) bool { return e.Kind == turn.LevelRaised })
 }
 
+// allowlistRecord holds the allowlist at the current event. It is read from the state between entries, because an
+// upgrade converts the list without events. accessModel checks the list itself.
+type allowlistRecord struct {
+	enabled bool
+	keys    map[id.Fingerprint]bool
+}
+
+func readAllowlist(s *State) allowlistRecord {
+	a := allowlistRecord{enabled: s.Settings().Get(setting.Allowlist) == 1, keys: map[id.Fingerprint]bool{}}
+	for _, row := range s.Bans().Allowances() {
+		a.keys[row.Who.First()] = true
+	}
+	return a
+}
+
+// isLockedOut reports whether the allowlist rejects all keys of a user.
+func (o *observer) isLockedOut(who id.Identity) bool {
+	for key, listed := range o.allowlist.keys {
+		if k := o.keys[key]; listed && !k.Removed && cmp.Or(k.Who, key.Own()) == who {
+			return false
+		}
+	}
+	return o.allowlist.enabled && !o.rooms.operators[who]
+}
+
+// runsRoom reports whether a user may act as an operator of a room. From KeyListLevel, that includes an allowlisted
+// member while all of the room's operators are locked out. The observer does not check which of several such members
+// is selected.
+func (o *observer) runsRoom(place string, who id.Identity) bool {
+	r, seat := &o.rooms, participant(place, who)
+	if r.operators[who] || r.roomOperators[seat] {
+		return true
+	}
+	if o.previous.level < KeyListLevel || !r.members[seat] || o.isLockedOut(who) || r.isBannedOrMuted(place, ban.Mute, who) {
+		return false
+	}
+	hasOperator := false
+	for op := range r.roomOperators {
+		if op.Place != place {
+			continue
+		}
+		if !o.isLockedOut(op.Who) {
+			return false
+		}
+		hasOperator = true
+	}
+	return hasOperator
+}
+
 // checkActorIsRoomOperator checks that a room was changed by one of its operators.
 func (o *observer) checkActorIsRoomOperator(e turn.Event) {
-	if !o.rooms.operators[e.Identity] && !o.rooms.roomOperators[room.Participant{Place: e.Place, Who: e.Identity}] {
+	if !o.runsRoom(e.Place, e.Identity) {
 		o.recordViolation(fenced, "%s changes %s and does not run it", e.Identity, e.Place)
 	}
 }
@@ -147,6 +209,7 @@ func (o *observer) checkRoomJoin(seat room.Participant) {
 		}
 	}
 	delete(r.invited, seat)
+	r.members[seat] = true
 	r.memberCount[seat.Place]++
 	if r.memberCount[seat.Place] == 1 && seat.Place != room.Lobby {
 		r.roomOperators[seat] = true
@@ -203,7 +266,7 @@ func (o *observer) checkNotMuted(who id.Identity, e turn.Event) {
 	if o.rooms.isBannedOrMuted(e.Place, ban.Mute, who) {
 		o.recordViolation(fenced, "%s, who is muted, is heard in %s", who, e.Place)
 	}
-	if r := &o.rooms; r.readOnly[e.Place] && !r.operators[who] && !r.roomOperators[room.Participant{Place: e.Place, Who: who}] {
+	if o.rooms.readOnly[e.Place] && !o.runsRoom(e.Place, who) {
 		o.recordViolation(fenced, "%s is heard in %s, which is read-only", who, e.Place)
 	}
 }
@@ -212,7 +275,7 @@ func (o *observer) checkNotMuted(who id.Identity, e turn.Event) {
 func (o *observer) checkPostAllowed(e turn.Event) {
 	r, seat := &o.rooms, room.Participant{Place: e.Place, Who: e.Identity}
 	o.checkNotMuted(e.Identity, e)
-	if slow := r.slow[e.Place]; slow > 0 && !r.roomOperators[seat] && !r.operators[e.Identity] {
+	if slow := r.slow[e.Place]; slow > 0 && !o.runsRoom(e.Place, e.Identity) {
 		if last := r.lastPost[seat]; last > 0 && o.now < last.Add(slow) {
 			o.recordViolation(fenced, "%s speaks in %s at %d, having spoken at %d", e.Identity, e.Place, o.now, last)
 		}

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
@@ -38,29 +37,33 @@ func (v *violation) Error() string { return v.invariant + ": " + v.detail }
 // query methods. The observer maintains its own records of the expected state and compares the replica with them.
 // Tests use it on both correct and deliberately faulty replicas.
 type observer struct {
-	now                id.Time
-	newestToken        id.Token
-	last               id.Event
-	nicks              map[string]lease.Nick // the nicknames as they appeared in proposals
-	names              map[string]nickRecord
-	sessions           map[id.Session]sessionRecord
-	incs               map[id.Incarnation]*incarnationRecord
-	messages           map[string][]messageRecord
-	idempotencyKeys    map[id.Identity][]people.Line
-	departedGuestPosts []people.Line            // the idempotency keys of guests who left in the current entry
-	preferences        map[preferenceKey]string // the expected value of each preference
-	ignores            map[id.Identity]map[id.Identity]bool
-	loginKeys          map[id.Session]id.Fingerprint  // the key of each session
-	keys               map[id.Fingerprint]keyring.Key // the owner of each key according to the events
-	codes              map[keyring.Proof]id.Time      // the expiry time of each code for adding a key
-	rooms              roomRecords
-	previous           stateSummary // the state after the previous entry
-	firstViolation     *violation
+	now              id.Time
+	newestToken      id.Token
+	last             id.Event
+	nicks            map[string]lease.Nick // the nicknames as they appeared in proposals
+	names            map[string]nickRecord
+	sessions         map[id.Session]sessionRecord
+	incs             map[id.Incarnation]*incarnationRecord
+	messages         map[string][]messageRecord
+	idempotencyKeys  map[id.Identity][]people.Line
+	deletedUserPosts []people.Line            // the idempotency keys of users who were deleted in the current entry
+	preferences      map[preferenceKey]string // the expected value of each preference
+	ignores          map[id.Identity]map[id.Identity]bool
+	loginKeys        map[id.Session]id.Fingerprint  // the key of each session
+	keys             map[id.Fingerprint]keyring.Key // the owner of each key according to the events
+	codes            map[keyring.Proof]id.Time      // the expiry time of each code for adding a key
+	rooms            roomRecords
+	allowlist        allowlistRecord
+	previous         stateSummary // the state after the previous entry
+	firstViolation   *violation
 }
 
 type nickRecord struct {
-	owner id.Identity
-	token id.Token
+	owner      id.Identity
+	token      id.Token
+	registered bool
+	team       bool // whether it was a team nickname before the current entry
+	vacated    bool // whether an operator is moving its sessions to another nickname
 }
 
 type sessionRecord struct {
@@ -78,6 +81,7 @@ type messageRecord struct {
 	text    string
 	by      id.Identity
 	amended bool
+	evicted bool // whether a limit allows that the message is no longer in memory
 }
 
 // incarnationRecord holds the expected lease and stream state of an incarnation. The lease deadline is a range,
@@ -96,6 +100,7 @@ type incarnationRecord struct {
 
 // stateSummary holds the nicknames, settings and table sizes after an entry.
 type stateSummary struct {
+	level  uint64
 	names  map[string]lease.Status
 	values map[setting.Name]int64
 	counts map[string]int
@@ -109,7 +114,8 @@ type observedEntry struct {
 	s             *State
 	after         stateSummary
 	settingRanges map[setting.Name][2]int64 // the lowest and highest value of each setting in this entry
-	touchedNicks  map[string]bool           // the nicknames that gained or lost a session in this entry
+	touchedNicks  map[string]bool           // the nicknames that were claimed, reserved or released in this entry
+	deletedUsers  map[id.Identity]id.Event  // the last event of this entry that deleted each user
 	ticked        bool
 }
 
@@ -121,10 +127,10 @@ func newObserver(s *State) *observer {
 		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]people.Line{},
 		preferences: map[preferenceKey]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
 		loginKeys: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
-		previous: summarizeState(s), rooms: newRoomRecords(s),
+		previous: summarizeState(s), rooms: newRoomRecords(s), allowlist: readAllowlist(s),
 	}
 	for key, n := range o.previous.names {
-		o.nicks[key], o.names[key] = n.Nick, nickRecord{n.Owner, n.Token}
+		o.nicks[key], o.names[key] = n.Nick, nickRecord{owner: n.Owner, token: n.Token, registered: n.Registered, team: n.Team}
 	}
 	for _, r := range s.Lease().Sessions() {
 		o.sessions[r.ID], o.loginKeys[r.ID] = sessionRecord{r.Identity, r.Nick}, r.Print()
@@ -140,7 +146,7 @@ func newObserver(s *State) *observer {
 }
 
 func summarizeState(s *State) stateSummary {
-	v := stateSummary{names: map[string]lease.Status{}, values: map[setting.Name]int64{}, counts: map[string]int{}}
+	v := stateSummary{level: s.Level(), names: map[string]lease.Status{}, values: map[setting.Name]int64{}, counts: map[string]int{}}
 	for _, d := range setting.Definitions() {
 		v.values[d.Name] = s.Settings().Get(d.Name)
 	}
@@ -177,7 +183,9 @@ func measureLimitUsage(s *State) map[string]limitUsage {
 	}
 	for _, n := range s.Lease().Names() {
 		who := n.Owner
-		all["names of "+string(who)] = limitUsage{len(s.Lease().Owned(who)), setting.LimitNames}
+		if s.Level() < 2 { // checkNickLimit and checkGraceLimit have the rules of the later levels
+			all["names of "+string(who)] = limitUsage{len(s.Lease().Owned(who)), setting.LimitNames}
+		}
 		all["sessions of "+string(who)] = limitUsage{len(s.Lease().Of(who)), setting.LimitSessions}
 		all["changes of "+n.Nick.Key] = limitUsage{len(s.OwnerLog().Of(n.Nick.Key)), setting.LimitNameTrail}
 	}
@@ -206,7 +214,7 @@ func (o *observer) recordViolation(invariant, format string, args ...any) {
 // found in this or any earlier entry, or nil.
 func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome, s *State) *violation {
 	t := &observedEntry{index: index, entry: e, out: out, s: s, after: summarizeState(s),
-		settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}}
+		settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}, deletedUsers: map[id.Identity]id.Event{}}
 	o.beginEntry(t, term)
 	o.checkOwnerCanReclaim(t)
 	o.checkPairingCodes(t)
@@ -220,8 +228,11 @@ func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome,
 	o.checkAmendAnswers(t)
 	o.checkProfiles(t)
 	o.checkLimits(t)
+	o.checkGraceLimit(t)
+	o.checkRegistrations(t)
 	o.checkBanExpiry(t)
 	o.previous = t.after
+	o.allowlist = readAllowlist(t.s)
 	return o.firstViolation
 }
 
@@ -292,6 +303,10 @@ func (o *observer) checkOwnerCanReclaim(t *observedEntry) {
 		if a.Code == Barred || a.Code == NotAllowed {
 			continue // a ban or the allowlist may lock out even the nickname's owner
 		}
+		atLimit := o.countLiveSessions(c.Identity) >= o.previous.values[setting.LimitSessions]
+		if a.Code == TooMany && atLimit && o.previous.level >= 3 && c.For != ForUser {
+			continue // only a terminal can always evict a session; ownershipModel checks which programs can
+		}
 		full := a.Code == TooMany && a.Refusal != nil &&
 			(a.Refusal.Limit == o.previous.values[setting.LimitAllSessions] || a.Refusal.Limit == o.previous.values[setting.LimitPeople])
 		switch {
@@ -309,8 +324,7 @@ func (o *observer) findConflictingNick(n lease.Nick, who id.Identity) string {
 		if h.owner == who {
 			continue
 		}
-		theirs := o.nicks[key].Skeletons
-		if key == n.Key || slices.ContainsFunc(n.Skeletons[:], func(sk string) bool { return slices.Contains(theirs[:], sk) }) {
+		if key == n.Key || shareSkeleton(n, o.nicks[key]) {
 			return key
 		}
 	}

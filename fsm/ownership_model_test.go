@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -11,12 +11,15 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
+	"moniker/fsm/refused"
+	"moniker/fsm/setting"
 	"moniker/test/long"
 )
 
 // ownershipModel is a simple reference implementation of nickname ownership. It uses flat maps, with no indexes or
-// deferred cleanup. Its settings are fixed, and its only limit is the number of nicknames per user.
+// deferred cleanup. Its settings are fixed, and its only limits are those on the nicknames and sessions of a user.
 type ownershipModel struct {
+	modelSettings
 	now      id.Time
 	last     id.Token
 	nodes    map[id.Node]id.Incarnation // the newest incarnation of each node
@@ -26,7 +29,17 @@ type ownershipModel struct {
 	keys     map[id.Fingerprint]modelKey // keys that were added or removed
 	codes    map[id.Identity]modelPairingCode
 	banned   map[id.Identity]id.Time // the expiry time of each ban; zero means permanent
-	people   map[id.Identity]bool    // the users who have had a session
+	people   map[id.Identity]bool    // the users who have had a nickname
+	blocked  map[refused.ID]lease.Nick
+	erasedAt map[id.Identity]id.Time // the last erasure of each user; the empty identity has the last ForgetSelf
+	reached  map[modelRule]bool
+}
+
+type modelSettings struct {
+	level                 uint64
+	maxNames, maxSessions int
+	grace, reservation    id.Duration
+	autoRegister          bool
 }
 
 type modelKey struct {
@@ -43,33 +56,44 @@ type modelIncarnation struct {
 	live     bool
 	extended bool
 	deadline id.Time
+	renewed  id.Time
 	counter  uint64
 	executed uint64
 }
 
 type modelSession struct {
-	who id.Identity
-	key string
-	by  id.Fingerprint
+	who     id.Identity
+	key     string
+	by      id.Fingerprint
+	purpose Purpose
+	claimed id.Time // the time of the login or of the last rename
 }
 
 type modelNick struct {
 	nick  lease.Nick
 	owner id.Identity
 	token id.Token
-	until id.Time // the end of the grace period, if the nickname has no session
+	until id.Time // the end of the grace period or reservation, if the nickname has no session
 
 	registered bool
 	reserved   bool // whether the nickname is reserved for its owner
+	team       bool
 }
 
-// newOwnershipModel returns a model that matches the initial state of newHarnessAllowingGuests.
-func newOwnershipModel() *ownershipModel {
+// newOwnershipModel returns a model that matches a cluster from startRandomLog.
+func newOwnershipModel(st *harness) *ownershipModel {
+	get := st.s.Settings().Get
 	return &ownershipModel{
+		modelSettings: modelSettings{
+			level: st.s.Level(), maxNames: int(get(setting.LimitNames)), maxSessions: int(get(setting.LimitSessions)),
+			grace: id.Duration(get(setting.LeaseGrace)), reservation: id.Duration(get(setting.RegistrationTTL)),
+			autoRegister: get(setting.RegistrationAuto) == 1,
+		},
+		blocked: map[refused.ID]lease.Nick{}, erasedAt: map[id.Identity]id.Time{}, reached: map[modelRule]bool{},
 		nodes: map[id.Node]id.Incarnation{nodeA: incA, nodeB: incB}, sessions: map[id.Session]modelSession{},
 		keys: map[id.Fingerprint]modelKey{}, codes: map[id.Identity]modelPairingCode{}, names: map[string]*modelNick{},
 		banned: map[id.Identity]id.Time{}, people: map[id.Identity]bool{}, incs: map[id.Incarnation]*modelIncarnation{
-			incA: {live: true, deadline: id.Time(ttl), executed: 3}, incB: {live: true, deadline: id.Time(ttl)},
+			incA: {live: true, deadline: id.Time(ttl), executed: st.next[incA]}, incB: {live: true, deadline: id.Time(ttl)},
 		},
 	}
 }
@@ -86,12 +110,8 @@ func (o *ownershipModel) nickSessions(key string) (all []id.Session) {
 
 func (o *ownershipModel) hasConflict(n lease.Nick, who id.Identity) bool {
 	for key, other := range o.names {
-		for _, a := range n.Skeletons {
-			for _, b := range other.nick.Skeletons {
-				if other.owner != who && (key == n.Key || a == b) {
-					return true
-				}
-			}
+		if other.owner != who && (key == n.Key || shareSkeleton(n, other.nick)) {
+			return true
 		}
 	}
 	return false
@@ -106,26 +126,28 @@ func (o *ownershipModel) countOwnedNicks(who id.Identity) (n int) {
 	return n
 }
 
-func (o *ownershipModel) hasRegisteredNick(who id.Identity) bool {
+func (o *ownershipModel) countRegisteredNicks(who id.Identity) (n int) {
 	for _, name := range o.names {
 		if name.owner == who && name.registered {
-			return true
+			n++
 		}
 	}
-	return false
+	return n
 }
 
 // attachSession attaches a session to a nickname that is free or already owned by the same identity.
-func (o *ownershipModel) attachSession(s id.Session, who id.Identity, by id.Fingerprint, n lease.Nick) {
-	o.people[who] = true
-	if had := o.names[n.Key]; had == nil || had.reserved {
+func (o *ownershipModel) attachSession(s id.Session, row modelSession, n lease.Nick) {
+	o.people[row.who] = true
+	switch had := o.names[n.Key]; {
+	case had == nil:
 		o.last++
-		o.names[n.Key] = &modelNick{nick: n, owner: who, token: o.last, registered: had != nil}
-		if had != nil {
-			o.names[n.Key].nick = had.nick
-		}
+		o.names[n.Key] = &modelNick{nick: n, owner: row.who, token: o.last}
+	case had.reserved:
+		o.last++
+		had.token, had.reserved = o.last, false
 	}
-	o.sessions[s] = modelSession{who, n.Key, by}
+	row.key, row.claimed = n.Key, o.now
+	o.sessions[s] = row
 }
 
 // detachSession removes a session from its nickname. If the nickname has no other session and the free argument is
@@ -140,11 +162,11 @@ func (o *ownershipModel) detachSession(s id.Session, free bool) {
 	case n.owner.Guest():
 		delete(o.names, key)
 	case free && n.registered:
-		n.reserved = true
+		o.reserve(n)
 	case free:
 		delete(o.names, key)
 	default:
-		n.until = o.now.Add(grace)
+		n.until = o.now.Add(o.grace)
 	}
 }
 
@@ -164,7 +186,7 @@ func (o *ownershipModel) endIncarnation(inc id.Incarnation) {
 func (o *ownershipModel) setRegistered(key string, on bool) {
 	n := o.names[key]
 	switch {
-	case n == nil:
+	case n == nil, !on && o.isKeptForTeam(key):
 	case n.reserved && !on:
 		delete(o.names, key)
 	default:
@@ -183,6 +205,7 @@ func (o *ownershipModel) apply(term uint64, stamp Stamp, ps []Proposal) {
 				continue
 			}
 			i.executed++
+			i.renewed = o.now
 			i.deadline, i.extended = max(i.deadline, o.now.Add(ttl)), false
 		}
 		o.run(p.From, p.Command)
@@ -193,28 +216,16 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 	isOwnSession := func(s id.Session) bool { _, ok := o.sessions[s]; return ok && s.Incarnation == from }
 	switch c := c.(type) {
 	case Attach:
-		_, exists := o.sessions[c.Session]
-		_, banned := o.banned[c.Identity]
-		full := o.names[c.Nick.Key] == nil && o.countOwnedNicks(c.Identity) >= 5
-		by := cmp.Or(c.By, c.Identity.First())
-		owner, admitted := o.keyOwner(by)
-		if !banned && c.Session.Incarnation == from && !exists && !full && !o.hasConflict(c.Nick, c.Identity) && admitted && owner == c.Identity {
-			o.attachSession(c.Session, c.Identity, by, c.Nick)
+		if c.Session.Incarnation == from {
+			o.logIn(c)
 		}
 	case Claim:
-		row := o.sessions[c.Session]
-		if !isOwnSession(c.Session) || row.key == c.Nick.Key || o.hasConflict(c.Nick, row.who) {
-			return
+		if isOwnSession(c.Session) {
+			o.claim(c)
 		}
-		stays := len(o.nickSessions(row.key)) > 1 || o.names[row.key].registered
-		if owned := o.countOwnedNicks(row.who); o.names[c.Nick.Key] == nil && (owned > 5 || owned == 5 && stays) {
-			return
-		}
-		o.detachSession(c.Session, true)
-		o.attachSession(c.Session, row.who, row.by, c.Nick)
 	case Release:
 		if isOwnSession(c.Session) {
-			o.detachSession(c.Session, true)
+			o.release(c.Session)
 		}
 	case Detach:
 		if isOwnSession(c.Session) {
@@ -235,35 +246,35 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 	case RenameName:
 		o.rename(c)
 	case FreeName:
-		for _, s := range o.nickSessions(c.Key) {
-			delete(o.sessions, s)
-		}
-		delete(o.names, c.Key)
+		o.free(c.Key)
+	case RefuseName:
+		o.blocked[refused.ID{Key: c.Nick.Key}] = c.Nick
+	case PermitName:
+		maps.DeleteFunc(o.blocked, func(b refused.ID, _ lease.Nick) bool { return b.Key == c.Key })
 	case KeepName:
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token && !row.who.Guest() {
-			o.names[row.key].registered = c.Keep
+			o.setRegistered(row.key, c.Keep)
 		}
 	case SetKept:
 		if n := o.names[c.Key]; n != nil && !(c.Keep && n.owner.Guest()) {
 			o.setRegistered(c.Key, c.Keep)
 		}
 	case ReserveName:
-		c.Owner = o.resolveUser(c.Owner)
-		if c.Owner == "" {
-			return
-		}
-		switch {
-		case o.hasConflict(c.Nick, c.Owner):
-		case o.names[c.Nick.Key] != nil:
-			o.setRegistered(c.Nick.Key, true)
-		case o.countOwnedNicks(c.Owner) < 5:
-			o.last++
-			o.names[c.Nick.Key] = &modelNick{nick: c.Nick, owner: c.Owner, token: o.last, registered: true, reserved: true}
+		o.reserveFor(c.Owner, c.Nick)
+	case JoinTeam:
+		o.joinTeam(c)
+	case LeaveTeam:
+		o.leaveTeam(c.Who)
+	case ForgetPerson:
+		o.erase(c.Who)
+	case ForgetSelf:
+		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token {
+			o.eraseSelf(row.who)
 		}
 	case GiveUp:
 		row, n := o.sessions[c.Session], o.names[c.Key]
 		if isOwnSession(c.Session) && o.names[row.key].token == c.Token && n != nil && n.owner == row.who && len(o.nickSessions(c.Key)) == 0 {
-			delete(o.names, c.Key)
+			o.free(c.Key)
 		}
 	case OpenCode:
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token && o.pairingCodeOwner(c.Proof) == "" && !row.who.Guest() {
@@ -274,7 +285,7 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 			delete(o.codes, who)
 		}
 	case AssignKey:
-		if !c.Who.Guest() && o.people[c.Who] && (c.Key.Own() == c.Who || !o.hasRegisteredNick(c.Key.Own())) {
+		if !c.Who.Guest() && o.people[c.Who] && (c.Key.Own() == c.Who || o.countRegisteredNicks(c.Key.Own()) == 0) {
 			o.addKey(c.Who, c.Key)
 		}
 	case RevokeKey:
@@ -287,12 +298,13 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 		if m, ok := o.nodes[c.Node]; ok && m == c.Replaces && c.Incarnation != 0 && o.incs[c.Incarnation] == nil {
 			o.endIncarnation(m)
 			o.nodes[c.Node] = c.Incarnation
-			o.incs[c.Incarnation] = &modelIncarnation{live: true, deadline: o.now.Add(ttl)}
+			o.incs[c.Incarnation] = &modelIncarnation{live: true, renewed: o.now, deadline: o.now.Add(ttl)}
 		}
 	case Exit:
 		o.endIncarnation(c.Incarnation)
 	case Renew:
 		if i := o.incs[c.Incarnation]; i != nil && i.live && c.Counter > i.counter {
+			i.renewed = o.now
 			i.counter, i.deadline, i.extended = c.Counter, max(i.deadline, o.now.Add(ttl)), false
 		}
 	case LeaderStart:
@@ -312,14 +324,7 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 				delete(o.banned, who)
 			}
 		}
-		for key, n := range o.names {
-			switch expired := len(o.nickSessions(key)) == 0 && n.until <= o.now; {
-			case expired && n.registered:
-				n.reserved = true // reservations never expire here, because no test log spans 90 days
-			case expired:
-				delete(o.names, key)
-			}
-		}
+		o.expireNicks()
 	}
 }
 
@@ -369,18 +374,10 @@ func (o *ownershipModel) addKey(who id.Identity, key id.Fingerprint) (added bool
 		return false
 	}
 	if own != who {
-		for s, row := range o.sessions {
-			if row.who == own {
-				delete(o.sessions, s)
-			}
+		if o.teamNick(own) != nil {
+			return false
 		}
-		for key, n := range o.names {
-			if n.owner == own {
-				delete(o.names, key)
-			}
-		}
-		delete(o.codes, own)
-		delete(o.people, own)
+		o.deleteUser(own)
 	}
 	if o.countValidKeys(who) == 0 {
 		o.keys[who.First()] = modelKey{who: who}
@@ -395,6 +392,9 @@ func (o *ownershipModel) removeKey(who id.Identity, key id.Fingerprint) {
 		return
 	}
 	o.keys[key] = modelKey{who, true}
+	if o.level >= 3 {
+		delete(o.codes, who)
+	}
 	for s, other := range o.sessions {
 		if other.by == key {
 			o.detachSession(s, false)
@@ -416,21 +416,6 @@ func (o *ownershipModel) ban(c Ban) {
 			o.detachSession(s, false)
 		}
 	}
-}
-
-func (o *ownershipModel) rename(c RenameName) {
-	n, on := o.names[c.Key], o.nickSessions(c.Key)
-	if len(on) == 0 || c.To.Key == c.Key || o.hasConflict(c.To, n.owner) || o.names[c.To.Key] == nil && o.countOwnedNicks(n.owner) > 5 {
-		return
-	}
-	registered := n.registered
-	n.registered = false
-	for _, s := range on {
-		row := o.sessions[s]
-		o.detachSession(s, true)
-		o.attachSession(s, row.who, row.by, c.To)
-	}
-	o.names[c.To.Key].registered = registered || o.names[c.To.Key].registered
 }
 
 // diff describes the first difference between the real state and the model, or returns "" if they match.
@@ -461,39 +446,60 @@ func (o *ownershipModel) diff(s *State) string {
 		case len(on) == 0:
 			state = lease.Grace
 		}
-		if got.State != state || got.Registered != n.registered || got.Owner != n.owner || got.Token != n.token || !slices.Equal(got.Live, on) {
+		if got.State != state || got.Registered != n.registered || got.Team != n.team ||
+			got.Owner != n.owner || got.Token != n.token || !slices.Equal(got.Live, on) {
 			return fmt.Sprintf("%s is %+v, the twin's %+v with %v", key, got, n, on)
 		}
-		if state == lease.Grace && got.Until != n.until {
-			return fmt.Sprintf("%s is in grace until %d, the twin's until %d", key, got.Until, n.until)
+		if state != lease.Held && got.Until != n.until {
+			return fmt.Sprintf("%s is kept until %d, the twin's until %d", key, got.Until, n.until)
 		}
 	}
 	return ""
 }
 
+// compareWithModel applies a random log to a cluster and to the model, and fails at the first difference. It returns
+// the rules that the log reached.
+func compareWithModel(t rapid.TB, begin *harness, c *logGenerator) map[modelRule]bool {
+	w := newOwnershipModel(begin)
+	for index := begin.index + 1; index < begin.index+80; index++ {
+		term, data, ps, stamp := c.randomEntry()
+		if _, err := c.s.Apply(index, term, data); err != nil {
+			t.Fatalf("entry %d: %v", index, err)
+		}
+		w.apply(term, stamp, ps)
+		if d := w.diff(c.s); d != "" {
+			t.Fatalf("entry %d: %s\nits proposals: %#v", index, d, ps)
+		}
+		if c.oneIn(20) {
+			c.s = cloneViaSnapshot(t, c.s)
+		}
+	}
+	return w.reached
+}
+
 func TestOwnershipAgreesWithModel(t *testing.T) {
 	long.ReduceRandomCases()
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
-		begin := newHarnessAllowingGuests(t)
-		c := newLogGenerator(rapidSource(rt), begin)
-		c.mix = mixOwnership
-		if c.oneIn(2) {
-			c.mix = mixKeys
-		}
-		w := newOwnershipModel()
-		for index := begin.index + 1; index < begin.index+80; index++ {
-			term, data, ps, stamp := c.randomEntry()
-			if _, err := c.s.Apply(index, term, data); err != nil {
-				rt.Fatalf("entry %d: %v", index, err)
-			}
-			w.apply(term, stamp, ps)
-			if d := w.diff(c.s); d != "" {
-				rt.Fatalf("entry %d: %s", index, d)
-			}
-			if c.oneIn(20) {
-				c.s = cloneViaSnapshot(rt, c.s)
-			}
-		}
+	checkAtLevels(t, func(t *testing.T, rt *rapid.T, level uint64) {
+		mix := rapid.SampledFrom([]commandMix{mixLimits, mixOwnership, mixKeys}).Draw(rt, "mix")
+		begin, c := startRandomLog(t, rapidSource(rt), level, mix)
+		compareWithModel(rt, begin, c)
 	})
+}
+
+// Agreement with the model proves nothing about a rule that no log reaches. The seeds are fixed.
+func TestRandomLogsReachRareOwnershipRules(t *testing.T) {
+	long.Only(t, "it replays many logs")
+	t.Parallel()
+	const logs = 100
+	missing := rareRules()
+	for seed := uint64(0); seed < logs && len(missing) > 0; seed++ {
+		t.Log("seed", seed)
+		begin, c := startRandomLog(t, seededSource(seed), Newest, mixLimits)
+		reached := compareWithModel(t, begin, c)
+		missing = slices.DeleteFunc(missing, func(r modelRule) bool { return reached[r] })
+	}
+	if len(missing) > 0 {
+		t.Errorf("%d logs do not reach %q", logs, missing)
+	}
 }

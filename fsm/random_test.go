@@ -46,6 +46,7 @@ const (
 	mixElections             // frequent leader changes
 	mixKeys                  // nickname ownership, and users with several keys
 	mixModeration            // rooms, with bans, mutes and operators
+	mixLimits                // nickname ownership, with few users, low limits and short periods
 	numMixes
 )
 
@@ -76,6 +77,9 @@ func (g *logGenerator) randomNode() id.Node {
 }
 
 func (g *logGenerator) randomIdentity() id.Identity {
+	if g.mix == mixLimits && !g.oneIn(5) {
+		return []id.Identity{alice, alice, alice, bob}[g.intN(4, "busy user")]
+	}
 	return []id.Identity{alice, bob, "SHA256:carol", "SHA256:dave", "SHA256:eve", id.Guest("1"), id.Guest("2")}[g.intN(7, "who")]
 }
 
@@ -207,8 +211,8 @@ func (g *logGenerator) randomAttach(from id.Incarnation) Attach {
 	if g.s.Level() > 1 && g.oneIn(6) {
 		a.For = ForCommand
 	}
-	if g.s.Level() > 2 && g.oneIn(6) {
-		a.For = ForBot
+	if g.s.Level() > 2 && g.oneIn(3) {
+		a.For = []Purpose{ForBot, ForBot, ForPipe}[g.intN(3, "program")]
 	}
 	return a
 }
@@ -251,21 +255,24 @@ func (g *logGenerator) randomKeyCommand(s id.Session) Command {
 
 // randomCommand returns a random command for the stream of the given incarnation.
 func (g *logGenerator) randomCommand(from id.Incarnation) Command {
+	if g.mix == mixLimits && g.oneIn(2) {
+		return g.randomClaim(from)
+	}
 	if g.s.Level() >= 3 && g.oneIn(16) {
 		return g.randomErasureCommand(g.randomSession(from))
 	}
-	if g.s.Level() >= 4 && g.oneIn(16) {
+	if g.s.Level() >= 4 && (g.oneIn(16) || g.mix == mixLimits && g.oneIn(8)) {
 		return g.randomLevel4Command()
 	}
 	if g.mix == mixModeration && !g.oneIn(8) {
 		return g.randomOnlineUserCommand(from)
 	}
-	if g.s.Level() > 1 && g.oneIn(8) { // check the level first, so that level 1 consumes no random number here and existing seeds produce the same logs
+	if g.s.Level() > 1 && g.oneIn(8) {
 		return g.randomLevel2Command(from)
 	}
 	s := g.randomSession(from)
 	kinds := 62
-	if g.mix == mixOwnership || g.mix == mixKeys {
+	if g.mix.isModelled() {
 		kinds = 26
 	}
 	if g.oneIn(12) || g.mix == mixKeys && g.oneIn(2) {
@@ -570,6 +577,14 @@ func (g *logGenerator) randomBanSubject() string {
 
 // randomUnsequencedCommand returns a random command of a kind that bypasses streams.
 func (g *logGenerator) randomUnsequencedCommand() Command {
+	if g.mix == mixLimits {
+		if r, ok := g.restartEndedNode(); ok {
+			return r
+		}
+		if g.oneIn(4) {
+			return Tick{}
+		}
+	}
 	if g.mix == mixElections && !g.oneIn(3) {
 		return []Command{LeaderStart{nodeA}, Tick{}}[g.intN(2, "leads")]
 	}
@@ -634,6 +649,9 @@ func (g *logGenerator) randomEntry() (term uint64, data []byte, ps []Proposal, s
 		timeSteps = timeSteps[8:12]
 	}
 	g.now = g.now.Add(id.Duration(timeSteps[g.intN(len(timeSteps), "passes")]))
+	if g.mix == mixLimits && g.oneIn(40) {
+		g.now = g.now.Add(id.Hour) // reservations expire
+	}
 	if due, ok := g.s.Due(); ok && due > g.now && due < g.now.Add(20*id.Second) && g.mix != mixMessages && g.oneIn(10) {
 		g.now = due - id.Time(g.intN(2, "just before"))
 	}

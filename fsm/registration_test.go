@@ -11,7 +11,7 @@ import (
 
 // newAutoRegisterHarness returns a cluster with registration.auto enabled.
 func newAutoRegisterHarness(t *testing.T) *harness {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.mustApply(incA+200, SetSetting{setting.RegistrationAuto, 1, ""})
 	return st
 }
@@ -43,7 +43,7 @@ func TestAutomaticRegistrationNeedsLevel3(t *testing.T) {
 }
 
 func TestExistingUserIsRegisteredAtNextLogin(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.logIn("alice", ForUser)
 	st.mustApply(incA+200, SetSetting{setting.RegistrationAuto, 1, ""})
 	st.wantRegistered("alice", false)

@@ -70,8 +70,8 @@ func TestSameLogProducesSameStateOnAllReplicas(t *testing.T) {
 	long.ReduceRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		begin := newHarness(t)
-		if level := rapid.SampledFrom([]uint64{1, Newest, Newest - 1}).Draw(rt, "level"); level > 1 {
+		begin := newHarnessFoundedAt(t, 1)
+		if level := rapid.SampledFrom([]uint64{Newest, 1, Newest - 1}).Draw(rt, "level"); level > 1 {
 			begin = newHarnessAtLevel(t, level)
 		}
 		c := newLogGenerator(rapidSource(rt), begin)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReplyLinkSurvivesEditAndParentDeletion(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	alice, bob := st.logIn("alice", ForUser), st.logIn("bob", ForUser)
 	question := bob.mustApply(Post{Room: room.Lobby, Text: "Friday?"}).Event
 	reply := Post{Room: room.Lobby, Text: "yes", Line: "l1", ReplyTo: question}
@@ -26,7 +26,7 @@ func TestReplyLinkSurvivesEditAndParentDeletion(t *testing.T) {
 }
 
 func TestReplyRequiresParentInSameRoomOrConversation(t *testing.T) {
-	st := newHarnessAtLevel(t, 3)
+	st := newUpgradedHarness(t)
 	alice, bob := st.logIn("alice", ForUser), st.logIn("bob", ForUser)
 	deleted := bob.mustApply(Post{Room: room.Lobby, Text: "oops"}).Event
 	bob.mustApply(Amend{Place: room.Lobby, Of: deleted})

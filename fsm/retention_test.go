@@ -34,7 +34,7 @@ func (st *harness) inMemoryMessageIDs(place string) (ids []id.Event) {
 
 func TestMessageExpiryAffectsStateAndArchiveEqually(t *testing.T) {
 	for _, place := range []string{chess, ""} {
-		st := newHarnessAtNewestLevel(t)
+		st := newUpgradedHarness(t)
 		hana := st.addUsersToChessRoom("hana", "ivo")[0]
 		direct := hana.mustApply(Post{To: "ivo", Text: "psst"}).Event
 		var posted []id.Event
@@ -77,7 +77,7 @@ func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := newHarnessAtNewestLevel(t)
+			st := newUpgradedHarness(t)
 			hana := st.addUsersToChessRoom("hana")[0]
 			hana.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
 			r, _ := st.s.Rooms().Room(chess)
@@ -89,12 +89,12 @@ func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 }
 
 func TestMessageExpiryRefusesCutoffInFuture(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
 }
 
 func TestRoomRetentionCannotExceedClusterRetention(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo")
 	u[0].mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)})
 	u[1].wantRefused(RoomRetain{Room: chess, Keeps: id.Hour}, NotOperator)
@@ -109,7 +109,7 @@ func TestRoomRetentionCannotExceedClusterRetention(t *testing.T) {
 }
 
 func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	hana := st.addUsersToChessRoom("hana")[0]
 	before := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
 	r, _ := st.s.Rooms().Room(chess)
@@ -125,7 +125,7 @@ func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
 }
 
 func TestClosedRoomIsErasedOnlyIfItHasRetentionPeriod(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	hana := st.addUsersToChessRoom("hana")[0]
 	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 0 {
 		t.Errorf("a room without an age is erased by %+v", e)

@@ -72,7 +72,7 @@ func TestMutedMemberIsNotPromotedToRoomOperator(t *testing.T) {
 }
 
 func TestRoomOfMutedMembersHasNoOperatorUntilFormerOperatorRejoins(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "troll", "spammer")
 	hana, troll, spammer := u[0], u[1], u[2]
 	hana.muteInChessRoom(troll, id.Second)
@@ -97,7 +97,7 @@ func TestRoomOfMutedMembersHasNoOperatorUntilFormerOperatorRejoins(t *testing.T)
 }
 
 func TestFormerOperatorCanRejoinPrivateRoomThatHasNoOperator(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "troll", "admin")
 	hana, troll, admin := u[0], u[1], u[2]
 	admin.mustApply(Part{Room: chess})
@@ -119,7 +119,7 @@ func TestFormerOperatorCanRejoinPrivateRoomThatHasNoOperator(t *testing.T) {
 }
 
 func TestDirectMessagePermissionSurvivesHistoryEviction(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ci")
 	hana, ci := u[0], u[1]
 	hana.mustApply(SetOwn{Name: profile.Private, Value: profile.Known})
@@ -142,7 +142,7 @@ func TestRoomWithoutOperatorViolatesInvariantBelowLevel3(t *testing.T) {
 }
 
 func TestRoomIsNotLeftWithOnlyMutedOperator(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "troll", "ivo")
 	hana, troll, ivo := u[0], u[1], u[2]
 	posted := ivo.mustApply(Post{Room: chess, Text: "e4"}).Event
@@ -155,7 +155,7 @@ func TestRoomIsNotLeftWithOnlyMutedOperator(t *testing.T) {
 }
 
 func TestMuteDoesNotRevokeRoomOperatorStatus(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "zoe")
 	st.mustApply(u[0].s.Incarnation, Ban{What: ban.Mute, Subject: string(u[0].who), For: id.Minute})
 	u[1].mustApply(Part{Room: chess})
@@ -164,7 +164,7 @@ func TestMuteDoesNotRevokeRoomOperatorStatus(t *testing.T) {
 }
 
 func TestOnlyOperatorsCanPostInReadOnlyRoom(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	hana, ivo, tea := u[0], u[1], u[2]
 	tea.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
@@ -208,7 +208,7 @@ func TestPrivacyPreferenceRestrictsDirectMessageSenders(t *testing.T) {
 			"admin":      func(_, v testUser) { v.st.mustApply(v.s.Incarnation, AddOperator{Identity: v.who}) },
 		} {
 			t.Run(policy+"/"+name, func(t *testing.T) {
-				st := newHarnessAtNewestLevel(t)
+				st := newUpgradedHarness(t)
 				hana, v := st.addUsersToChessRoom("hana")[0], st.logIn(name, ForUser)
 				hana.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
 				v.mustApply(joinCommand(id.Session{}, 0, "#other"))

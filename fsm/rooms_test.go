@@ -25,8 +25,11 @@ type roomHarness struct {
 	token   map[id.Identity]id.Token
 }
 
-func newRoomHarness(t testing.TB) *roomHarness {
-	c := &roomHarness{newHarness(t), map[id.Identity]id.Session{}, map[id.Identity]id.Token{}}
+func newRoomHarness(t testing.TB) *roomHarness { return startRoom(newHarness(t)) }
+
+// startRoom logs alice, bob and clara in to a cluster, and lets them join #r.
+func startRoom(st *harness) *roomHarness {
+	c := &roomHarness{st, map[id.Identity]id.Session{}, map[id.Identity]id.Token{}}
 	c.advanceTime(id.Second)
 	for i, who := range []id.Identity{alice, bob, clara} {
 		c.session[who] = sessionID(incA, uint64(i+1))
@@ -510,23 +513,30 @@ func TestRoomOperatorCanDeleteMessages(t *testing.T) {
 }
 
 func TestBanningAndAllowlistingFindUserByAnyOfTheirKeys(t *testing.T) {
-	c := newRoomHarness(t)
-	c.mustApply(incA, OpenCode{c.session[bob], c.token[bob], keyring.Proof{7}})
-	c.mustApply(incA, AddKey{"SHA256:second", keyring.Proof{7}})
-	c.mustApply(incA, Ban{ban.Out, "SHA256:second", 0, "", ""})
-	c.wantEvents(turn.Banned, turn.Detached, turn.Graced)
-	c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Barred)
-	c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})
-	c.mustApply(incA, Ban{ban.Out, string(bob), 0, "", ""})
-	c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})
-	c.setSetting(setting.Allowlist, 1)
-	c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, NotAllowed)
-	c.mustApply(incA, Allow{"SHA256:second", "bob's laptop", ""})
-	c.attach(sessionID(incA, 9), bob, nick("bob"))
-	c.mustApply(incA, Disallow{"SHA256:second", ""})
-	c.wantRefused(incA, Disallow{"SHA256:second", ""}, NotThere)
-	c.mustApply(incA, RemoveKey{sessionID(incA, 9), c.s.Lease().Name("bob").Token, "SHA256:second"})
-	c.wantRefused(incA, Ban{ban.Out, "SHA256:second", 0, "", ""}, KeyDenied)
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		c := startRoom(st)
+		c.mustApply(incA, OpenCode{c.session[bob], c.token[bob], keyring.Proof{7}})
+		c.mustApply(incA, AddKey{"SHA256:second", keyring.Proof{7}})
+		c.mustApply(incA, Ban{ban.Out, "SHA256:second", 0, "", ""})
+		c.wantEvents(turn.Banned, turn.Detached, turn.Graced)
+		c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Barred)
+		c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})
+		c.mustApply(incA, Ban{ban.Out, string(bob), 0, "", ""})
+		c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})
+		c.setSetting(setting.Allowlist, 1)
+		c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, NotAllowed)
+		c.mustApply(incA, Allow{"SHA256:second", "bob's laptop", ""})
+		login := Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}
+		if c.s.Level() >= KeyListLevel { // only the listed key is admitted
+			c.wantRefused(incA, login, NotAllowed)
+			login.By = "SHA256:second"
+		}
+		c.mustApply(incA, login)
+		c.mustApply(incA, Disallow{"SHA256:second", ""})
+		c.wantRefused(incA, Disallow{"SHA256:second", ""}, NotThere)
+		c.mustApply(incA, RemoveKey{sessionID(incA, 9), c.s.Lease().Name("bob").Token, "SHA256:second"})
+		c.wantRefused(incA, Ban{ban.Out, "SHA256:second", 0, "", ""}, KeyDenied)
+	})
 }
 
 func TestGuestMutesAreRemovedWhenGuestLeaves(t *testing.T) {
@@ -553,7 +563,7 @@ func TestGuestMutesAreRemovedWhenGuestLeaves(t *testing.T) {
 }
 
 func TestSafeLeaveIsRefusedIfItWouldDeleteRoomHistory(t *testing.T) {
-	u := newHarnessAtNewestLevel(t).addUsersToChessRoom("hana", "ivo")
+	u := newUpgradedHarness(t).addUsersToChessRoom("hana", "ivo")
 	hana, ivo := u[0], u[1]
 	hana.mustApply(Post{Room: chess, Text: "e4"})
 	ivo.mustApply(PartSafely{Room: chess})

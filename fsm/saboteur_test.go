@@ -26,6 +26,9 @@ type fault struct {
 	snapshot func(r *faultyReplica, bodies [][]byte) [][]byte
 	// detectedBy lists the checks that must detect the fault. Other checks may detect it too.
 	detectedBy []string
+	// seeds lists logs that expose a rarely triggered fault. They are tried first, only to save time. After changing
+	// the log generator, copy new seeds from the output of go test -v.
+	seeds []uint64
 }
 
 // These checks can detect a fault, in addition to the observer's invariants.
@@ -73,7 +76,7 @@ func (r *faultyReplica) restart() error {
 	if r.fault.snapshot != nil {
 		bodies = r.fault.snapshot(r, bodies)
 	}
-	back, err := Restore(buildSnapshot(bodies, -1, nil))
+	back, err := Restore(buildSnapshot(r.s.Level(), bodies, -1, nil))
 	if err == nil {
 		r.s = back
 	}
@@ -82,16 +85,14 @@ func (r *faultyReplica) restart() error {
 
 // runChecksOnRandomLog applies a random log to a replica with the given fault. It returns the first failure reported
 // by each check. If check names are given, it stops as soon as all of those checks have failed.
-func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, f fault, m commandMix, entries int, wanted ...string) map[string]string {
-	begin := newHarnessAllowingGuests(t)
+func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, level uint64, f fault, m commandMix, entries int, wanted ...string) map[string]string {
+	begin, c := startRandomLog(t, draw, level, m)
 	correct, err := Restore(begin.s.Image().Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newLogGenerator(draw, begin)
-	c.mix = m
 	r := &faultyReplica{s: begin.s, fault: f}
-	obs, w := newObserver(begin.s), newOwnershipModel()
+	obs, w := newObserver(begin.s), newOwnershipModel(begin)
 	detected := map[string]string{}
 	record := func(check string, entry id.Index, what any) {
 		if _, already := detected[check]; !already {
@@ -115,8 +116,8 @@ func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, f fault, m com
 		if err := r.s.Invariants(); err != nil {
 			record(byInvariants, index, err)
 		}
-		w.apply(term, stamp, ps)
-		if m == mixOwnership || m == mixKeys {
+		if m.isModelled() {
+			w.apply(term, stamp, ps)
 			if d := w.diff(r.s); d != "" {
 				record(byModel, index, d)
 			}
@@ -155,8 +156,9 @@ func compareWithCorrectReplica(correct, other *State, index id.Index, term uint6
 func TestInvariantsHoldOnRandomLogs(t *testing.T) {
 	long.ReduceRandomCases()
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
-		if detected := runChecksOnRandomLog(t, rapidSource(rt), fault{}, commandMix(rapid.IntRange(0, int(numMixes)-1).Draw(rt, "mood")), 80); len(detected) > 0 {
+	checkAtLevels(t, func(t *testing.T, rt *rapid.T, level uint64) {
+		mix := commandMix(rapid.IntRange(0, int(numMixes)-1).Draw(rt, "mix"))
+		if detected := runChecksOnRandomLog(t, rapidSource(rt), level, fault{}, mix, 80); len(detected) > 0 {
 			rt.Fatalf("an honest replica is suspected: %v", detected)
 		}
 	})
@@ -176,15 +178,12 @@ func TestEveryInvariantHasInjectedFault(t *testing.T) {
 	}
 }
 
-// revealingSeeds lists the seeds of logs that expose rarely triggered faults. They are tried first, only to save
-// time. After changing the log generator, copy new seeds from the output of go test -v.
-var revealingSeeds = []uint64{1, 5, 62, 16, 60, 64, 35, 97, 159, 85, 68, 54, 26, 179, 37, 95, 100, 3, 4}
-
-// Every injected fault must be detected by its required checks within a bounded number of random logs.
+// Every injected fault must be detected by its required checks within a bounded number of random logs. The seeds are
+// fixed, and do not depend on RAPID_SEED.
 func TestSaboteursAreCaught(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
-	const logs, entries = 400, 80
+	const logs, entries = 1000, 80
 	for n, f := range allFaults() {
 		if !long.Enabled() && n%5 != 0 {
 			continue
@@ -194,16 +193,16 @@ func TestSaboteursAreCaught(t *testing.T) {
 			missing := func() []string {
 				return slices.DeleteFunc(slices.Clone(f.detectedBy), func(check string) bool { return detected[check] != "" })
 			}
+			seeds := slices.Clone(f.seeds)
 			for i := range uint64(logs) {
-				seed := i + 1
-				if i < uint64(len(revealingSeeds)) {
-					seed = revealingSeeds[i]
-				}
+				seeds = append(seeds, i+1)
+			}
+			for _, seed := range seeds {
 				left := missing()
 				if len(left) == 0 {
 					break
 				}
-				for check, what := range runChecksOnRandomLog(t, seededSource(seed), f, commandMix(seed%uint64(numMixes)), entries, left...) {
+				for check, what := range runChecksOnRandomLog(t, seededSource(seed), Newest, f, commandMix(seed%uint64(numMixes)), entries, left...) {
 					detected[check] = cmp.Or(detected[check], fmt.Sprintf("log %d, %s", seed, what))
 				}
 			}

@@ -13,7 +13,7 @@ import (
 
 // newSharedSecretHarness returns a cluster of the nodes n1 and n2 whose shared secret has the fingerprint "f".
 func newSharedSecretHarness(t *testing.T) *harness {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.mustApply(0, Register{nodeA, upgradedIncA, incA, "a:1", "a:2", Newest})
 	st.mustApply(0, Register{nodeB, upgradedIncB, incB, "b:1", "b:2", Newest})
 	st.mustApply(0, RaiseLevel{Level: Newest})
@@ -88,7 +88,7 @@ func TestRemovedNodeCannotRejoinWithSecret(t *testing.T) {
 }
 
 func TestNodeRemovedBeforeSecretWasSetCannotRejoin(t *testing.T) {
-	st := newHarness(t)
+	st := newHarnessFoundedAt(t, 1)
 	st.mustApply(incA, RemoveMember{nodeB})
 	st.mustApply(0, Register{nodeA, upgradedIncA, incA, "a:1", "a:2", Newest})
 	st.mustApply(0, RaiseLevel{Level: Newest})

@@ -24,17 +24,18 @@ func TestReleaseOfLastSessionFreesNick(t *testing.T) {
 }
 
 func TestReleaseEndsSessionAfterRename(t *testing.T) {
-	st := newHarness(t)
-	s := sessionID(incA, 1)
-	st.attach(s, alice, nick("alice"))
-	st.mustApply(incA, Claim{s, nick("al")})
-	st.mustApply(incA, Release{Session: s}) // proposed before the rename took effect
-	st.wantNick("al", lease.Free, "")
-	st.wantNick("alice", lease.Free, "")
-	st.wantRefused(incA, Release{Session: s}, NoSession)
-	st.attach(sessionID(incA, 2), alice, nick("alice"))
-	st.wantRefused(incB, Release{Session: sessionID(incA, 2)}, NoSession) // a session of another node
-	st.wantRefused(incB, Detach{Session: sessionID(incA, 2)}, NoSession)
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		s := sessionID(incA, 1)
+		st.attach(s, alice, nick("alice"))
+		st.mustApply(incA, Claim{s, nick("al")})
+		st.mustApply(incA, Release{Session: s}) // proposed before the rename took effect
+		st.wantNick("al", lease.Free, "")
+		st.wantVacated("alice", alice)
+		st.wantRefused(incA, Release{Session: s}, NoSession)
+		st.attach(sessionID(incA, 2), alice, nick("alice"))
+		st.wantRefused(incB, Release{Session: sessionID(incA, 2)}, NoSession) // a session of another node
+		st.wantRefused(incB, Detach{Session: sessionID(incA, 2)}, NoSession)
+	})
 }
 
 // Sessions of an ended incarnation do not prevent the release of a nickname, whether or not a Tick has removed them.
@@ -96,23 +97,24 @@ func TestDetachOfUnknownSessionChangesNothing(t *testing.T) {
 // The connection ends while its Attach or Claim is in flight. The subsequent Detach must leave no session, whatever
 // the result of the earlier command.
 func TestDetachAfterInFlightAttachLeavesNoSession(t *testing.T) {
-	st := newHarness(t)
-	s := sessionID(incA, 1)
-	attach := st.nextProposal(incA, Attach{Session: s, Identity: alice, Nick: nick("alice")})
-	claim := st.nextProposal(incA, Claim{s, nick("al")})
-	detach := st.nextProposal(incA, Detach{Session: s})
-	st.applyEntry(detach) // arrives out of order, so it is not executed
-	if st.last.Answers[0].Code != 0 {
-		t.Fatalf("answered %+v", st.last.Answers[0])
-	}
-	st.applyEntry(attach, claim, detach)
-	st.wantNick("alice", lease.Free, "")
-	st.wantNick("al", lease.Grace, alice)
-	st.applyEntry(attach, claim, detach) // sent again to a new leader
-	st.wantEvents()
-	if _, ok := st.s.Lease().Session(s); ok {
-		t.Fatal("a ghost")
-	}
+	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
+		s := sessionID(incA, 1)
+		attach := st.nextProposal(incA, Attach{Session: s, Identity: alice, Nick: nick("alice")})
+		claim := st.nextProposal(incA, Claim{s, nick("al")})
+		detach := st.nextProposal(incA, Detach{Session: s})
+		st.applyEntry(detach) // arrives out of order, so it is not executed
+		if st.last.Answers[0].Code != 0 {
+			t.Fatalf("answered %+v", st.last.Answers[0])
+		}
+		st.applyEntry(attach, claim, detach)
+		st.wantVacated("alice", alice)
+		st.wantNick("al", lease.Grace, alice)
+		st.applyEntry(attach, claim, detach) // sent again to a new leader
+		st.wantEvents()
+		if _, ok := st.s.Lease().Session(s); ok {
+			t.Fatal("a ghost")
+		}
+	})
 }
 
 func TestKickStartsGracePeriod(t *testing.T) {
@@ -151,7 +153,7 @@ func TestKickIgnoresEndedSessions(t *testing.T) {
 // An exec command does not count as an interactive login. It does not change the data stored for the user's next
 // login, and its events are marked so that readers can distinguish them.
 func TestExecSessionDoesNotCountAsInteractiveLogin(t *testing.T) {
-	st := newHarnessAtNewestLevel(t)
+	st := newUpgradedHarness(t)
 	inc := incA + 200
 	s, script := sessionID(inc, 1), sessionID(inc, 2)
 	st.attach(s, alice, nick("alice"))

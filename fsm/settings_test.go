@@ -9,7 +9,7 @@ import (
 )
 
 func TestMotdIsStoredAndLengthLimited(t *testing.T) {
-	st := newHarnessAllowingGuests(t)
+	st := newHarness(t).allowGuests()
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.mustApply(incA, SetMotd{"disks are changed at noon", alice})
 	st.wantEvents(turn.MotdSet)

@@ -34,8 +34,8 @@ func (s *State) countScannedRows(f func()) (n int) {
 func TestCommandsDoNotScanLargeTables(t *testing.T) {
 	long.SkipIfShort(t, "it fills a large state")
 	t.Parallel()
-	t.Run("level 1", func(t *testing.T) { checkCommandsScanFewRows(newHarness(t), incA) })
-	t.Run("newest level", func(t *testing.T) { checkCommandsScanFewRows(newHarnessAtNewestLevel(t), incA+200) })
+	t.Run("level 1", func(t *testing.T) { checkCommandsScanFewRows(newHarnessFoundedAt(t, 1), incA) })
+	t.Run("newest level", func(t *testing.T) { checkCommandsScanFewRows(newUpgradedHarness(t), incA+200) })
 }
 
 func checkCommandsScanFewRows(st *harness, inc id.Incarnation) {

@@ -35,7 +35,7 @@ func TestTeamNickExpiresOnlyAfterUserLeavesTeam(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := newHarnessAtLevel(t, 4)
+			st := newUpgradedHarness(t)
 			reservation := id.Duration(st.s.Settings().Get(setting.RegistrationTTL))
 			st.mustApply(upgradedIncA, Detach{Session: st.logInTeamMember("alice").s})
 			st.mustApply(upgradedIncA, JoinTeam{Nick: nick("bob"), Owner: bob}) // bob has never logged in
@@ -57,7 +57,7 @@ func TestTeamNickExpiresOnlyAfterUserLeavesTeam(t *testing.T) {
 }
 
 func TestTeamNickCannotBeFreedOrReassigned(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	st.mustApply(upgradedIncA, SetSetting{setting.RegistrationAuto, 1, ""})
 	v := st.logInTeamMember("alice")
 	st.logIn("bob", ForUser).mustApply(OpenCode{Proof: keyring.Proof{1}})
@@ -77,7 +77,7 @@ func TestTeamNickCannotBeFreedOrReassigned(t *testing.T) {
 }
 
 func TestNewTeamNickReplacesOldOne(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	for _, name := range []string{"alice", "ali", "ali"} {
 		st.mustApply(upgradedIncA, JoinTeam{Nick: nick(name), Owner: alice})
 	}
@@ -89,7 +89,7 @@ func TestNewTeamNickReplacesOldOne(t *testing.T) {
 }
 
 func TestChangingTeamNickRenamesLiveSessions(t *testing.T) {
-	st := newHarnessAtLevel(t, 4)
+	st := newUpgradedHarness(t)
 	v := st.logInTeamMember("alice")
 	st.mustApply(upgradedIncA, JoinTeam{Nick: nick("ali"), Owner: alice})
 	st.wantNick("alice", lease.Free, "")

@@ -98,7 +98,7 @@ func (w *storyRunner) formatPresence(who id.Identity) string {
 
 func formatReason(y turn.Why) string {
 	texts := [...]string{
-		turn.WasFree: "it was free", turn.ItsOwner: "it is its owner's", turn.LinkEnded: "the connection ended", turn.Quit: "/quit",
+		turn.WasFree: "it was free", turn.ItsOwner: "it is its owner's", turn.LinkEnded: "the connection ended", turn.Quit: "/release",
 		turn.Nick: "/nick", turn.NodeExpired: "its lease is over", turn.NodeReplaced: "it was started again", turn.NodeExited: "it was stopped",
 		turn.NodeRemoved: "it was removed", turn.GraceOver: "grace is over", turn.ByOperator: "an operator's hand",
 		turn.GaveWay: "it gave way to a newer one", turn.WasReserved: "it was reserved", turn.Unused: "it was not used for too long",

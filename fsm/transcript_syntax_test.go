@@ -34,7 +34,7 @@ func clusterSyntaxRules() []syntaxRule {
 		{`(n\d) starts`, func(w *storyRunner, m []string) []Proposal {
 			previous := w.nodes[m[1]]
 			w.nodes[m[1]] = max(previous, id.Incarnation(m[1][1]-'0')<<8) + 1
-			return w.unsequencedProposal(Register{Node: nodeID(m[1]), Incarnation: w.nodes[m[1]], Replaces: previous, Version: 1})
+			return w.unsequencedProposal(Register{Node: nodeID(m[1]), Incarnation: w.nodes[m[1]], Replaces: previous, Version: Newest})
 		}},
 		{`(n\d) renews`, func(w *storyRunner, m []string) []Proposal {
 			inc := w.nodes[m[1]]
@@ -137,7 +137,7 @@ func userSyntaxRules() []syntaxRule {
 		{`types`, func(w *storyRunner, m []string) []Proposal {
 			return w.terminalProposal(SetIdle{w.current.session, false, 0})
 		}},
-		{`/quit`, func(w *storyRunner, m []string) []Proposal {
+		{`/release`, func(w *storyRunner, m []string) []Proposal {
 			return w.terminalProposal(Release{Session: w.current.session})
 		}},
 		{`is gone`, func(w *storyRunner, m []string) []Proposal {
@@ -234,11 +234,11 @@ func (w *storyRunner) addNode(name string) {
 	w.nodes[name] = inc
 	token := "for " + name
 	if name == "n1" {
-		w.applyEntry(Stamp{}, w.unsequencedProposal(Found{"c", nodeID(name), name, "p", "s", 0}))
+		w.applyEntry(Stamp{}, w.unsequencedProposal(Found{"c", nodeID(name), name, "p", "s", Newest}))
 	} else {
 		w.applyEntry(Stamp{}, slices.Concat(
 			w.sequencedProposal(0, MakeToken{ID: token, Role: member.Voter, TTL: id.Hour}),
 			w.sequencedProposal(0, AddMember{token, nodeID(name), name, "p", "s"})))
 	}
-	w.applyEntry(Stamp{}, w.unsequencedProposal(Register{Node: nodeID(name), Incarnation: inc, Version: 1}))
+	w.applyEntry(Stamp{}, w.unsequencedProposal(Register{Node: nodeID(name), Incarnation: inc, Version: Newest}))
 }
