@@ -97,12 +97,13 @@ func (w *transition) enforceSessionLimit(who uint8) {
 	}
 }
 
+// runClaim moves a session to another nickname. The old nickname gets a grace period, as it does from feature level 2.
 func (w *transition) runClaim(c Cmd) {
 	t := &w.Committed
 	if t.SessionNick[c.Sess] == 0 || t.SessionNick[c.Sess] == c.Name || !w.canClaim(w.SessionOwner[c.Sess], c.Name) {
 		return
 	}
-	w.releaseNick(c.Sess, true)
+	w.releaseNick(c.Sess, false)
 	w.grantNick(c.Sess, c.Name)
 }
 
