@@ -369,9 +369,9 @@ func (o *observer) checkHistoryEviction(t *observedEntry, place string, got []hi
 
 // checkLimits checks that every limit holds.
 func (o *observer) checkLimits(t *observedEntry) {
-	for what, l := range measureLimitUsage(t.s) {
-		if limit := t.settingRanges[l.limit][1]; int64(l.count) > limit && l.count > o.previous.counts[what] {
-			o.recordViolation(bounded, "%s: %d, were %d; the limit is %d", what, l.count, o.previous.counts[what], limit)
+	for what, l := range t.after.usage {
+		if limit := t.settingRanges[l.limit][1]; int64(l.count) > limit && l.count > o.previous.usage[what].count {
+			o.recordViolation(bounded, "%s: %d, were %d; the limit is %d", what, l.count, o.previous.usage[what].count, limit)
 		}
 	}
 }

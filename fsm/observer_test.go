@@ -103,7 +103,7 @@ type stateSummary struct {
 	level  uint64
 	names  map[string]lease.Status
 	values map[setting.Name]int64
-	counts map[string]int
+	usage  map[string]limitUsage
 }
 
 // observedEntry holds a log entry, its outcome and the state after it.
@@ -146,15 +146,12 @@ func newObserver(s *State) *observer {
 }
 
 func summarizeState(s *State) stateSummary {
-	v := stateSummary{level: s.Level(), names: map[string]lease.Status{}, values: map[setting.Name]int64{}, counts: map[string]int{}}
+	v := stateSummary{level: s.Level(), names: map[string]lease.Status{}, values: map[setting.Name]int64{}, usage: measureLimitUsage(s)}
 	for _, d := range setting.Definitions() {
 		v.values[d.Name] = s.Settings().Get(d.Name)
 	}
 	for _, n := range s.Lease().Names() {
 		v.names[n.Nick.Key] = n
-	}
-	for what, limit := range measureLimitUsage(s) {
-		v.counts[what] = limit.count
 	}
 	return v
 }
