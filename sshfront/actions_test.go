@@ -355,7 +355,7 @@ func TestBotRequestsWithMalformedFieldsGetReplies(t *testing.T) {
 			func(r *fronttest.Req, v string) { r.Of, r.ReplyTo, r.After, r.Page = v, v, v, v },
 		}
 		sent := 0
-		stride := long.Size(4, 4, 1)
+		stride := long.Stride(4)
 		for n, do := range slices.DeleteFunc(p.Hello.Requests, func(do string) bool { return do == "quit" || do == "leave" || do == "delete" }) {
 			for i, v := range odd {
 				if len(v) > 1000 && (n+i)%stride != 0 { // the requests take turns with the long values

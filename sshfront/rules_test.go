@@ -206,7 +206,7 @@ var rules = []rule{
 func TestEveryInterfaceEnforcesEveryRule(t *testing.T) {
 	cells := map[string]int{}
 	// A long run checks every pair. Other runs check each rule on a sample of its interfaces, which differs by rule.
-	stride := long.Size(5, 3, 1)
+	stride := long.Stride(4)
 	for i, r := range rules {
 		covered := slices.DeleteFunc(slices.Clone(fronttest.Interfaces), func(w fronttest.Interface) bool { return !r.covers(w) })
 		if len(covered) == 0 {

@@ -116,7 +116,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 		}
 		return r + 0xfee0
 	}, code.String())
-	stride := long.Size(4, 4, 1) // the spellings take turns with the lines, because each line derives a slow proof
+	stride := long.Stride(4) // the spellings take turns with the lines, because each line derives a slow proof
 	for i, typed := range []string{code.String(), strings.ToLower(code.String()), run, wide, wide + "。", "“" + run + "”", run[:4] + "-" + run[4:8] + "-" + run[8:], run[:8] + " " + run[8:]} {
 		for j, line := range []string{typed, "my code is " + typed, "我的码是" + typed + "，谢谢", "one\n" + typed + "\ntwo", " /key " + typed, "1234 " + typed} {
 			if (i+j)%stride != 0 {

@@ -48,6 +48,15 @@ func Size[T any](short, usual, full T) T {
 	return usual
 }
 
+// Stride returns n for a test that checks every nth row of a large table. It returns 1 if long tests are enabled, even
+// with the race detector, because each row may run different code.
+func Stride(n int) int {
+	if Enabled() {
+		return 1
+	}
+	return n
+}
+
 func isFullSize() bool { return Enabled() && !Race }
 
 // ReduceRandomCases reduces the number of cases that package rapid generates from 100 to 25, except in long runs

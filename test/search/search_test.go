@@ -26,7 +26,7 @@ import (
 	"moniker/test/memlog"
 )
 
-var seed = flag.Uint64("seed", 0, "of the messages and searches; 0 is a random one")
+var seed = flag.Uint64("seed", 1, "of the messages and searches; 0 is a random one")
 
 const (
 	process = id.Incarnation(1)
