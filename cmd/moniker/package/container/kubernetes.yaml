@@ -38,7 +38,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: moniker
-          image: registry.example.org/moniker:0.3.0
+          image: registry.example.org/moniker:VERSION
           env:
             # The top directory of a volume belongs to root, so the node creates a private data directory in it.
             - {name: MONIKER_DIR, value: /data/node}
