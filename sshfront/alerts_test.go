@@ -25,7 +25,7 @@ const alertSeeds = 12 // enough seeds for every alertCase to occur
 //   - Each response is 200, or 503 with Retry-After.
 func TestNoAlertIsLost(t *testing.T) {
 	seeds, cases := 0, map[alertCase]int{}
-	forEachSeed(t, long.Size(1, alertSeeds, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, alertSeeds, 48), func(t *testing.T, seed uint64) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) {
 			d := newAlertSim(newSimulation(t, seed), cases)

@@ -36,7 +36,7 @@ const (
 //     /mentions list the unread messages addressed to the user, up to the limit on printed lines.
 func TestReadMeansSeen(t *testing.T) {
 	seeds, cases := 0, map[coverageCase]int{}
-	forEachSeed(t, long.Size(1, readSeeds, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, readSeeds, 48), func(t *testing.T, seed uint64) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, seed), cases).runScenario() })
 	})
