@@ -22,7 +22,7 @@ func runPlantedBugs(ctx context.Context, o options) (int, error) {
 			return exitInvalid, ctx.Err()
 		}
 		one := o
-		one.sabotage, one.faults, one.duration, one.quick, one.clients = s.Name, s.Faults, s.Duration, !s.LongFaults, max(o.clients, 24)
+		one.sabotage, one.faults, one.duration, one.quick, one.clients = s.Name, s.Faults, s.Duration, !s.LongFaults, max(o.clients, s.Clients, 24)
 		if o.out != "" {
 			one.out = filepath.Join(o.out, s.Name)
 		}

@@ -32,7 +32,7 @@ func All() []Bug {
 		{
 			Name: "no-fencing", Summary: "a node whose lease has expired still posts under names that others own by now",
 			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second,
-			Grace: time.Second, Invariants: []string{"Fenced", "One owner"},
+			Grace: time.Second, Clients: 48, Invariants: []string{"Fenced", "One owner"},
 			replacements: []replacement{
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
 				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\topts.skipGrace",

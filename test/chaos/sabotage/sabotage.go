@@ -26,6 +26,7 @@ type Bug struct {
 	Invariants []string      // at least one of these invariants must be reported as violated
 
 	LongFaults bool          // the bug needs faults that outlast a lease, so -quick does not expose it
+	Clients    int           // minimum number of clients, if the bug shows only rarely
 	TTL, Grace time.Duration // lease settings that expose the bug; zero for the defaults
 
 	replacements []replacement

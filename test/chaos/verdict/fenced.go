@@ -16,7 +16,8 @@ func checkFencing(w *messageIndex) Finding {
 	f := passingFinding("Fenced", "no message was posted for a session that had ended, or under a name that another user owned by then")
 	run, c := w.run, w.clock
 	ends := map[sessionID]time.Duration{} // when the session had certainly ended
-	for _, list := range holdIntervalsByNick(run, c) {
+	holds := holdIntervalsByNick(run, c)
+	for _, list := range holds {
 		for _, s := range list {
 			end := s.endLatest
 			if s.end.Kind == record.Quit && s.end.Outcome == record.OK {
@@ -66,17 +67,17 @@ func checkFencing(w *messageIndex) Finding {
 			all = append(all, fmt.Sprintf("the message %s appeared at %s, but its session had ended by %s", op.Text, formatDuration(s.at), formatDuration(end)))
 		}
 	}
-	return withViolations(f, append(w.findPostsByNonOwners(), all...))
+	return withViolations(f, append(w.findPostsByNonOwners(holds), all...))
 }
 
-// ownershipInterval is an interval in which a nickname certainly had one owner, because all reads from its start to
-// its end saw the same owner and token.
+// ownershipInterval is an interval in which a nickname certainly had one owner.
 type ownershipInterval struct {
-	owner, token string
-	from, to     time.Duration
+	owner    string
+	token    string // empty if no read has shown it
+	from, to time.Duration
 }
 
-// ownershipIntervals returns the ownership intervals of every nickname, in chronological order.
+// ownershipIntervals returns, for every nickname, the intervals in which all reads saw the same owner and token.
 func ownershipIntervals(run *record.Run) map[string][]ownershipInterval {
 	var reads []record.Op
 	for _, op := range run.Ops {
@@ -97,10 +98,23 @@ func ownershipIntervals(run *record.Run) map[string][]ownershipInterval {
 	return all
 }
 
+// heldIntervals returns how long sessions certainly kept a nickname, judged by their claims and posts that were
+// accepted before the given time. Reads alone miss most owners during a partition, because they wait for their node.
+func heldIntervals(holds []*nameHold, before time.Duration) []ownershipInterval {
+	var intervals []ownershipInterval
+	for _, h := range holds {
+		if h.confirmed {
+			until := h.earliestNickLossTime(before, minSessionLifetime(h))
+			intervals = append(intervals, ownershipInterval{owner: h.identity, from: h.claim.Return, to: until})
+		}
+	}
+	return intervals
+}
+
 // findPostsByNonOwners returns the messages that were posted under a nickname while another user owned that nickname.
 // It infers when each message was committed from two facts that hold even for slow clients. The commit happened after
 // all earlier messages in the room were sent, and before the message appeared on any screen.
-func (w *messageIndex) findPostsByNonOwners() []string {
+func (w *messageIndex) findPostsByNonOwners(holds map[string][]*nameHold) []string {
 	if w.hasCycle {
 		return nil // the order of the messages is not known
 	}
@@ -130,11 +144,11 @@ func (w *messageIndex) findPostsByNonOwners() []string {
 			continue
 		}
 		after := max(op.Call, sentAt[op.Text])
-		for _, r := range names[l.From] {
+		for _, r := range slices.Concat(names[l.From], heldIntervals(holds[l.From], after)) {
 			if r.owner != "" && r.owner != op.Identity && after > r.from && l.At < r.to {
-				all = append(all, fmt.Sprintf("the message %s was posted by %s as %s between %s and %s, but the name belonged to %s from %s to %s, with token %s",
+				all = append(all, fmt.Sprintf("the message %s was posted by %s as %s between %s and %s, but the name belonged to %s from %s to %s",
 					op.Text, shortFingerprint(op.Identity), l.From, formatDuration(after), formatDuration(l.At),
-					shortFingerprint(r.owner), formatDuration(r.from), formatDuration(r.to), r.token))
+					shortFingerprint(r.owner), formatDuration(r.from), formatDuration(r.to)))
 				break
 			}
 		}

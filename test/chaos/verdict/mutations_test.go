@@ -151,6 +151,11 @@ func violatingMutations() []runMutation {
 			}
 		}},
 		{"Fenced", "a ghost that speaks for a name that is another's", func(r *record.Run) { addDelayedPost(r, 1) }},
+		{"Fenced", "a ghost whose successor no read has seen", func(r *record.Run) {
+			addDelayedPost(r, 1)
+			r.Ops = slices.DeleteFunc(r.Ops, func(op record.Op) bool { return op.Kind == record.Read })
+			r.Lines[findScreenMessageIndex(r, 2, 5, "a8")].At = secs(23.2)
+		}},
 		{"Tokens only grow", "a token of two names", func(r *record.Run) {
 			findOp(r, 0, record.Read, "bob", record.OK).Token = "5"
 		}},
