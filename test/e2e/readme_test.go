@@ -67,7 +67,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
 		return "admin"
-	case l == "go test ./...", l == "go test -race ./...": // Skip these commands, because they would run this test recursively.
+	case l == "go test ./...", l == "go test -short ./fsm ./test/e2e": // Skip these commands, because they would run this test recursively.
 		return "tests"
 	case l == "go install ./cmd/moniker":
 		bin := t.TempDir()
