@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/fsm/wire"
 	"moniker/transport"
 )
 
@@ -19,10 +21,28 @@ func FuzzDecodeReport(f *testing.F) {
 	f.Add(Report{Applied: 1, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}.encode(true))
 	f.Add(Report{Applied: 1, Leader: "SHA256:x", Release: "v1.2.3", Level: 2, Write: 3000, Wall: 1 << 40}.encode(true))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if r, err := decodeReport(b); err == nil && !bytes.Equal(b, r.encode(false)) && !bytes.HasPrefix(b, r.encode(true)) && !bytes.HasPrefix(r.encode(true), b) {
+		r, err := decodeReport(b)
+		if err != nil || !lostRangesAgree(b, r) {
+			return
+		}
+		if !bytes.Equal(b, r.encode(false)) && !bytes.HasPrefix(b, r.encode(true)) && !bytes.HasPrefix(r.encode(true), b) {
 			t.Errorf("%x is read and written as %x", b, r.encode(true))
 		}
 	})
+}
+
+// lostRangesAgree reports whether both copies of an archive's lost ranges in the input are the same. The first copy is
+// for release 0.3.0. The decoder keeps only the second, so it cannot reproduce a first copy that differs.
+func lostRangesAgree(input []byte, decoded Report) bool {
+	const archiveGroup = 7
+	var first Report
+	d := wire.NewDecoder(input)
+	group := 0
+	first.serializeFields(d.Coder(), func() bool {
+		group++
+		return group <= archiveGroup && d.Left() > 0
+	})
+	return slices.Equal(first.Archive.Lost, decoded.Archive.Lost.Union(decoded.Archive.Holes))
 }
 
 func TestReportRoundTripsAndRejectsMalformedInput(t *testing.T) {
