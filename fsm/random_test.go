@@ -227,13 +227,26 @@ func (g *logGenerator) randomUserKey(s id.Session) id.Fingerprint {
 	return g.randomIdentity().First()
 }
 
+// avoidExpiredProof changes a proof if it belongs to a code that has expired and waits for a Tick. From level 2 on,
+// OpenCode would store that proof twice. Nodes do not repeat a proof, because they draw each code from 59 random bits.
+func (g *logGenerator) avoidExpiredProof(proof keyring.Proof) keyring.Proof {
+	for g.s.Level() > 1 {
+		code, open := g.s.Keys().Code(proof, max(g.now, g.s.Time()))
+		if open || code.Who == "" {
+			break
+		}
+		proof[1]++
+	}
+	return proof
+}
+
 // randomKeyCommand returns a random OpenCode, AddKey or RemoveKey command. It usually selects a pending code or a
 // previously added key.
 func (g *logGenerator) randomKeyCommand(s id.Session) Command {
 	proof := keyring.Proof{byte(1 + g.intN(3, "code"))}
 	switch g.intN(7, "of keys") {
 	case 0, 1:
-		return OpenCode{s, g.randomToken(s), proof}
+		return OpenCode{s, g.randomToken(s), g.avoidExpiredProof(proof)}
 	case 2, 3, 4:
 		for n := byte(1); n <= 3 && !g.oneIn(4); n++ {
 			if _, open := g.s.Keys().Code(keyring.Proof{n}, g.s.Time()); open {
