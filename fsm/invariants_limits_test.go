@@ -32,10 +32,10 @@ func TestPerUserNickLimitIsEnforced(t *testing.T) {
 			st.attach(sessionID(incA, 4), alice, nick("a5"))
 		}
 		st.wantLimitExceeded(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a3")}, 2)
+		st.attach(sessionID(incA, 3), alice, nick("a2")) // the limit does not apply, because alice already owns this nickname
 		if st.s.Level() > 1 {
 			st.mustApply(incA, Release{Session: sessionID(incA, 4)})
 		}
-		st.attach(sessionID(incA, 3), alice, nick("a2")) // the limit does not apply, because alice already owns this nickname
 		st.mustApply(incA, Claim{sessionID(incA, 3), nick("a3")})
 		st.wantVacated("a2", alice)
 		st.attach(sessionID(incB, 1), alice, nick("a3"))
