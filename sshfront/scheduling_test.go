@@ -138,6 +138,7 @@ func TestMentionSearchSharesRateLimitWithOtherHistoryScans(t *testing.T) {
 func TestLineTypedDuringDelayedLoginIsNotPosted(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		c := s.MustDial()
+		s.WaitIdle() // the server may still be in the handshake, which also waits for the scheduler
 		resume := schedulertest.Stall(s.Srv.Scheduler)
 		v := &fronttest.Client{Fixture: s, Interface: s.Interface}
 		s.Interface.Connect(v, c)
