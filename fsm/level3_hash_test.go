@@ -77,6 +77,20 @@ type level3Workload struct {
 
 // apply applies an entry with these commands.
 func (w *level3Workload) apply(commands ...Command) {
+	out, archived := w.applyAndArchive(commands)
+	for i, a := range out.Answers {
+		if a.Code == OK && w.s.Level() == 3 {
+			w.accepted[commands[i].Kind()] = true
+		}
+	}
+	var e wire.Encoder
+	e.Coder().Bool(&out.Archive.Begins)
+	archived.Code(e.Coder())
+	w.sum.Write(e.Bytes())
+}
+
+// applyAndArchive applies an entry, remembers the archived rows, and returns all archive changes as one batch.
+func (w *level3Workload) applyAndArchive(commands []Command) (Outcome, archival.Batch) {
 	var body []byte
 	for _, command := range commands {
 		body = w.nextProposal(w.inc, command).Encode(body)
@@ -86,11 +100,6 @@ func (w *level3Workload) apply(commands ...Command) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for i, a := range out.Answers {
-		if a.Code == OK && w.s.Level() == 3 {
-			w.accepted[commands[i].Kind()] = true
-		}
-	}
 	var archived archival.Batch
 	for _, l := range out.Archive.Seed {
 		for _, m := range l.Messages {
@@ -98,11 +107,8 @@ func (w *level3Workload) apply(commands ...Command) {
 		}
 	}
 	archived.Add(out.Archive.Batch)
-	var e wire.Encoder
-	e.Coder().Bool(&out.Archive.Begins)
-	archived.Code(e.Coder())
-	w.sum.Write(e.Bytes())
 	w.rows = append(w.rows, archived.Rows...)
+	return out, archived
 }
 
 func (w *level3Workload) restartNode() {

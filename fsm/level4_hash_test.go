@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
@@ -110,32 +109,16 @@ func (w *level4Workload) bootstrap(level uint64) {
 // apply applies an entry with these commands. It hashes the archive changes and the size of the user data, because
 // the rolling hash covers neither.
 func (w *level4Workload) apply(commands ...Command) {
-	var body []byte
-	for _, command := range commands {
-		body = w.nextProposal(w.inc, command).Encode(body)
-	}
-	w.index++
-	out, err := w.s.Apply(w.index, w.term, EncodeEntry(nil, Stamp{Term: w.term, Now: w.now, Wall: id.Wall(w.now)}, len(commands), body))
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	out, archived := w.applyAndArchive(commands)
 	if w.s.Level() == 4 {
 		for i, a := range out.Answers {
 			w.seen[kindAndCode{commands[i].Kind(), a.Code}] = true
 		}
 	}
-	var archived archival.Batch
-	for _, l := range out.Archive.Seed {
-		for _, m := range l.Messages {
-			archived.Rows = append(archived.Rows, archival.Row{Place: l.Place, Version: m.ID, Message: m})
-		}
-	}
-	archived.Add(out.Archive.Batch)
 	var e wire.Encoder
 	archived.Code(e.Coder())
 	w.sum.Write(e.Bytes())
 	fmt.Fprintln(w.sum, out.Archive.Begins, w.s.PeopleBytes())
-	w.rows = append(w.rows, archived.Rows...)
 }
 
 func (w *level4Workload) restartNode() {
