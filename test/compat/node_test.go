@@ -12,8 +12,7 @@ import (
 type node struct {
 	rig.Node
 	metrics string   // listen address; may be empty
-	env     []string // additional environment variables of serve
-
+	env     []string // additional environment variables of serve, which admin does not get
 }
 
 // newNode returns a node on free ports that is not started yet.
