@@ -24,6 +24,7 @@ func BenchmarkAttachWithOwnerLog(b *testing.B) {
 			st.setSetting(setting.LimitAllNames, 2_000_000)
 			st.setSetting(setting.LimitAllSessions, 2_000_000)
 			st.setSetting(setting.LimitPeople, 2_000_000)
+			st.setSetting(setting.LimitPeopleBytes, 64<<30)
 			n := 0
 			entry := func() []byte {
 				var body []byte
@@ -35,13 +36,8 @@ func BenchmarkAttachWithOwnerLog(b *testing.B) {
 				st.index++
 				return EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
 			}
-			apply := func(data []byte) {
-				if _, err := st.s.Apply(st.index, 1, data); err != nil {
-					b.Fatal(err)
-				}
-			}
 			for int64(st.s.OwnerLog().Len()) < limit {
-				apply(entry())
+				st.mustAcceptEntry(entry())
 			}
 			b.ReportAllocs()
 			var worst time.Duration
@@ -50,7 +46,7 @@ func BenchmarkAttachWithOwnerLog(b *testing.B) {
 				data := entry()
 				b.StartTimer()
 				began := time.Now()
-				apply(data)
+				st.mustAcceptEntry(data)
 				worst = max(worst, time.Since(began))
 			}
 			reportTimePerCommand(b, b.N)
@@ -135,9 +131,7 @@ func BenchmarkSnapshotWithOwnerLog(b *testing.B) {
 					body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 				}
 				st.index++
-				if _, err := st.s.Apply(st.index, 1, EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)); err != nil {
-					b.Fatal(err)
-				}
+				st.mustAcceptEntry(EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body))
 			}
 			im := st.s.Image()
 			var all []byte

@@ -21,9 +21,7 @@ func newPopulatedHarness(b *testing.B, n int) *harness {
 		}
 		st.index++
 		stamp := Stamp{Term: 1, Now: st.now, Check: st.s.Check()}
-		if _, err := st.s.Apply(st.index, 1, EncodeEntry(nil, stamp, count, body)); err != nil {
-			b.Fatal(err)
-		}
+		st.mustAcceptEntry(EncodeEntry(nil, stamp, count, body))
 		body, count = body[:0], 0
 	}
 	for i := range n {
@@ -38,6 +36,20 @@ func newPopulatedHarness(b *testing.B, n int) *harness {
 		b.Fatalf("%d names", names)
 	}
 	return st
+}
+
+// mustAcceptEntry applies an encoded entry at the current index. It fails if a command is refused, so that no benchmark
+// measures refusals or waits forever for the state to grow.
+func (st *harness) mustAcceptEntry(data []byte) {
+	out, err := st.s.Apply(st.index, 1, data)
+	if err != nil {
+		st.t.Fatal(err)
+	}
+	for i := range out.Answers {
+		if code := out.Answers[i].Code; code != OK {
+			st.t.Fatalf("command %d of entry %d was refused: %v", i, st.index, code)
+		}
+	}
 }
 
 // newAttachCommand returns the Attach command for the i-th benchmark user.
@@ -71,9 +83,7 @@ func BenchmarkApplyAttach(b *testing.B) {
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
 		b.StartTimer()
-		if _, err := st.s.Apply(st.index, 1, data); err != nil {
-			b.Fatal(err)
-		}
+		st.mustAcceptEntry(data)
 	}
 	reportTimePerCommand(b, b.N)
 }
@@ -94,10 +104,7 @@ func BenchmarkApplyReturn(b *testing.B) {
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
 		b.StartTimer()
-		out, err := st.s.Apply(st.index, 1, data)
-		if err != nil || out.Answers[7].Code != OK {
-			b.Fatal(err, out.Answers[7])
-		}
+		st.mustAcceptEntry(data)
 	}
 	reportTimePerCommand(b, b.N)
 }
@@ -120,10 +127,7 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
 		b.StartTimer()
-		out, err := st.s.Apply(st.index, 1, data)
-		if err != nil || out.Answers[7].Code != OK {
-			b.Fatal(err, out.Answers[7])
-		}
+		st.mustAcceptEntry(data)
 	}
 	reportTimePerCommand(b, b.N)
 }
@@ -146,9 +150,7 @@ func BenchmarkApplyPostAfterImage(b *testing.B) {
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
 		im := st.s.Image()
 		b.StartTimer()
-		if _, err := st.s.Apply(st.index, 1, data); err != nil {
-			b.Fatal(err)
-		}
+		st.mustAcceptEntry(data)
 		_ = im
 	}
 }
@@ -208,16 +210,20 @@ func BenchmarkTickEndsANode(b *testing.B) {
 
 // BenchmarkForgettingPeople measures logins of new users at the user limit, where some logins evict other users.
 func BenchmarkForgettingPeople(b *testing.B) {
-	st := newPopulatedHarness(b, 20_000)
-	st.mustApply(incA, SetSetting{setting.LimitPeople, 20_000, alice})
-	for n := uint64(1); b.Loop(); n++ {
-		i := int(n)
+	const limit = 20_000
+	st := newHarness(b)
+	st.setSetting(setting.LimitPeople, limit)
+	visit := func(user int) { // the user leaves again, because only offline users are evicted
+		a := newAttachCommand(user)
+		body := st.nextProposal(a.Session.Incarnation, a).Encode(nil)
+		body = st.nextProposal(a.Session.Incarnation, Release{Session: a.Session}).Encode(body)
 		st.index++
-		a := Attach{Session: sessionID(incA, 1<<20+n), Identity: id.Identity(fmt.Sprintf("SHA256:new%d", i)), Nick: nick(fmt.Sprintf("new%d", i))}
-		body := st.nextProposal(incA, a).Encode(nil)
-		body = st.nextProposal(incA, Release{Session: a.Session}).Encode(body)
-		if _, err := st.s.Apply(st.index, 1, EncodeEntry(nil, Stamp{Term: 1}, 2, body)); err != nil {
-			b.Fatal(err)
-		}
+		st.mustAcceptEntry(EncodeEntry(nil, Stamp{Term: 1}, 2, body))
+	}
+	for user := range limit {
+		visit(user)
+	}
+	for user := limit; b.Loop(); user++ {
+		visit(user)
 	}
 }
