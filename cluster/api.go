@@ -80,14 +80,14 @@ func (n *Node) Status(ctx context.Context) Status {
 
 // Counts returns the node's counters and gauges. It does not block.
 func (n *Node) Counts() Counts {
-	_, _, hasLeader := n.view.Leader()
+	_, leads, hasLeader := n.view.Leader()
 	others, calls := n.otherClusters.OtherClusters()
 	c := Counts{
 		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(),
 		IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
 		SnapshotsInstalled: n.snapshotsInstalled.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
 		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: healthGauge(n.Health().Standing),
-		Leads: boolGauge(n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),
+		Leads: boolGauge(leads && n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
 		ClockAhead: n.survey.LocalClockOffset().Milliseconds(),
 	}
@@ -99,6 +99,7 @@ func (n *Node) Counts() Counts {
 	c.Applied, c.Messages, c.SnapshotsTaken, c.FeedLost = n.machine.Counts()
 	space := n.disk.Space()
 	c.DiskReserve, c.DiskLow = space.Reserve(), boolGauge(space.IsLow())
+	c.DiskStalled = n.health.TimeStalled().Milliseconds()
 	c.RefusesMessages = boolGauge(n.seats.Backpressure.RefusesMessages())
 	erased := n.scrubber.Report()
 	c.ErasedTextSince, c.ErasedTextOverdue = erased.Since/1000, boolGauge(erased.Overdue)

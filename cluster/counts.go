@@ -39,6 +39,7 @@ type Counts struct {
 	DiskReserve     int64 // bytes of disk space that new messages may not use; zero if unknown
 	DiskLow         int64 // 1 while this node's disk is full or almost full, else 0
 	RefusesMessages int64 // 1 while this node refuses new messages because of full disks, else 0
+	DiskStalled     int64 // milliseconds for which this node has not served because its disk was stalled
 }
 
 // healthGauge converts a health state to its metric value. Existing values must never be renumbered.

@@ -41,6 +41,10 @@ import (
 // shutdownTimeout is how long Run waits for the node's components to stop.
 const shutdownTimeout = 5 * time.Second
 
+// stallAfter is how long a store operation may take before the disk counts as stalled. The limit is longer in a
+// cluster that is always slow, because another leader would be no faster.
+const stallAfter = 1500 * time.Millisecond
+
 // Node is one node of a cluster. It wires the components together, starts them and stops them. Its methods are safe
 // for concurrent use.
 type Node struct {
@@ -107,6 +111,7 @@ func New(c Config) (*Node, error) {
 	n.store.Guard(n.env.Halt, n.timing.RecordWrite) // c.Store stays unguarded, for components that only read or that write through n.store.Write
 	n.machine = replica.New(n.env)
 	n.view = view.New(c.Self, n.machine, n.store.Log)
+	n.view.DiskStall = n.diskStall
 	n.env.Log = n.view.LoggerWithNodeNames(c.Logger)
 	n.disk = survey.NewDiskMonitor(n.env, c.Space)
 	n.configuration = raftguard.NewConfigurationGuard(c.Store.Log, c.Store.Snapshots, n.env.Log)
@@ -384,6 +389,14 @@ func (n *Node) onPeerReport(node id.Node, r peer.Report) {
 	n.configuration.CompareWithPeer(r.Configuration, r.LostConfiguration)
 }
 
+// diskStall returns how long the disk has been stalled, or zero if it is not.
+func (n *Node) diskStall() time.Duration {
+	if busy := n.store.BusyFor(); busy > n.timing.AdjustTimeout(stallAfter) {
+		return busy
+	}
+	return 0
+}
+
 // localReport returns the status report that this node sends to its peers.
 func (n *Node) localReport() peer.Report {
 	authority, host := n.secrets.Get()
@@ -393,7 +406,7 @@ func (n *Node) localReport() peer.Report {
 		Write: uint64(n.timing.WriteLatency().Microseconds()), Wall: n.env.Clock.Now().UnixMilli(),
 		HasCAKey: authority != nil, HostKeys: host.Version, Archive: n.archiver.Report(), Unscrubbed: n.scrubber.Report(),
 	}
-	r.Disk = n.disk.Space()
+	r.Disk, r.DiskStall = n.disk.Space(), n.diskStall()
 	r.Leader, _, _ = n.view.Leader()
 	r.ErasedBySize = n.erasedCounter.Get()
 	_, r.CA = n.port.Credentials()

@@ -7,7 +7,7 @@ import (
 )
 
 // deleteBatchSize is the number of entries deleted per transaction during log compaction. Appends wait for the
-// transaction, and a long transaction would look like a hung disk.
+// transaction, and a long transaction would look like a stalled disk.
 const deleteBatchSize = 1024
 
 // raftLog wraps the log store with two behaviors that raft v1.7.3 lacks. It retains entries back to the oldest

@@ -3,7 +3,7 @@
 //
 // The package guarantees that raft starts with a contiguous log that continues from a readable snapshot. If that is
 // impossible, or if acknowledged votes or entries are lost, Open returns an Error that describes the problem and the
-// remedy. A hung or failing disk halts the node, because raft does not detect this by itself.
+// remedy. A failing disk halts the node, and Store.BusyFor reveals a stalled disk. Raft detects neither by itself.
 package store
 
 import (

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,29 +11,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// diskTimeout is how long a disk operation may take before the node halts.
-const diskTimeout = 5 * time.Second
-
-// watchdog halts the node if a store operation takes over 5 s or a write fails, so that the other nodes elect a
-// leader that can write. Raft does not detect a hung disk (hashicorp/raft#503, #666), and it lets a node that cannot
-// write keep winning elections (#614).
+// watchdog measures how long the store's operations have been running, because raft does not detect a stalled disk
+// (hashicorp/raft#503, #666). It halts the node if a write fails, because raft lets a node that cannot write keep
+// winning elections (#614).
 type watchdog struct {
 	mu       sync.Mutex
-	running  map[*byte]operation
+	running  []time.Time // when each operation in flight began, oldest first
 	halt     func(error)
 	onWrite  func(time.Duration)
 	watching atomic.Bool // set once Store.Watch is running; only then does the halt callback terminate the node
 }
 
-type operation struct {
-	what    string
-	started time.Time
-}
-
 // Guard wraps the store in a watchdog. The watchdog calls halt with the reason when the node must stop. It calls
 // onWrite with the duration of each write of log entries or of a vote.
 func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
-	w := &watchdog{running: map[*byte]operation{}, halt: halt, onWrite: onWrite}
+	w := &watchdog{halt: halt, onWrite: onWrite}
 	s.watchdog = w
 	s.Log = &guardedLog{s.Log, w, s.Appended}
 	s.guarded = &guardedSnapshotStore{s.Snapshots, s.Log, s.Stable, w}
@@ -40,44 +33,46 @@ func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
 	s.Stable = &crashSafeVoteStore{StableStore: &guardedStableStore{s.Stable, w}}
 }
 
-// Watch halts the node if a store operation takes too long. It runs until ctx is done.
+// Watch records that the node is running, so that Guard's halt callback ends it. Watch returns when ctx is done.
 func (s *Store) Watch(ctx context.Context) {
 	s.watchdog.watching.Store(true)
-	ticker := time.NewTicker(diskTimeout / 5)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-ticker.C:
-			if what, late := s.watchdog.findOverdueOperation(now); late {
-				s.watchdog.halt(fmt.Errorf("the store has taken over %s to %s: the disk hangs", diskTimeout, what))
-			}
-		}
-	}
+	<-ctx.Done()
 }
 
-// Write runs a store write under the watchdog, and halts the node if it fails or hangs. The what argument is a verb
+// BusyFor returns how long the oldest operation in flight has been running, or zero if there is none. It does not
+// wait for the disk. Guard must have been called.
+func (s *Store) BusyFor() time.Duration {
+	w := s.watchdog
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.running) == 0 {
+		return 0
+	}
+	return time.Since(w.running[0])
+}
+
+// Write runs a store write under the watchdog, and halts the node if it fails. The what argument is a verb
 // phrase for the error message, such as "write its vote".
 func (s *Store) Write(what string, write func() error) error {
 	return s.watchdog.runOrHalt(what, write)
 }
 
-func (w *watchdog) run(what string, f func() error) error {
-	key := new(byte)
+func (w *watchdog) run(f func() error) error {
 	w.mu.Lock()
-	w.running[key] = operation{what, time.Now()}
+	began := time.Now()
+	w.running = append(w.running, began)
 	w.mu.Unlock()
 	err := f()
 	w.mu.Lock()
-	delete(w.running, key)
+	i := slices.Index(w.running, began)
+	w.running = slices.Delete(w.running, i, i+1)
 	w.mu.Unlock()
 	return err
 }
 
 // runOrHalt calls f under the watchdog, and halts the node if f fails.
 func (w *watchdog) runOrHalt(what string, f func() error) error {
-	err := w.run(what, f)
+	err := w.run(f)
 	if err != nil {
 		w.halt(fmt.Errorf("the store failed to %s: %w", what, err))
 	}
@@ -102,17 +97,6 @@ func (w *watchdog) writeVote(what string, f func() error) error {
 		select {}
 	}
 	return err
-}
-
-func (w *watchdog) findOverdueOperation(now time.Time) (what string, late bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, op := range w.running {
-		if now.Sub(op.started) > diskTimeout {
-			return op.what, true
-		}
-	}
-	return "", false
 }
 
 type guardedLog struct {
@@ -148,7 +132,7 @@ func (s *guardedLog) DeleteRange(from, to uint64) error {
 
 // GetLog implements raft.LogStore.
 func (s *guardedLog) GetLog(index uint64, l *raft.Log) error {
-	return s.w.run("read the log", func() error { return s.LogStore.GetLog(index, l) })
+	return s.w.run(func() error { return s.LogStore.GetLog(index, l) })
 }
 
 type guardedStableStore struct {
@@ -174,7 +158,7 @@ type guardedSnapshotStore struct {
 }
 
 // Create implements raft.SnapshotStore. The watchdog covers only the creation, because writing a snapshot may take
-// longer than 5 s. A failed creation halts the node, because the disk must be full or gone.
+// long on a healthy disk. A failed creation halts the node, because the disk must be full or gone.
 func (s *guardedSnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	err = s.w.runOrHalt("begin a snapshot", func() error {
 		sink, err = s.SnapshotStore.Create(v, index, term, c, ci, t)

@@ -99,44 +99,23 @@ func TestFailedWriteReturnsErrorIfWatchdogIsNotRunningYet(t *testing.T) {
 	}
 }
 
-func TestHungDiskHaltsNode(t *testing.T) {
+func TestStalledDiskIsMeasuredAndDoesNotHaltNode(t *testing.T) {
 	for what := range writeOperations(Store{}) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &faultyStore{InmemStore: raft.NewInmemStore(), hang: make(chan struct{})}
 				s, halted := newStoreWithWatchdog(t, f)
 				go func() { _ = writeOperations(s)[what]() }()
-				time.Sleep(diskTimeout)
+				time.Sleep(time.Hour) // virtual time
+				go func() { _ = s.Log.GetLog(1, new(raft.Log)) }()
 				synctest.Wait()
-				if len(halted) != 0 {
-					t.Error("it was given up too early")
-				}
-				time.Sleep(diskTimeout/5 + time.Millisecond)
-				select {
-				case err := <-halted:
-					if !strings.Contains(err.Error(), "the disk hangs") {
-						t.Error(err)
-					}
-				default:
-					t.Error("it was not given up")
-				}
+				during := s.BusyFor()
 				close(f.hang)
+				synctest.Wait()
+				if during != time.Hour || s.BusyFor() != 0 || len(halted) != 0 {
+					t.Errorf("busy for %v, and for %v afterwards; halted %d times", during, s.BusyFor(), len(halted))
+				}
 			})
 		})
 	}
-}
-
-func TestSlowDiskDoesNotHaltNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, halted := newStoreWithWatchdog(t, &faultyStore{InmemStore: raft.NewInmemStore()})
-		for range 100 {
-			f := s.Log.(*guardedLog).LogStore.(*faultyStore)
-			f.hang = make(chan struct{})
-			time.AfterFunc(4*time.Second, func() { close(f.hang) })
-			_ = s.Log.StoreLogs(nil)
-		}
-		if len(halted) != 0 {
-			t.Error(<-halted)
-		}
-	})
 }

@@ -18,8 +18,6 @@ import (
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/timeline"
-	"moniker/sshfront/lang"
-	"moniker/sshfront/render"
 )
 
 const drainTimeout = time.Second // timeout for writing pending output, and for the client's final acknowledgement
@@ -161,14 +159,13 @@ func (b *base) denyAccess(explanation string) {
 // reportLoginUnanswered notifies a user who has no nickname that the cluster is not responding, and returns the
 // reason for ending the session. sent is true if a claim or a code was proposed and may have been applied.
 func (b *base) reportLoginUnanswered(sent bool) endReason {
-	node := b.host.NodeName
-	cause, text := endClusterUnreachable, b.screen.Text("%s has no answer from the other nodes, so it cannot give out nicknames now.", node)
+	noAnswer := b.host.NoAnswer()
+	cause, text := endClusterUnreachable, b.screen.Text("%s, so it cannot give out nicknames now.", noAnswer)
 	switch {
 	case sent && b.lifecycle.isAtLoginPrompt():
-		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you "+
-			"have a nickname now.", node)
+		cause, text = endOutcomeUnknown, b.screen.Text("%s, so nobody knows yet whether you have a nickname now.", noAnswer)
 	case sent:
-		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you are %s now.", node, b.requestedNick)
+		cause, text = endOutcomeUnknown, b.screen.Text("%s, so nobody knows yet whether you are %s now.", noAnswer, b.requestedNick)
 	}
 	b.screen.ShowRefusal(text + b.otherNodesHint(b.screen.Text(" Through another node:")))
 	return cause
@@ -225,13 +222,8 @@ func (b *base) titlesOfPlacesWithDrafts() (all []string) {
 	return all
 }
 
-// outageText describes how long the node has been without a quorum. It returns "" if there is no outage.
-func (b *base) outageText() string {
-	if b.outage.Level == 0 {
-		return ""
-	}
-	return b.screen.Text("%s has no majority for %s", b.host.NodeName, lang.Span(render.Ago(time.Since(b.outage.Began))))
-}
+// outageText says why and for how long the node has not served. It returns "" if there is no outage.
+func (b *base) outageText() string { return b.outage.Text(b.screen.Prefs.Lang, b.host.NodeName) }
 
 // prompt returns the text of the prompt.
 func (b *base) prompt() string {

@@ -7,7 +7,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// outageNotifier notifies the user when their node loses or regains its quorum.
+// outageNotifier notifies the user when their node stops serving, and when it serves again.
 type outageNotifier struct{ *base }
 
 // check polls the node's health and notifies the user of any change.
@@ -16,7 +16,7 @@ func (n outageNotifier) check(now time.Time) {
 		n.outage.Next = time.Time{}
 		return
 	}
-	current := n.host.Health()
+	current, stalled := n.host.Health(), n.outage.Disk
 	switch worse, over, lasted := n.outage.Follow(current, now); {
 	case n.outage.Level > 0 && !n.user.Named():
 		n.outage.Level = 0 // Before login there is no status row that could show the outage.
@@ -24,10 +24,19 @@ func (n outageNotifier) check(now time.Time) {
 	case worse:
 		n.showOutage(current.Removed)
 	case over:
-		if n.kind != resumable {
-			n.screen.ShowSystem(n.screen.Text("%s has a majority again after %s.", n.host.NodeName, lang.Span(render.Ago(lasted))), false)
-		}
+		n.showOutageOver(stalled, lang.Span(render.Ago(lasted)))
 		n.restoreNextUnsentLine()
+	}
+}
+
+// showOutageOver notifies the user that the node serves again. stalled means that its disk caused the outage.
+func (n outageNotifier) showOutageOver(stalled bool, lasted lang.Span) {
+	switch {
+	case n.kind == resumable:
+	case stalled:
+		n.screen.ShowSystem(n.screen.Text("The disk of %s works again after %s.", n.host.NodeName, lasted), false)
+	default:
+		n.screen.ShowSystem(n.screen.Text("%s has a majority again after %s.", n.host.NodeName, lasted), false)
 	}
 }
 
@@ -43,6 +52,8 @@ func (n outageNotifier) showOutage(removed bool) {
 		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
 		n.lifecycle.finish(endNodeLost)
 	case n.kind == resumable: // "moniker chat" fails over by itself, so showing the outage in the status row is enough.
+	case level == Waiting && n.outage.Disk:
+		n.screen.ShowSystem(u.Lang.Text("The disk of %s is stalled. What you type waits here, unsent.", node), true)
 	case level == Waiting:
 		n.screen.ShowSystem(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:

@@ -161,6 +161,8 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 // nodeStatusItem returns the status row item for an outage or a reconnect, or "".
 func (s *statusArea) nodeStatusItem() string {
 	switch {
+	case s.outage.Level == Waiting && s.outage.Disk:
+		return s.outageText()
 	case s.outage.Level == Waiting:
 		return s.screen.Text("%s: no majority for %s", s.host.NodeName, lang.Span(render.Ago(time.Since(s.outage.Began))))
 	case s.outage.Level > 0:

@@ -13,7 +13,7 @@ import (
 )
 
 // TestRestartedLeaderAppliesOnlyCommittedEntries reproduces a bug in hashicorp/raft v1.7.3. The leader's disk hangs
-// while writing an entry that no other node has. The watchdog ends the process, but the entry reaches the disk. The
+// while writing an entry that no other node has. The entry reaches the disk, and the process then crashes. The
 // new leader's disk then hangs at the start of its term. As a result, the restarted old leader receives a commit
 // index without the entries that the index covers. The old leader must not apply its own, conflicting entries at
 // those indexes.
@@ -34,15 +34,17 @@ func TestRestartedLeaderAppliesOnlyCommittedEntries(t *testing.T) {
 		seat.Do(func(s id.Session, token id.Token) fsm.Command {
 			return fsm.Post{Session: s, Token: token, Room: room, Text: "never committed"}
 		}, func(fsm.Answer, error) {})
-		pause(4 * time.Second)
+		pause(time.Second)
 		var releases []func()
 		for _, o := range others {
 			releases = append(releases, o.HangDisk())
 		}
-		pause(4500 * time.Millisecond) // the watchdog stops the old leader, and a new leader is elected
+		c.Isolate(old)
+		pause(time.Second) // a new leader is elected
 		releaseOld()
-		c.Await("the old leader has ended", func() bool { return !old.Running() })
+		synctest.Wait()
 		old.Crash() // discards everything that was only in memory
+		c.Net.HealAll()
 		old.Start()
 		for _, w := range releases {
 			w()

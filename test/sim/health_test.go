@@ -233,8 +233,8 @@ func TestOutageDurationSpansAllUnhealthyStates(t *testing.T) {
 		if !seen[cluster.Waiting] || !seen[cluster.ReadOnly] || !seen[cluster.Lost] {
 			t.Errorf("it went through %v only", seen)
 		}
-		logs.awaitLine(c, away, `connected to the other nodes again: after=3[2-4]`)
-		if lines := matchingLines(logs.nodeLines(away.Name)[before:], "no answer|read-only|lost:|connected to the other nodes again"); len(lines) != 4 {
+		logs.awaitLine(c, away, `this node serves again: after=3[2-4]`)
+		if lines := matchingLines(logs.nodeLines(away.Name)[before:], "no answer|read-only|lost:|this node serves again"); len(lines) != 4 {
 			t.Errorf("it tells of that in %d lines: %q", len(lines), lines)
 		}
 	})

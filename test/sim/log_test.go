@@ -152,7 +152,7 @@ func TestImportantEventsAreLogged(t *testing.T) {
 		logs.awaitLine(c, other, away.Name+` is offline: its lease has ended: names_in_grace=12`)
 		c.Net.HealAll()
 		logs.awaitLine(c, away, `^\[WARN\] +this node's incarnation has ended(: its lease has ended|, as the restored snapshot shows)`)
-		logs.awaitLine(c, away, `connected to the other nodes again: after=[0-9.]+s leader=`+leader.Name)
+		logs.awaitLine(c, away, `this node serves again: after=[0-9.]+s leader=`+leader.Name)
 		logs.awaitLine(c, away, `has restored a snapshot of the leader`)
 		away.Stop()
 		logs.awaitLine(c, other, away.Name+` is offline: it was stopped`)

@@ -34,7 +34,8 @@ func TestElectionSucceedsWhenQuorumNeedsSlowFollower(t *testing.T) {
 func TestLeaderWithSlowDiskTransfersLeadership(t *testing.T) {
 	skipUnlessLong(t)
 	t.Parallel()
-	for _, write := range []time.Duration{200 * time.Millisecond, time.Second, 4 * time.Second} {
+	const handover = "this node hands leadership over, because its disk is slow"
+	for write, reason := range map[time.Duration]string{200 * time.Millisecond: handover, time.Second: handover, 4 * time.Second: "the disk is stalled"} {
 		t.Run(write.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logs := &logCollector{}
@@ -43,7 +44,7 @@ func TestLeaderWithSlowDiskTransfersLeadership(t *testing.T) {
 				slow := c.Leader()
 				slow.SetDiskLatency(write)
 				time.Sleep(45 * time.Second) // virtual time
-				logs.awaitLine(c, slow, "this node hands leadership over, because its disk is slow")
+				logs.awaitLine(c, slow, reason)
 				term := c.Leader().Counts().Term
 				for range 30 {
 					time.Sleep(time.Second)

@@ -138,66 +138,6 @@ func TestNewNodeReusesAddressOfRemovedNode(t *testing.T) {
 	})
 }
 
-func TestNodeWithHangingDiskStops(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := New(t, 3)
-		defer c.Close()
-		leader := c.Leader()
-		other := c.Others(leader)[0]
-		seat, _ := mustClaimNick(t, other, alice, "alice")
-		release := leader.disk.hang(anyEntry)
-		at := time.Now()
-		mustPost(t, seat, "who writes this?")
-		if gap := time.Since(at); gap > 15*time.Second {
-			t.Errorf("the post was accepted after %v", gap)
-		}
-		c.Await("it has stopped", func() bool { return !leader.Running() })
-		if leader.Err == nil || !strings.Contains(leader.Err.Error(), "the disk hangs") {
-			t.Errorf("it stopped with: %v", leader.Err)
-		}
-		release()
-		time.Sleep(10 * time.Second) // let the goroutines that were blocked on the disk exit
-	})
-}
-
-// A leader or follower whose disk hangs must exit within 11 s, so that a service manager can restart it. The limit
-// consists of 5 s for the hanging write, 1 s until the next watchdog check, and 5 s for components that hang during
-// shutdown.
-func TestNodeWithHangingDiskExitsWithin11Seconds(t *testing.T) {
-	t.Parallel()
-	const notBefore, within = 5 * time.Second, 11*time.Second + 100*time.Millisecond
-	for _, who := range []string{"who leads", "who follows"} {
-		t.Run(who, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := New(t, 3)
-				defer c.Close()
-				hung := c.Leader()
-				if who == "who follows" {
-					hung = c.Others(hung)[0]
-				}
-				seat, _ := mustClaimNick(t, c.Others(hung)[0], alice, "alice")
-				release := hung.disk.hang(anyEntry) // released only at the end, because nothing else ends the hanging writes
-				at := time.Now()
-				mustPost(t, seat, "who writes this?")
-				select {
-				case <-hung.done:
-				case <-time.After(time.Minute):
-					t.Fatal("it has not ended after a minute")
-				}
-				if took := time.Since(at); took < notBefore || took > within {
-					t.Errorf("it ended after %v, and %v to %v are right", took, notBefore, within)
-				}
-				if hung.Err == nil || !strings.Contains(hung.Err.Error(), "the disk hangs") {
-					t.Errorf("it ended with: %v", hung.Err)
-				}
-				release()
-				time.Sleep(10 * time.Second) // let the goroutines that were blocked on the disk exit
-			})
-		})
-	}
-}
-
 // A node tries to join with an address at which nothing is listening. The join is refused, and the token must remain
 // valid.
 func TestJoinOfUnreachableNodeDoesNotConsumeToken(t *testing.T) {

@@ -5,7 +5,8 @@
 //
 //   - All raft connections from the leader have closed, and dialing the leader fails before the dial times out. This
 //     is how the kernel behaves after a process has exited.
-//   - The follower has heard nothing for one heartbeat timeout, as happens when the leader is frozen or partitioned.
+//   - The follower has heard nothing for one heartbeat timeout, as happens when the leader is frozen or partitioned,
+//     or when its disk is stalled.
 //
 // The follower then polls the other voters, which run the same checks. This poll replaces the pre-vote. If a majority
 // suspects the leader, the voter with the most up-to-date log starts an election.

@@ -40,6 +40,8 @@ type healthSample struct {
 	at          time.Duration // when this sample was taken, on the boot clock
 	removed     bool
 	leader      string
+	diskStall   time.Duration // how long the disk has been stalled; zero if it is not
+	timeStalled time.Duration // see HealthMonitor.TimeStalled
 }
 
 // NewHealthMonitor returns a HealthMonitor in the Starting state.
@@ -55,6 +57,9 @@ func NewHealthMonitor(r *Renewer, v *view.View) *HealthMonitor {
 func (m *HealthMonitor) Counts() (leaders, waiting, readOnly int64) {
 	return m.leaders.Load(), m.waiting.Load(), m.readOnly.Load()
 }
+
+// TimeStalled returns the total time for which the node has not served because its disk was stalled.
+func (m *HealthMonitor) TimeStalled() time.Duration { return m.newest.Load().timeStalled }
 
 // Run samples the node's health ten times a second and whenever the Renewer reports a change, until ctx ends. It logs
 // changes and wakes the seats. It needs its own goroutine because the Renewer's goroutine may be blocked on a dead
@@ -109,6 +114,10 @@ func (m *HealthMonitor) currentSample(force bool) *healthSample {
 	now := m.env.Clock.Boot()
 	e := m.collectInputs(now)
 	v := &healthSample{state: e.healthState(), since: prev.since, lastServing: prev.lastServing, at: now, removed: e.removed}
+	v.diskStall, v.timeStalled = m.view.DiskStall(), prev.timeStalled
+	if v.diskStall > 0 {
+		v.timeStalled += now - prev.at
+	}
 	if v.state != prev.state {
 		v.since = now
 		switch v.state {
@@ -205,7 +214,7 @@ func (h healthInputs) healthState() Standing {
 func (m *HealthMonitor) Health() Health {
 	v := m.currentSample(false)
 	now := m.env.Clock.Boot()
-	h := Health{Standing: v.state, For: now - v.since, Removed: v.removed, Leader: v.leader}
+	h := Health{Standing: v.state, For: now - v.since, Removed: v.removed, Leader: v.leader, DiskStalled: v.diskStall > 0}
 	if v.state != Serving {
 		h.Away = now - v.lastServing
 	}
@@ -241,6 +250,8 @@ type Health struct {
 	Away     time.Duration // time since the node last served users, or since the process started; zero while it is serving
 	Removed  bool          // the node is no longer a member, so it is in the Lost state, its sessions have ended, and their nicknames are in the grace period
 	Leader   string        // name of the leader; empty if none is known
+
+	DiskStalled bool // the node does not serve because it waits for its disk
 }
 
 // logPauseAfter is how long an iteration of Run may take before it is logged as a process pause.
@@ -271,6 +282,8 @@ func (m *HealthMonitor) logLeaderChange(logged loggedLeader) loggedLeader {
 	leader, _, ok := m.view.Leader()
 	now := loggedLeader{leader, m.view.Term(), m.env.Clock.Boot()}
 	switch {
+	case m.view.DiskStall() > 0: // logHealthChange names the cause
+		return logged
 	case !ok && (logged.node == "" || now.seen-logged.seen < logLeaderlessAfter || m.env.Removed.IsSet()):
 		return logged
 	case !ok:
@@ -293,6 +306,7 @@ type loggedHealth struct {
 	last        Standing      // health state at the previous call of logHealthChange
 	logged      Standing      // last health state that was logged
 	lastServing time.Duration // when the node was last serving before the outage, on the boot clock
+	diskStall   time.Duration // how long the disk had been stalled at the previous call of logHealthChange
 }
 
 // logHealthChange logs the node's health state if it has changed since the last call. It returns the value to pass to
@@ -309,6 +323,14 @@ func (m *HealthMonitor) logHealthChange(t loggedHealth, now healthSample) logged
 	if now.state != Serving {
 		t.lastServing = now.lastServing
 	}
+	switch {
+	case now.diskStall > 0 && t.diskStall == 0:
+		m.env.Log.Warn("the disk is stalled: this node does not lead or serve until it continues")
+		t.logged = max(t.logged, Waiting) // the other nodes are not to blame
+	case now.diskStall == 0 && t.diskStall > 0:
+		m.env.Log.Info("the disk continues", "after", t.diskStall.Round(100*time.Millisecond))
+	}
+	t.diskStall = now.diskStall
 	if now.state == t.logged || now.state == Starting || (now.state == Waiting && now.at-now.since < logWaitingAfter) {
 		return t
 	}
@@ -323,7 +345,7 @@ func (m *HealthMonitor) logHealthChange(t loggedHealth, now healthSample) logged
 		}
 	case Serving:
 		if t.logged != Starting {
-			m.env.Log.Info("connected to the other nodes again", "after", (now.since - t.lastServing).Round(100*time.Millisecond), "leader", leader)
+			m.env.Log.Info("this node serves again", "after", (now.since - t.lastServing).Round(100*time.Millisecond), "leader", leader)
 		}
 	}
 	t.logged = now.state

@@ -57,11 +57,11 @@ func TestOutageIsLoggedOnceWithDuration(t *testing.T) {
 	}{
 		{"an election", []step{{5 * s, Waiting}, {5*s + 4*time.Millisecond, Serving}, {6 * s, Waiting}, {7 * s, Serving}}, nil},
 		{"a longer wait", []step{{5 * s, Waiting}, {7 * s, Serving}},
-			[]string{"[WARN]  no answer from the other nodes", "[INFO]  connected to the other nodes again: after=2.1s"}},
+			[]string{"[WARN]  no answer from the other nodes", "[INFO]  this node serves again: after=2.1s"}},
 		{"33 s, and back by way of a short wait", []step{{5 * s, Waiting}, {12 * s, ReadOnly}, {36 * s, Waiting}, {37 * s, Serving}},
-			[]string{"[WARN]  no answer from the other nodes", "[WARN]  read-only", "[INFO]  connected to the other nodes again: after=32.1s"}},
+			[]string{"[WARN]  no answer from the other nodes", "[WARN]  read-only", "[INFO]  this node serves again: after=32.1s"}},
 		{"lost, and back", []step{{5 * s, Waiting}, {12 * s, ReadOnly}, {20 * s, Lost}, {40 * s, Waiting}, {41 * s, Serving}},
-			[]string{"[WARN]  no answer", "[WARN]  read-only", "[WARN]  lost", "[INFO]  connected to the other nodes again: after=36.1s"}},
+			[]string{"[WARN]  no answer", "[WARN]  read-only", "[WARN]  lost", "[INFO]  this node serves again: after=36.1s"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			n := &HealthMonitor{env: fake.Env("me", fake.NewClock())}

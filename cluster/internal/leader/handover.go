@@ -249,7 +249,8 @@ func (h *Handover) sendNomination(ctx context.Context, successor id.Node) error 
 // and the streams resend any lost commands.
 func (h *Handover) TransferIfDiskSlow() {
 	successor, slow := h.timing.FindFasterLeader(h.env.Self, h.view.Voters())
-	slow = slow && h.view.IsLeader()
+	_, leads, _ := h.view.Leader() // not IsLeader, because a stalled node would depose its successor again and again
+	slow = slow && leads
 	if !slow || !h.isEligibleSuccessor(successor) || !h.wasSlow {
 		h.wasSlow = slow
 		return

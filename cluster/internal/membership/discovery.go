@@ -94,7 +94,7 @@ func (s *Discovery) Run(ctx context.Context, serving func() bool) {
 			timer.Reset(searchEvery)
 		}
 		now := s.env.Clock.Boot()
-		if _, _, known := s.view.Leader(); known {
+		if _, _, known := s.view.Leader(); known || s.view.DiskStall() > 0 { // a search would blame the other nodes for a stall
 			began, explained = now, ""
 			s.waitReason.Store(nil)
 			if serving() { // a serving node has an up-to-date member list

@@ -39,6 +39,7 @@ type Report struct {
 
 	Disk         store.Space // the node's disk space; zero for releases up to 0.3.0
 	ErasedBySize ErasedBySize
+	DiskStall    time.Duration // how long the node's disk has been stalled; zero if it is not, and for releases up to 0.4.0
 }
 
 // ErasedBySize is a node's count of the messages that the cluster has erased to stay within the retention.bytes
@@ -152,6 +153,9 @@ func (r *Report) serializeFields(x *wire.Coder, more func() bool) {
 		wire.Int(x, &r.Disk.Size)
 		wire.Int(x, &r.Disk.Free)
 		wire.Int(x, &r.Disk.Copies)
+	}
+	if more() {
+		wire.Int(x, &r.DiskStall)
 	}
 }
 

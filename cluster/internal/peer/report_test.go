@@ -90,10 +90,10 @@ func TestReportWireFormatIsStable(t *testing.T) {
 			Stored: 11, Queued: 13, Trouble: "t", Waits: "w",
 		},
 		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Health: "s", ErasedBySize: ErasedBySize{Messages: 2, Last: 3},
-		Disk: store.Space{Size: 3, Free: 2, Copies: 1},
+		Disk: store.Space{Size: 3, Free: 2, Copies: 1}, DiskStall: 4,
 	}
 	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
-		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"+"\x06\x04\x02"; got != want {
+		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"+"\x06\x04\x02"+"\x08"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -47,9 +47,9 @@ func (in *inbox) rejectCompetingPreVote(rpc raft.RPC) bool {
 	return true
 }
 
-// MayLead reports whether this node may campaign and lead, which is false while its raft configuration is stale. See
-// ConfigurationGuard.
-func (t *Transport) MayLead() bool { return t.mayLead() == nil }
+// MayLead reports whether this node may campaign and lead, which is false while its disk is stalled or its raft
+// configuration is stale. See ConfigurationGuard.
+func (t *Transport) MayLead() bool { return t.mayLead() == nil && !t.disk.isStalled() }
 
 // IsConnected reports whether the given node has an open raft connection to this node.
 func (t *Transport) IsConnected(node id.Node) bool { return t.inbound.has(node) }

@@ -59,7 +59,7 @@ func TestCommitNotificationExcludesRejectedEntries(t *testing.T) {
 		var notified atomic.Uint64
 		trans := &Transport{
 			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
-			addressChanges: newAddressChangeGuard(),
+			addressChanges: newAddressChangeGuard(), disk: stallFor(t.Context(), 0),
 			notifier: newCommitNotifier(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
 				notified.Store(args.LeaderCommitIndex)
 			}),

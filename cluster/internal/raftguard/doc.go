@@ -20,6 +20,7 @@
 //
 //	transport.go      Pipelining can deadlock (hashicorp/raft#612).
 //	transport.go      An append has no size limit, so it can time out forever on a slow link.
+//	disk.go           A leader whose disk is stalled continues to send heartbeats (hashicorp/raft#503).
 //	handover.go       A failed leadership transfer can wedge raft forever (hashicorp/raft#696).
 //	votes.go          A server refuses candidates outside its configuration (requestVote).
 //	votes.go          A vote request is lost on a pooled connection that has closed (genericRPC).

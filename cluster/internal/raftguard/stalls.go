@@ -11,8 +11,10 @@ import (
 // stallLimit is how long a partially received raft request may go without new data.
 const stallLimit = 5 * time.Second
 
-// Accept implements net.Listener.
+// Accept implements net.Listener. It waits while the disk is stalled, because the leader dials again after each
+// timeout, and raft would keep every connection open until the stall ends. The layer's backlog is limited.
 func (l *streamLayer) Accept() (net.Conn, error) {
+	l.disk.wait()
 	conn, err := l.Layer.Accept()
 	if err != nil {
 		return nil, err

@@ -28,6 +28,7 @@ type streamLayer struct {
 	dial       func(ctx context.Context, proto string, node id.Node) (*transport.Conn, error)
 	advertised advertisedAddr
 	inbound    *inboundConns
+	disk       diskGate
 }
 
 // Dial implements raft.StreamLayer. It connects only to the node whose id is in the address (see addressProvider). A

@@ -36,6 +36,7 @@ type PeerDialer interface {
 type Transport struct {
 	*raft.NetworkTransport
 	timing         *timing.Timing
+	disk           diskGate
 	inbox          *inbox
 	inbound        *inboundConns
 	heartbeats     *heartbeatSender
@@ -50,8 +51,9 @@ type Transport struct {
 func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *ConfigurationGuard, layer *transport.Layer, nodes PeerDialer) *Transport {
 	log := raftlog.New(env, "raft-net")
 	accepted := &inboundConns{disconnected: base.NewSignal(), open: map[id.Node]int{}}
+	disk := diskGate{env.Stopped(), v.DiskStall}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertisedAddr(env.Peer), inbound: accepted},
+		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertisedAddr(env.Peer), inbound: accepted, disk: disk},
 		ServerAddressProvider:   addressProvider{nodes.Address},
 		MaxPool:                 maxPool,
 		MaxRPCsInFlight:         1, // the default of 2 turns on pipelining, which can deadlock and make Shutdown hang (hashicorp/raft#612)
@@ -60,7 +62,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted,
+		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted, disk: disk,
 		heartbeats:     &heartbeatSender{contactTimeout: speed.ContactTimeout, followers: map[raft.ServerID]*heartbeatState{}},
 		addressChanges: newAddressChangeGuard(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
@@ -110,6 +112,7 @@ func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // if the request has no entries. A follower (raft v1.7.3, appendEntries) applies the commit index to its whole log.
 // Without the cap, a former leader could apply entries at the end of its log that were never committed.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t.disk.wait()
 	if err := t.mayLead(); err != nil {
 		return err
 	}

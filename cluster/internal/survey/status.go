@@ -47,6 +47,8 @@ type NodeStatus struct {
 	Disk store.Space // disk space; zero if unreachable or on a release up to 0.3.0
 
 	Archive *peer.Archive // nil if the node is unreachable or has no archive
+
+	DiskStall time.Duration // how long the node's disk has been stalled; zero if it is not, or if unknown
 }
 
 // ArchiveIsUnwell reports whether the node's archive has a gap or a hole, or cannot be written.

@@ -155,6 +155,7 @@ func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt
 		n.HostKeys = r.HostKeys
 		n.CA = r.CA
 		n.Disk = r.Disk
+		n.DiskStall = r.DiskStall
 		n.ErasedBySize = r.ErasedBySize
 		n.Stale = r.LostConfiguration != 0
 		if u := r.Unscrubbed; u.Since != 0 {

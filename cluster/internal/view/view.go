@@ -28,6 +28,10 @@ import (
 
 // View is what one node knows of the cluster. Its methods are safe for concurrent use.
 type View struct {
+	// DiskStall returns how long this node's disk has been stalled, or zero if it is not. It must not block, and must
+	// be set before raft starts.
+	DiskStall func() time.Duration
+
 	self    id.Node
 	machine *replica.Machine
 	log     raft.LogStore
@@ -38,7 +42,7 @@ type View struct {
 
 // New returns a View for the given node, backed by its state machine and log.
 func New(self id.Node, machine *replica.Machine, log raft.LogStore) *View {
-	return &View{self: self, machine: machine, log: log}
+	return &View{self: self, machine: machine, log: log, DiskStall: func() time.Duration { return 0 }}
 }
 
 // SetRaft records that raft has started.
@@ -77,9 +81,12 @@ func (v *View) Applied() id.Index { return v.machine.Summary().Applied }
 func (v *View) Level() uint64 { return v.machine.Summary().Level }
 
 // Leader returns the current leader as known to this node. self is true if this node is the leader.
+//
+// A node whose disk is stalled knows no leader, because raft waits for the disk and cannot learn of an election. Such
+// a node therefore behaves as a cut-off node does: it sends no renewals or commands, and stops serving.
 func (v *View) Leader() (node id.Node, self, ok bool) {
 	r := v.Raft()
-	if r == nil || v.TimedOutLeader() != "" {
+	if r == nil || v.DiskStall() > 0 || v.TimedOutLeader() != "" {
 		return "", false, false
 	}
 	_, server := r.LeaderWithID()
@@ -108,8 +115,7 @@ func (v *View) IsLeader() bool {
 // IsLeaderInTerm reports whether this node is the raft leader in the given term.
 func (v *View) IsLeaderInTerm(term uint64) bool { return v.IsLeader() && v.Term() == term }
 
-// WatchLeader calls changed when the result of Leader may have changed, until ctx ends. Raft must
-// have started.
+// WatchLeader calls changed when raft learns of a leader or loses one, until ctx ends. Raft must have started.
 func (v *View) WatchLeader(ctx context.Context, changed func()) {
 	changes := make(chan raft.Observation, 16)
 	o := raft.NewObserver(changes, false, func(o *raft.Observation) bool {

@@ -117,7 +117,7 @@ func (c *call) noLeaderError(ctx context.Context, hint string) error {
 	defer cancel()
 	s := c.cluster.Status(timeoutCtx)
 	up, all := s.Voters()
-	e := &cli.Error{Exit: cli.NoLeader, Do: "Nothing was changed. " + hint}
+	e := &cli.Error{Exit: cli.NoLeader, Do: formatDiskStalls(s) + "Nothing was changed. " + hint}
 	if need := all/2 + 1; all > 0 && up < need {
 		e.What = fmt.Sprintf("no leader: %s reaches %d of %d voters, and a majority is %d.", c.config.Self, up, all, need)
 	} else {

@@ -239,6 +239,7 @@ func checkQuorumRemains(s cluster.Status, node id.Node, action string) error {
 	var dead []string
 	votes := false
 	for _, n := range s.Nodes {
+		n.Reachable = n.Reachable && n.DiskStall == 0 // a stalled voter answers, but stores nothing
 		switch {
 		case n.ID == node:
 			votes = n.Voter

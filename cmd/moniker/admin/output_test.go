@@ -109,6 +109,23 @@ func TestStatusDoesNotCountNonServingNodeAsUp(t *testing.T) {
 	}
 }
 
+func TestStatusNamesStalledDisk(t *testing.T) {
+	f := newEmptyCluster(t)
+	n := &f.status.Nodes[0]
+	n.Reachable, n.NotServing, n.DiskStall = true, "waiting", 4*time.Second
+	const line = "The disk of n1 has been stalled for 4 s."
+	if got := f.run(80, "status --strict"); got.exit != 6 || !strings.Contains(got.out, line) || !strings.Contains(got.err, "the disk of n1 is stalled") {
+		t.Errorf("got %+v", got)
+	}
+	if out := f.run(80, "status --json").out; strings.Count(out, `"disk_stalled_ms":4000`) != 1 {
+		t.Errorf("the JSON is %s", out)
+	}
+	f.status.Quorum = false
+	if got := f.run(80, "status --check"); got.exit != 3 || !strings.Contains(got.err, line) {
+		t.Errorf("without a quorum: %+v", got)
+	}
+}
+
 func TestStrictStatusReportsADegradedCluster(t *testing.T) {
 	f := newEmptyCluster(t)
 	const do = "  The chat continues. Bring all voters back before you stop another node.\n"

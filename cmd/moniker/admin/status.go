@@ -82,7 +82,8 @@ type nodeStatusJSON struct {
 
 	NotServing string `json:"not_serving,omitempty"` // why a reachable node does not accept messages
 
-	Disk *diskJSON `json:"disk,omitempty"` // the node's disk usage; omitted if unknown
+	Disk      *diskJSON `json:"disk,omitempty"`            // the node's disk usage; omitted if unknown
+	DiskStall int64     `json:"disk_stalled_ms,omitempty"` // how long the node's disk has been stalled
 
 	ErasedSince   timestamp `json:"erased_text_since"` // time since which erased text may remain on disk; null if there is none or the node is unreachable
 	ErasedOverdue bool      `json:"erased_text_overdue,omitempty"`
@@ -159,7 +160,8 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
 		return c.showJSON(statusToJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
+		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
 		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s))
 	if s.Awaits != "" {
@@ -178,6 +180,8 @@ func degradedError(s cluster.Status) error {
 		switch {
 		case !n.Reachable:
 			problems = append(problems, n.Name+" is unreachable")
+		case n.DiskStall > 0:
+			problems = append(problems, "the disk of "+n.Name+" is stalled")
 		case n.IsBehind():
 			problems = append(problems, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
 		case !n.Serves():
@@ -229,7 +233,7 @@ func noQuorumError(s cluster.Status) error {
 	if up > all/2 {
 		what += ". It has no contact with a leader"
 	}
-	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users can still read, and their new messages are queued. To see more: moniker admin status"}
+	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: formatDiskStalls(s) + "Users can still read, and their new messages are queued. To see more: moniker admin status"}
 }
 
 // recoveryHintDelay is how long a quorum must be unreachable before `status` suggests disaster recovery.
@@ -278,7 +282,7 @@ func statusToJSON(s cluster.Status) statusJSON {
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
 			Release: nullString(n.Release), SupportedLevel: n.Knows, ClockAheadMillis: n.Ahead.Milliseconds(),
 			Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
-			Disk: diskToJSON(n.Disk),
+			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

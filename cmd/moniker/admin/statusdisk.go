@@ -6,6 +6,7 @@ import (
 	"moniker/cluster"
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/sshfront/render"
 )
 
 const diskAdvice = `Enlarge the disk or erase messages: see "A disk fills" in troubleshooting.md.`
@@ -32,6 +33,16 @@ func describeLowDisk(s store.Space) string {
 		return "full"
 	}
 	return "almost full"
+}
+
+// formatDiskStalls returns a line for each node whose disk is stalled.
+func formatDiskStalls(s cluster.Status) (lines string) {
+	for _, n := range s.Nodes {
+		if n.DiskStall > 0 {
+			lines += fmt.Sprintf("The disk of %s has been stalled for %s. The node continues when its disk does.\n", n.Name, render.Ago(n.DiskStall))
+		}
+	}
+	return lines
 }
 
 // formatLowDiskWarnings returns a line for each node that is low on disk space, followed by advice.

@@ -76,7 +76,7 @@ func toSessionHealth(h cluster.Health) session.Health {
 		cluster.Starting: session.Starting, cluster.Serving: session.Serving, cluster.Waiting: session.Waiting,
 		cluster.ReadOnly: session.ReadOnly, cluster.Lost: session.Lost,
 	}
-	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader}
+	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
 }
 
 type clusterAdapter struct{ *cluster.Node }

@@ -211,12 +211,12 @@ groups:
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerSlowDisk
-        expr: histogram_quantile(0.99, rate(moniker_fsync_seconds_bucket[5m])) > 1
+        expr: histogram_quantile(0.99, rate(moniker_fsync_seconds_bucket[5m])) > 1 or rate(moniker_disk_stalled_seconds_total[5m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Writes to the disk of the node at {{ $labels.instance }} take more than a second.
-          description: The node stops if a write hangs.
+          description: The node serves no users while its disk is stalled.
           runbook: nodes.md#slow-disks-and-long-distances
 
       # The short window keeps the failovers of a rolling restart from adding up.

@@ -241,6 +241,8 @@ tests:
       - {series: 'moniker_commit_seconds_bucket{job="moniker", instance="n1", le="1.6384"}', values: 0+100x20}
       - {series: 'moniker_commit_seconds_bucket{job="moniker", instance="n1", le="+Inf"}', values: 0+100x20}
       - {series: 'moniker_pending_commands{job="moniker", instance="n2"}', values: 500x20}
+      - {series: 'moniker_disk_stalled_seconds_total{job="moniker", instance="n2"}', values: 0+3x20}
+      - {series: 'moniker_disk_stalled_seconds_total{job="moniker", instance="n3"}', values: 0x15 9x5}
       - {series: 'moniker_lag_seconds{job="moniker", instance="n3"}', values: 1x20}
       - {series: 'moniker_pending_commands{job="moniker", instance="n3"}', values: 5x20}
       - {series: 'moniker_fsync_seconds_bucket{job="moniker", instance="n3", le="0.8192"}', values: 0+100x20}
@@ -256,6 +258,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="MonikerNodeBehind", instance="n1"}', value: 1}
           - {labels: '{alertname="MonikerSlowDisk", instance="n1"}', value: 1}
+          - {labels: '{alertname="MonikerSlowDisk", instance="n2"}', value: 1}
           - {labels: '{alertname="MonikerSlowCommits", instance="n1"}', value: 1}
           - {labels: '{alertname="MonikerSlowCommits", instance="n2"}', value: 1}
 

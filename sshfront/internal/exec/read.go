@@ -247,13 +247,15 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 // showHealth prints a notice if the node has lost or regained contact with a majority of the cluster. It reports
 // whether it has printed a notice or returns an error to show.
 func (r *readCommand) showHealth() (shown bool, err error) {
-	node, was := r.c.Host, r.outage.Level
+	node, was := r.c.Host, r.outage
 	switch worse, over, _ := r.outage.Follow(node.Health(), time.Now()); {
-	case worse && was == 0:
+	case worse && was.Level == 0:
 		return true, r.printNotice(notice{Event: eventCutOff, phrase: lang.New("%s. New messages wait.", noMajorityText{node})})
+	case over && was.Disk:
+		return true, r.printNotice(notice{Event: eventServing, phrase: lang.New("The disk of %s works again.", node.NodeName)})
 	case over:
 		return true, r.printNotice(notice{Event: eventServing, phrase: lang.New("%s has a majority again.", node.NodeName)})
-	case r.mentions && was > 0 && time.Since(r.outage.Began) >= noMajorityTimeout:
+	case r.mentions && was.Level > 0 && time.Since(r.outage.Began) >= noMajorityTimeout:
 		return true, &host.End{Cause: host.Unreachable, Text: r.c.Client.Lang().Text("%s has been cut off for too long. Connect to another node.", node.NodeName)}
 	}
 	return false, nil

@@ -42,8 +42,17 @@ func (n *FakeHealthNode) health() session.Health {
 
 // SetHealth sets the node's health and wakes all seats.
 func (n *FakeHealthNode) SetHealth(s session.Standing, since time.Duration) {
+	n.setHealth(session.Health{Standing: s, For: since})
+}
+
+// StallDisk makes the node wait for its disk until SetHealth is called.
+func (n *FakeHealthNode) StallDisk(since time.Duration) {
+	n.setHealth(session.Health{Standing: session.Waiting, For: since, DiskStalled: true})
+}
+
+func (n *FakeHealthNode) setHealth(h session.Health) {
 	n.Mu.Lock()
-	n.H = session.Health{Standing: s, For: since}
+	n.H = h
 	n.Mu.Unlock()
 	seats := n.Cluster.Seats()
 	for _, s := range seats {

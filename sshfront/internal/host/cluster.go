@@ -57,6 +57,8 @@ type Health struct {
 	Away     time.Duration // time since the node stopped serving
 	Removed  bool          // an operator removed the node from the cluster; the health level is then Lost
 	Leader   string        // the name of the leader, or ""
+
+	DiskStalled bool // the node does not serve because it waits for its disk
 }
 
 // Feed provides the applied events in order, from a bounded ring buffer.

@@ -20,17 +20,23 @@ func (h Health) outageLevel() Standing {
 	return 0
 }
 
-// CutOff returns an English text that says how long the node has been without a majority, or "" if it is not cut off.
+// CutOff returns an English text that says why and for how long the node has not served, or "" if there is no outage.
 func (h *Host) CutOff() string { return h.CutOffIn(lang.English) }
 
-// CutOffIn returns a text in language l that says how long the node has been without a majority, or "" if it is not
-// cut off.
+// CutOffIn returns a text in language l that says why and for how long the node has not served, or "" if there is no
+// outage.
 func (h *Host) CutOffIn(l lang.Lang) string {
-	now := h.Health()
-	if now.outageLevel() == 0 {
-		return ""
+	var o Outage
+	o.Follow(h.Health(), time.Now())
+	return o.Text(l, h.NodeName)
+}
+
+// NoAnswer returns the beginning of a sentence that says what the node waits for.
+func (h *Host) NoAnswer() *lang.Phrase {
+	if h.Health().DiskStalled {
+		return lang.New("%s has no answer from its disk", h.NodeName)
 	}
-	return l.Text("%s has no majority for %s", h.NodeName, lang.Span(render.Ago(max(now.For, now.Away))))
+	return lang.New("%s has no answer from the other nodes", h.NodeName)
 }
 
 // Trouble returns the reason why the node cannot accept a terminal session now. It returns "" if the node accepts
@@ -52,15 +58,29 @@ func (h *Host) OtherNodes(introduction, name, user string) string {
 	return introduction + "\n    " + strings.Join(commands, "\n    ")
 }
 
-// NoMajority returns a text that says that the node cannot reach a majority.
+// NoMajority returns a text that says that the node cannot reach a majority. "moniker chat" parses this text, so it
+// is the same for a stalled disk.
 func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majority" }
 
-// Outage tracks which warnings one client has been shown while its node cannot reach a majority. It is zero while the
-// node is serving.
+// Outage tracks which warnings one client has been shown while its node cannot reach a majority or waits for its
+// disk. It is zero while the node is serving.
 type Outage struct {
 	Level Standing // worst level so far: Waiting, ReadOnly or Lost
 	Began time.Time
 	Next  time.Time // when to call Follow again even without a wake-up; zero means never
+	Disk  bool      // the node's disk has stalled during the outage
+}
+
+// Text says why and for how long the named node has not served. It returns "" if there is no outage.
+func (o *Outage) Text(l lang.Lang, node string) string {
+	if o.Level == 0 {
+		return ""
+	}
+	span := lang.Span(render.Ago(time.Since(o.Began)))
+	if o.Disk {
+		return l.Text("%s has waited for its disk for %s", node, span)
+	}
+	return l.Text("%s has no majority for %s", node, span)
 }
 
 // Follow updates the outage from the node's current health. It reports whether the outage has begun or worsened, and
@@ -81,6 +101,7 @@ func (o *Outage) Follow(h Health, now time.Time) (worse, over bool, lasted time.
 	}
 	if o.Level > 0 {
 		o.Next = now.Add(time.Second)
+		o.Disk = o.Disk || h.DiskStalled
 	}
 	return worse, over, lasted
 }

@@ -41,7 +41,7 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 	defer cancel()
 	answer, err := a.PrepareClaim(n)(ctx)
 	if err != nil {
-		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has no answer from the other nodes.", h.NodeName)}
+		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s.", h.NoAnswer())}
 	}
 	if answer.Code == fsm.NotByKey {
 		return answer, a.client.wasBehindError()

@@ -442,3 +442,15 @@ func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {
 		alice.WaitForText("#lobby alice> for ops")
 	})
 }
+
+func TestNoticesNameStalledDisk(t *testing.T) {
+	m, h := fronttest.NewFakeHealthNode(t)
+	alice := h.LogInToLobby("alice")
+	m.StallDisk(4 * time.Second)
+	alice.WaitForText("--  The disk of n1 is stalled. What you type waits here,")
+	alice.Type("did it finish\r")
+	alice.WaitForText(" 1 unsent | n1 has waited for its disk for ")
+	m.SetHealth(session.Serving, 0)
+	alice.WaitForText("--  The disk of n1 works again after ")
+	alice.WaitForText("alice  did it finish")
+}

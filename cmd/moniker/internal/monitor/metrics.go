@@ -39,6 +39,8 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 	if c.Lag < 0 {
 		lag.Value = -1000
 	}
+	stalled := counter("moniker_disk_stalled_seconds_total", "time for which this node has not served because its disk was stalled", c.DiskStalled)
+	stalled.Milli = true
 	return []metrics.Metric{
 		counter("moniker_applied_entries_total", "log entries applied by this node", c.Applied),
 		counter("moniker_proposed_commands_total", "commands proposed by this node", c.Proposed),
@@ -59,6 +61,7 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		gauge("moniker_log_bytes", "size of raft.db, the Raft log; -1 if unknown", c.LogBytes),
 		gauge("moniker_disk_reserve_bytes", "free space below which this node's disk counts as full; 0 if unknown", c.DiskReserve),
 		gauge("moniker_disk_low", "1 while this node's disk is almost full or full", c.DiskLow),
+		stalled,
 		gauge("moniker_refuses_messages", "1 while this node refuses new messages because too many disks are full", c.RefusesMessages),
 		gauge("moniker_erased_text_timestamp_seconds", "Unix time since which this node's files may contain erased text; 0 if none", c.ErasedTextSince),
 		gauge("moniker_erased_text_overdue", "1 while erased text has stayed in this node's files longer than erase.within", c.ErasedTextOverdue),

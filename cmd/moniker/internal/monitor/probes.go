@@ -19,7 +19,8 @@ type Node interface {
 }
 
 // LivenessHandler returns the handler for /healthz. The handler blocks while the node's state is locked, so that a
-// hung node fails the probe. A node without a quorum counts as alive, because a restart would not help.
+// hung node fails the probe. A node without a quorum or with a stalled disk counts as alive, because a restart would
+// not help.
 func LivenessHandler(n Node) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n.View(func(*fsm.State) {})
@@ -46,12 +47,16 @@ func notReadyReason(n Node, stopping <-chan struct{}) string {
 		return "stopping"
 	default:
 	}
+	health := n.Health()
+	if health.DiskStalled {
+		return "waiting: the disk is stalled"
+	}
 	select {
 	case <-n.Ready():
 	default:
 		return "starting: " + cmp.Or(n.Awaits(), "not in touch with a majority of the nodes yet")
 	}
-	switch n.Health().Standing {
+	switch health.Standing {
 	case cluster.Serving:
 		return ""
 	case cluster.Waiting:
