@@ -55,10 +55,11 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 2
             failureThreshold: 150
+          # This allows five minutes, because a stalled disk can pause the whole process, and a restart would not help.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             timeoutSeconds: 5
-            failureThreshold: 6
+            failureThreshold: 30
           # A new node fails only this probe while it copies the archive, so it has as long as that takes.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
