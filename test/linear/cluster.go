@@ -116,7 +116,7 @@ func runPlan(t *testing.T, p Plan) *History {
 		}()
 		w.start(t, p)
 		w.startClients(&clients, p)
-		if !w.runBursts(p.Bursts) || !w.runFaultRounds(p.InitialRounds) {
+		if !w.runLeaderStalls(p.LeaderStalls) || !w.runBursts(p.Bursts) || !w.runFaultRounds(p.InitialRounds) {
 			return
 		}
 		w.runFaults(p)

@@ -20,6 +20,7 @@
 //     majority whose disk is fast must accept a command. The time limit is 30 s plus the time that the slowest disk
 //     needs for 100 writes. The test intervenes only if a node knows no working peer address, and then restarts that
 //     node with an address hint (moves.go).
+//   - While the leader's disk stalls again and again, the other nodes accept commands within 3 s (diskstalls.go).
 //   - Raft configurations agree (configuration.go). Raft on each node uses the newest configuration in that node's
 //     log or snapshot, and all nodes have the same configuration at each committed index.
 //   - Raft's last index does not stay below its applied index (indexes.go).

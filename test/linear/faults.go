@@ -34,6 +34,7 @@ var faults = map[string]fault{
 	"hang": {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 		return w.hangDisk(w.randomAvailableHost(r))
 	}},
+	"hang all":    {1, hangAllDisks},
 	"freeze":      {3, freezeNode},
 	"wall clocks": {2, skewClocks},
 	"stop": {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
@@ -249,7 +250,7 @@ func slowDownLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func(
 	return "links take " + latency.String(), func() { set(baseLatency) }
 }
 
-// hangDisk blocks a host's disk writes. If they remain blocked for too long, the node's watchdog ends the process.
+// hangDisk blocks a host's disk writes.
 func (w *testCluster) hangDisk(h *hostNode) (string, func()) {
 	if !w.isAvailable(h) {
 		return "", nil

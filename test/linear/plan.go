@@ -13,8 +13,9 @@ import (
 type Plan struct {
 	Seed          uint64
 	Nodes         int
-	Bursts        []Burst      // the bursts run before all rounds and steps
-	InitialRounds []FaultRound // the rounds that run before the steps
+	LeaderStalls  []time.Duration // stalls of the disk of the leader, which come before all other faults
+	Bursts        []Burst         // the bursts run before all rounds and steps
+	InitialRounds []FaultRound    // the rounds that run before the steps
 	Length        time.Duration
 	Steps         []Step       // faults that may overlap and that all end within Plan.Length
 	Rounds        []FaultRound // the rounds that run after the steps
@@ -70,6 +71,11 @@ func newStepPlan(seed uint64) Plan {
 	}
 	p.addArchiveFaults(rand.New(rand.NewPCG(seed, 1000)))
 	p.Length += time.Second
+	if seed%4 == 0 {
+		for range 3 {
+			p.LeaderStalls = append(p.LeaderStalls, millis(2000+r.IntN(6000)))
+		}
+	}
 	return p
 }
 

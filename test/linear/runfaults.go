@@ -69,8 +69,7 @@ func (w *testCluster) injectFault(s Step) (desc string, end func()) {
 	}
 }
 
-// restartExitedProcesses restarts processes that ended by themselves, for example because their disk hung
-// for too long.
+// restartExitedProcesses restarts processes that ended by themselves, for example because they were removed.
 func (w *testCluster) restartExitedProcesses() {
 	for _, h := range w.allHosts() {
 		w.mu.Lock()

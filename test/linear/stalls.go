@@ -73,8 +73,8 @@ func freezeSender(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()
 	return desc + " in the middle of a message to " + to.Name, func() { s.Release(); thaw() }
 }
 
-// slowDownDisk makes each disk write of a random host take 100 ms to 4 s, which is below the watchdog's limit. In most
-// cases the host remains fast enough to count towards a majority.
+// slowDownDisk makes each disk write of a random host take 100 ms to 4 s. In most cases the host remains fast enough
+// to count towards a majority.
 func slowDownDisk(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	h := w.randomAvailableHost(r)
 	if h == nil || h.writeLatency > 0 {

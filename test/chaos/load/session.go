@@ -296,7 +296,7 @@ func (s *session) handleLoginRefusal(row string) {
 	case strings.Contains(row, "it cannot give out nicknames now"), strings.Contains(row, "is starting and cannot reach a majority"),
 		strings.Contains(row, "so it cannot check your key"), strings.Contains(row, "was still catching up"):
 		s.completePending(record.Unsent, func(op *record.Op) { op.Reason = shortReason(row) })
-	case strings.Contains(row, "has no answer from the other nodes"):
+	case strings.Contains(row, "has no answer from "):
 		updateOp(func(op *record.Op) { op.Reason = shortReason(row) }) // the claim may have been sent, so the outcome is unknown
 	case strings.HasPrefix(row, "You have ") || strings.Contains(row, "No more nicknames"):
 		s.completePending(record.Refused, func(op *record.Op) { op.Reason, op.State = shortReason(row), "limit" })

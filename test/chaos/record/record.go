@@ -129,12 +129,16 @@ const (
 // election among nodes with slow disks.
 const ProgressMax = 30 * time.Second
 
+// StallMax is how long the other nodes may take to accept a command when the leader's disk stalls.
+const StallMax = 3 * time.Second
+
 // ProgressCheck records whether each node of a majority accepted a command while faults were active.
 type ProgressCheck struct {
 	What  string                   `json:"what"` // description of the preceding faults
 	From  time.Duration            `json:"from"`
 	Nodes []string                 `json:"through"` // the running and connected nodes, which form a majority
 	Took  map[string]time.Duration `json:"took"`    // time until each node accepted a command; no entry if it accepted none
+	Limit time.Duration            `json:"limit"`   // zero means ProgressMax
 }
 
 // StatusProbe records one check of whether `admin status --strict` is accurate. The check compares the command's

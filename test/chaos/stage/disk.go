@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// fsyncHangSpec is the strace inject option that delays each call for a minute, or until strace ends.
+const fsyncHangSpec = "delay_enter=60000000"
+
 func diskFaults() []FaultKind {
 	return []FaultKind{
 		{Name: "disk-full", Summary: "one node's disk is full", MinDuration: 2 * time.Second, MaxDuration: 8 * time.Second, inject: fillNodeDisk,
@@ -30,7 +33,7 @@ func diskFaults() []FaultKind {
 			inject: fsyncFaultInjector(fsyncTailLatencySpec(), "fsync on %s is slow now and then")},
 		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second,
 			MaxDuration: 12 * time.Second, unavailable: straceUnavailableReason,
-			inject: fsyncFaultInjector("delay_enter=60000000", "fsync hangs on %s")},
+			inject: fsyncFaultInjector(fsyncHangSpec, "fsync hangs on %s")},
 	}
 }
 
@@ -113,7 +116,9 @@ func fsyncFaultInjector(inject, what string) func(context.Context, *Stage, *faul
 // injectFsyncFault attaches strace to a node and tampers with its fsync calls until stop is called. spec uses the
 // syntax of strace's inject option.
 func (s *Stage) injectFsyncFault(n *node, spec string) (stop func(), err error) {
-	n.expectExit()
+	if strings.HasPrefix(spec, "error=") { // a delay must end no process
+		n.expectExit()
+	}
 	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+spec, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
 	strace, err := n.startOnMachine(cmd)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"moniker/test/chaos/record"
 )
 
 // longLastingFaults returns the faults of the "lasting" family. Each leaves a majority of the nodes connected, and
@@ -23,6 +25,7 @@ func longLastingFaults() []FaultKind {
 		newScenarioFaultKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk",
 			needs(straceUnavailableReason), (*scenario).killLeaderWithSlowFollower),
 		newScenarioFaultKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailableReason), (*scenario).slowDownLeaderDisk),
+		newScenarioFaultKind("lasting-stalls", "the leader's disk stalls again and again", needs(straceUnavailableReason), (*scenario).stallLeaderDisks),
 		newScenarioFaultKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart",
 			needs(namespacesUnavailableReason), (*scenario).moveAllAndRestart),
 		newScenarioFaultKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads",
@@ -114,6 +117,41 @@ func (s *scenario) slowDownLeaderDisk(ctx context.Context) error {
 	}
 	s.down = append(s.down, leader) // count the slow leader as down, because only the other nodes are required to accept commands
 	return s.checkProgress(ctx)
+}
+
+// stallLeaderDisks stalls the disk of each of three leaders in a row. The other nodes must accept commands during each
+// stall, and all nodes after it.
+func (s *scenario) stallLeaderDisks(ctx context.Context) error {
+	for range 3 {
+		if err := s.stallLeaderDisk(ctx); err != nil {
+			return err
+		}
+		if err := s.checkProgress(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *scenario) stallLeaderDisk(ctx context.Context) error {
+	leader, _, err := s.leaderAndFollowers(ctx)
+	if err != nil {
+		return err
+	}
+	stop, err := s.injectFsyncFault(leader, fsyncHangSpec)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	s.logStep("fsync hangs on %s", leader.name)
+	s.down = append(s.down, leader)
+	defer s.markNodeAsUp(leader)
+	for end := time.Now().Add(s.rng.durationBetween(4*time.Second, 8*time.Second)); time.Now().Before(end); sleep(ctx, 250*time.Millisecond) {
+		if err := s.checkProgressWithin(ctx, record.StallMax); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // changeNodeAddress restarts a node at another address, and waits until the cluster has registered the new address.

@@ -168,9 +168,13 @@ func (s *scenario) joinSpareNode(ctx context.Context) (*node, error) {
 // checkProgress retries a command on every live node until the node accepts it, and records how long each node took.
 // It returns errNoProgress if any node fails to accept a command in time.
 func (s *scenario) checkProgress(ctx context.Context) error {
+	return s.checkProgressWithin(ctx, record.ProgressMax)
+}
+
+func (s *scenario) checkProgressWithin(ctx context.Context, limit time.Duration) error {
 	nodes := s.liveNodes()
-	d := record.ProgressCheck{What: s.describeSteps(), From: s.elapsed(), Nodes: nodeNames(nodes), Took: map[string]time.Duration{}}
-	asking, cancel := context.WithTimeout(ctx, record.ProgressMax)
+	d := record.ProgressCheck{What: s.describeSteps(), From: s.elapsed(), Nodes: nodeNames(nodes), Limit: limit, Took: map[string]time.Duration{}}
+	asking, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var mu sync.Mutex
 	var all sync.WaitGroup

@@ -14,8 +14,10 @@ import (
 // recoveryLimit returns the maximum time for which the cluster may be unavailable after a fault of the given kind.
 func recoveryLimit(kind string) time.Duration {
 	switch {
+	case kind == "disk-hang":
+		return recoveryMax
 	case strings.HasPrefix(kind, "disk"), strings.HasPrefix(kind, "lasting-slow"):
-		return 12 * time.Second // allows for the disk watchdog's 5 s timeout plus an election
+		return 12 * time.Second // allows for an election on slow disks
 	case strings.HasPrefix(kind, "slow"):
 		return 2 * recoveryMax
 	}

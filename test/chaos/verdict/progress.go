@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -19,8 +20,9 @@ func checkMajorityProgress(run *record.Run) Finding {
 	var waits []time.Duration
 	for _, d := range run.ProgressChecks {
 		var stuck []string
+		limit := cmp.Or(d.Limit, record.ProgressMax)
 		for _, n := range d.Nodes {
-			if took, ok := d.Took[n]; ok && took <= record.ProgressMax {
+			if took, ok := d.Took[n]; ok && took <= limit {
 				waits = append(waits, took)
 			} else {
 				stuck = append(stuck, n)
@@ -28,7 +30,7 @@ func checkMajorityProgress(run *record.Run) Finding {
 		}
 		if len(stuck) > 0 {
 			all = append(all, fmt.Sprintf("%s accepted no command for %s, from %s on, although %s ran and could talk (%s)",
-				strings.Join(stuck, ", "), record.ProgressMax, formatDuration(d.From), strings.Join(d.Nodes, ", "), d.What))
+				strings.Join(stuck, ", "), limit, formatDuration(d.From), strings.Join(d.Nodes, ", "), d.What))
 		}
 	}
 	f.Numbers = formatPercentiles("until a node accepted a command", waits)
