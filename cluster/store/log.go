@@ -81,6 +81,23 @@ func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
+// checkedLog halts the node if raft reads a damaged entry from the disk. A leader would otherwise send the entry to a
+// follower that is catching up, and the damage would stop both nodes.
+type checkedLog struct {
+	raft.LogStore
+	path string
+	halt func(error)
+}
+
+// GetLog implements raft.LogStore.
+func (l *checkedLog) GetLog(index uint64, entry *raft.Log) error {
+	err := readEntry(l.LogStore, index, entry)
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		l.halt(newDamagedError(l.path, err))
+	}
+	return err
+}
+
 // discardSupersededLog deletes the whole log if it ends before a snapshot's last entry or has a different term at
 // that index (Raft paper, figure 13, step 7). Such a snapshot came from the leader and contains every committed entry
 // of the log. Raft v1.7.3 would keep the log, which could let uncommitted entries reach other nodes or the archive.

@@ -9,9 +9,11 @@ import (
 	"io"
 	"math"
 	"os"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // bbolt panics on a damaged page, without naming the file. The panic cannot be recovered, because bbolt reads all
@@ -32,8 +34,10 @@ const (
 // the keys of the stable store to keys.
 func validateBoltFile(path string, keys map[string]bool) (err error) {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // acquires the file lock
-	if err != nil {
+	if errors.Is(err, bolterrors.ErrTimeout) || errors.As(err, new(syscall.Errno)) {
 		return explainError(path, err)
+	} else if err != nil { // bbolt has no error value for a truncated file
+		return newDamagedError(path, err)
 	}
 	defer db.Close()
 	f, err := os.Open(path)

@@ -99,7 +99,21 @@ func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog
 			return explainError(s.path, err)
 		}
 	}
+	if c.last == 0 && c.listed == 0 {
+		if err := s.undoInterruptedBootstrap(); err != nil {
+			return explainError(s.path, err)
+		}
+	}
 	return keepOnly(c.readable)
+}
+
+// undoInterruptedBootstrap clears term 1 from a store that has no entry and no snapshot. Raft's bootstrap writes that
+// term before its first entry, and refuses a store that has a term. No vote is lost, because elections begin at term 2.
+func (s Store) undoInterruptedBootstrap() error {
+	if term, _ := s.Stable.GetUint64([]byte(termKey)); term != 1 { // a new store does not have the key
+		return nil
+	}
+	return s.Stable.SetUint64([]byte(termKey), 0)
 }
 
 // describeLoss describes the data that the store has lost, or returns "" if nothing is lost.
@@ -147,17 +161,12 @@ func (s Store) readInventory() (c inventory, err error) {
 		return c, newDamagedError(s.path, err)
 	}
 	for c.contiguousFrom = c.last + 1; c.contiguousFrom > max(c.first, 1); c.contiguousFrom-- {
-		var l raft.Log
-		index := c.contiguousFrom - 1
-		err := s.Log.GetLog(index, &l)
+		err := readEntry(s.Log, c.contiguousFrom-1, new(raft.Log))
 		if errors.Is(err, raft.ErrLogNotFound) {
 			break
 		}
-		if err == nil {
-			err = checkEntry(l)
-		}
 		if err != nil {
-			return c, newDamagedError(s.path, fmt.Errorf("entry %d: %w", index, err))
+			return c, newDamagedError(s.path, err)
 		}
 	}
 	c.recorded, err = s.Stable.GetUint64([]byte(snapshotKey))
@@ -165,6 +174,19 @@ func (s Store) readInventory() (c inventory, err error) {
 		return c, newDamagedError(s.path, err)
 	}
 	return c, nil
+}
+
+// readEntry reads an entry and verifies its checksum. It does not wrap raft.ErrLogNotFound, because raft compares it
+// with ==.
+func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
+	err := log.GetLog(index, l)
+	if err == nil {
+		err = checkEntry(*l)
+	}
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
+		return err
+	}
+	return fmt.Errorf("entry %d: %w", index, err)
 }
 
 // checkEntry returns an error if the state machine cannot decode an entry. An unknown command from a newer release

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
@@ -196,4 +197,30 @@ func (s *testStore) addSnapshotKeepingLog(index, term uint64) *testStore {
 	bare.Snapshots = s.guarded.SnapshotStore
 	bare.addSnapshot(index, term)
 	return s
+}
+
+func TestInterruptedBootstrapCanBeRepeated(t *testing.T) {
+	for term, wantState := range map[uint64]bool{1: false, 2: true} {
+		f := newTestStore(t)
+		f.must(f.Stable.SetUint64([]byte(termKey), term))
+		f.must(f.Close())
+		f.must(f.open(true))
+		if has, err := raft.HasExistingState(f.Log, f.Stable, f.Snapshots); has != wantState || err != nil {
+			t.Errorf("a store with only term %d has state: %v, %v", term, has, err)
+		}
+	}
+}
+
+func TestSurplusOldSnapshotIsDeletedWithoutWarning(t *testing.T) {
+	for name, wantWarning := range map[string]bool{"1-9-1": false, "1-200-1": true} {
+		f := newTestStore(t, 50, 100)
+		f.must(f.Close())
+		f.must(os.Mkdir(filepath.Join(f.dir, snapshotsDir, name), 0o700))
+		var log strings.Builder
+		s, err := Open(f.dir, "c/me", false, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		f.must(errors.Join(err, s.Close()))
+		if strings.Contains(log.String(), "is damaged") != wantWarning || len(f.snapshotDirs()) != 2 {
+			t.Errorf("%s: %d snapshots are left, and the log is\n%s", name, len(f.snapshotDirs()), &log)
+		}
+	}
 }

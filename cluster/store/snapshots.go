@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -92,23 +93,36 @@ func makeTreePrivate(path string) error {
 	})
 }
 
-// keepOnly deletes all snapshots that are not listed in ids. The caller must have established that the unlisted
-// snapshots are damaged, and that an older snapshot and the log hold the same data.
+// keepOnly deletes all snapshots that are not listed in ids, which is sorted newest first. The caller must have
+// established that the listed snapshots and the log hold all data.
+//
+// A surplus old snapshot is no sign of damage. Raft does not sync its deletions, so a power cut can undo them.
 func (s *snapshotDir) keepOnly(ids []string) error {
 	all, err := filepath.Glob(filepath.Join(s.path, "*-*-*"))
 	if err != nil {
 		return err
 	}
 	for _, path := range all {
-		if slices.Contains(ids, filepath.Base(path)) {
+		name := filepath.Base(path)
+		if slices.Contains(ids, name) {
 			continue
 		}
-		s.log.Warn("deleting a snapshot that is damaged: an older one and the log hold the same", "name", filepath.Base(path))
+		if len(ids) < snapshotsKept || snapshotIndex(name) > snapshotIndex(ids[len(ids)-1]) {
+			s.log.Warn("deleting a snapshot that is damaged: an older one and the log hold the same", "name", name)
+		}
 		if err := os.RemoveAll(path); err != nil {
 			return explainError(path, err)
 		}
 	}
 	return nil
+}
+
+// snapshotIndex returns the log index in a snapshot's name, which has the form TERM-INDEX-TIME. It returns zero for any
+// other name.
+func snapshotIndex(name string) (index uint64) {
+	var term uint64
+	_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
+	return index
 }
 
 // Create implements raft.SnapshotStore.
@@ -121,6 +135,10 @@ func (s *snapshotDir) Create(v raft.SnapshotVersion, index, term uint64, c raft.
 	if err := makeTreePrivate(f.path); err != nil {
 		return nil, errors.Join(err, f.Cancel())
 	}
+	// Raft has created both files of the snapshot by now. It syncs their content, but not the directory with their names.
+	if err := syncParentDir(f.statePath()); err != nil {
+		return nil, errors.Join(err, f.Cancel())
+	}
 	return f, nil
 }
 
@@ -129,6 +147,8 @@ type fileSink struct {
 	raft.SnapshotSink
 	path string // the snapshot's temporary directory
 }
+
+func (s *fileSink) statePath() string { return filepath.Join(s.path, "state.bin") }
 
 // Close implements io.Closer and finishes the snapshot.
 func (s *fileSink) Close() error { return s.removeOnError(s.SnapshotSink.Close()) }
@@ -142,6 +162,6 @@ func (s *fileSink) removeOnError(err error) error {
 	if err == nil {
 		return nil
 	}
-	_ = os.Truncate(filepath.Join(s.path, "state.bin"), 0) // the file may not exist
+	_ = os.Truncate(s.statePath(), 0) // the file may not exist
 	return errors.Join(err, os.RemoveAll(s.path))
 }

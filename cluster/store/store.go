@@ -117,7 +117,11 @@ func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 			return nil, err
 		}
 	}
-	cache, err := raft.NewLogCache(cached, s.Log)
+	stored := s.Log
+	if s.watchdog != nil {
+		stored = &checkedLog{s.Log, s.path, s.watchdog.halt}
+	}
+	cache, err := raft.NewLogCache(cached, stored)
 	if err != nil {
 		return nil, err
 	}

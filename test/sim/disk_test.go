@@ -153,3 +153,30 @@ func TestStartOnFullDiskReturnsClearError(t *testing.T) {
 		c.Await("it serves", n.IsServing)
 	})
 }
+
+func TestDamagedEntryOfLeaderStopsOnlyLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		away := c.Others(leader)[0]
+		away.Stop()
+		const moreThanCached = 520
+		for range moreThanCached {
+			mustAcceptCommandWithin(t, leader, time.Second)
+		}
+		var entry raft.Log
+		c.must(leader.disk.GetLog(leader.Inspector().Raft.LastIndex()-moreThanCached+5, &entry))
+		entry.Data = slices.Clone(entry.Data)
+		entry.Data[len(entry.Data)-1] ^= 1
+		c.must(leader.disk.StoreLog(&entry))
+
+		away.Start()
+		c.Await("the follower serves", away.IsServing)
+		c.Await("the leader stops", func() bool { return !leader.Running() })
+		if !strings.Contains(leader.Err.Error(), fmt.Sprint("is damaged: entry ", entry.Index)) {
+			t.Errorf("the leader stopped with: %v", leader.Err)
+		}
+	})
+}

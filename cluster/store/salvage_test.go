@@ -1,0 +1,53 @@
+package store
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// flipBit damages the data of an entry.
+func (s *testStore) flipBit(index uint64) {
+	s.t.Helper()
+	var entry raft.Log
+	s.must(s.Log.GetLog(index, &entry))
+	entry.Data[len(entry.Data)-1] ^= 1
+	s.must(s.Log.StoreLog(&entry))
+}
+
+func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
+	truncate := func(size int) func(*testStore) {
+		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
+	}
+	for name, c := range map[string]struct {
+		harm func(*testStore)
+		last uint64
+	}{
+		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
+		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
+		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
+		"an empty file":                     {truncate(0), 0},
+		"only one page":                     {truncate(os.Getpagesize()), 0},
+		"only the meta pages":               {truncate(2 * os.Getpagesize()), 0},
+		"no file":                           {func(f *testStore) { f.must(errors.Join(f.Close(), os.Remove(f.path))) }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newTestStore(t, 3).addEntries(2, 6, 1)
+			c.harm(f)
+			f.must(f.Close())
+			var refusal *Error
+			if err := f.open(false); !errors.As(err, &refusal) || refusal.Do != JoinAnew {
+				t.Fatalf("Open reports no damage: %v", err)
+			}
+			s, err := Salvage(f.dir, "c/me")
+			f.must(err)
+			snapshots, err := s.Snapshots.List()
+			f.must(err)
+			if last, _ := s.Log.LastIndex(); last != c.last || len(snapshots) != 1 {
+				t.Errorf("%d snapshots and entries up to %d, want one and %d", len(snapshots), last, c.last)
+			}
+		})
+	}
+}
