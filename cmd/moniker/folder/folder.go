@@ -72,7 +72,7 @@ func Open(dir string, kind Kind) (*Folder, error) {
 	if err := cli.CheckPlaceholder("--dir", dir); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := createDir(dir); err != nil {
 		return nil, cli.Failf(fsErrorHint(dir, err), "cannot create %s: %s.", cli.Path(dir), fsErrorText(err))
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
@@ -302,4 +302,22 @@ func fsErrorText(err error) string {
 		return s.Err.Error()
 	}
 	return err.Error()
+}
+
+// createDir creates a directory and its missing parents, and syncs their names so that they survive a power cut.
+func createDir(dir string) error {
+	var parents []string
+	for path := filepath.Clean(dir); path != filepath.Dir(path); path = filepath.Dir(path) {
+		if _, err := os.Lstat(path); err == nil {
+			break
+		}
+		parents = append(parents, filepath.Dir(path))
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, parent := range parents {
+		_ = syncDir(parent) // this user may be allowed to write to the parent but not to open it
+	}
+	return nil
 }
