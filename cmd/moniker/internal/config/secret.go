@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-hclog"
@@ -75,6 +76,8 @@ func (c Config) savedSecretOption() string {
 type SharedSecret struct {
 	Token        transport.JoinToken // join token derived from the secret; zero if the secret is absent or no cluster would accept it
 	BootstrapErr error               // why the secret must not be used to bootstrap a cluster; nil if it is acceptable
+
+	isUnusual bool // the secret is not base64, hex or words
 }
 
 // LoadSecret reads the shared secret at startup. If the secret is not safe for bootstrapping a new cluster,
@@ -86,10 +89,14 @@ func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, err
 	switch {
 	case err != nil && c.Secret == "" && c.SecretText == "": // the secret file whose path was saved by an earlier start is no longer readable
 		log.Warn(unusable + err.Error())
-	case err != nil || secret.BootstrapErr == nil:
+	case err != nil:
 		return secret, err
+	case secret.BootstrapErr == nil:
+		if secret.isUnusual && IsNewNode(r) {
+			log.Warn("the secret is taken for a generated password. If it is a placeholder that no tool has replaced, others can guess it")
+		}
 	case secret.Token.ID != "":
-		log.Warn(secret.BootstrapErr.Error() + " It cannot bootstrap a cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
+		log.Warn(secret.BootstrapErr.Error() + " It cannot bootstrap a cluster, but it lets nodes join one that has registered it. To replace it: moniker admin token secret set --help")
 	case IsNewNode(r):
 		return secret, secret.BootstrapErr
 	default:
@@ -130,6 +137,26 @@ var (
 	variableNamePattern = regexp.MustCompile(`^[A-Z0-9]*_[A-Z0-9_]*$`)
 )
 
+// mayBePlaceholder reports whether a text may be the name of a secret, which a tool should have replaced.
+func mayBePlaceholder(text string) bool {
+	return !plainSecretPattern.MatchString(text) || variableNamePattern.MatchString(text) || cli.LooksLikePath(text)
+}
+
+// looksGenerated reports whether a text changes between lower case, upper case, digits and punctuation at more than a
+// third of its characters. A generated password does so at about two thirds. A placeholder consists of words, and does
+// so at about a quarter.
+func looksGenerated(text string) bool {
+	class := func(r rune) [3]bool { return [3]bool{unicode.IsLower(r), unicode.IsUpper(r), unicode.IsDigit(r)} }
+	runes := []rune(text)
+	changes := 0
+	for i := 1; i < len(runes); i++ {
+		if class(runes[i]) != class(runes[i-1]) {
+			changes++
+		}
+	}
+	return 3*changes > len(runes)
+}
+
 // parseSecret validates a secret and derives its join token. It ignores whitespace and surrounding quotes, so that a
 // secret is the same in a file and in an environment variable. Errors mention the source of the secret, but never its
 // text.
@@ -143,11 +170,12 @@ func parseSecret(text, source string) (secret SharedSecret, err error) {
 		secret.BootstrapErr = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecretLen:
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", generateSecretHint)
-	case !plainSecretPattern.MatchString(text) || variableNamePattern.MatchString(text) || cli.LooksLikePath(text):
+	case mayBePlaceholder(text) && !looksGenerated(text):
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
-			"The secret of a new cluster is base64, hex or words, with nothing around it.\n"+generateSecretHint)
+			"The secret of a new cluster is random characters or words, with nothing around it.\n"+generateSecretHint)
 		fallthrough // still derive the token, because an existing cluster may already use this secret
 	default:
+		secret.isUnusual = mayBePlaceholder(text)
 		secret.Token, err = transport.SecretToken(text)
 	}
 	return secret, err

@@ -35,12 +35,17 @@ func TestSecretParsingIgnoresEncodingWhitespaceAndQuotes(t *testing.T) {
 
 func TestPlaceholderSecretIsDetected(t *testing.T) {
 	for text, isPlaceholder := range map[string]bool{
-		cmdtest.PlaceholderSecret:                         true,
-		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
-		"{{ vault_moniker_cluster_shared_secret }}":       true,
-		"__MONIKER_CLUSTER_SHARED_SECRET__":               true,
-		"projects/1/secrets/moniker/versions/latest":      true,
-		"MONIKER_SECRET=" + cmdtest.Secret:                true,
+		cmdtest.PlaceholderSecret:                        true,
+		"$CREDENTIALS_DIRECTORY/moniker-secret":          true,
+		"{{ vault_moniker_cluster_shared_secret }}":      true,
+		"__MONIKER_CLUSTER_SHARED_SECRET__":              true,
+		"projects/1/secrets/moniker/versions/latest":     true,
+		"op://infrastructure/Moniker/cluster-secret":     true,
+		"<%= ENV['MONIKER_CLUSTER_SHARED_SECRET'] %>":    true,
+		"{{ .Values.moniker.clusterSecret | b64enc }}":   true,
+		"k9#Lm2$vQ8!xR4@tZ7%wB1^nC5&hJ3*d":               false,
+		"vkqHTwe!nsdpUbRRxmA#tyeoKcz4PLwa":               false,
+		"x7@q(wmd+z!k^b2r&tvn)8_hy=c$e0fj#ua5s-gl*p3io%": false,
 		cmdtest.Secret:                                    false,
 		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
 		"größere Pferde, kleinere Batterien und Klammern": false,
