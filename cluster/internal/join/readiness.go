@@ -31,6 +31,8 @@ const (
 type Shared struct {
 	Peers  []string            // the addresses of all voters
 	Secret transport.JoinToken // the join token derived from the shared secret; see transport.SecretToken
+
+	Guessable bool // others may be able to guess the secret, so only an operator can register it
 }
 
 // newNodeKey is the stable store key whose value is 1 from the time a node joins until it first becomes ready.
@@ -202,6 +204,9 @@ func (r *Readiness) checkOrRegisterSecret(ctx context.Context) (warning string) 
 		return "no node can join by the secret before 'moniker admin upgrade'"
 	case had && !secret.Inherited:
 		return "no node can join by this node's secret, because the cluster has revoked or replaced it: see 'moniker admin token secret show'"
+	case r.shared.Guessable && secret.Fingerprint != own:
+		return "no node can join by this node's secret, because it may be a placeholder. Start the nodes with a random secret. " +
+			"To use this one anyway: moniker admin token secret set"
 	default:
 		_, _ = r.cluster.Propose(ctx, fsm.SetSecret{Fingerprint: own, First: true}) // WatchSharedConfig retries on failure
 	}

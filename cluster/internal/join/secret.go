@@ -3,7 +3,6 @@ package join
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -43,7 +42,7 @@ func (ad *admitter) buildSharedSecretJoinCommand(ctx context.Context, node id.No
 	})
 	switch code := answer.Code; {
 	case code == fsm.NoSuchToken && !registered:
-		return nil, errors.New("the cluster has not registered the secret yet")
+		return nil, fmt.Errorf("the cluster has not registered the secret yet. If that lasts, the log of %s shows why", ad.env.Name)
 	case code == fsm.NoSuchToken && secret.Fingerprint == "":
 		return nil, fmt.Errorf("an operator has revoked the cluster's secret. To register this one, on %s: moniker admin token secret set", ad.env.Name)
 	case code == fsm.NoSuchToken:

@@ -45,7 +45,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
-		Shared: cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret},
+		Shared: cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret.Token, Guessable: p.secret.BootstrapErr != nil},
 		Port: func(removed, unknownPeer func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),

@@ -30,7 +30,18 @@ func TestPlaceholderSecretPreventsBootstrap(t *testing.T) {
 	}
 }
 
-func TestPlaceholderSecretAllowsRestartAndJoin(t *testing.T) {
+func TestGeneratedPasswordWithPunctuationBootstrapsCluster(t *testing.T) {
+	t.Parallel()
+	all := newPeerConfigs(t, 2)
+	log := new(rig.Output)
+	for i := range all {
+		all[i].SecretText, all[i].Stderr = "k9#Lm2$vQ8!xR4@tZ7%wB1^nC5&hJ3*d", log
+	}
+	startAllAndWait(t, all...)
+	wantContains(t, log.String(), "the secret is taken for a generated password")
+}
+
+func TestPlaceholderSecretAdmitsNodesOnlyAfterOperatorRegistersIt(t *testing.T) {
 	t.Parallel()
 	all := newPeerConfigs(t, 2)
 	first := all[0]
@@ -47,7 +58,11 @@ func TestPlaceholderSecretAllowsRestartAndJoin(t *testing.T) {
 	for i := range all {
 		all[i].SecretText, all[i].Stderr = cmdtest.PlaceholderSecret, logs[i]
 	}
-	startAllAndWait(t, all...)
+	startNode(t, all[0])
+	logs[0].Await(t, "To use this one anyway: moniker admin token secret set")
+	wantContains(t, mustRunAdmin(t, first, "token", "secret", "show"), "\nnone ")
+	mustRunAdmin(t, first, "token", "secret", "set")
+	startAllAndWait(t, all[1])
 	for _, log := range logs {
 		wantContains(t, log.String(), "may be a placeholder")
 	}

@@ -23,6 +23,7 @@ import (
 	"moniker/cmd/moniker/internal/nodebackup"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/nodelog"
+	"moniker/cmd/moniker/internal/recovery"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -39,7 +40,7 @@ type nodeDeps struct {
 	network         transport.Network // network between nodes; its Listen method returns the already open --peer listener
 	clock           cluster.Clock
 	ssh             net.Listener        // SSH listener; if nil, it is opened once the node admits users
-	secret          transport.JoinToken // the cluster's shared secret; may be zero
+	secret          config.SharedSecret // the cluster's shared secret; may be zero
 	metrics         *metrics.Exporter
 	metricsListener net.Listener // nil unless --metrics is set
 	out             *nodelog.Reporter
@@ -94,7 +95,8 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	if dropped := c.DroppedOptions(prev, r); len(dropped) > 0 {
 		out.Log.Warn("options of the last start are ignored, because a command line with --peers is complete: " + strings.Join(dropped, " "))
 	}
-	return withRejoinHint(serveDataDir(ctx, c, f, prev, r, out), r)
+	err = serveDataDir(ctx, c, f, prev, r, out)
+	return recovery.WithDamageHint(withRejoinHint(err, r), c.Dir)
 }
 
 // serveDataDir runs the node in the open data directory f. prev is the record from the previous start, and r is the
@@ -123,7 +125,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.Token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
@@ -192,6 +194,10 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	if err != nil {
 		return err
 	}
+	peers := peersCheck{p, node}
+	if err := peers.beforeStart(ctx); err != nil {
+		return closeUnstartedNode(node, err)
+	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
 	backups := nodebackup.New(node, nodebackup.Config{DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
@@ -201,7 +207,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
-		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
+		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Token.Fingerprint(),
 		Repairer: node.Archive(), Spool: backups.CreateSpool,
 		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
@@ -241,6 +247,9 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	})
 	wg.Go(func() {
 		joinErr = join.run(sshCtx, node.IsOnlyMember)
+		if joinErr == nil {
+			joinErr = peers.run(sshCtx)
+		}
 		if joinErr != nil {
 			stopSSH()
 		}

@@ -91,8 +91,8 @@ func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joi
 	}
 	j.standalone = !p.record.Initialised
 	if p.record.Initialised {
-		stored, err := recovery.ReadStoppedNode(ctx, p.folder.Dir(), p.record, io.Discard)
-		j.standalone = err == nil && stored.NeverJoined // a read error is reported later by newNode
+		stored, damage, err := recovery.ReadStoppedNode(ctx, p.folder.Dir(), p.record, io.Discard)
+		j.standalone = err == nil && damage == "" && stored.NeverJoined // damage or a read error is reported later by newNode
 	}
 	if !j.standalone {
 		return j, nil

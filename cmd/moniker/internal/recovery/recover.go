@@ -41,7 +41,8 @@ func RecoverCommand(s stdio.Streams) *cobra.Command {
 	cmd.Long = "Create a new cluster of one node from all the data of a stopped node. Use it\n" +
 		"when a majority of the nodes is permanently lost, so that the rest cannot commit\n" +
 		"anything. With --from-copy, it is also the safe way to start a copy of a data\n" +
-		"directory.\n\n" +
+		"directory. If raft.db is damaged, it uses the newest snapshot, the archive and\n" +
+		"the entries that are still readable, and keeps the damaged files.\n\n" +
 		"If several nodes are left, check each. Recover the node whose last entry has the\n" +
 		"highest term, and among those the highest entry: a longer log of a lower term\n" +
 		"can lack accepted messages. But prefer a node with a complete archive to one\n" +
@@ -65,20 +66,9 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	if fromCopy {
 		command += " --from-copy"
 	}
-	if err := folder.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+	r, err := readMemberRecord(dir, command)
+	if err != nil {
 		return err
-	}
-	if err := folder.FinishReplacing(dir); err != nil {
-		return err
-	}
-	r, known, err := folder.ReadRecord(dir)
-	switch {
-	case err != nil:
-		return err
-	case !known:
-		return cli.Failf("The data directory of the node that is left: --dir DIR", "%s is not the data directory of a node.", cli.Path(dir))
-	case !r.Initialised:
-		return cli.Failf("", "%s has never been in a cluster, so there is nothing to recover.", r.Name)
 	}
 	f, err := folder.Open(dir, folder.Node) // opening the data directory fails if the node is still running
 	if err != nil {
@@ -89,14 +79,15 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	if err != nil {
 		return err
 	}
-	stored, err := ReadStoppedNode(ctx, dir, r, s.Err)
+	stored, damage, err := ReadStoppedNode(ctx, dir, r, s.Err)
 	if err != nil {
 		return err
 	}
 	if stored.State.Cluster() == "" {
 		return cli.Failf("Recover another node, or restore a backup: moniker restore", "%s has no data of the cluster yet.", r.Name)
 	}
-	if stored.Alone && !fromCopy {
+	outdated := fromCopy || damage != "" // the cluster may have accepted more than this data shows
+	if stored.Alone && !outdated {
 		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
 			"If the data directory is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
 			r.Name, cli.QuoteArg(dir))
@@ -106,7 +97,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	if err != nil {
 		return err
 	}
-	io.WriteString(s.Out, warning+formatRecoveryPreview(r, stored, archived, time.Now()))
+	io.WriteString(s.Out, damageWarning(damage, stored)+warning+formatRecoveryPreview(r, stored, archived, time.Now()))
 	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to continue: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
@@ -119,40 +110,74 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 	r.ArchiveOwner = archiveOwner(r)
 	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: nodekeys.ExtractHostKeys(keys), command: command, erased: later.Erased}
 	var cleared retentionCommands
-	if fromCopy {
+	if outdated {
 		next.cleared = &cleared
+	}
+	var kept string
+	if damage != "" {
+		if next.staging, kept, err = stageDamagedFiles(f, r); err != nil {
+			return err
+		}
 	}
 	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
 		return err
 	}
 	printHostKeys(s.Out, nodekeys.ExtractHostKeys(keys), r.Name)
-	if fromCopy {
+	if outdated {
 		io.WriteString(s.Out, accessWarning)
+	}
+	if kept != "" {
+		fmt.Fprintf(s.Out, "The damaged files are in %s. Delete it when the node works, because erasures do not reach it.\n", cli.Path(kept))
 	}
 	printNextSteps(s.Out, dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(dir))
 	return nil
 }
 
-// ReadStoppedNode reads the store of a stopped node.
-func ReadStoppedNode(ctx context.Context, dir string, r folder.Record, errs io.Writer) (stored cluster.Remains, err error) {
+// readMemberRecord returns the record in dir, or an error if this user cannot run the command on a node there.
+func readMemberRecord(dir, command string) (r folder.Record, err error) {
+	if err := folder.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+		return r, err
+	}
+	if err := folder.FinishReplacing(dir); err != nil {
+		return r, err
+	}
+	r, known, err := folder.ReadRecord(dir)
+	switch {
+	case err != nil:
+		return r, err
+	case !known:
+		return r, cli.Failf("The data directory of the node that is left: --dir DIR", "%s is not the data directory of a node.", cli.Path(dir))
+	case !r.Initialised:
+		return r, cli.Failf("", "%s has never been in a cluster, so there is nothing to recover.", r.Name)
+	}
+	return r, nil
+}
+
+// ReadStoppedNode reads the store of a stopped node. If the store is damaged, it returns what can still be read, and
+// a description of the damage.
+func ReadStoppedNode(ctx context.Context, dir string, r folder.Record, errs io.Writer) (stored cluster.Remains, damage string, err error) {
 	var done, all atomic.Uint64
 	defer cli.ProgressContext(ctx, errs, func() string {
 		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))
 	})()
-	disk, err := store.Open(dir, r.Cluster+"/"+r.Node, false, hclog.NewNullLogger())
-	var unusable *store.Error
-	if errors.As(err, &unusable) && unusable.Do == store.JoinAnew { // the usual advice to rejoin does not apply, because the cluster is lost
-		return stored, cli.Failf("Recover another node, or restore a backup: moniker restore", "%s.", unusable.What)
+	owner := r.Cluster + "/" + r.Node
+	disk, err := store.Open(dir, owner, false, hclog.NewNullLogger())
+	damage = storeDamage(err)
+	if damage != "" {
+		disk, err = store.Salvage(dir, owner)
 	}
 	if err != nil {
-		return stored, err
+		return stored, damage, err
 	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
-	return cluster.ReadStore(ctx, disk, id.Node(r.Node), func(n, total uint64) {
+	stored, err = cluster.ReadStore(ctx, disk, id.Node(r.Node), func(n, total uint64) {
 		done.Store(n)
 		all.Store(total)
 	})
+	if damage != "" && ctx.Err() == nil && (err != nil || stored.State.Cluster() == "") {
+		return stored, damage, cli.Failf(noSnapshotAdvice, "%s.", damage)
+	}
+	return stored, damage, errors.Join(err, disk.Close())
 }
 
 // formatRecoveryPreview describes which data a recovery of the node would preserve and which would be lost.
@@ -181,7 +206,7 @@ func formatRecoveryPreview(r folder.Record, stored cluster.Remains, archived int
 		fmt.Fprintf(&out, " %s had entry %s at least: if its data directory is left, recover %s instead.", ahead, render.Thousands(int64(aheadIndex)), ahead)
 	}
 	if len(others) == 0 {
-		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this data directory stays stopped.\n", r.Name)
+		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. If this data directory is a copy, its original must stay stopped.\n", r.Name)
 		return out.String()
 	}
 	fmt.Fprintf(&out, "\nIf other nodes are left, recover the one with the highest term. The entry decides only\nbetween equal terms.\n"+

@@ -1,0 +1,70 @@
+package app
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/test/long"
+)
+
+func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
+	long.SkipIfShort(t, "it starts a node several times")
+	t.Parallel()
+	c, stop := startNodeWithMessages(t)
+	must(t, stop())
+	recoverFromCopy(t, c) // the quickest way to a snapshot
+	_, stop = startAndWait(t, c)
+	runOverSSH(t, c, "alice", "send lobby before the damage", "")
+	runOverSSH(t, c, "alice", "send lobby struck by the damage", "")
+	must(t, stop())
+	intact, err := os.ReadFile(filepath.Join(c.Dir, "raft.db"))
+	must(t, err)
+
+	for name, damage := range map[string]struct {
+		file     []byte
+		erases   string
+		messages int
+	}{
+		"flipped bit": {bytes.ReplaceAll(intact, []byte("struck"), []byte("Struck")), "1 message", 51},
+		"empty file":  {nil, "2 messages", 50},
+	} {
+		t.Run(name, func(t *testing.T) {
+			damaged := c
+			damaged.Dir = filepath.Join(t.TempDir(), "copy")
+			must(t, os.CopyFS(damaged.Dir, os.DirFS(c.Dir)))
+			must(t, os.WriteFile(filepath.Join(damaged.Dir, "raft.db"), damage.file, 0o600))
+			_, _, refusal := runMoniker(t, "serve", "--dir", damaged.Dir)
+			advised := strings.Fields(regexp.MustCompile("recover .*").FindString(refusal))
+
+			_, preview, _ := runMoniker(t, advised...)
+			wantContains(t, preview, " UTC is given up.", "This erases "+damage.erases, "keys that lost access", "Type yes")
+			_, output, _ := runMoniker(t, append(advised, "--yes")...)
+			kept := filepath.Join(damaged.Dir, "damaged-"+clusterID(t, c))
+			wantContains(t, output, "The damaged files are in "+kept)
+
+			startAndWait(t, damaged)
+			awaitArchive(t, damaged, damage.messages)
+			if file, err := os.ReadFile(filepath.Join(kept, "raft.db")); err != nil || bytes.Count(file, []byte("Struck")) != bytes.Count(damage.file, []byte("Struck")) {
+				t.Errorf("the damaged file was not kept: %v", err)
+			}
+		})
+	}
+}
+
+func TestRecoverRefusesDamagedLogWithoutSnapshot(t *testing.T) {
+	t.Parallel()
+	c := newBootstrapConfig(t, "n1")
+	_, stop := startAndWait(t, c)
+	must(t, stop())
+	must(t, os.Truncate(filepath.Join(c.Dir, "raft.db"), 0))
+	exit, _, errs := runMoniker(t, "recover", "--dir", c.Dir, "--yes")
+	if exit == cli.Done {
+		t.Error("it has recovered from nothing")
+	}
+	wantContains(t, errs, "raft.db has lost its data", "no readable snapshot", "moniker restore")
+}
