@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/test/long"
 )
 
 // stallDisks blocks the log writes of the nodes. release may be called more than once.
@@ -82,7 +83,7 @@ func TestStallOfAllDisksLosesNothing(t *testing.T) {
 				mustPost(t, seat, "before")
 				release := stallDisks(c.Nodes...)
 				postAsync(seat, "during")
-				time.Sleep(2 * time.Minute) // virtual time
+				time.Sleep(long.Size(12*time.Second, 12*time.Second, 2*time.Minute)) // virtual time
 				release()
 				for _, each := range c.Nodes {
 					mustAcceptCommandWithin(t, each, 5*time.Second)
@@ -119,5 +120,24 @@ func TestStalledFormerLeaderCausesNoElections(t *testing.T) {
 		if now := leader.Counts().Term; now != term {
 			t.Errorf("the term went from %d to %d", term, now)
 		}
+	})
+}
+
+func TestShortStallOfIrreplaceableLeaderCausesNoElection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		follower, dead := c.Others(leader)[0], c.Others(leader)[1]
+		dead.Crash()
+		term := leader.Counts().Term
+		time.AfterFunc(4*time.Second, stallDisks(leader))
+		mustAcceptCommandWithin(t, follower, 5*time.Second)
+		time.Sleep(time.Second) // virtual time
+		assertLeaderUnchanged(t, c, leader, term)
+
+		defer stallDisks(leader)()
+		c.Await("a long stall leaves the follower without a leader", func() bool { return follower.Counts().HasLeader == 0 })
 	})
 }
