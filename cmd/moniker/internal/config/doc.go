@@ -2,6 +2,6 @@
 // environment and the record in the data directory, in that order of precedence. [Config.Merge] returns the
 // record that a node starts with.
 //
-// A new cluster's secret must be random characters or plain words, because anything else may be an unexpanded
-// placeholder. A cluster that has registered such a secret continues to use it, with a warning.
+// A new cluster's secret is refused as an unexpanded placeholder if it has both punctuation and a word such as "secret"
+// or "vault". Punctuation alone causes a warning, and so does a placeholder that the cluster has registered already.
 package config

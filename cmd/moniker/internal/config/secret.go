@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-hclog"
@@ -92,7 +91,7 @@ func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, err
 	case err != nil:
 		return secret, err
 	case secret.BootstrapErr == nil:
-		if secret.isUnusual && IsNewNode(r) {
+		if secret.isUnusual {
 			log.Warn("the secret is taken for a generated password. If it is a placeholder that no tool has replaced, others can guess it")
 		}
 	case secret.Token.ID != "":
@@ -135,26 +134,14 @@ var (
 	plainSecretPattern = regexp.MustCompile(`^[\pL\pM\pN+/_.,-]+=*$`)
 	// variableNamePattern matches placeholders that plainSecretPattern would accept, such as __CLUSTER_SECRET__.
 	variableNamePattern = regexp.MustCompile(`^[A-Z0-9]*_[A-Z0-9_]*$`)
+	// secretNamePattern tells a placeholder, which names what it stands for, from a generated password.
+	secretNamePattern = regexp.MustCompile(`(?i)secret|passw|token|vault|cluster|moniker`)
 )
 
-// mayBePlaceholder reports whether a text may be the name of a secret, which a tool should have replaced.
-func mayBePlaceholder(text string) bool {
-	return !plainSecretPattern.MatchString(text) || variableNamePattern.MatchString(text) || cli.LooksLikePath(text)
-}
-
-// looksGenerated reports whether a text changes between lower case, upper case, digits and punctuation at more than a
-// third of its characters. A generated password does so at about two thirds. A placeholder consists of words, and does
-// so at about a quarter.
-func looksGenerated(text string) bool {
-	class := func(r rune) [3]bool { return [3]bool{unicode.IsLower(r), unicode.IsUpper(r), unicode.IsDigit(r)} }
-	runes := []rune(text)
-	changes := 0
-	for i := 1; i < len(runes); i++ {
-		if class(runes[i]) != class(runes[i-1]) {
-			changes++
-		}
-	}
-	return 3*changes > len(runes)
+// isPlainSecret reports whether a text is base64, hex or words. Any other text is a generated password, or a
+// placeholder that a tool should have replaced.
+func isPlainSecret(text string) bool {
+	return plainSecretPattern.MatchString(text) && !variableNamePattern.MatchString(text) && !cli.LooksLikePath(text)
 }
 
 // parseSecret validates a secret and derives its join token. It ignores whitespace and surrounding quotes, so that a
@@ -170,12 +157,12 @@ func parseSecret(text, source string) (secret SharedSecret, err error) {
 		secret.BootstrapErr = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecretLen:
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", generateSecretHint)
-	case mayBePlaceholder(text) && !looksGenerated(text):
+	case !isPlainSecret(text) && secretNamePattern.MatchString(text):
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is random characters or words, with nothing around it.\n"+generateSecretHint)
 		fallthrough // still derive the token, because an existing cluster may already use this secret
 	default:
-		secret.isUnusual = mayBePlaceholder(text)
+		secret.isUnusual = !isPlainSecret(text)
 		secret.Token, err = transport.SecretToken(text)
 	}
 	return secret, err
