@@ -181,7 +181,7 @@ func (s Store) readInventory() (c inventory, err error) {
 func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	err := log.GetLog(index, l)
 	if err == nil {
-		err = checkEntry(*l)
+		err = checkEntry(index, *l)
 	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
 		return err
@@ -189,9 +189,12 @@ func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	return fmt.Errorf("entry %d: %w", index, err)
 }
 
-// checkEntry returns an error if the state machine cannot decode an entry. An unknown command from a newer release
+// checkEntry returns an error if the entry stored at index cannot be applied. An unknown command from a newer release
 // does not count as damage.
-func checkEntry(l raft.Log) error {
+func checkEntry(index uint64, l raft.Log) error {
+	if l.Index != index || l.Type > raft.LogConfiguration { // the checksum covers only the data
+		return fmt.Errorf("it has index %d and type %d", l.Index, l.Type)
+	}
 	if l.Type != raft.LogCommand {
 		return nil
 	}

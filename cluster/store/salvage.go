@@ -52,7 +52,7 @@ func readableEntries(path, owner string, snapshot raft.SnapshotMeta) (entries []
 	}
 	for index := snapshot.Index + 1; ; index++ {
 		entry := new(raft.Log)
-		if readEntry(log, index, entry) != nil || entry.Index != index {
+		if readEntry(log, index, entry) != nil {
 			return entries
 		}
 		entries = append(entries, entry)

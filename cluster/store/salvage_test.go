@@ -27,6 +27,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}{
 		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
 		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
+		"an unknown type":                   {func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: 16})) }, 4},
 		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
 		"an empty file":                     {truncate(0), 0},
 		"only one page":                     {truncate(os.Getpagesize()), 0},
