@@ -3,7 +3,6 @@ package admin
 import (
 	"strings"
 	"testing"
-	"time"
 	"testing/synctest"
 
 	"moniker/cluster"
@@ -219,8 +218,8 @@ func TestOperatorsAreAddedAndRemovedByKey(t *testing.T) {
 	}
 }
 
-// Of five voters, one is down and one is stalled. Removing or demoting a live voter would leave two of four voters up,
-// which is not a quorum.
+// Two of five voters are down. Removing or demoting a live voter would leave two of four voters up, which is not a
+// quorum.
 func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes = []cluster.NodeStatus{
@@ -228,7 +227,7 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 		{Name: "n2", ID: node2, Voter: true, Reachable: true},
 		{Name: "n3", ID: node3, Voter: true, Reachable: true},
 		{Name: "n4", ID: "SHA256:n4", Voter: true},
-		{Name: "n5", ID: "SHA256:n5", Voter: true, Reachable: true, DiskStall: time.Minute},
+		{Name: "n5", ID: "SHA256:n5", Voter: true},
 	}
 	for _, what := range []string{"remov", "demot"} {
 		expectExactOutput(t, f.run(80, "node "+what+"e n2"), 1, "", "moniker: "+what+"ing n2 leaves 2 of 4 voters up, and a majority is 3.\n"+

@@ -239,11 +239,12 @@ func checkQuorumRemains(s cluster.Status, node id.Node, action string) error {
 	var dead []string
 	votes := false
 	for _, n := range s.Nodes {
-		n.Reachable = n.Reachable && n.DiskStall == 0 // a stalled voter answers, but stores nothing
 		switch {
 		case n.ID == node:
 			votes = n.Voter
 			continue
+		case n.DiskStall > 0:
+			n.Reachable = false // it answers, but stores nothing
 		case n.Voter && !n.Reachable && !n.Leaving:
 			dead = append(dead, "moniker admin node remove "+n.Name)
 		}
@@ -256,7 +257,7 @@ func checkQuorumRemains(s cluster.Status, node id.Node, action string) error {
 	}
 	hint := "Remove the dead nodes first: " + strings.Join(dead, ", ")
 	if len(dead) == 0 {
-		hint = "Wait until the nodes that are leaving have left: moniker admin status"
+		hint = cmp.Or(strings.TrimSpace(formatDiskStalls(others)), "Wait until the nodes that are leaving have left: moniker admin status")
 	}
 	return cli.Failf(hint, "%s leaves %d of %d voters up, and a majority is %d.", action, up, all, need)
 }

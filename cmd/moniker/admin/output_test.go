@@ -413,3 +413,14 @@ func TestNickHistoryDoesNotReportReleaseAsQuit(t *testing.T) {
 	expectOutputContains(t, f.run(80, "nick history alice"), 0, "/quit or /release\n")
 	expectOutputContains(t, f.run(80, "nick history alice --json"), 0, `"why":"/quit"`)
 }
+
+func TestStalledVoterDoesNotCountForDemotionOfAnother(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.status.Nodes = []cluster.NodeStatus{
+		{Name: "n1", ID: node1, Voter: true, Reachable: true, Leader: true},
+		{Name: "n2", ID: node2, Voter: true, Reachable: true},
+		{Name: "n3", ID: node3, Voter: true, Reachable: true, DiskStall: 7 * time.Second},
+	}
+	expectExactOutput(t, f.run(80, "node demote n2"), 1, "", "moniker: demoting n2 leaves 1 of 2 voters up, and a majority is 2.\n"+
+		"  The disk of n3 has been stalled for 7 s. The node continues when its disk does.\n")
+}

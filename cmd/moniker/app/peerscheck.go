@@ -28,16 +28,17 @@ type peersCheck struct {
 	node *cluster.Node
 }
 
-// applies reports whether the node has --peers and is still a single server. A restored or recovered node is exempt,
-// because the nodes of its former cluster may still answer.
-func (c peersCheck) applies() bool {
-	return c.deps.record.Peers != "" && c.node.IsOnlyMember() && fsm.Query(c.node.View, (*fsm.State).Epoch) == 0
-}
+// applies reports whether the node has --peers and is still a single server.
+func (c peersCheck) applies() bool { return c.deps.record.Peers != "" && c.node.IsOnlyMember() }
+
+// isRestored reports whether the node was restored or recovered. Such a node only warns, because the nodes of its
+// former cluster may still answer.
+func (c peersCheck) isRestored() bool { return fsm.Query(c.node.View, (*fsm.State).Epoch) > 0 }
 
 // beforeStart returns an error if any peer belongs to another cluster. It must be called before the node answers its
 // peers, so that two servers cannot refuse each other.
 func (c peersCheck) beforeStart(ctx context.Context) error {
-	if !c.applies() {
+	if !c.applies() || c.isRestored() {
 		return nil
 	}
 	if others := c.peersInOtherClusters(ctx); len(others) > 0 {
@@ -52,7 +53,7 @@ func (c peersCheck) run(ctx context.Context) error {
 	var logged []string
 	for ctx.Err() == nil && c.applies() {
 		others := c.peersInOtherClusters(ctx)
-		if len(others) > len(config.PeerList(c.deps.record))/2 {
+		if len(others) > len(config.PeerList(c.deps.record))/2 && !c.isRestored() {
 			return c.refusal(others)
 		}
 		if len(others) > 0 && !slices.Equal(others, logged) {
@@ -91,5 +92,6 @@ func (c peersCheck) refusal(others []string) error {
 	return clierror.Usage(
 		fmt.Sprintf("%s has a cluster of its own in %s, and --peers names another cluster at %s.", name, cli.Path(c.deps.folder.Dir()), strings.Join(others, ", ")),
 		fmt.Sprintf("Two clusters cannot be merged. To join the other one, start %s with an empty data directory.\n"+
-			"If %[1]s has the chat that you want to keep, stop the other nodes, start %[1]s, and give them empty data directories.", name))
+			"If %[1]s has the chat that you want to keep, stop the other nodes, start %[1]s, and give them empty data directories.\n"+
+			"To keep both chats apart, start %[1]s with --peers off --secret off.", name))
 }

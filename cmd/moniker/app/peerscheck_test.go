@@ -28,7 +28,8 @@ func TestFormerSingleServerDoesNotStartBesideAnotherCluster(t *testing.T) {
 		"n3 has a cluster of its own in "+tried.Dir+", and --peers names another cluster at "+grown.Peer+".")
 
 	recoverFromCopy(t, tried)
-	startAndWait(t, tried) // a recovered node must start, although nodes of its former cluster may answer
+	log, _ := startAndWait(t, tried) // a recovered node must start, although nodes of its former cluster may answer
+	log.Await(t, "another cluster answers at --peers")
 	mustRunAdmin(t, grown, "status", "--check")
 }
 

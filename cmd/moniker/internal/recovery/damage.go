@@ -14,7 +14,7 @@ import (
 	"moniker/sshfront/fsmtime"
 )
 
-const noSnapshotAdvice = "There is no readable snapshot to start from. A new server takes its first within about an hour.\n" +
+const noSnapshotAdvice = "There is no readable snapshot to start from. A new server usually takes its first within an hour.\n" +
 	"Recover another node, or restore a backup: moniker restore\n" +
 	"If there is neither, begin again with an empty data directory."
 
@@ -43,7 +43,8 @@ func damageWarning(damage string, stored cluster.Remains) string {
 	if damage == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s.\nOnly what is still readable is used. The period after %s is given up.\n%s\n",
+	return fmt.Sprintf("%s.\nOnly what is still readable is used. The period after %s is given up.\n%s"+
+		"If this node is one of several, and the others have a majority, answer no and replace it instead.\n\n",
 		damage, formatTimestamp(fsmtime.ToTime(stored.State.Clock())), accessWarning)
 }
 
