@@ -176,12 +176,15 @@ func (s Store) readInventory() (c inventory, err error) {
 	return c, nil
 }
 
-// readEntry reads an entry and verifies its checksum. It does not wrap raft.ErrLogNotFound, because raft compares it
+// readEntry reads an entry and checks it for damage. It does not wrap raft.ErrLogNotFound, because raft compares it
 // with ==.
 func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	err := log.GetLog(index, l)
 	if err == nil {
-		err = checkEntry(index, *l)
+		err = checkEntry(*l)
+	}
+	if err == nil && l.Index != index {
+		err = fmt.Errorf("it has index %d", l.Index)
 	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
 		return err
@@ -189,18 +192,32 @@ func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	return fmt.Errorf("entry %d: %w", index, err)
 }
 
-// checkEntry returns an error if the entry stored at index cannot be applied. An unknown command from a newer release
-// does not count as damage.
-func checkEntry(index uint64, l raft.Log) error {
-	if l.Index != index || l.Type > raft.LogConfiguration { // the checksum covers only the data
-		return fmt.Errorf("it has index %d and type %d", l.Index, l.Type)
-	}
-	if l.Type != raft.LogCommand {
+// checkEntry returns an error if an entry's data does not fit its type. Only commands have a checksum. An unknown
+// command from a newer release does not count as damage.
+func checkEntry(l raft.Log) error {
+	switch l.Type {
+	case raft.LogCommand:
+		if _, err := fsm.DecodeEntry(l.Data); !errors.As(err, new(fsm.UnknownKind)) {
+			return err
+		}
 		return nil
+	case raft.LogConfiguration:
+		return checkConfiguration(l.Data)
+	case raft.LogNoop, raft.LogBarrier:
+		if _, err := fsm.DecodeEntry(l.Data); err != nil { // otherwise it is a command, which raft would skip
+			return nil
+		}
 	}
-	var newer fsm.UnknownKind
-	if _, err := fsm.DecodeEntry(l.Data); err != nil && !errors.As(err, &newer) {
-		return err
-	}
+	return fmt.Errorf("its type, %d, is wrong", l.Type)
+}
+
+// checkConfiguration returns an error if raft would panic on decoding a configuration.
+func checkConfiguration(data []byte) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v", r)
+		}
+	}()
+	raft.DecodeConfiguration(data)
 	return nil
 }

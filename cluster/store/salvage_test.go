@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"moniker/fsm"
 )
 
 // flipBit damages the data of an entry.
@@ -21,13 +23,18 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	truncate := func(size int) func(*testStore) {
 		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
 	}
+	retype := func(to raft.LogType, data []byte) func(*testStore) {
+		return func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: to, Data: data})) }
+	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
 		last uint64
 	}{
 		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
 		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
-		"an unknown type":                   {func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: 16})) }, 4},
+		"an unknown type":                   {retype(16, nil), 4},
+		"a command typed as a no-op":        {retype(raft.LogNoop, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)), 4},
+		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
 		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
 		"an empty file":                     {truncate(0), 0},
 		"only one page":                     {truncate(os.Getpagesize()), 0},
