@@ -134,14 +134,14 @@ var (
 	plainSecretPattern = regexp.MustCompile(`^[\pL\pM\pN+/_.,-]+=*$`)
 	// variableNamePattern matches placeholders that plainSecretPattern would accept, such as __CLUSTER_SECRET__.
 	variableNamePattern = regexp.MustCompile(`^[A-Z0-9]*_[A-Z0-9_]*$`)
-	// secretNamePattern tells a placeholder, which names what it stands for, from a generated password.
-	secretNamePattern = regexp.MustCompile(`(?i)secret|passw|token|vault|cluster|moniker`)
+	// secretNamePattern tells a placeholder, which says what it stands for or where that is, from a generated password.
+	secretNamePattern = regexp.MustCompile(`(?i)secret|passw|token|vault|cluster|moniker|change|replace|random|://|^\{\{.*\}\}$`)
 )
 
 // isPlainSecret reports whether a text is base64, hex or words. Any other text is a generated password, or a
 // placeholder that a tool should have replaced.
 func isPlainSecret(text string) bool {
-	return plainSecretPattern.MatchString(text) && !variableNamePattern.MatchString(text) && !cli.LooksLikePath(text)
+	return plainSecretPattern.MatchString(text) && !cli.LooksLikePath(text)
 }
 
 // parseSecret validates a secret and derives its join token. It ignores whitespace and surrounding quotes, so that a
@@ -157,7 +157,7 @@ func parseSecret(text, source string) (secret SharedSecret, err error) {
 		secret.BootstrapErr = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecretLen:
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", generateSecretHint)
-	case !isPlainSecret(text) && secretNamePattern.MatchString(text):
+	case variableNamePattern.MatchString(text), !isPlainSecret(text) && secretNamePattern.MatchString(text):
 		secret.BootstrapErr = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is random characters or words, with nothing around it.\n"+generateSecretHint)
 		fallthrough // still derive the token, because an existing cluster may already use this secret
