@@ -59,7 +59,7 @@
 // # What may wait
 //
 //   - Raft waits for its disk without a limit. After 1.5 s the node stops serving until the disk continues. If it was
-//     the leader, it falls silent, and the others elect another.
+//     the leader, and the others are a majority, it falls silent so that they elect another.
 //   - A failed append or snapshot waits until the follower answers a heartbeat, is removed, or the leadership ends.
 //     Only that follower's entries are delayed.
 //   - The receiver of a snapshot waits up to 5 s for the next byte, and answers heartbeats and votes meanwhile.

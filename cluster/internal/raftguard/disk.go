@@ -35,7 +35,7 @@ func (g diskGate) wait() {
 	}
 }
 
-// waitWhileStalled makes this leader silent while its disk is stalled.
+// waitWhileStalled makes this leader silent while its disk is stalled. See irreplaceableStall for the exception.
 func (t *Transport) waitWhileStalled() {
 	if stall := t.disk.stall(); stall > irreplaceableStall || (stall > 0 && t.isReplaceable()) {
 		t.disk.wait()
