@@ -18,6 +18,7 @@ func startAsSingleServer(t *testing.T, c Config) (stop func() error) {
 }
 
 func TestFormerSingleServerDoesNotStartBesideAnotherCluster(t *testing.T) {
+	long.Only(t, "it starts nodes several times")
 	t.Parallel()
 	all := newPeerConfigs(t, 3)
 	grown, tried := all[0], all[2]

@@ -13,7 +13,7 @@ import (
 )
 
 func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
-	long.SkipIfShort(t, "it starts a node several times")
+	long.Only(t, "it starts a node several times")
 	t.Parallel()
 	c, stop := startNodeWithMessages(t)
 	must(t, stop())
