@@ -233,6 +233,7 @@ func (d *DB) withWriter(create bool, change func(*file) error) error {
 		err = change(d.file)
 	}
 	if err == nil {
+		d.file.updateReadMark()
 		err = d.publishStats()
 	}
 	return d.recordError(err)

@@ -497,3 +497,20 @@ func TestRebuildRequiresDiskSpaceForCopy(t *testing.T) {
 	d.Free = func(string) int64 { return 8 << 20 }
 	must(t, d.Rebuild(t.Context()))
 }
+
+// A write to the mapped WAL index on a frozen file system would pause the whole process.
+func TestIdleWorkAndReadsDoNotWriteWALIndex(t *testing.T) {
+	t.Parallel()
+	d := openTestDB(t, t.TempDir(), 64)
+	header := func() (b [136]byte) { // it includes the read marks
+		_, err := d.raw.walIndex.ReadAt(b[:], 0)
+		must(t, err)
+		return b
+	}
+	must(t, d.Write(archival.Batch{}, archival.Coverage{Through: 1}))
+	before := header()
+	_, err := d.Work(t.Context())
+	must(t, err)
+	allRows(t, d)
+	assertEqual(t, "the WAL index is unchanged", header() == before, true)
+}

@@ -236,6 +236,14 @@ func (f *file) checkpoint(truncate bool) error {
 	return f.takeErr()
 }
 
+// updateReadMark makes the first read after a write, which SQLite records in its mapped WAL index. Later reads then
+// write nothing. If the file system were frozen before that first read, it would block in a page fault, and Go's next
+// garbage collection would pause the whole process until the thaw.
+func (f *file) updateReadMark() {
+	f.exec("PRAGMA user_version")
+	_ = f.takeErr() // the write has succeeded, and the next read reports the error
+}
+
 var errBusy = errors.New("another program is reading it, so its write-ahead log cannot be emptied")
 
 // wipeUnusedSpace zeroes the unused part of the pages in the WAL. SQLite leaves copies of cells there when it
