@@ -70,7 +70,7 @@ func accountCommands() []Command {
 			Complete: completeUnusedName,
 		},
 		{
-			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true,
+			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true, takesKeyCode: true,
 			Help: "list, add or remove the SSH keys with which you log in. add: get a code for another device. CODE: enter that " +
 				"code there. remove: lock out one of your keys. The start of its fingerprint is enough",
 			Run:      runSlashKey,
@@ -79,7 +79,7 @@ func accountCommands() []Command {
 		hostKeyCommand(),
 		newSlashForgetCommand(),
 		{
-			Name: "quit", FreeText: true, helpMentionsExpiry: true,
+			Name: "quit", FreeText: true, discardsText: true, helpMentionsExpiry: true,
 			Help: "leave the chat, as Ctrl-D does. Your nickname is kept for at least {lease.grace}; /release gives it up. Guests " +
 				"have no key, so their nicknames are not kept",
 			HelpIfRegistering: "leave the chat, as Ctrl-D does. A registered nickname is kept for {registration.ttl}; /release " +

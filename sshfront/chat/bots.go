@@ -114,7 +114,7 @@ var namesSharedWithBots = []string{
 
 // privateCommandNames returns all names of the commands that take private text or a secret.
 func privateCommandNames() (all []string) {
-	for _, cmd := range Commands() {
+	for _, cmd := range commandTable {
 		if cmd.Private {
 			all = slices.Concat(all, []string{cmd.Name}, cmd.Also, cmd.Synonyms)
 		}
@@ -124,7 +124,7 @@ func privateCommandNames() (all []string) {
 
 // runnableCommandNames returns the names and aliases of all built-in commands.
 func runnableCommandNames() (all []string) {
-	for _, cmd := range Commands() {
+	for _, cmd := range commandTable {
 		all = append(append(all, cmd.Name), cmd.Also...)
 	}
 	return all

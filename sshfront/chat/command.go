@@ -157,7 +157,7 @@ type Command struct {
 	OfRoom  bool // acts on the current room, which may also be given as the first argument, as in IRC
 	Here    bool // posts to the current place
 	Points  bool // acts on the selected message
-	Moves   bool // switches the user to another place
+	Moves   bool // may switch the user to another place, whatever the arguments are
 	Private bool // the arguments are private or secret, so bots may not offer a similar name
 
 	// Also holds the command's aliases. They are the names that other chat programs use with the same arguments.
@@ -167,6 +167,13 @@ type Command struct {
 	// meaning. They do not run the command, and only trigger a suggestion.
 	Synonyms []string
 
+	// moves reports whether the command may switch places when given args. It replaces Moves for a command that
+	// switches only with some arguments.
+	moves func(args string) bool
+
+	narrowsAudience    bool // makes the room private, so the lines after it are meant for fewer users
+	discardsText       bool // the free text is a parting message, which is not sent
+	takesKeyCode       bool // the arguments may hold a /key add code, even across several lines
 	helpMentionsExpiry bool // the help text describes when the user's nickname expires
 }
 
@@ -179,15 +186,24 @@ type helpTopic struct {
 	commands []Command
 }
 
-// helpTopics returns all commands, in the order in which /help lists them.
-func helpTopics() []helpTopic {
-	return []helpTopic{
+// The table of commands, in the order in which /help lists them. It is read-only after init.
+var (
+	helpTopics   []helpTopic
+	commandTable []Command
+)
+
+// init builds the table. An initializer would be a cycle, because /help is in the table and reads it.
+func init() {
+	helpTopics = []helpTopic{
 		{lang.New("talk"), messageCommands()},
 		{lang.New("rooms"), roomCommands()},
 		{lang.New("users"), userCommands()},
 		{lang.New("you"), accountCommands()},
 		{lang.New("find"), infoCommands()},
 		{lang.New("manage"), markRoomScoped(moderationCommands())},
+	}
+	for _, t := range helpTopics {
+		commandTable = append(commandTable, t.commands...)
 	}
 }
 
@@ -199,10 +215,12 @@ func markRoomScoped(all []Command) []Command {
 	return all
 }
 
-// Commands returns all commands, in the order in which /help lists them.
+// Commands returns a copy of all commands, in the order in which /help lists them.
 func Commands() (all []Command) {
-	for _, t := range helpTopics() {
-		all = append(all, t.commands...)
+	all = slices.Clone(commandTable)
+	for i, cmd := range all {
+		all[i].Also = slices.Clone(cmd.Also)
+		all[i].Synonyms = slices.Clone(cmd.Synonyms)
 	}
 	return all
 }
@@ -317,8 +335,7 @@ func isIntendedAsCommand(text string) bool {
 	if !known {
 		return resemblesDirectMessageCommand(name)
 	}
-	parting := cmd.Name == "quit" || cmd.Name == "part" // these commands discard their text
-	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
+	return (cmd.FreeText && !cmd.discardsText) || cmd.takesKeyCode || !strings.Contains(text, "\n")
 }
 
 // changesAudienceBeforeMoreLines reports whether text has several lines, the first of which only switches to
@@ -329,7 +346,7 @@ func changesAudienceBeforeMoreLines(text string) bool {
 		return false
 	}
 	l := Parse(first)
-	return (l.Moves() && !l.command.FreeText) || l.command.Name == "private"
+	return (l.Moves() && !l.command.FreeText) || l.command.narrowsAudience
 }
 
 // Says reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
@@ -385,17 +402,13 @@ func (l Line) Address() string {
 	return ""
 }
 
-// Moves reports whether the line switches its author to another place. It also returns true if the name of such a
-// command is mistyped, because the input that follows is still intended for the new place.
+// Moves reports whether the line may switch its author to another place. It is true for every line whose Run can set
+// Outcome.Go. It is also true if the name of such a command is mistyped, because the input that follows is still
+// intended for the new place.
 func (l Line) Moves() bool {
 	switch {
-	case l.command.Name == "msg": // without text, /msg acts like /query
-		return l.args != "" && !l.Says()
-	case l.command.Name == "private":
-		return !hasNoRoomArg(l.args)
-	case l.command.Name == "focus":
-		_, notSwitch := amount.Switch(cmp.Or(l.args, "on"))
-		return notSwitch != nil
+	case l.command.moves != nil:
+		return l.command.moves(l.args)
 	case !l.Command || l.known:
 		return l.command.Moves
 	}
@@ -425,7 +438,7 @@ func (l Line) Run(c Call) Outcome {
 		return c.refusef("%s To send it as a message, type two slashes: /%s", unknownCommandText(c, l.name), texts.Shorten(l.Text))
 	}
 	cmd, args := l.command, l.args
-	if cmd.Name != "key" {
+	if !cmd.takesKeyCode {
 		if err := c.actor().CheckNoKeyCodeLeak(args); err != nil {
 			return c.errorOutcome(err)
 		}
@@ -501,11 +514,10 @@ func parseOnOff(c Call) (on bool, errText string) {
 
 // findCommand looks up a built-in command by name or alias, ignoring case.
 func findCommand(name string) (Command, bool) {
-	for _, t := range helpTopics() {
-		for _, cmd := range t.commands {
-			if strings.EqualFold(cmd.Name, name) || slices.Contains(cmd.Also, strings.ToLower(name)) {
-				return cmd, true
-			}
+	lower := strings.ToLower(name)
+	for _, cmd := range commandTable {
+		if strings.EqualFold(cmd.Name, name) || slices.Contains(cmd.Also, lower) {
+			return cmd, true
 		}
 	}
 	return Command{}, false

@@ -61,7 +61,7 @@ func completeCommandName(before, word string) (found []string) {
 	if before != "" {
 		return nil
 	}
-	for _, cmd := range Commands() {
+	for _, cmd := range commandTable {
 		switch {
 		case !strings.HasPrefix(cmd.Name, strings.ToLower(name)):
 		case slash:

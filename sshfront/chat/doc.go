@@ -18,12 +18,15 @@
 //
 // See Command for the fields of an entry. This is a complete command:
 //
-//	{Name: "headcount", Help: "count the nodes", Reads: always, Run: countNodes},
+//	{Name: "headcount", Help: "count the nodes", Reads: alwaysTrue, Run: countNodes},
 //
 //	func countNodes(c Call) Outcome {
 //		n := fsm.Query(c.View, func(s *fsm.State) int { return len(s.Members().Members()) })
 //		return c.answerf("%d nodes.", n)
 //	}
+//
+// A command that can set Outcome.Go must have Moves, or a moves function if only some arguments switch places. A
+// session relies on that to keep the lines after a failed switch from the wrong audience.
 //
 // To change the state, call a method of ops.Actor and pass its results to c.toOutcome, as /away does. Then:
 //

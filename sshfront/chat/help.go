@@ -92,7 +92,7 @@ func helpOverview(c Call) string {
 	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help COMMAND explains a command, and /help keys lists the keys. Alt-Up " +
 		"selects a message to reply to. Tab completes, Ctrl-D leaves."))}
 	rows = append(rows, wrapItems(c.Width, column, padRight(column, c.Lang.Text("common")), commonCommands, " "))
-	for _, t := range helpTopics() {
+	for _, t := range helpTopics {
 		var names []string
 		for _, cmd := range t.commands {
 			names = append(names, "/"+cmd.Name)
@@ -200,7 +200,7 @@ func findIRCCommandHint(name string) ircCommandHint {
 
 // resolveSynonym returns the name of the command that lists name in its Synonyms.
 func resolveSynonym(name string) (string, bool) {
-	for _, cmd := range Commands() {
+	for _, cmd := range commandTable {
 		if slices.Contains(cmd.Synonyms, strings.ToLower(name)) {
 			return cmd.Name, true
 		}
@@ -219,7 +219,7 @@ func nearestCommandName(name string) (string, bool) {
 	if len(name) > maxLenForSuggestion {
 		return "", false
 	}
-	for _, cmd := range Commands() {
+	for _, cmd := range commandTable {
 		edits := min(words.EditDistance(name, cmd.Name), words.EditDistance(name, strings.TrimSuffix(cmd.Name, "s")))
 		if len(name) >= 2 && strings.HasPrefix(cmd.Name, name) {
 			edits = min(edits, 1)

@@ -30,6 +30,10 @@ func messageCommands() []Command {
 				_, text := cutWord(args)
 				return text != ""
 			},
+			moves: func(args string) bool {
+				_, text := cutWord(args)
+				return args != "" && text == ""
+			},
 			Help: "send TEXT to NAME as a direct message. A user who is offline sees it at the next login, but can be written to " +
 				"only while the nickname is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same " +
 				"as /query. At most {limit.text} characters",

@@ -98,7 +98,8 @@ func moderationCommands() []Command {
 			Complete: completeNick,
 		},
 		{
-			Name: "private", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg,
+			Name: "private", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, narrowsAudience: true,
+			moves: func(args string) bool { return !hasNoRoomArg(args) },
 			Help: "hide this room from everybody outside, who can then enter only by /invite. Operators of the cluster still see it and can " +
 				"enter, which their audit records. With a new ROOM, create it as a private room and go there",
 			Run:      runSlashPrivate,

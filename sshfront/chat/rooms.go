@@ -42,7 +42,7 @@ func roomCommands() []Command {
 			Synonyms: []string{"enter", "channel"},
 		},
 		{
-			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true,
+			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true, discardsText: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a DM, go back to the previous room. A room that all have " +
 				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
 			Run:      runSlashPart,
@@ -82,6 +82,10 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "focus", Usage: "[#ROOM|@NAME|off]",
+			moves: func(args string) bool { // any other word, even "on" or "no", can name a room
+				word, _ := cutWord(args)
+				return args != "" && word != "off"
+			},
 			Help: "show only the current room or DM, or ROOM, or your DM with NAME. Messages elsewhere, also those to you, are " +
 				"only counted above the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
 			Run: runSlashFocus,
