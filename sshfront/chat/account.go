@@ -86,7 +86,7 @@ func accountCommands() []Command {
 				"gives it up. Guests have no key, so their nicknames are not kept",
 			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartMessageNotice(c, c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
-			Synonyms: []string{"q", "disconnect"},
+			Synonyms: []string{"disconnect"},
 		},
 	}
 }

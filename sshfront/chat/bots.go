@@ -112,22 +112,26 @@ var namesSharedWithBots = []string{
 	"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",
 }
 
-// privateCommandNames returns all names of the commands that take private text or a secret.
+// allowsSimilarBotNames reports whether a built-in name is exempt from the checks for typos. The alias /q is exempt,
+// because existing bots may offer commands such as /qa.
+func allowsSimilarBotNames(name string) bool { return name == "q" }
+
+// privateCommandNames returns the names that are checked for typos because they take private text or a secret.
 func privateCommandNames() (all []string) {
 	for _, cmd := range commandTable {
 		if cmd.Private {
 			all = slices.Concat(all, []string{cmd.Name}, cmd.Also, cmd.Synonyms)
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, allowsSimilarBotNames)
 }
 
-// runnableCommandNames returns the names and aliases of all built-in commands.
+// runnableCommandNames returns the names and aliases of built-in commands that are checked for typos.
 func runnableCommandNames() (all []string) {
 	for _, cmd := range commandTable {
 		all = append(append(all, cmd.Name), cmd.Also...)
 	}
-	return all
+	return slices.DeleteFunc(all, allowsSimilarBotNames)
 }
 
 // BuiltIn reports whether name is the name, an alias or a synonym of a built-in command.

@@ -376,7 +376,7 @@ func (l Line) NeedsPlace() bool {
 	case cmd.NeedsPlace != nil:
 		return cmd.NeedsPlace(l.args)
 	case !l.known:
-		return !l.Moves() && !l.Private()
+		return !resemblesSwitchCommand(l.name) && !l.Private()
 	}
 	return cmd.Here || cmd.OfRoom || (cmd.Points && parseHitNumber(l.args) == 0)
 }
@@ -403,8 +403,8 @@ func (l Line) Address() string {
 }
 
 // Moves reports whether the line may switch its author to another place. It is true for every line whose Run can set
-// Outcome.Go. It is also true if the name of such a command is mistyped, because the input that follows is still
-// intended for the new place.
+// Outcome.Go. It is also true if the name of such a command is mistyped or comes from an IRC client, because the
+// input that follows is still intended for the new place. A bot may offer a command with such a name.
 func (l Line) Moves() bool {
 	switch {
 	case l.command.moves != nil:
@@ -412,9 +412,14 @@ func (l Line) Moves() bool {
 	case !l.Command || l.known:
 		return l.command.Moves
 	}
-	intended, ok := resolveSynonym(l.name)
+	return resemblesSwitchCommand(l.name) || slices.Contains(ircSwitchNames, strings.ToLower(l.name))
+}
+
+// resemblesSwitchCommand reports whether an unknown name is a synonym or a typo of a command that switches places.
+func resemblesSwitchCommand(name string) bool {
+	intended, ok := resolveSynonym(name)
 	if !ok {
-		intended, _ = words.CorrectTypo(l.name, []string{"join", "query"})
+		intended, _ = words.CorrectTypo(name, []string{"join", "query"})
 	}
 	cmd, _ := findCommand(intended)
 	return cmd.Moves

@@ -176,6 +176,10 @@ type ircCommandHint struct {
 	private bool // the arguments must never be posted to a room, even if the line is pasted or indented
 }
 
+// ircSwitchNames are the commands with which IRC clients switch windows. They count as a failed switch of places.
+// They are not Synonyms, because that would reserve their names.
+var ircSwitchNames = []string{"window", "win", "buffer"}
+
 var ircCommandHints = []ircCommandHint{
 	{[]string{"mode", "umode"}, lang.New("For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others."), false},
 	{[]string{"notice"}, lang.New("To write to one user: /msg NAME TEXT"), true},
@@ -184,7 +188,7 @@ var ircCommandHints = []ircCommandHint{
 		"manage in /help."), true},
 	{[]string{"whowas"}, lang.New("/whois NAME also shows a user who has left, and when."), false},
 	{[]string{"knock"}, lang.New("Ask a member for an /invite."), false},
-	{[]string{"window", "win", "buffer"}, lang.New("To go to another room or DM: /join #ROOM or /query NAME. /rooms lists the rooms."), false},
+	{ircSwitchNames, lang.New("To go to another room or DM: /join #ROOM or /query NAME. /rooms lists the rooms."), false},
 	{[]string{"wc"}, lang.New("To leave this room or DM: /part"), false},
 }
 

@@ -61,6 +61,7 @@ func messageCommands() []Command {
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
 			Run:      runSlashQuery,
 			Complete: completeNick,
+			Also:     []string{"q"},
 			Synonyms: []string{"chat", "talk"},
 		},
 		{

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"moniker/fsm/id"
@@ -43,6 +44,30 @@ func TestTableDeclaresExactlyTheCommandsThatSwitchPlaces(t *testing.T) {
 	for _, line := range []string{"/msg", "/msg bob hi", "/private", "/focus", "/focus off"} {
 		if Parse(line).Moves() {
 			t.Errorf("%s: Moves is true", line)
+		}
+	}
+}
+
+func TestSwitchCommandsOfIRCClientsCountAsSwitches(t *testing.T) {
+	w := newBusyRoom(t)
+	if got, want := w.describeOutcome("/q bob"), w.describeOutcome("/query bob"); got != want {
+		t.Errorf("/q bob: %s, want %s", got, want)
+	}
+	for _, line := range []string{"/buffer #dev", "/WIN 2", "/window goto bob"} {
+		out := w.run("alice", line)
+		if !Parse(line).Moves() || !out.Refused || !strings.Contains(out.Answer, "/join #ROOM or /query NAME") {
+			t.Errorf("%s: Moves is %v, and the answer is %q", line, Parse(line).Moves(), out.Answer)
+		}
+	}
+}
+
+func TestSwitchCommandsOfIRCClientsTakeNoNamesFromBots(t *testing.T) {
+	w := newBotCluster(t)
+	names := []string{"buffer", "win", "window", "qa", "sq"}
+	w.connectBot("tea", names...)
+	for _, name := range names {
+		if line := "/" + name + " 2"; w.receivingBot("alice", line) != "tea" || !Parse(line).NeedsPlace() {
+			t.Errorf("%s does not reach the bot of the current place: %q", line, w.run("alice", line).Answer)
 		}
 	}
 }
