@@ -134,6 +134,7 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 	j, a := b.current, r.answer
 	j.phase = awaitingService
 	outcomeUnknown := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
+	step, ok := ops.Advance(j.plan.change, a, b.user.Texts())
 	switch reason := host.DeclineReason(r.err); {
 	// a busy cluster is reported only to humans, because bots rely on the node to retry for them
 	case reason == host.ErrDiskFull, reason != nil && b.client.IsHuman:
@@ -151,20 +152,12 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 	case a.Code == fsm.OK && j.message != nil && j.message.hasKeyConflict(b.client.Past(), j.idempotencyKey, a.Event):
 		j.idempotencyKey = j.message.hash()
 		return nil
-	case a.Code == fsm.OK && j.plan.change.Repeat:
-		j.maybeApplied = true
-		b.propose(j)
-		return nil
-	case a.Code == fsm.OK && j.plan.change.NextStep != nil:
-		return b.runNextStep(a)
+	case ok && step.NextStep != nil:
+		return b.runNextStep(step, a)
 	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so run the request again to ask for confirmation
 		return nil
-	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
+	case ok, a.Code == fsm.NotInRoom && j.Do == doLeave:
 	case j.maybeApplied && a.Code == j.plan.alreadyDoneCode:
-	case j.plan.change.ContinuesAfter(a.Code):
-		j.plan.skippedCode = cmp.Or(j.plan.skippedCode, errorCode(a.Code))
-		j.plan.change = j.plan.change.Skip(b.user.Texts().Refused(a))
-		return b.runNextStep(a)
 	default:
 		return b.reportClusterRefusal(a)
 	}
@@ -173,9 +166,12 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 
 // runNextStep continues a multi-step slash command after a step was accepted or skipped. The final "done" event
 // contains the notes of all steps.
-func (b *botConn) runNextStep(a fsm.Answer) error {
+func (b *botConn) runNextStep(step ops.Change, a fsm.Answer) error {
 	s := &b.current.plan
-	next, err := b.user.NextStep(s.change)
+	if a.Code != fsm.OK {
+		s.skippedCode = cmp.Or(s.skippedCode, errorCode(a.Code))
+	}
+	next, err := b.user.NextStep(step)
 	if err != nil {
 		return b.refuse(cmp.Or(s.skippedCode, eventRefused), err.Error(), 0)
 	}

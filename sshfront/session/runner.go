@@ -263,7 +263,6 @@ type proposal struct {
 	line     chat.Line
 	message  bool
 	nextRoom string // the room to enter once the proposal is accepted
-	repeated bool   // the command is being repeated after an earlier success
 }
 
 // propose sends a command to the cluster.
@@ -277,6 +276,7 @@ func (r *lineRunner) propose(p proposal) {
 // handleResult handles the cluster's response to a proposal.
 func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	r.finishRequest()
+	step, ok := ops.Advance(p.Change, a, r.texts())
 	switch reason := host.DeclineReason(err); {
 	case reason != nil && p.message:
 		r.returnRefusedLineToPrompt(p.line, r.screen.Text("%s", reason))
@@ -296,15 +296,10 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		r.screen.ShowRefusal(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
 		r.outcomeUnknown = true
 		r.places.handleFailedCommand(p.line)
-	case a.Code == fsm.OK && p.Repeat && !r.hasArchive(): // With an archive, a single command does all the work and is not repeated.
-		p.repeated = true
-		r.propose(p)
-	case a.Code == fsm.OK && p.NextStep != nil:
+	case ok && step.NextStep != nil:
+		p.Change = step
 		r.proposeNextStep(p)
-	case p.ContinuesAfter(a.Code):
-		p.Change = p.Skip(r.texts().Refused(a))
-		r.proposeNextStep(p)
-	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.repeated:
+	case ok:
 		r.selector.onLineSent(p.line)
 		if p.line.Posts() && a.Event.After(r.selector.sent) {
 			r.selector.sent, r.sentHere = a.Event, a.Event
@@ -331,10 +326,6 @@ func (r *lineRunner) proposeNextStep(p proposal) {
 	default:
 		r.propose(p)
 	}
-}
-
-func (r *lineRunner) hasArchive() bool {
-	return fsm.Query(r.host.View, (*fsm.State).HasArchive)
 }
 
 func (r *lineRunner) handleAccepted(p proposal) {

@@ -112,7 +112,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	}
 }
 
-// Do performs an operation other than posting a message. It counts as one message against the rate limit.
+// Do performs the first step of an operation other than posting. It counts as one message against the rate limit.
 func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, error)) error {
 	if err := s.user.client.Throttle(ctx, CostWrite); err != nil {
 		return err
@@ -125,11 +125,13 @@ func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, 
 		return nil
 	}
 	a, err := s.user.Do(ctx, s.user.Wake, "", change)
-	if err == nil && a.Code != fsm.OK {
+	if err != nil {
+		return err
+	}
+	change.AfterRefusal = nil // no later step runs that could report the refusal
+	if _, ok := ops.Advance(change, a, s.user.Texts()); !ok {
 		return Refusal(s.user.Texts().Refused(a))
 	}
-	if err == nil {
-		s.Note = change.Note
-	}
-	return err
+	s.Note = change.Note
+	return nil
 }

@@ -59,6 +59,21 @@ type Change struct {
 	// machine's answer.
 	PredictedErr error        // why the command will fail
 	NoOpReason   *lang.Phrase // why the command will have no effect
+
+	repeated bool // Command was accepted before
+}
+
+// Advance interprets the answer to c.Command, and reports false if the operation is refused. Otherwise the caller
+// shows step.Note and continues with step.NextStep, which is nil if the operation is done.
+func Advance(c Change, a fsm.Answer, u texts.User) (step Change, ok bool) {
+	switch {
+	case a.Code == fsm.OK && c.Repeat && !fsm.Query(u.View, (*fsm.State).HasArchive): // with an archive, one command does all the work
+		c.repeated = true
+		return Change{NextStep: func() (Change, error) { return c, nil }}, true
+	case c.ContinuesAfter(a.Code):
+		return c.Skip(u.Refused(a)), true
+	}
+	return c, a.Code == fsm.OK || (a.Code == fsm.NotThere && c.repeated)
 }
 
 // Check returns the error that a text interface should show, or nil. err is the error that was returned with the

@@ -16,7 +16,7 @@
 //
 // # Files
 //
-//	actor.go       Actor, Change and Refusal
+//	actor.go       Actor, Change and Refusal; Advance interprets the answer to a Change
 //	audience.go    the audience invariant: which message or partner a line refers to
 //	consent.go     the consent invariant: all confirmation prompts
 //	names.go       parses nicknames and room names
