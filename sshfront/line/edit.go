@@ -16,6 +16,7 @@ const closingPunctuation = ".,;:!?)，。、；：！？）"
 // insert inserts r at the cursor, unless r is not allowed there (see Sanitize) or the draft is
 // full. While a search is open, r extends the query instead.
 func (e *Editor) insert(r rune, emit func(Action)) {
+	e.report(KeyText, r)
 	if e.search.open && e.dec.paste && (r < ' ' || len(e.search.query)+utf8.RuneLen(r) > maxWord) {
 		e.convertQueryToDraft()
 	}

@@ -86,7 +86,6 @@ const (
 // Editor holds one draft, its history and the contents of the screen. The zero value is not
 // usable: call New, NewDumb or NewPlain.
 type Editor struct {
-	plain           bool
 	dumb            *dumbTerminal // set by NewDumb, else nil
 	limit           int
 	draft           []byte          // valid UTF-8 without control characters, except '\n' and '\t'
@@ -104,8 +103,10 @@ type Editor struct {
 	cursorKeyUsed   bool   // a cursor key has been pressed since the last SetDraft
 	replaced        uint32 // number of times that the whole draft was replaced
 	completion      completion
-	measuring       bool // the terminal has not yet replied to the AppendMeasure query
-	notUTF8         bool // the terminal's character set is not UTF-8
+	observer        func(Key, rune) // set by Observe; may be nil
+	plain           bool            // set by NewPlain
+	measuring       bool            // the terminal has not yet replied to the AppendMeasure query
+	notUTF8         bool            // the terminal's character set is not UTF-8
 	screen          screen
 }
 
@@ -190,12 +191,13 @@ func (e *Editor) submitDraft(emit func(Action)) {
 		e.cancelAndRestoreDraft() // the search has no match to submit
 		return
 	}
+	e.report(KeyEnter, 0)
 	text := strings.TrimRight(Sanitize(string(e.draft)), "\n")
 	kind := Enter
 	if e.dec.invalid {
 		kind, e.dec.invalid = Garbled, false
 	} else {
-		e.history.add(text)
+		e.history.add(Entry{Text: text})
 	}
 	e.finishDumbTerminalLine("")
 	pasted := e.startsWithPaste

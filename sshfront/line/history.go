@@ -1,13 +1,21 @@
 package line
 
+import "slices"
+
 const (
 	maxHistoryLines = 100
 	maxHistoryBytes = 32 << 10
 )
 
+// Entry is a line of the history.
+type Entry struct {
+	Text string
+	Tag  any // the caller's data about the line; nil for a line that the editor has added
+}
+
 // history holds the submitted lines, oldest first, and the current position when browsing them with Up and Down.
 type history struct {
-	lines []string
+	lines []Entry
 	bytes int
 	back  int    // position of the displayed line: 1 is the newest history line, and 0 is the unfinished draft
 	saved string // the unfinished draft, saved while the user browses the history
@@ -17,29 +25,59 @@ type history struct {
 }
 
 // History returns a copy of the input history, oldest line first.
-func (e *Editor) History() []string { return append([]string(nil), e.history.lines...) }
+func (e *Editor) History() (lines []string) {
+	for _, l := range e.history.lines {
+		lines = append(lines, l.Text)
+	}
+	return lines
+}
+
+// Entries returns a copy of the input history with its tags, oldest line first.
+func (e *Editor) Entries() []Entry { return slices.Clone(e.history.lines) }
+
+// ShownEntry returns the entry that the user has recalled into the draft, or zero.
+func (e *Editor) ShownEntry() Entry {
+	if e.history.back == 0 {
+		return Entry{}
+	}
+	return e.history.lines[len(e.history.lines)-e.history.back]
+}
 
 // ShowsHistory reports whether the user is browsing or searching the history.
 func (e *Editor) ShowsHistory() bool { return e.history.back > 0 || e.search.open }
 
 // SetHistory replaces the history. It keeps the newest 100 lines, up to 32 KiB.
 func (e *Editor) SetHistory(lines []string) {
+	entries := make([]Entry, len(lines))
+	for i, l := range lines {
+		entries[i].Text = l
+	}
+	e.SetEntries(entries)
+}
+
+// SetEntries replaces the history with tagged lines. It keeps the newest 100 lines, up to 32 KiB.
+func (e *Editor) SetEntries(entries []Entry) {
 	e.history = history{}
-	for _, l := range lines {
-		e.history.add(truncateUTF8(Sanitize(l), e.limit))
+	for _, l := range entries {
+		l.Text = truncateUTF8(Sanitize(l.Text), e.limit)
+		e.history.add(l)
 	}
 }
 
-// add appends s as the newest line. It skips empty lines and repetitions of the newest line.
-func (h *history) add(s string) {
-	if s == "" || len(s) > maxHistoryBytes || (len(h.lines) > 0 && h.lines[len(h.lines)-1] == s) {
+// add appends l as the newest line. It skips empty lines. A repetition of the newest line replaces that line.
+func (h *history) add(l Entry) {
+	if l.Text == "" || len(l.Text) > maxHistoryBytes {
 		return
 	}
-	h.lines = append(h.lines, s)
-	h.bytes += len(s)
+	if n := len(h.lines); n > 0 && h.lines[n-1].Text == l.Text {
+		h.lines[n-1] = l
+		return
+	}
+	h.lines = append(h.lines, l)
+	h.bytes += len(l.Text)
 	for len(h.lines) > maxHistoryLines || h.bytes > maxHistoryBytes {
-		h.bytes -= len(h.lines[0])
-		h.lines[0] = ""
+		h.bytes -= len(h.lines[0].Text)
+		h.lines[0] = Entry{}
 		h.lines = h.lines[1:]
 	}
 }
@@ -80,7 +118,7 @@ func (e *Editor) searchHistory(dir int) {
 			h.searching, h.saved = true, h.query
 		}
 		h.back = at
-		e.replaceDraft(h.lines[len(h.lines)-at])
+		e.replaceDraft(e.ShownEntry().Text)
 	}
 }
 
@@ -118,7 +156,7 @@ func (e *Editor) showOlderHistory(emit func(Action)) {
 		e.history.saved = e.Draft()
 	}
 	e.history.back++
-	e.replaceDraft(e.history.lines[len(e.history.lines)-e.history.back])
+	e.replaceDraft(e.ShownEntry().Text)
 }
 
 func (e *Editor) showNewerHistory() {
@@ -127,7 +165,7 @@ func (e *Editor) showNewerHistory() {
 	}
 	e.history.back--
 	if e.history.back > 0 {
-		e.replaceDraft(e.history.lines[len(e.history.lines)-e.history.back])
+		e.replaceDraft(e.ShownEntry().Text)
 		return
 	}
 	saved := e.history.saved

@@ -91,6 +91,7 @@ func (e *Editor) handleKey(k key, emit func(Action)) {
 	if k == keyNone || !e.supportsKey(k) {
 		return
 	}
+	e.reportCommand(k)
 	if e.search.open && e.handleSearchKey(k) {
 		return
 	}

@@ -146,13 +146,9 @@ func (e *Editor) showNextMatch(dir int) {
 // showMatch displays the history line at the given position as the current match. Position 1 is the newest line, and
 // 0 means no match.
 func (e *Editor) showMatch(back int) {
-	line := ""
 	e.history.saved = e.search.draft
 	e.history.back = back
-	if back > 0 {
-		line = e.history.lines[len(e.history.lines)-back]
-	}
-	e.replaceDraft(line)
+	e.replaceDraft(e.ShownEntry().Text)
 	e.updateSearchPrompt()
 }
 
@@ -160,7 +156,7 @@ func (e *Editor) showMatch(back int) {
 // there is none. Position 1 is the newest line. The search starts at the given position and advances by dir.
 func (h *history) find(from, dir int, text, shown string) int {
 	for back := from; back > 0 && back <= len(h.lines); back += dir {
-		if l := h.lines[len(h.lines)-back]; l != shown && strings.Contains(l, text) {
+		if l := h.lines[len(h.lines)-back].Text; l != shown && strings.Contains(l, text) {
 			return back
 		}
 	}
