@@ -214,7 +214,7 @@ func (h *channel) startSession(resumeState *resume.State) bool {
 		return false
 	}
 	c := h.conn
-	s := session.New(c.srv.Host, h.client, channelConn{c, h.ssh}, session.Channel{
+	s := session.New(c.srv.Host, h.client, channelConn{c, h.ssh, make(chan struct{}, 1)}, session.Channel{
 		Terminal: &h.term, Resume: resumeState, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
 		Context: h.ctx, ServerContext: h.serverCtx, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})

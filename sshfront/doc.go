@@ -66,7 +66,7 @@
 //	internal/lookup  finds the owner of a nickname
 //	internal/reconnect  the order in which a client tries nodes
 //	lang             translations; fsmtime: converts the state's times; internal/zone: time zones
-//	line             the line editor; internal/queue: entered lines that are still pending
+//	line             the line editor; internal/queue: unsent lines and their audiences
 //	internal/screen  draws the screen; internal/timeline: turns events into lines
 //	record           messages, events, rooms and users as JSON, for programs
 //	export           exports a room or a user as JSON lines

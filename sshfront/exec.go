@@ -23,7 +23,7 @@ func (h *channel) exec(line string, in *pipe) int {
 	if h.term.PTY {
 		ch.In = strings.NewReader("")
 		ch.Width, _ = h.term.Cells()
-		keys := newKeyboard(channelConn{h.conn, h.ssh})
+		keys := newKeyboard(channelConn{conn: h.conn, channel: h.ssh})
 		h.wg.Go(func() { keys.readKeys(activityReader{h.conn, h.ssh}, func() { cancel(nil) }) })
 		if h.term.Interactive {
 			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }

@@ -145,6 +145,30 @@ func (c *conn) sendProbe(onReply ...func()) bool {
 type channelConn struct {
 	*conn
 	channel ssh.Channel
+	pinging chan struct{} // holds a value while a ping on the channel is unanswered; nil for a command
+}
+
+// Receipt pings the client and reports whether it replies within the time limit. A connection can have only one ping
+// in flight. If it has one, Receipt also pings the channel, because a receipt that is a round trip late would hold a
+// line that was typed in full view.
+func (c channelConn) Receipt(limit time.Duration) bool {
+	if len(c.probe) == 0 {
+		return c.Answers(limit)
+	}
+	answered := make(chan bool, 2)
+	go func() { answered <- c.Answers(limit) }() // A client may ignore the requests of its channels.
+	select {
+	case c.pinging <- struct{}{}:
+		go func() { // exits when the channel closes, at the latest
+			_, err := c.channel.SendRequest("keepalive@openssh.com", true, nil)
+			<-c.pinging
+			if err == nil {
+				answered <- true
+			}
+		}()
+	default:
+	}
+	return <-answered
 }
 
 // Answers pings the client and reports whether it replies within the time limit and still has the channel open. It

@@ -257,10 +257,9 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	w.MustApply(w.N2.Inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: testkey.ID("alice")})
 	alice.Out.Clear()
 	w.ResumeCommits()
-	if screen := alice.WaitForText("#lobby alice> "); !strings.Contains(screen, "What you typed for #ops was not sent.") {
-		t.Fatalf("alice was shown\n%s", screen)
-	}
-	alice.Type("\x04") // Ctrl-D ends the session once all its lines have been processed
+	alice.WaitForText("you were moved to #lobby")
+	alice.Type("\r/quit\r")
+	alice.WaitForText("Not sent: in flight\r\nNot sent: queued\r\nNot sent: a draft")
 	alice.WaitForText("Bye.")
 	if all := w.PostedTexts("#lobby"); len(all) != 0 {
 		t.Errorf("said in the lobby: %q", all)
@@ -289,8 +288,8 @@ func TestLinesTypedOfflineAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 		w.MustApply(w.N2.Inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: testkey.ID("alice")})
 		alice.Out.Clear()
 		alice.MakeNodeReachable("n2")
-		alice.WaitForText("What you typed for #ops was not sent.")
-		alice.Type("\x04")
+		alice.WaitForText("you were moved to #lobby")
+		alice.Type("/quit\r")
 		alice.WaitForText("Bye.")
 		if all := w.PostedTexts("#lobby"); len(all) != 0 {
 			t.Errorf("said in the lobby: %q", all)

@@ -5,6 +5,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/record"
 )
 
@@ -70,7 +71,7 @@ func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
 		p.Rooms = append(p.Rooms, membershipRecord{place, record.Time(m.Wall), m.Operator, own.Notify(place).String()})
 	}
 	for _, d := range s.Drafts().All(who) {
-		p.Drafts = append(p.Drafts, d.Lines)
+		p.Drafts = append(p.Drafts, queue.Texts(queue.Decode(d, id.Event{}).Lines))
 	}
 	return p, known
 }

@@ -38,7 +38,21 @@ func (c *client) startOfflineEditor(reason string) {
 	l.ed = line.Follow(l.shown)
 	l.ed.SetLang(l.lang)
 	l.ed.Resize(c.size.width, c.size.height)
+	var typed Typed
+	if c.state.decodeField("typed", &typed) == nil && typed.Held {
+		l.ed.Observe(l.beforeKeyOnHeldLine)
+	}
 	l.handleInput(c.unacked)
+}
+
+// beforeKeyOnHeldLine shows what the next node will do, where typing begins a new line below a held line.
+func (e *offlineEditor) beforeKeyOnHeldLine(key line.Key, _ rune) {
+	e.ed.Observe(nil)
+	if held := e.ed.Draft(); key == line.KeyText && held != "" {
+		e.entered = append(e.entered, held)
+		e.unsent = append(e.unsent, held)
+		e.ed.SetDraft("")
+	}
 }
 
 // handleInput feeds input to the line editor and redraws. It reports whether the user pressed Ctrl-C on an empty line.

@@ -92,6 +92,7 @@ type Typed struct {
 	Pick Pick `json:"pick,omitzero"`
 
 	Ahead Ahead `json:"ahead,omitzero"`
+	Held  bool  `json:"held,omitempty"` // the prompt has a held line, so typing begins a new line
 }
 
 // Ahead determines which typed-ahead lines are returned to the user instead of being sent, because they may be
@@ -99,7 +100,7 @@ type Typed struct {
 type Ahead struct {
 	Doubt Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
 	Why   byte   `json:"why,omitempty"`
-	Next  bool   `json:"next,omitempty"` // the next line is returned to the user unsent, regardless of when the user starts typing it
+	Next  bool   `json:"next,omitempty"` // the place is in doubt, so the next line is held whenever it is begun
 
 	Paste   Window `json:"paste,omitzero"`    // lines that follow a direct message in a paste
 	Address string `json:"address,omitempty"` // the prefix of the pasted direct message, such as "/msg bob "
@@ -131,6 +132,7 @@ type Origin struct {
 	Sum         uint32   `json:"sum"` // CRC-32 of the text
 	Shown       id.Event `json:"shown,omitzero"`
 	PrivateRoom id.Event `json:"private_room,omitzero"`
+	Held        bool     `json:"held,omitempty"` // the text is a held line, not a draft that typing continues
 }
 
 // Target identifies the messages that a typed line can refer to. It is the wire form of chat.Target.

@@ -12,7 +12,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/queue"
 )
 
 // withLaggingNode runs f with alice in #ops on a node that can fall behind. Bob is the room's operator.
@@ -150,59 +149,25 @@ func TestUserWhoIsBannedWhileJoiningDoesNotEnterRoom(t *testing.T) {
 	})
 }
 
-func TestLineInterruptedByKickIsNotPostedInOtherRoom(t *testing.T) {
-	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.typeInput("for ops al")
-		synctest.Wait()
-		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-		synctest.Wait()
-		alice.typeInput("one\r")
-		time.Sleep(r.host.Limits.Glance) // Give alice time to notice the new room.
-		alice.typeInput("hello\r")
-		if got := r.postedTexts("#lobby"); got != "hello" {
-			t.Errorf("said in the lobby: %q", got)
+func TestLineInterruptedByKickIsHeldWhole(t *testing.T) {
+	for _, rest := range []string{"one", "/who", "、李四"} {
+		for _, pause := range []time.Duration{0, settleTime} {
+			withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+				alice.typeAndWait("for ops al", 0)
+				r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+				time.Sleep(pause)
+				synctest.Wait()
+				alice.typeAndWait(rest+"\r", settleTime)
+				r.checkPosted(t, alice.client, "#lobby", "")
+				alice.typeAndWait("\r", settleTime)
+				r.checkPosted(t, alice.client, "#lobby", "for ops al"+rest)
+			})
 		}
-		if all := alice.session.base.screen.Editor.History(); !slices.Contains(all, "for ops alone") {
-			t.Errorf("Up has %q", all)
-		}
-		alice.typeInput("/join #ops\r")
-		synctest.Wait()
-		alice.typeInput("also for ops")
-		synctest.Wait()
-		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-		synctest.Wait()
-		time.Sleep(queue.InterruptionPause) // Even after a pause, alice may not have looked at the screen.
-		alice.typeInput("what was that\r")
-		if got := r.postedTexts("#lobby"); got != "hello" {
-			t.Errorf("said in the lobby at the first Enter: %q", got)
-		}
-		time.Sleep(r.host.Limits.Glance)
-		alice.typeInput("\r")
-		if got := r.postedTexts("#lobby"); got != "hello|what was that" {
-			t.Errorf("said in the lobby: %q", got)
-		}
-	})
-}
-
-func TestSlashEndsInterruptedLineButChineseCommaContinuesIt(t *testing.T) {
-	for typed, want := range map[string]string{"/who": "/who", "、李四": "张三、李四"} {
-		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-			alice.typeInput("张三")
-			synctest.Wait()
-			r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-			synctest.Wait()
-			alice.typeInput(typed + "\r")
-			synctest.Wait()
-			ed := alice.session.base.screen.Editor
-			if all := ed.History(); ed.Draft() != "" || all[len(all)-1] != want {
-				t.Errorf("after %q the prompt has %q, and Up has %q", typed, ed.Draft(), all)
-			}
-		})
 	}
 }
 
 // A message is refused because its author is kicked while it is in flight.
-func TestUnsentLinesMoveToPromptHistoryAfterKick(t *testing.T) {
+func TestUnsentLinesAreHeldAfterKick(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.cluster.FallBehind()
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
@@ -211,7 +176,7 @@ func TestUnsentLinesMoveToPromptHistoryAfterKick(t *testing.T) {
 		alice.typeInput("two\r")
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
-		if !alice.outputContains("What you typed for #ops was not sent. To get it back, press Up.") {
+		if !alice.outputContains("you were moved to #lobby") || !alice.outputContains("#lobby alice> one") || !alice.outputContains("unsent  two") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 		if all := alice.session.base.screen.Editor.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"one", "two"}) {

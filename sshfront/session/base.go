@@ -32,6 +32,11 @@ type Conn interface {
 	Stuck()                           // closes the connection because a write is blocked
 }
 
+// receiptConn is a Conn that can ping the client without waiting for the answer to an earlier ping.
+type receiptConn interface {
+	Receipt(limit time.Duration) bool
+}
+
 // clientKind is the type of client that a session serves.
 type clientKind byte
 
@@ -58,13 +63,13 @@ type base struct {
 	screen   *screen.Screen
 	queue    *queue.Queue
 	timeline *timeline.Timeline
+	view     view
 	selector messageSelector
 
 	id                  id.Session  // the cluster session under which the queued lines were typed
 	outage              host.Outage // the outage that the user has been notified of
 	requestedNick       string      // the nickname in the most recent claim
 	suggestedNick       string      // the nickname that is claimed if the user enters an empty line
-	restorePending      bool        // a returned line may be put into the prompt once the queue is idle
 	cycleStart          string      // the place where /next started cycling through the unread places
 	pendingConfirmation string      // the warning that the previous line produced; the next line may confirm the action that the warning was about
 }
@@ -83,10 +88,14 @@ func (b *base) callAsync(call func(context.Context) (then func())) {
 
 // afterOutputReceived makes the session loop call f once the client has received all output of the current iteration.
 func (b *base) afterOutputReceived(f func()) {
+	ping := b.conn.Answers
+	if c, has := b.conn.(receiptConn); has {
+		ping = c.Receipt
+	}
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
-				if b.screen.Out.WaitDrained(drainTimeout) && b.conn.Answers(receiptTimeout) {
+				if b.screen.Out.WaitDrained(drainTimeout) && ping(receiptTimeout) {
 					b.inbox.post(f)
 					return
 				}
@@ -113,25 +122,18 @@ func (b *base) mustHoldInput() bool {
 	return !h.Attached || h.Session != b.id
 }
 
-// restoreNextUnsentLine puts the oldest returned line into the prompt. This is deferred until the queue is idle,
-// because a queued command may switch to a place that the line is not intended for.
-func (b *base) restoreNextUnsentLine() {
-	b.restorePending = !b.queue.Idle()
-	if !b.restorePending && b.lifecycle.phase == attached && !b.lifecycle.isClosing() && !b.mustHoldInput() {
-		b.queue.RestoreNextUnsentLine()
-	}
-}
-
-// hasTypeAhead reports whether the user has started another line after the one being run.
-func (b *base) hasTypeAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
-
 // returnQueuedLinesToPrompt puts all queued lines back into the prompt, so that the user can decide whether to resend
 // them. It leaves the lines of a "moniker chat" client queued. They are safe to send later, because they have
 // idempotency keys and the user is still at this terminal.
 func (b *base) returnQueuedLinesToPrompt() {
-	if b.kind != resumable {
-		b.queue.ReturnToPromptAfterOutage(b.host.NodeName, unreachedPlaceTitle.In(b.screen.Prefs.Lang))
-		b.restoreNextUnsentLine()
+	isFirst := len(b.queue.Returned()) == 0
+	if b.kind == resumable || !b.queue.HoldWaiting() || !isFirst {
+		return
+	}
+	if b.screen.Editor.Blank() {
+		b.screen.ShowResponse(b.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", b.host.NodeName))
+	} else {
+		b.screen.ShowResponse(b.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", b.host.NodeName))
 	}
 }
 
@@ -216,7 +218,7 @@ func (b *base) placeTitle(place string) string {
 
 // titlesOfPlacesWithDrafts returns the display names of the other places that have a draft.
 func (b *base) titlesOfPlacesWithDrafts() (all []string) {
-	for _, d := range b.queue.StashedDrafts() {
+	for _, d := range b.queue.Stashed() {
 		all = append(all, b.placeTitle(d.Place))
 	}
 	return all

@@ -18,7 +18,7 @@ func sendFromBobToCarol(r *testEnv) {
 
 func TestSlashReplyIsHeldBackIfLatestDirectMessageIsUnseen(t *testing.T) {
 	withAlice := carolConversationWith("alice")
-	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "lunch?|yes", slowRTT: "lunch?"} {
+	for roundTrip, want := range map[time.Duration]string{shortRTT: "lunch?|yes", slowRTT: "lunch?"} {
 		withSlowLink(t, roundTrip, func(r *testEnv, carol *client) {
 			sendFromBobToCarol(r)
 			r.all[0].typeAndWait("/msg carol lunch?\r", 0)
@@ -60,7 +60,7 @@ func TestIncomingDirectMessageLeavesRestoredDraftInPrompt(t *testing.T) {
 	withSlowLink(t, 300*time.Millisecond, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/msg bob one\rthe password is\r", settleTime)
 		r.all[0].typeAndWait("/msg carol lunch?\r", 0)
-		carol.typeAndWait(" ", settleTime)
+		carol.typeAndWait("\x05 ", settleTime)
 		carol.typeAndWait("hunter2", settleTime)
 		carol.typeAndWait("\r", settleTime)
 		r.checkPosted(t, carol, "#lobby", "")

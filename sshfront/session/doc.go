@@ -29,7 +29,7 @@
 //	codes.go       redeems a code that adds the key to another user
 //	login.go       claims a nickname at login and on /nick; names.go has its lookups
 //	places.go      switches places; draft.go stores the draft of each place
-//	selection.go   tracks the selected message; origins.go tracks a draft's audience
+//	selection.go   selects a message; view.go says what the user can have seen
 //	idle.go        reports idleness to the cluster
 //	health.go      notifies the user when the node has no quorum
 //	base.go        holds shared state; phase.go has the lifecycle, inbox.go the wake-ups
@@ -46,10 +46,9 @@
 //
 // # Lines with an uncertain audience
 //
-// A line returns to the prompt if the user began it before they could see their room or DM: at login, after Alt-A, or
-// after a refused /join. The following lines return too, until the reason has been on the screen for about half a
-// second. About 20 lines can wait for the user's decision, and further lines are printed as not sent. The prompt
-// expands /reply to /msg NICKNAME at once, so that a newer direct message cannot change the recipient.
+// Package queue states when a line is held. About 20 lines can wait for the user's decision, and further lines are
+// printed as not sent. The prompt expands /reply to /msg NICKNAME at once, so that a newer direct message cannot
+// change the recipient.
 //
 // Without bracketed paste, input counts as a paste only if it arrives together, with no pause of half a second.
 // Typing on a stalled connection can therefore look like a paste. If such a paste follows /msg, its first line is

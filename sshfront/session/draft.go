@@ -8,10 +8,8 @@ import (
 	"moniker/fsm/draft"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
-	"moniker/sshfront/resume"
 )
 
 // draftManager stores a user's unsent text for each place. If the connection is lost, it saves the drafts in the
@@ -40,52 +38,21 @@ func (d *draftManager) joinEvent(place string) id.Event {
 	return d.user.Access.Joined(place)
 }
 
-// stashUnsentLinesAsDraft stores the returned lines as the draft of the place that the user is leaving.
-func (d *draftManager) stashUnsentLinesAsDraft() {
-	place, lines := d.timeline.Place, d.queue.TakeLinesToRestore()
-	lines = slices.DeleteFunc(lines, func(text string) bool {
-		_, picked := d.selector.findBinding(place, text)
-		if picked || !isMessageCommand(text) {
-			return false
-		}
-		// Save the command in the prompt history instead of as a draft, because it could act on a different message if it
-		// ran later.
-		d.queue.SaveToHistory(d.timeline.Title(), text)
-		return true
-	})
-	if len(lines) == 0 {
-		return
-	}
-	d.moveToHistory(d.queue.StashDraft(queue.Draft{Place: place, Joined: d.joinEvent(place), Lines: lines})...)
+// leavePlace stores the unsent lines of the place that the user is leaving as its draft.
+func (d *draftManager) leavePlace() {
+	place := d.timeline.Place
+	d.moveToHistory(d.queue.Leave(d.joinEvent(place))...)
 	d.moveInaccessibleToHistory()
-	if len(d.linesForPlace(d.queue.StashedDrafts(), place)) > 0 {
+	if len(linesForPlace(d.queue.Stashed(), place)) > 0 {
 		d.screen.ShowResponse(d.screen.Text("Your draft waits in %s.", d.timeline.Title()))
 	}
 }
 
-// syncWithCurrentPlace restores the draft of the current place, and moves the drafts of inaccessible places into the
-// prompt history.
-func (d *draftManager) syncWithCurrentPlace() {
-	if len(d.queue.StashedDrafts()) == 0 || d.lifecycle.phase != attached {
-		return
-	}
-	here := func(p queue.Draft) bool { return p.Place == d.timeline.Place }
-	if slices.ContainsFunc(d.queue.StashedDrafts(), here) {
-		d.timeline.RefreshAccess()
-	}
-	d.moveInaccessibleToHistory()
-	if d.user.Access.Live {
-		for _, p := range d.queue.TakeStashedDrafts(here) {
-			d.queue.ReturnToPrompt(p.Lines...)
-			d.restorePending = true
-		}
-	}
-}
-
+// moveInaccessibleToHistory moves the drafts of the places that the user cannot enter into the prompt history.
 func (d *draftManager) moveInaccessibleToHistory() {
-	if a := &d.user.Access; a.Live {
-		d.moveToHistory(d.queue.TakeStashedDrafts(func(p queue.Draft) bool {
-			return !a.Reads(p.Place) || d.joinEvent(p.Place) != p.Joined || d.partnerHasNoNick(p.Place)
+	if a := &d.user.Access; a.Live && d.lifecycle.phase == attached {
+		d.moveToHistory(d.queue.TakeStashed(func(place string, joined id.Event) bool {
+			return !a.Reads(place) || d.joinEvent(place) != joined || d.partnerHasNoNick(place)
 		})...)
 	}
 }
@@ -107,14 +74,11 @@ func (d *draftManager) moveToHistory(all ...queue.Draft) {
 	}
 }
 
-// all returns the drafts of all places. The draft of the current place comes last.
-func (d *draftManager) all() []queue.Draft { return d.queue.Drafts(d.timeline.Place) }
-
 // linesForPlace returns the lines of the given drafts that belong to place.
-func (*draftManager) linesForPlace(all []queue.Draft, place string) (lines []string) {
+func linesForPlace(all []queue.Draft, place string) (lines []string) {
 	for _, p := range all {
 		if p.Place == place {
-			lines = append(lines, p.Lines...)
+			lines = append(lines, queue.Texts(p.Lines)...)
 		}
 	}
 	return lines
@@ -122,8 +86,8 @@ func (*draftManager) linesForPlace(all []queue.Draft, place string) (lines []str
 
 // unsentLines returns the lines of all drafts.
 func (d *draftManager) unsentLines() (lines []string) {
-	for _, p := range d.all() {
-		lines = append(lines, p.Lines...)
+	for _, p := range d.queue.Drafts() {
+		lines = append(lines, queue.Texts(p.Lines)...)
 	}
 	return lines
 }
@@ -136,11 +100,8 @@ func (d *draftManager) saveToCluster(all []queue.Draft) {
 	}
 	for _, p := range all {
 		text := draft.Text{Place: p.Place}
-		for _, l := range p.Lines {
-			if picked := d.selector.encodeDraftLine(p.Place, l); len(picked) <= draft.MaxBytes {
-				l = picked
-			}
-			text.Lines = append(text.Lines, l)
+		for _, u := range p.Lines {
+			text.Lines = append(text.Lines, u.Encode())
 		}
 		for len(text.Lines) > 0 && !text.Whole() {
 			text.Lines = text.Lines[:len(text.Lines)-1]
@@ -153,10 +114,10 @@ func (d *draftManager) saveToCluster(all []queue.Draft) {
 
 // savedDraft is a draft that is stored in the cluster.
 type savedDraft struct {
-	draft.Draft
-	with       string       // the partner's nickname, if the draft is for a direct conversation
-	accessible bool         // the user can enter the draft's place, and the place has not been recreated since the draft was saved
-	selections []resume.Tie // the selected message of each line
+	queue.Draft
+	kept       id.Index // identifies the draft in the cluster
+	with       string   // the partner's nickname, if the draft is for a direct conversation
+	accessible bool     // the user can enter the draft's place, and the place has not been recreated since the draft was saved
 }
 
 // loadSaved returns the user's drafts that are stored in the cluster, newest first.
@@ -165,12 +126,8 @@ func (d *draftManager) loadSaved() (all []savedDraft) {
 	d.host.View(func(st *fsm.State) {
 		for _, k := range slices.Backward(st.Drafts().All(who)) {
 			with := ops.PartnerNick(st, k.Place, who)
-			one := savedDraft{Draft: k, with: with, accessible: st.DraftFits(k) && (with != "" || st.Rooms().In(k.Place, who))}
-			one.Lines, one.selections = make([]string, len(k.Lines)), make([]resume.Tie, len(k.Lines))
-			for i, l := range k.Lines {
-				one.Lines[i], one.selections[i] = decodeDraftLine(k.Place, l)
-			}
-			all = append(all, one)
+			accessible := st.DraftFits(k) && (with != "" || st.Rooms().In(k.Place, who))
+			all = append(all, savedDraft{Draft: queue.Decode(k, d.joinEvent(k.Place)), kept: k.Kept, with: with, accessible: accessible})
 		}
 	})
 	return all
@@ -179,13 +136,13 @@ func (d *draftManager) loadSaved() (all []savedDraft) {
 // deleteSaved asks the cluster to delete a saved draft, without waiting for the result. If the request fails, the
 // user sees the draft one more time.
 func (d *draftManager) deleteSaved(k savedDraft) {
-	d.user.Propose("", fsm.TakeDraft{Kept: k.Kept}.By, func(fsm.Answer, error) {})
+	d.user.Propose("", fsm.TakeDraft{Kept: k.kept}.By, func(fsm.Answer, error) {})
 }
 
 // placeOfNewestSavedDraft returns the place of the newest saved draft and, for a direct conversation, the partner's
 // nickname. It returns empty strings if the user has already typed something else.
 func (d *draftManager) placeOfNewestSavedDraft() (place, with string) {
-	if all := d.loadSaved(); len(all) > 0 && d.kind != pipe && len(d.all()) == 0 && d.queue.Idle() {
+	if all := d.loadSaved(); len(all) > 0 && d.kind != pipe && len(d.queue.Drafts()) == 0 && d.queue.Idle() {
 		return all[0].Place, all[0].with
 	}
 	return "", ""
@@ -197,33 +154,26 @@ func (d *draftManager) restoreSaved() {
 	if d.kind == pipe {
 		return
 	}
-	d.timeline.RefreshAccess() // Refresh before checking the drafts, so that a room that is recreated afterwards is detected by its different join event.
 	var here, left bool
 	var elsewhere []string
 	for _, k := range d.loadSaved() {
-		has := d.linesForPlace(d.all(), k.Place) // The terminal still has the draft if the nickname was lost while the client was suspended.
-		p := queue.Draft{Place: k.Place, Joined: d.joinEvent(k.Place)}
-		p.Lines = slices.DeleteFunc(slices.Clone(k.Lines), func(l string) bool { return slices.Contains(has, l) })
+		has := linesForPlace(d.queue.Drafts(), k.Place) // The terminal still has the draft if the nickname was lost while the client was suspended.
+		p := k.Draft
+		p.Lines = slices.DeleteFunc(p.Lines, func(u queue.Unsent) bool { return slices.Contains(has, u.Text) })
 		switch {
 		case len(p.Lines) == 0:
 		case !k.accessible:
 			d.moveToHistory(p)
-		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.HasSpaceForDraft(p):
+		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.HasSpaceFor(p):
 			left = true
 			continue
 		case k.Place == d.timeline.Place:
-			d.queue.ReturnToPrompt(p.Lines...)
+			d.queue.Stash(p)
 			here = true
 		default:
-			d.queue.StashDraft(p)
+			d.queue.Stash(p)
 			if len(has) == 0 {
 				elsewhere = append(elsewhere, d.placeTitle(k.Place))
-			}
-		}
-		for i, t := range k.selections {
-			if slices.Contains(p.Lines, k.Lines[i]) {
-				d.selector.addBinding(t)
-				d.selector.origins.add(k.Place, k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
 			}
 		}
 		d.deleteSaved(k)
@@ -250,8 +200,8 @@ func (d *draftManager) deleteOwnSavedDrafts() {
 		}
 		own = append(own, text)
 	}
-	foreign := func(l string) bool {
-		return !slices.ContainsFunc(own, func(text string) bool { return strings.HasPrefix(text, l) })
+	foreign := func(u queue.Unsent) bool {
+		return !slices.ContainsFunc(own, func(text string) bool { return strings.HasPrefix(text, u.Text) })
 	}
 	for _, k := range d.loadSaved() {
 		if !slices.ContainsFunc(k.Lines, foreign) {

@@ -25,7 +25,6 @@ func (n outageNotifier) check(now time.Time) {
 		n.showOutage(current.Removed)
 	case over:
 		n.showOutageOver(stalled, lang.Span(render.Ago(lasted)))
-		n.restoreNextUnsentLine()
 	}
 }
 

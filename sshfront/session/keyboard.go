@@ -62,10 +62,8 @@ func (k *keyboard) handleInput(p []byte) {
 	if k.paste.isEndMarkerLost(ed.Pasting(), p, now, k.host.Limits.Paste) {
 		ed.EndPaste()
 	}
-	k.queue.BeforeTyping(p, now)
-	k.paste.inspectInput(p, ed.Blank())
+	k.paste.inspectInput(p, !k.queue.Prompt.IsOpen())
 	before, replaced := ed.Draft(), ed.Replaced()
-	overRestored := k.queue.HasUneditedRestoredLine()
 	for k.rest = nil; len(p) > 0 && !k.lifecycle.isClosing(); {
 		n := len(p)
 		switch enter := bytes.IndexByte(p, '\r'); {
@@ -75,31 +73,22 @@ func (k *keyboard) handleInput(p []byte) {
 		case k.kind == resumable:
 			n = 1 // Feed one byte at a time, because a line's idempotency key is its byte offset.
 			k.consumed, k.partial = k.consumed+1, k.partial+1
-		case overRestored:
-			n = 1 // A command may follow a key that does not edit the line.
 		case k.kind == terminal && enter >= 0:
 			n = enter + 1
 		}
 		after, byKey := bytes.CutPrefix(p[n:], []byte{resume.Pause})
 		more := len(after) > 0 && string(after) != "\n"
 		k.paste.enterWasTyped = byKey
-		k.selector.beforeInput()
 		ed.Feed(p[:n], func(a line.Action) { k.handleAction(a, more) })
 		if ed.AtRest() {
 			k.partial = 0
 		}
-		// Enter ends the line, even if the line stays in the prompt.
-		overRestored = overRestored && p[0] != '\r' && k.queue.HasUneditedRestoredLine()
-		if overRestored {
-			k.queue.WithdrawRestoredLine(p[n:], now)
-		}
 		p = p[n:]
 	}
-	if ed.Replaced() == replaced { // Do not expand /reply in a line that was recalled from the prompt history.
+	if ed.Replaced() == replaced || !ed.ShowsHistory() { // Do not expand /reply in a line that was recalled from the prompt history.
 		k.expandReplyInDraft(before)
 	}
-	k.selector.afterInput()
-	k.queue.AfterTyping()
+	k.queue.PrefixPastedDraft()
 	k.recordKeypress(now)
 	k.escAt = time.Time{}
 	if ed.PendingEsc() {
@@ -113,7 +102,7 @@ func (k *keyboard) recordKeypress(now time.Time) {
 		return
 	}
 	k.idle.keyPressed(now)
-	if !k.selector.isInputStale() {
+	if !k.view.isInputStale() {
 		k.timeline.KeyPressed()
 	}
 }
@@ -126,22 +115,22 @@ func (k *keyboard) expandReplyInDraft(before string) {
 	if _, was := chat.CutReply(before); was || ed.Cursor() < len(draft) {
 		return
 	}
-	if text := k.expandReply(draft, k.selector.target); text != draft {
-		ed.SetDraft(text)
+	if text := k.expandReply(draft); text != draft {
+		k.queue.Prompt.Rewrite(text)
 	}
 }
 
 // expandReply turns /reply into /msg NAME, so that the recipient cannot change while the line is a draft. It returns
 // other text unchanged.
-func (k *keyboard) expandReply(text string, target chat.Target) string {
+func (k *keyboard) expandReply(text string) string {
 	rest, is := chat.CutReply(text)
 	if !is || k.kind == pipe || k.lifecycle.phase != attached || !k.user.Wait(host.CostRead, time.Now()).IsZero() {
 		return text
 	}
 	call := k.commandContext()
-	call.Target = target
+	call.Target = k.queue.Prompt.Target()
 	if address := chat.ReplyAddress(call); address != "" {
-		k.queue.RecordReplyExpansion()
+		k.queue.ReplyExpanded()
 		return address + rest
 	}
 	return text
@@ -166,6 +155,9 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 		k.handleEnter(a, more)
 	case line.Garbled:
 		k.rejectNonUTF8Line(a.Text)
+		if chat.Parse(a.Text).Moves() {
+			k.queue.RefuseSwitch()
+		}
 		k.detectPaste(chat.Parse(a.Text), more)
 	case line.EOF:
 		k.lifecycle.endInput(!k.mustHoldInput())
@@ -176,18 +168,18 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 	case line.Escape:
 		k.selector.cancelSelection()
 	case line.Interrupt:
-		k.selector.handleInterrupt()
+		k.queue.Interrupt()
 		k.paste.truncated = false
 		if k.paste.offer != nil {
 			k.paste.offer, k.queue.StatusHint = nil, ""
 		}
-		k.restorePending = true
-		if k.lifecycle.isAtLoginPrompt() {
+		dropsEarlierLine := a.Text != "" && k.queue.DraftPrecedesQuestion()
+		if k.lifecycle.isAtLoginPrompt() && !dropsEarlierLine {
 			k.lifecycle.finish(endNoNick)
 		}
 	case line.Recall:
 		if k.user.Named() {
-			k.queue.EditNewestUnsent()
+			k.queue.EditNewest()
 		}
 	case line.Go:
 		k.handlePlaceSwitchShortcut(a.Text)
@@ -196,6 +188,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 	case line.Clear:
 		k.screen.Clear()
 	case line.Measured:
+		k.queue.RecognizePerson()
 		k.screen.ApplyCharWidths()
 		if k.screen.Editor.NotUTF8() && !k.warnedNotUTF8 {
 			k.warnedNotUTF8 = true
@@ -212,48 +205,52 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 
 // handleEnter queues an entered line. A line that cannot be queued stays in the prompt.
 func (k *keyboard) handleEnter(a line.Action, more bool) {
-	text := a.Text
 	answer := k.lifecycle.isAtLoginPrompt()
-	target := k.selector.finishLine(a.Text)
-	if k.queue.CompleteInterruptedLine(text) || k.lifecycle.isClosing() || (strings.TrimSpace(text) == "" && !answer) {
+	u, entered := k.queue.Enter(k.expandReply(a.Text))
+	if !entered || k.lifecycle.isClosing() || (strings.TrimSpace(u.Text) == "" && !answer) {
 		return
 	}
-	if k.queue.TypedBeforeContextChange() {
-		k.pendingConfirmation = "" // A line typed before the user saw the warning cannot confirm it.
+	l := k.parse(u, a.Pasted && !answer)
+	k.queue.Prompt.UseSelection(l)
+	explanation := explainTooLong(k.screen.Prefs.Lang, l.Line, k.host.TextLimit())
+	switch {
+	case answer && l.PrecedesQuestion():
+		if k.queue.HoldIfRoom(l) {
+			k.screen.ShowResponse(keptForLater.In(k.screen.Prefs.Lang))
+		}
+	case answer && len(k.queue.Waiting()) < queue.MaxLines:
+		k.queue.PushAnswer(l.Line)
+	case k.queue.HoldIfUncertain(l):
+	case k.tryEnqueueSplitParts(l):
+	case explanation != "" && k.kind == pipe:
+		k.screen.ShowRefusal(k.screen.Text("%s. It was not sent.", explanation))
+	case explanation != "":
+		k.offerToSplit(l, explanation, more)
+	case k.canBypassQueue(l.Line):
+		k.runner.echoAndRunCommand(l.Line)
+	case !k.queue.CanAccept(l.Line) && k.kind != pipe:
+		k.queue.LeaveInPrompt(l, more)
+		k.queue.StatusHint = k.screen.Text("no more than %d lines wait; this one stays", queue.MaxLines)
+	default:
+		k.enqueueLines(l)
 	}
-	text = k.expandReply(text, target)
-	l := chat.Parse(text)
-	if a.Pasted && !answer {
-		l = chat.ParsePasted(k.commandContext(), text)
+	k.detectPaste(l.Line, more)
+}
+
+// parse parses the line that was just entered. pasted is true if it begins with pasted text.
+func (k *keyboard) parse(u queue.Unsent, pasted bool) queue.Line {
+	l := chat.Parse(u.Text)
+	if pasted {
+		l = chat.ParsePasted(k.commandContext(), u.Text)
 	}
-	l.Target = target
+	l.Target = u.Target
 	if k.screen.Editor.RowsTyped() {
 		l.Form = fsm.Markdown
 	}
 	if k.kind == resumable {
 		l.ID = k.stream + "." + strconv.FormatInt(k.consumed, 36)
 	}
-	switch explanation := explainTooLong(k.screen.Prefs.Lang, l, k.host.TextLimit()); {
-	case !answer && k.queue.HoldBackIfAmbiguous(l, k.timeline.Title()):
-		k.restorePending = true
-	case k.tryEnqueueSplitParts(text, l):
-	case explanation != "" && k.kind == pipe:
-		k.screen.ShowRefusal(k.screen.Text("%s. It was not sent.", explanation))
-	case explanation != "" && !answer:
-		k.offerToSplit(text, l, explanation, more)
-	case k.canBypassQueue(l):
-		k.selector.onLineQueued(l)
-		k.runner.echoAndRunCommand(l)
-	case !k.queue.CanAccept(l) && k.kind != pipe:
-		if more {
-			text += "\n"
-		}
-		k.queue.RestoreDraft(text)
-		k.queue.StatusHint = k.screen.Text("no more than %d lines wait; this one stays", queue.MaxLines)
-	default:
-		k.enqueueLines(l)
-	}
-	k.detectPaste(l, more)
+	return queue.Line{Line: l, Audience: u.Audience}
 }
 
 // detectPaste tells the queue how an entered line arrived, so that the queue can recognize an unbracketed paste.
@@ -271,39 +268,33 @@ func (k *keyboard) handlePlaceSwitchShortcut(key string) {
 	case k.lifecycle.isAtLoginPrompt() || k.lifecycle.isClosing():
 	case len(k.queue.Waiting()) >= queue.MaxLines || (k.queue.Full() && k.screen.Editor.Typed() != ""):
 		k.queue.StatusHint = k.screen.Text("no more than %d lines wait; you stay here", queue.MaxLines)
-		k.queue.HoldAfterFailedMove()
+		k.queue.RefuseSwitch()
 	default:
-		k.selector.beforePlaceSwitch()
-		k.queue.PushPlaceSwitchShortcut(key)
+		k.queue.PushShortcut(key)
 		k.enqueueLines()
 	}
 }
 
 // enqueueLines puts entered lines into the queue.
-func (k *keyboard) enqueueLines(lines ...chat.Line) {
+func (k *keyboard) enqueueLines(lines ...queue.Line) {
 	for _, l := range lines {
-		k.selector.onLineQueued(l)
 		k.queue.Push(l)
 	}
 	k.queue.StatusHint = ""
-	k.restorePending = true
 	k.paste.truncated = false
 }
 
 // offerToSplit puts an overlong line back into the prompt and offers to send the line as several messages. The offer
 // also appears in the status row, because the line may fill the screen. If more input follows, the line goes back
 // only once the prompt is empty, so that the new input is not appended to the line.
-func (k *keyboard) offerToSplit(text string, l chat.Line, explanation string, followed bool) {
+func (k *keyboard) offerToSplit(l queue.Line, explanation string, followed bool) {
 	freeSlots := k.queue.FreeSlots()
-	if followed {
-		k.restorePending = true
-		if !k.queue.TryReturnToPrompt(text) {
-			return
-		}
-	} else {
-		k.queue.RestoreDraft(text)
+	if !followed {
+		k.queue.LeaveInPrompt(l, false)
+	} else if !k.queue.HoldIfRoom(l) {
+		return
 	}
-	s, n := k.screen, k.paste.prepareSplit(text, l, k.host.TextLimit())
+	s, n := k.screen, k.paste.prepareSplit(l.Line, k.host.TextLimit())
 	kept := s.Text("%s. It is still in your prompt.", explanation)
 	parts := lang.Count(n, "message")
 	hint := "\n" + sendFileHint.In(s.Prefs.Lang)
@@ -328,8 +319,8 @@ func (k *keyboard) offerToSplit(text string, l chat.Line, explanation string, fo
 
 // tryEnqueueSplitParts queues the parts of an overlong line if the user has accepted the offer to split it and the
 // parts fit. It reports whether it queued them.
-func (k *keyboard) tryEnqueueSplitParts(text string, original chat.Line) bool {
-	parts := k.paste.takeSplitParts(text, original.ID)
+func (k *keyboard) tryEnqueueSplitParts(original queue.Line) bool {
+	parts := k.paste.takeSplitParts(original)
 	if len(parts) == 0 || len(parts) > k.queue.FreeSlots() {
 		return false
 	}
@@ -345,10 +336,7 @@ func (k *keyboard) tryEnqueueSplitParts(text string, original chat.Line) bool {
 // yet. If it returns true, the command has been charged to the rate limit. A command that switches places never
 // bypasses the queue, because its position in the queue separates the old place's lines from the new place's lines.
 func (k *keyboard) canBypassQueue(l chat.Line) bool {
-	if !k.user.Named() || !k.mustHoldInput() || l.Says() || l.Moves() {
-		return false
-	}
-	return l.Run(k.commandContext()).Go == "" && !k.runner.throttleLine(l) // /focus can also switch to a room.
+	return k.user.Named() && k.mustHoldInput() && !l.Says() && !l.Moves() && !k.runner.throttleLine(l)
 }
 
 // explainTooLong returns an explanation if a line exceeds the length limit, and "" otherwise. A slash command gets a
@@ -407,12 +395,12 @@ func (k *keyboard) completeWord(a line.Action) {
 		return
 	}
 	l := chat.Parse(a.Before)
-	l.Target = k.selector.target
+	l.Target = k.queue.Prompt.Target()
 	if l.FillsPrompt() && a.Before == k.screen.Editor.Draft() {
 		if out := l.Run(k.commandContext()); out.Refused {
 			k.screen.ShowRefusal(out.Answer)
 		} else {
-			k.screen.Editor.SetDraft(k.selector.bindEditCommand(out))
+			k.queue.BeginEdit(out.Draft, out.Pick, true)
 		}
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/lang"
 )
 
 // reattachRetryDelay is how long a reattaching session waits before it retries its nickname claim.
@@ -20,10 +21,10 @@ const reattachRetryDelay = time.Second
 // inputDelay is how long input that has arrived at the node may take to reach its session.
 const inputDelay = 10 * time.Millisecond
 
-// slowRoundTrip is the round-trip time above which a link counts as slow during login. On a slow link, input that
-// arrives just after the first prompt is assumed to have been typed before the user saw the prompt. On a faster link
-// such input is accepted, because scripts respond to a prompt immediately.
-const slowRoundTrip = 500 * time.Millisecond
+// typeAheadTimeout is how long a login waits for the input that was typed ahead.
+const typeAheadTimeout = 500 * time.Millisecond
+
+var keptForLater = lang.New("What you typed before the question was not taken as a nickname. It will be in your prompt.")
 
 // loginFlow claims a nickname for the session, at login and on /nick. A login runs through start, claimTypedNick,
 // claimNick and handleClaimResult. If the claim is refused, the user is prompted for another nickname.
@@ -33,12 +34,10 @@ type loginFlow struct {
 	idle   *idleTracker
 	places navigator
 
-	deadline         time.Time              // the session ends at this time unless the user has chosen a nickname
-	previousLogin    timeline.PreviousLogin // what was known about the user before the claim
-	placeAmbiguous   bool                   // input typed during the login may be intended for a different place
-	hasBufferedInput func() bool            // reports whether input has arrived that the session has not processed
-	stalled          bool                   // input typed during the login may still be in flight
-	absence          reattachState          // the state needed to reattach; valid in the suspended and reattaching phases
+	deadline       time.Time              // the session ends at this time unless the user has chosen a nickname
+	previousLogin  timeline.PreviousLogin // what was known about the user before the claim
+	placeAmbiguous bool                   // input typed during the login may be intended for a different place
+	absence        reattachState          // the state needed to reattach; valid in the suspended and reattaching phases
 }
 
 // reattachState holds what a session needs to reattach after its client was suspended or disconnected.
@@ -146,27 +145,27 @@ func (l *loginFlow) startClaim(line chat.Line, n lease.Nick) {
 	seat, request := l.user.Seat(), l.user.PrepareClaim(n)
 	awaitKeys := l.lifecycle.phase == connecting && l.placeAmbiguous
 	l.callAsync(func(ctx context.Context) func() {
-		stalled := awaitKeys && !l.waitForTypeAhead(ctx)
+		if awaitKeys {
+			l.waitForTypeAhead(ctx)
+		}
 		a, err := request(ctx)
 		return func() {
 			// Ignore the result if the seat has changed. In that case a /key add code has switched the session to another
 			// identity, which makes its own claim.
 			if seat == l.user.Seat() {
-				l.stalled = stalled
 				l.handleClaimResult(n, a, err)
 			}
 		}
 	})
 }
 
-// waitForTypeAhead waits until the input typed so far has arrived. It returns false if the link is too slow.
-func (l *loginFlow) waitForTypeAhead(ctx context.Context) bool {
-	answers := l.conn.Answers(slowRoundTrip) // Earlier input arrives before the reply to the ping.
+// waitForTypeAhead waits until the input typed so far has arrived, so that it cannot pass for an answer to the prompt.
+func (l *loginFlow) waitForTypeAhead(ctx context.Context) {
+	l.conn.Answers(typeAheadTimeout) // Earlier input arrives before the reply to the ping.
 	select {
 	case <-time.After(inputDelay):
 	case <-ctx.Done():
 	}
-	return answers
 }
 
 // handleClaimResult handles the cluster's response to a nickname claim.
@@ -216,26 +215,13 @@ func (l *loginFlow) completeLogin() {
 		l.places.resumePlace(time.Since(away.since), away.resumed)
 	} else {
 		l.places.enterInitialPlace(l.previousLogin)
-		l.returnLoginTypeAhead()
+		l.queue.LoggedIn(!l.placeAmbiguous)
 	}
 	for _, text := range away.unconfirmedCommands {
 		l.screen.ShowRefusal(l.screen.Text("It is not known whether this was done: %s", text))
 	}
 	l.idle.clearStaleAway(l.previousLogin.Left)
 	l.idle.start(time.Now())
-	l.restoreNextUnsentLine()
-}
-
-// returnLoginTypeAhead returns the lines typed during the login to the prompt if they may be intended for another
-// place.
-func (l *loginFlow) returnLoginTypeAhead() {
-	if !l.placeAmbiguous {
-		return
-	}
-	movesOn := l.queue.ReturnTypeAheadToPrompt(l.timeline.Title())
-	if (l.stalled || l.hasBufferedInput()) && !movesOn { // Input may be buffered if the scheduler delayed the login.
-		l.queue.HoldAfterUnexpectedMove()
-	}
 }
 
 // handleClaimRefusal shows why a nickname claim was refused. A session without a nickname then prompts for another
@@ -309,7 +295,12 @@ func (l *loginFlow) startPrompt(p phase) {
 		l.lifecycle.finish(endNoNick)
 		return
 	}
-	l.queue.ClearForNickPrompt()
+	if l.queue.AskForNick() {
+		l.screen.ShowResponse(keptForLater.In(l.screen.Prefs.Lang))
+	}
+	if !l.screen.Editor.Blank() {
+		l.screen.ShowResponse(l.screen.Text("First finish your line with Enter. It is kept, and not taken as your answer."))
+	}
 	if l.deadline.IsZero() {
 		l.deadline = time.Now().Add(l.host.Limits.Login)
 	}
@@ -319,7 +310,8 @@ func (l *loginFlow) startPrompt(p phase) {
 // nothing if the session had no nickname.
 func (l *loginFlow) handleNickLost(cause string) {
 	if l.user.Named() {
-		l.queue.MoveUnsentToHistory(l.timeline.Title())
+		l.queue.HoldWaiting()
+		l.queue.Abandon()
 		l.clearNick(cause)
 		l.lifecycle.enterPhase(connecting)
 	}

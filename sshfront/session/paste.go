@@ -58,7 +58,7 @@ func (s *pasteState) isEndMarkerLost(open bool, p []byte, now time.Time, pause t
 
 // prepareSplit splits an overlong line into messages, stores them as the pending offer, and returns their number. It
 // returns 0 for a command, or if the messages would exceed the queue's capacity.
-func (s *pasteState) prepareSplit(typed string, l chat.Line, limit int) int {
+func (s *pasteState) prepareSplit(l chat.Line, limit int) int {
 	if l.Command {
 		return 0
 	}
@@ -72,25 +72,25 @@ func (s *pasteState) prepareSplit(typed string, l chat.Line, limit int) int {
 	if len(parts) > queue.MaxLines || p.Err() != nil {
 		return 0
 	}
-	s.offer = &pendingMessageSplit{typed: typed, parts: parts}
+	s.offer = &pendingMessageSplit{typed: l.Typed, parts: parts}
 	return len(parts)
 }
 
 // takeSplitParts returns the messages of the pending offer if the user has accepted it by entering the same text
-// again. id is the line's idempotency key, and may be empty.
-func (s *pasteState) takeSplitParts(typed, id string) (lines []chat.Line) {
+// again.
+func (s *pasteState) takeSplitParts(whole queue.Line) (lines []queue.Line) {
 	o := s.offer
-	if o == nil || o.typed != typed {
+	if o == nil || o.typed != whole.Typed {
 		return nil
 	}
 	s.offer = nil
 	for i, part := range o.parts {
 		l := chat.Message(part)
 		l.Form = fsm.Verbatim
-		if id != "" {
-			l.ID = id + "." + strconv.FormatInt(int64(i), 36)
+		if whole.ID != "" {
+			l.ID = whole.ID + "." + strconv.FormatInt(int64(i), 36)
 		}
-		lines = append(lines, l)
+		lines = append(lines, queue.Line{Line: l, Audience: whole.Audience})
 	}
 	return lines
 }

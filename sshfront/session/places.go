@@ -32,48 +32,46 @@ type navigator struct {
 func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
 	first := n.initialRoom()
 	if t := n.timeline; !t.LastShownEvent().IsZero() && t.Place != first { // The session had a nickname earlier and lost it.
-		n.queue.MoveUnsentToHistory(t.Title())
+		n.queue.LosePlace()
 	}
 	n.timeline.Location = timeline.RoomLocation(first)
 	if place, partner := n.drafts.placeOfNewestSavedDraft(); partner != "" {
 		n.timeline.Location = timeline.Location{Place: place, Room: first, With: partner}
 	}
 	n.timeline.ShowWelcome(before)
+	n.timeline.RefreshAccess() // A room that is recreated after this has another join event than its drafts.
+	n.followTimeline()
 	n.drafts.restoreSaved()
 }
 
 // resumePlace returns a reconnected terminal to its previous place and shows what it missed. away is the length of
 // the absence. fromLostNode is true if the terminal has failed over from another node.
 func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
-	missed := n.queue.TakePlaceSwitchFailure()
-	if open, same := n.checkCurrentPlace(); !open || !same {
+	open, same := n.checkCurrentPlace()
+	if !open || !same {
 		if !open {
 			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
 		}
-		n.divertInputUntilNoticed(n.timeline.Title())
+		n.queue.LosePlace()
 		n.timeline.Location = timeline.RoomLocation(n.initialRoom())
-	} else if missed {
-		n.divertInputUntilNoticed(unreachedPlaceTitle.In(n.screen.Prefs.Lang))
 	}
 	away = max(away, 1)
 	if fromLostNode && away < minReportedAbsence {
 		away = 0
 	}
-	n.afterOutputReceived(n.selector.markInputStale())
+	n.afterOutputReceived(n.view.markInputStale())
 	n.screen.Out.AddReadMarks(n.timeline.Read) // The previous seat may not have reported these read positions.
 	n.timeline.Resume(away, fromLostNode)
+	if !open || !same {
+		n.timeline.RefreshAccess()
+		n.followTimeline()
+	}
 	n.drafts.deleteOwnSavedDrafts()
 	if fromLostNode {
 		// Look for this terminal's saved drafts again once the client has resent its last input, because a saved draft may
 		// include that input.
 		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts)
 	}
-}
-
-// divertInputUntilNoticed moves input into the prompt history until the user has seen that they have lost a place.
-func (n navigator) divertInputUntilNoticed(title string) {
-	n.queue.MoveUnsentToHistoryAfterResume(title)
-	n.afterOutputReceived(func() { n.queue.MarkLossNoticeReceived(time.Now()) })
 }
 
 // checkCurrentPlace reports whether the user may still read the current place, and whether that place is certainly
@@ -116,45 +114,60 @@ func (n navigator) initialRoom() string {
 // enterPlace switches to a room that the user has joined, or to the direct conversation with partner. It returns
 // false if the user can no longer read the place.
 func (n navigator) enterPlace(place, partner string, cause timeline.PrintCause) bool {
+	moves := place != n.timeline.Place
 	entered := n.timeline.EnterPlace(place, partner, cause, func() {
-		if place != n.timeline.Place {
-			n.drafts.stashUnsentLinesAsDraft()
+		if moves {
+			n.drafts.leavePlace()
 		}
 	})
-	if entered {
-		n.cycleStart = ""
-		n.drafts.syncWithCurrentPlace()
+	if !entered {
+		return false
 	}
-	return entered
+	n.cycleStart = ""
+	if moves {
+		n.followTimeline()
+	}
+	return true
+}
+
+// followTimeline brings the selection and the drafts to the place that the timeline has entered.
+func (n navigator) followTimeline() {
+	n.selector.leavePlace()
+	n.drafts.moveInaccessibleToHistory()
+	n.queue.SetPlace(n.timeline.Place)
 }
 
 // enterRequestedPlace enters the place that a command asks for.
 func (n navigator) enterRequestedPlace(command chat.Line, place, partner string) {
-	if began := cmp.Or(n.cycleStart, n.timeline.Place); n.enterPlace(place, partner, timeline.UserRequested) {
-		n.queue.MarkPlaceSwitchSucceeded()
-		if !command.Next() && !command.Picks() {
-			return
+	began := cmp.Or(n.cycleStart, n.timeline.Place)
+	if command.Picks() { // The command replaces the selection.
+		n.queue.Prompt.Select(id.Event{})
+	}
+	if !n.enterPlace(place, partner, timeline.UserRequested) {
+		if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Access.Live {
+			n.screen.ShowRefusal(text)
 		}
-		if place != began {
-			n.cycleStart = began
-		}
-		if n.kind != pipe && !n.queue.ReturnTypeAheadToPrompt(n.timeline.Title()) {
-			n.queue.HoldLinesUntilPromptAcked()
-		}
+		n.queue.SwitchFailed()
 		return
 	}
-	if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Access.Live {
-		n.screen.ShowRefusal(text)
+	followsMessages := command.Next() || command.Picks()
+	if followsMessages && place != began {
+		n.cycleStart = began
 	}
-	n.handleFailedCommand(command)
+	unnamedPart := command.Parts() && !n.queue.MayBeScript() // A script knows where /part leads.
+	n.queue.Switched(!followsMessages && !unnamedPart)
 }
 
 // handleFailedCommand is called when a command fails. If the command would have switched places, the lines after it
-// are held back, because they were typed for the other place.
+// are held, because they were typed for the other place.
 func (n navigator) handleFailedCommand(command chat.Line) {
-	if command.Moves() {
-		n.queue.HandleFailedPlaceSwitch(command, n.timeline.Title())
-		n.restoreNextUnsentLine()
+	switch {
+	case !command.Moves():
+	case command.Next() && n.kind != pipe: // Nothing is unread.
+	case command.Parts() && n.pendingConfirmation != "":
+		n.queue.SwitchPostponed()
+	default:
+		n.queue.SwitchFailed()
 	}
 }
 
@@ -170,15 +183,14 @@ func (n navigator) leaveInaccessiblePlace() {
 		return
 	}
 	n.screen.ShowResponse(n.timeline.ExplainLostAccess(place))
-	n.queue.MoveUnsentToHistory(n.timeline.Title())
-	if !n.screen.IsPipe() {
-		n.queue.HoldAfterUnexpectedMove()
-	}
+	n.queue.LosePlace()
 	to := access.Rooms[0]
 	if slices.Contains(access.Rooms, room.Lobby) {
 		to = room.Lobby
 	}
 	n.enterPlace(to, "", timeline.Unsolicited)
+	n.queue.HoldUncertainLines()
+	n.inbox.wakeUp() // Lines for other places may still wait.
 }
 
 // joinLobby joins the lobby after the user has left their only room from another client, so that this terminal has a

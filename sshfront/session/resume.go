@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"slices"
-	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -12,7 +11,6 @@ import (
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/timeline"
@@ -53,18 +51,10 @@ func (r *resumeState) restore(saved *resume.State) {
 		r.keyboard.consumed = max(0, saved.Typed.Taken)
 		moves := func(l resume.Line) bool { return chat.Parse(safe.Text(l.Text)).Moves() }
 		if i := slices.IndexFunc(saved.Typed.Lines, moves); i >= 0 && who.Name == "" {
-			r.restoreLines(&resume.Typed{Lines: saved.Typed.Lines[i:]}) // Restore the pending switch, because the next input is intended for its place.
+			r.queue.RestoreLines(&resume.Typed{Lines: saved.Typed.Lines[i:]}, r.decodeLine) // Restore the pending switch, because the next input is intended for its place.
 		}
 	}
-	for _, d := range *cmp.Or(saved.Drafts, new([]resume.Draft)) {
-		p := queue.Draft{Place: safe.Line(d.Place), Joined: d.Joined}
-		for _, text := range firstN(d.Lines, 2*queue.MaxLines) {
-			p.Lines = append(p.Lines, safe.Text(text))
-		}
-		if len(p.Lines) > 0 {
-			r.drafts.moveToHistory(r.queue.StashDraft(p)...)
-		}
-	}
+	r.drafts.moveToHistory(r.queue.RestoreDrafts(saved)...)
 	var name lease.Nick
 	var err error
 	r.host.View(func(st *fsm.State) { name, err = ops.ParseNickToClaim(st, r.client.Identity(), who.Name) })
@@ -97,52 +87,33 @@ func (r *resumeState) restore(saved *resume.State) {
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
 	}
-	ed := r.screen.Editor
-	if saved.History != nil {
-		ed.SetHistory(*saved.History)
-	}
-	ed.GoOn(*saved.Live)
-	r.selector.restore(saved.Typed.Pick)
-	ed.SetPrompt(safe.Line(saved.Live.Prompt)) // The old prompt stays until the nickname has been reclaimed.
-	r.restoreLines(saved.Typed)
-	r.queue.RestoreTypeAheadState(saved.Typed.Ahead)
+	r.selector.sent = saved.Typed.Pick.Sent
+	r.queue.SetPlace(r.timeline.Place)
+	r.queue.LoggedIn(true)
+	r.queue.RestoreLines(saved.Typed, r.decodeLine)
+	r.queue.RestorePrompt(saved)
+	r.screen.Editor.SetPrompt(safe.Line(saved.Live.Prompt)) // The old prompt stays until the nickname has been reclaimed.
 	r.drafts.snapshotUnsent()
 }
 
-func (r *resumeState) restoreLines(saved *resume.Typed) {
-	back, lines := saved.Back, firstN(saved.Lines, 2*queue.MaxLines)
-	keyDrafts := make([]string, len(lines)) // drafts saved with the shortcuts that switch places
-	for i, waited := range slices.Backward(lines) {
-		if n := len(back) - 1; waited.Drafted && n >= 0 {
-			keyDrafts[i], back = safe.Text(back[n]), back[:n]
-		}
+// decodeLine returns an entered line of the resume state, and reports whether it may run. A command that may already
+// have run is not run again. A switch of places is the exception, because the following lines depend on it.
+func (r *resumeState) decodeLine(saved resume.Line) (chat.Line, bool) {
+	if l, is := chat.ParseKey(saved.Key, ""); is {
+		return l, true
 	}
-	for _, text := range firstN(back, 2*queue.MaxLines) {
-		r.queue.ReturnToPrompt(safe.Text(text))
+	l := chat.Parse(safe.Text(saved.Text))
+	if saved.Begun && !saved.Waits && !l.Moves() {
+		r.login.absence.unconfirmedCommands = append(r.login.absence.unconfirmedCommands, l.Typed)
+		return chat.Line{}, false
 	}
-	limit := r.host.TextLimit()
-	for i, waited := range lines {
-		if l, is := chat.ParseKey(waited.Key, keyDrafts[i]); is {
-			r.queue.Push(l)
-			continue
-		}
-		l := chat.Parse(safe.Text(waited.Text))
-		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
-		l.Target = chat.Target(*cmp.Or(waited.Target, &resume.Target{}))
-		l.Form = fsm.Markdown
-		if waited.Verbatim {
-			l.Form = fsm.Verbatim
-		}
-		switch {
-		case waited.Begun && !waited.Waits && !l.Moves(): // A command that may already have run is not run again. A switch of places is the exception, because the following lines depend on it.
-			r.login.absence.unconfirmedCommands = append(r.login.absence.unconfirmedCommands, l.Typed)
-		case strings.TrimSpace(l.Typed) == "":
-		case explainTooLong(lang.English, l, limit) != "":
-			r.queue.ReturnToPrompt(l.Typed)
-		default:
-			r.queue.Push(l)
-		}
+	l.ID = saved.ID[:min(len(saved.ID), people.MaxLine)]
+	l.Target = chat.Target(*cmp.Or(saved.Target, &resume.Target{}))
+	l.Form = fsm.Markdown
+	if saved.Verbatim {
+		l.Form = fsm.Verbatim
 	}
+	return l, explainTooLong(lang.English, l, r.host.TextLimit()) == ""
 }
 
 func firstN[T any](all []T, n int) []T { return all[:min(len(all), n)] }
@@ -177,20 +148,20 @@ func (r *resumeState) snapshot() resume.State {
 	for _, m := range t.Read {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
-	typed := r.snapshotInput()
+	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Pick: resume.Pick{Sent: r.selector.sent}}
+	for _, text := range r.login.absence.unconfirmedCommands {
+		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
+	}
 	live := ed.Live()
 	outage := ""
 	if r.outage.Level > 0 {
 		outage = r.host.NoMajority()
 	}
-	drafts := make([]resume.Draft, 0, len(r.queue.StashedDrafts()))
-	for _, d := range r.queue.StashedDrafts() {
-		drafts = append(drafts, resume.Draft(d))
-	}
 	st := resume.State{
 		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.cycleStart},
-		Shown: &shown, Typed: &typed, Drafts: &drafts, Live: &live, Trouble: &outage, History: r.sent.History,
+		Shown: &shown, Typed: &typed, Live: &live, Trouble: &outage, History: r.sent.History,
 	}
+	r.queue.Save(&st, r.encodeLine)
 	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
 	st.Printed = new(resume.Printed(t.Printed))
 	st.Search = (*resume.Search)(t.LastSearch)
@@ -201,34 +172,16 @@ func (r *resumeState) snapshot() resume.State {
 	return st
 }
 
-// snapshotInput returns the part of the resume state that describes unfinished input.
-func (r *resumeState) snapshotInput() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.LinesReturnedToPrompt()),
-		Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
-	for _, text := range r.login.absence.unconfirmedCommands {
-		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
+// encodeLine returns the wire form of an entered line.
+func (r *resumeState) encodeLine(l chat.Line) resume.Line {
+	if l.Key != "" || l.Next() {
+		return resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey)}
 	}
 	begun := r.runner.retry.begun
-	add := func(l chat.Line) {
-		if l.Key != "" || l.Next() {
-			typed.Lines = append(typed.Lines, resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey), Drafted: l.Draft != ""})
-			if l.Draft != "" {
-				typed.Back = append(typed.Back, l.Draft)
-			}
-			return
-		}
-		waits := resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim}
-		waits.Target = (*resume.Target)(&l.Target)
-		if !waits.Begun && l.Target.Picked() && l.Points() {
-			waits.Begun, waits.Waits = true, true
-		}
-		typed.Lines = append(typed.Lines, waits)
+	saved := resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim}
+	saved.Target = (*resume.Target)(&l.Target)
+	if !saved.Begun && l.Target.Picked() && l.Points() {
+		saved.Begun, saved.Waits = true, true
 	}
-	if l := r.queue.InFlight(); l.Typed != "" {
-		add(l)
-	}
-	for _, l := range r.queue.Waiting() {
-		add(l)
-	}
-	return typed
+	return saved
 }

@@ -30,15 +30,20 @@ type lineRunner struct {
 
 // runQueuedLines runs queued lines until one is in flight or has to wait.
 func (r *lineRunner) runQueuedLines() {
-	for !r.queue.Idle() && !r.queue.Busy() && !r.lifecycle.isClientAway() && r.lifecycle.phase != ending {
-		l, named := r.queue.Waiting()[0], r.lifecycle.phase == attached
+	for {
+		next, ok := r.queue.Next()
+		if !ok || r.lifecycle.isClientAway() || r.lifecycle.phase == ending {
+			return
+		}
+		if next.PrecedesQuestion() {
+			r.pendingConfirmation = ""
+		}
+		l, named := next.Line, r.lifecycle.phase == attached
 		if named && !r.admitLine(l) {
 			return
 		}
 		r.queue.Pop()
 		switch {
-		case r.queue.IsInWrongPlace() && l.Plain():
-			r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed))
 		case !named:
 			r.echoCommand(l.Typed)
 			r.codes.handleLoginInput(l.Typed)
@@ -157,10 +162,7 @@ func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string) 
 		return
 	}
 	r.screen.ShowRefusal(r.screen.Text("%s What you typed is back in your prompt.", explanation))
-	r.selector.onLineRefused(l, true)
-	r.queue.ReturnToPrompt(l.Typed)
-	r.queue.ReturnQueuedMessagesToPrompt()
-	r.restoreNextUnsentLine()
+	r.queue.HoldRefused(r.selector.isGone(l))
 }
 
 // echoAndRunCommand runs a slash command. It echoes the command first, unless it is a message or a keyboard shortcut.
@@ -184,11 +186,8 @@ func (r *lineRunner) runCommand(l chat.Line) {
 	}
 	out := l.Run(r.commandContext())
 	r.pendingConfirmation = out.Warned
-	if out.Refused && r.hasTypeAhead() { // A line can confirm a warning only if the user started typing the line after the warning was shown.
-		r.pendingConfirmation = ""
-	}
-	if r.pendingConfirmation != "" {
-		r.queue.RecordContextChange()
+	if out.Warned != "" {
+		r.queue.Asked()
 	}
 	r.applyLocalOutcome(l, out)
 	switch {
@@ -229,13 +228,13 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 		}
 		r.screen.ShowRefusal(out.Answer)
 		r.places.handleFailedCommand(l)
-		r.selector.onLineRefused(l, false)
+		r.selector.reselect(l)
 	case out.Raw != nil:
 		r.screen.ShowRaw(out.Raw.Nick, out.Raw.Wall, out.Raw.Text)
 	case out.Draft != "":
-		r.fillPrompt(r.selector.bindEditCommand(out))
-	case l.Moves() && out.Go == "" && out.Propose == nil: // The user is already in the requested place.
-		r.queue.MarkPlaceSwitchSucceeded()
+		r.queue.BeginEdit(out.Draft, out.Pick, false)
+	case l.Moves() && out.Go == "" && out.Propose == nil && out.Focus == 0: // The user is already in the requested place.
+		r.queue.Switched(true)
 		fallthrough
 	default:
 		r.screen.ShowResponse(out.Answer)
@@ -245,15 +244,6 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	}
 	if out.Go == "" {
 		r.updatePartnerNick(out.With)
-	}
-}
-
-// fillPrompt puts text into the prompt. If the prompt or the queue is in use, the text waits until they are empty.
-func (r *lineRunner) fillPrompt(text string) {
-	if r.screen.Editor.Blank() && r.queue.Idle() { // The queue must be empty too, because a queued line might switch to a place that the text is not intended for.
-		r.screen.Editor.SetDraft(text)
-	} else {
-		r.queue.ReturnToPrompt(text)
 	}
 }
 
@@ -287,10 +277,10 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		if p.SkippedStepsText != "" {
 			r.screen.ShowRefusal(p.SkippedStepsText)
 		}
-		r.queue.PushFront(p.line)
+		r.queue.Requeue()
 		r.returnQueuedLinesToPrompt()
 	case err != nil && r.kind == resumable: // The client still has the line, and the next node determines its outcome.
-		r.queue.PushFront(p.line)
+		r.queue.Requeue()
 		r.lifecycle.finish(endOutcomeUnknown)
 	case err != nil:
 		r.screen.ShowRefusal(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
@@ -300,7 +290,6 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		p.Change = step
 		r.proposeNextStep(p)
 	case ok:
-		r.selector.onLineSent(p.line)
 		if p.line.Posts() && a.Event.After(r.selector.sent) {
 			r.selector.sent, r.sentHere = a.Event, a.Event
 		}
@@ -353,7 +342,7 @@ func isWriteDenied(c fsm.Code) bool {
 func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	plain := p.message && p.line.Plain()
 	if a.Code == fsm.NoSession || (a.Code == fsm.NotInRoom && plain) {
-		r.queue.PushFront(p.line) // The user has lost the session or the room. The reconciler handles the requeued line.
+		r.queue.Requeue() // The user has lost the session or the room. The reconciler handles the requeued line.
 		if a.Code == fsm.NotInRoom || r.reconciler.refreshAndEndIfRemoved() {
 			return
 		}

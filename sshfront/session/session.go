@@ -42,6 +42,7 @@ type Session struct {
 	ch           Channel
 	in           chan []byte   // input from the client; closed at EOF
 	inputPending bool          // the input channel may have data
+	receiptDue   time.Time     // when the pending input stops waiting for a receipt; zero if it has not waited
 	quit         chan struct{} // closed when Run returns
 	alarm        deadlineTimer
 	exit         int // the exit status, set when the session ends
@@ -88,15 +89,16 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	}
 	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
 	client.IsHuman = b.kind != pipe
-	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
-
-	b.selector = messageSelector{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
+	b.timeline = timeline.New(h.Host, b.user, b.screen)
+	b.view = view{screen: b.screen, timeline: b.timeline}
+	b.queue = queue.New(b.screen, &b.view, h.Limits.Glance)
+	b.selector = messageSelector{host: h.Host, client: client, screen: b.screen, timeline: b.timeline, view: &b.view, prompt: &b.queue.Prompt}
 
 	s.drafts = draftManager{base: b}
 	s.idle = idleTracker{base: b}
 	s.health = outageNotifier{b}
 	places := navigator{b, &s.drafts}
-	s.login = loginFlow{base: b, health: s.health, idle: &s.idle, places: places, hasBufferedInput: s.hasBufferedInput}
+	s.login = loginFlow{base: b, health: s.health, idle: &s.idle, places: places}
 	s.codes = pairingCodeRedeemer{b, &s.login}
 	s.suspension = suspender{base: b, login: &s.login, drafts: &s.drafts}
 	s.reconciler = reconciler{b, s.health, &s.idle, places, &s.login}
@@ -107,6 +109,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	if saved != nil {
 		r := &resumeState{base: b, drafts: &s.drafts, login: &s.login, runner: &s.runner, keyboard: &s.keyboard}
 		b.kind, b.screen.Frame = resumable, r.encodeFrames
+		b.queue.RecognizePerson()
 		r.restore(saved)
 	}
 	return s
@@ -218,25 +221,24 @@ func (s *Session) updateAndRedraw() {
 		s.drafts.deleteOwnSavedDrafts()
 	}
 	if changes.ReplyTarget {
-		b.queue.RecordContextChange()
+		b.queue.SenderChanged()
 	}
 	if changes.RoomBecamePublic {
-		b.queue.HoldAfterRoomOpened()
+		b.queue.RoomOpened()
 	}
 	s.reconciler.reconcileAccess()
-	if b.lifecycle.phase == attached {
-		b.queue.TakePlaceSwitchFailure() // Clear the failed-move flag, because the user of an attached client sees the failure on the screen.
-	}
-	b.queue.RequestOutputAcks(b.afterOutputReceived)
-	s.drafts.syncWithCurrentPlace()
+	s.drafts.moveInaccessibleToHistory()
 	if !s.hostKeysChecked && b.lifecycle.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
 		b.screen.ShowSystem(chat.HostKeyNotice(b.commandContext()), true)
 	}
-	if b.restorePending && b.queue.Idle() {
-		b.restoreNextUnsentLine() // Restore the returned line only now, after all input that arrived with the last key has been processed.
-	}
 	if b.lifecycle.phase == attached {
+		if !b.lifecycle.isClosing() && !b.mustHoldInput() {
+			b.queue.Refill()
+		}
+		if !s.hasBufferedInput() { // Buffered input precedes this output, so the receipt must not vouch for it.
+			b.queue.RequestReceipt(b.afterOutputReceived)
+		}
 		b.selector.refreshSelection()
 	}
 	if b.screen.Editor.Blank() && b.queue.Idle() { // The unread list must not change while the user is typing /next.
@@ -275,13 +277,28 @@ func (s *Session) waitForWork() {
 		}
 	default:
 		s.inputPending = false
+		s.receiptDue = time.Time{}
 	}
 }
 
 // canReadInput reports whether input may be pending and the session is ready to process it.
 func (s *Session) canReadInput() bool {
 	b := &s.base
-	return s.inputPending && !b.lifecycle.isClosing() && s.keyboard.canAcceptInput() && !b.queue.IsInputPaused() && !b.screen.Out.IsPendingOverLimit(maxOutbox)
+	return s.inputPending && !b.lifecycle.isClosing() && s.keyboard.canAcceptInput() && !s.awaitsReceipt() && !b.screen.Out.IsPendingOverLimit(maxOutbox)
+}
+
+// awaitsReceipt reports whether the buffered input must wait for a receipt that it may have overtaken. Input that
+// arrives together waits only once.
+func (s *Session) awaitsReceipt() bool {
+	wait := s.base.queue.ReceiptWait()
+	if wait == 0 || !s.hasBufferedInput() || s.keyboard.rest != nil {
+		return false
+	}
+	if s.receiptDue.IsZero() {
+		s.receiptDue = time.Now().Add(wait)
+		time.AfterFunc(wait, func() { s.base.inbox.notify(wakeInput) })
+	}
+	return time.Now().Before(s.receiptDue)
 }
 
 func (s *Session) hasBufferedInput() bool { return len(s.in) > 0 }

@@ -52,7 +52,7 @@ func (s shutdown) run() int {
 	if s.reason == endServerStopping && s.user.Named() {
 		s.screen.ShowSystem(s.screen.Text("%s is stopping. %s", s.host.NodeName, s.texts().NameKept())+s.otherNodesHint(s.screen.Text(" Through another node:")), true)
 	}
-	unsent := s.drafts.all()
+	unsent := s.queue.Drafts()
 	s.showDrafts()
 	s.showUnsent()
 	s.screen.Flush()
@@ -83,9 +83,9 @@ func (s *shutdown) endForFailover() int {
 
 // showDrafts shows the drafts of other places, which the user may have forgotten.
 func (s *shutdown) showDrafts() {
-	for _, d := range s.queue.StashedDrafts() {
-		for _, text := range d.Lines {
-			s.screen.ShowResponse(s.screen.Text("Not sent in %s: %s", s.placeTitle(d.Place), text))
+	for _, d := range s.queue.Stashed() {
+		for _, u := range d.Lines {
+			s.screen.ShowResponse(s.screen.Text("Not sent in %s: %s", s.placeTitle(d.Place), u.Text))
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (s *shutdown) showUnsent() {
 	q := s.queue
 	named := s.user.Named()
 	stopped := s.reason == endServerStopping && s.kind == pipe
-	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.LinesReturnedToPrompt()) == 0 && !stopped) {
+	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.Returned()) == 0 && !stopped) {
 		return
 	}
 	busy := q.Busy() && (named || (!stopped && !s.lifecycle.isClientAway())) // A login in flight is not reported as a command.
@@ -108,7 +108,7 @@ func (s *shutdown) showUnsent() {
 	piped := s.kind == terminal && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
 	if draft := strings.TrimSpace(s.screen.Editor.Typed()); piped && draft != "" {
 		unsent = slices.Insert(unsent, 0, draft)
-		s.screen.Editor.SetDraft("")
+		q.Prompt.Rewrite("")
 	}
 	for _, text := range unsent {
 		s.screen.ShowRefusal(s.screen.Text("Not sent: %s", text))

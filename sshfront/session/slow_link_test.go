@@ -28,7 +28,9 @@ func (c slowConn) Answers(limit time.Duration) bool {
 }
 
 const (
+	probeAnswer      = "\x1b[1;3R"
 	altA             = "\x1ba"
+	shortRTT         = 20 * time.Millisecond // a key can overtake a receipt by this much
 	slowRTT          = 900 * time.Millisecond
 	verySlowRTT      = 2 * time.Second
 	settleTime       = 10 * time.Second // long enough for all receipts to arrive and for the user to read the screen
@@ -44,7 +46,9 @@ func (c *client) typeAndWait(keys string, pause time.Duration) {
 
 func connectCarol(r *testEnv, roundTrip time.Duration, was *resume.State) *client {
 	conn := slowConn{roundTrip: roundTrip, probe: make(chan struct{}, 1)}
-	return startSessionOnConn(conn, r.host, "carol", idOf("carol").First(), wideTerminal(), was)
+	carol := startSessionOnConn(conn, r.host, "carol", idOf("carol").First(), wideTerminal(), was)
+	carol.typeInput(probeAnswer)
+	return carol
 }
 
 // withSlowLink runs f with carol in the lobby, on a link with the given round-trip time. She has an unread message in
@@ -70,7 +74,7 @@ func (e *testEnv) checkPosted(t *testing.T, at *client, place, want string) {
 }
 
 func TestMessageRightAfterRoomSwitchShortcutIsSentOnlyIfLatencyIsLow(t *testing.T) {
-	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "news|hello", verySlowRTT: "news"} {
+	for roundTrip, want := range map[time.Duration]string{shortRTT: "news|hello", verySlowRTT: "news"} {
 		withSlowLink(t, roundTrip, func(r *testEnv, carol *client) {
 			carol.typeAndWait(altA, 0)
 			carol.typeAndWait("hello\r", settleTime)
@@ -160,9 +164,11 @@ func TestTypeAheadProtectionSurvivesFailover(t *testing.T) {
 	for _, keys := range []string{altA, "/join #a,#b\r", "/msg bob one\rtwo\r"} {
 		withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 			carol.typeAndWait(keys, time.Second)
+			saved := resume.State{Typed: &resume.Typed{}}
+			carol.session.base.queue.Save(&saved, nil)
 			next := connectCarol(r, verySlowRTT, &resume.State{
 				Who: &resume.Who{Name: "carol"}, Where: &resume.Where{Place: "#lobby", Room: "#lobby"}, Shown: &resume.Shown{},
-				Typed: &resume.Typed{Ahead: carol.session.base.queue.TypeAheadState()}, Live: &line.Live{},
+				Typed: &resume.Typed{Ahead: saved.Typed.Ahead}, Live: &line.Live{},
 			})
 			defer next.hangUp()
 			time.Sleep(time.Second)
@@ -179,7 +185,7 @@ func TestPromptStaysUsableWithManyHeldBackLines(t *testing.T) {
 		for i := range 60 {
 			carol.typeAndWait(fmt.Sprint("line ", i, "\r"), 20*time.Millisecond)
 		}
-		if n := len(carol.session.base.queue.LinesReturnedToPrompt()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
+		if n := len(carol.session.base.queue.Returned()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
 			t.Errorf("%d lines wait\n%s", n, carol.out.String())
 		}
 		carol.typeAndWait("/join #a\r", 0)
@@ -197,7 +203,7 @@ func TestOverlongPastedLinesRespectQueueLimit(t *testing.T) {
 			}
 			carol.typeAndWait("\rx", 0)
 		}
-		if n := len(carol.session.base.queue.LinesReturnedToPrompt()); n == 0 || n > queue.MaxLines {
+		if n := len(carol.session.base.queue.Returned()); n == 0 || n > queue.MaxLines {
 			t.Errorf("%d lines wait", n)
 		}
 	})
@@ -247,7 +253,7 @@ func TestPasteProtectionEndsWhenDraftIsCleared(t *testing.T) {
 		carol.typeAndWait("/msg bob one\rtwo\rthree", settleTime)
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("carol")})
 		time.Sleep(settleTime)
-		carol.typeAndWait("/join #dev\rhello\r", settleTime)
+		carol.typeAndWait("\x03/join #dev\rhello\r", settleTime)
 		r.checkPosted(t, carol, "#dev", "hello")
 	})
 }
@@ -265,7 +271,7 @@ func TestPasteWarningIsRepeatedIfPasteContinuesAfterPause(t *testing.T) {
 func TestHeldBackLineIsShownBeforeClientAcknowledgesOutput(t *testing.T) {
 	withSlowLink(t, 90*time.Millisecond, func(_ *testEnv, carol *client) {
 		carol.typeAndWait("/join #a,#b\r", 0)
-		carol.typeAndWait("walrus\r", 0)
+		carol.typeAndWait("walrus\r", 50*time.Millisecond)
 		if !strings.Contains(carol.out.String(), "walrus") {
 			t.Errorf("carol was shown\n%s", carol.out.String())
 		}
@@ -299,15 +305,11 @@ func TestPartingOtherRoomDoesNotEndTypeAheadProtection(t *testing.T) {
 	})
 }
 
-func TestHeldBackDirectMessageIsNotDescribedAsRoomMessage(t *testing.T) {
-	withSlowLink(t, 0, func(_ *testEnv, carol *client) {
+func TestDoubtHoldsNoDirectMessage(t *testing.T) {
+	withSlowLink(t, 0, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/join #a,#b\r/msg bob one\r", settleTime)
-		if strings.Contains(carol.out.String(), "Enter sends it here") {
-			t.Error("a /msg is said to go to the room")
-		}
-		if !strings.Contains(carol.out.String(), "Not sent: /msg bob one") {
-			t.Error("the /msg comes back without a notice")
-		}
+		carol.typeAndWait("/msg bob two\r", settleTime)
+		r.checkPosted(t, carol, carolConversationWith("bob"), "one|two")
 	})
 }
 

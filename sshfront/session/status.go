@@ -7,6 +7,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
+	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -58,8 +59,8 @@ func (s *statusArea) update() {
 	if unread != "" {
 		hint = s.hint
 	}
-	if len(q.Waiting())+len(q.LinesReturnedToPrompt()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 &&
-		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
+	if len(q.Waiting())+len(q.Returned()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 &&
+		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && !q.Prompt.Target().Picked() {
 		ed.SetPending(nil)
 		ed.SetStatusHinted(others, -1, hint)
 		return
@@ -122,7 +123,7 @@ func abbreviateTitle(title string, cells int) string {
 func (s *statusArea) unsentRows() (rows, items []string) {
 	q, paused := s.queue, !s.runner.throttledUntil.IsZero()
 	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
-	unsent := slices.Clone(q.LinesReturnedToPrompt())
+	unsent := queue.Texts(q.Returned())
 	if q.InFlightMessage() != "" && (q.IsRequestSlow() || s.outage.Level > 0) {
 		items = append(items, s.screen.Text("1 sending"))
 		row(s.screen.Text("sending"), q.InFlightMessage())
@@ -147,13 +148,13 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		items = []string{q.StatusHint}
 	case len(unsent) > 0:
 		item := s.screen.Text("%d unsent", len(unsent))
-		if len(q.LinesReturnedToPrompt()) > 0 && !s.mustHoldInput() {
+		if len(q.Returned()) > 0 && !s.mustHoldInput() {
 			item = s.screen.Text("%d unsent, next in the prompt", len(unsent))
 		}
 		items = append([]string{item}, items...)
 	}
 	if paused && len(q.Waiting()) > 0 {
-		items = append(items, s.screen.Text("rate limit: %s", s.runner.rateLimitText(q.Waiting()[0])))
+		items = append(items, s.screen.Text("rate limit: %s", s.runner.rateLimitText(q.Waiting()[0].Line)))
 	}
 	return rows, items
 }

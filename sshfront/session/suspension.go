@@ -41,9 +41,9 @@ func (s *suspender) syncPhase() {
 func (s *suspender) suspend() {
 	s.login.absence = reattachState{name: s.user.Name(), since: s.lastHeard}
 	s.drafts.snapshotUnsent()
-	s.drafts.saveToCluster(s.drafts.all()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
+	s.drafts.saveToCluster(s.queue.Drafts()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
 	if s.kind != pipe {
-		s.queue.ReturnQueuedMessagesToPrompt() // The user may move to another terminal before these lines can be sent.
+		s.queue.HoldWaiting() // The user may move to another terminal before these lines can be sent.
 	}
 	s.clearNick("the client is silent")
 	s.lifecycle.enterPhase(suspended)

@@ -152,7 +152,7 @@ func TestDirectMessageDraftIsNotRestoredInRoomAfterNicknameLoss(t *testing.T) {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
 		time.Sleep(time.Minute / 2)
-		alice.typeInput("anna\r")
+		alice.typeInput("\ranna\r")
 		if b := &alice.session.base; !alice.outputContains("anna> ") || b.screen.Editor.Draft() != "" && b.timeline.Place != aliceBobConversation {
 			t.Errorf("the prompt of %s has %q", b.timeline.Place, b.screen.Editor.Draft())
 		}

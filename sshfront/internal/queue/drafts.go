@@ -3,9 +3,9 @@ package queue
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 )
 
 // Limits on the drafts that are stored for other places. The memory charged to a channel includes these drafts.
@@ -15,114 +15,164 @@ const (
 	lineOverhead  = 256 // bytes charged per line, including the name of the place
 )
 
-// UnknownPlace is the Draft.Place of lines that were typed while a command to switch places was still pending.
-const UnknownPlace = "elsewhere"
-
-// Draft holds the unsent lines of a place.
+// Draft is the unsent lines of one place.
 type Draft struct {
 	Place  string
-	Joined id.Event // the event at which the user joined the room; distinguishes the room from a later room with the same name
-	Lines  []string // the unsent lines; when the draft is restored, the first line goes into the prompt
+	Joined id.Event // the event at which the user joined the room; tells it from a later room with the same name
+	Lines  []Unsent // the first line returns to the prompt first
 }
 
-func (d Draft) size() (n int) {
-	for _, l := range d.Lines {
-		n += lineOverhead + len(l)
+// Texts returns the texts of lines.
+func Texts(lines []Unsent) (texts []string) {
+	for _, u := range lines {
+		texts = append(texts, u.Text)
 	}
-	return n
+	return texts
 }
 
-// StashedDrafts returns the drafts stored for other places, oldest first. The caller must not modify them.
-func (q *Queue) StashedDrafts() []Draft { return q.parked }
-
-// HasSpaceForDraft reports whether d can be stored without evicting another draft.
-func (q *Queue) HasSpaceForDraft(d Draft) bool {
-	n, places := d.size(), 1
-	for _, other := range q.parked {
-		n += other.size()
-		if other.Place != d.Place {
-			places++
+// groupByPlace returns the drafts that the lines make, in the order of their first lines.
+func groupByPlace(lines []Unsent) (all []Draft) {
+	for _, u := range lines {
+		i := slices.IndexFunc(all, func(d Draft) bool { return d.Place == u.Audience.Place })
+		if i < 0 {
+			i = len(all)
+			all = append(all, Draft{Place: u.Audience.Place, Joined: u.Audience.joined})
 		}
+		all[i].Lines = append(all[i].Lines, u)
 	}
-	return n <= maxDraftBytes && places <= MaxDrafts
+	return all
 }
 
-// StashDraft stores d for its place, appending it to any draft already stored there. If the limits are exceeded, it
-// evicts the oldest drafts and returns them. If d alone is too large, it returns d instead of storing it.
-func (q *Queue) StashDraft(d Draft) (evicted []Draft) {
-	for _, existing := range q.TakeStashedDrafts(func(other Draft) bool { return other.Place == d.Place && other.Joined == d.Joined }) {
-		d.Lines = slices.Concat(existing.Lines, d.Lines)
-	}
-	if d.size() > maxDraftBytes {
-		return []Draft{d}
-	}
-	for !q.HasSpaceForDraft(d) {
-		evicted, q.parked = append(evicted, q.parked[0]), slices.Delete(q.parked, 0, 1)
-	}
-	q.parked = append(q.parked, d)
-	return evicted
+func (q *Queue) isHere(u Unsent) bool { return u.Audience.Place == q.here }
+
+// isNear reports whether a kept line is for the current place, or for one to which the user is on the way.
+func (q *Queue) isNear(u Unsent) bool { return q.isHere(u) || u.Audience.behind != 0 }
+
+func (q *Queue) keep(u Unsent) {
+	q.kept = append(q.kept, u)
+	q.mayRefill = true
 }
 
-// TakeStashedDrafts removes and returns the stored drafts for which match returns true.
-func (q *Queue) TakeStashedDrafts(match func(Draft) bool) (taken []Draft) {
-	q.parked = slices.DeleteFunc(q.parked, func(d Draft) bool {
-		if !match(d) {
+func (q *Queue) takeKept(match func(Unsent) bool) (taken []Unsent) {
+	q.kept = slices.DeleteFunc(q.kept, func(u Unsent) bool {
+		if !match(u) {
 			return false
 		}
-		taken = append(taken, d)
+		taken = append(taken, u)
 		return true
 	})
 	return taken
 }
 
-// TakeLinesToRestore removes the unsent lines that are waiting to go back into the prompt, and returns them. It is
-// called when the user leaves their place.
-func (q *Queue) TakeLinesToRestore() (lines []string) {
-	lines, q.returned = q.returned, nil
+// Returned returns the lines that wait for the prompt.
+func (q *Queue) Returned() (lines []Unsent) {
+	for _, u := range q.kept {
+		if q.isNear(u) {
+			lines = append(lines, u)
+		}
+	}
 	return lines
 }
 
-// Drafts returns all unsent message text, grouped by place. The draft of currentPlace, if any, comes last.
-func (q *Queue) Drafts(currentPlace string) []Draft {
-	own, later := Draft{Place: currentPlace, Lines: slices.Clone(q.returned)}, Draft{Place: UnknownPlace}
-	to := &own
-	if q.request.line.Moves() {
-		to = &later
+// Refill returns the next line of the current place to an empty prompt. It waits until the queue is idle, because a
+// waiting line may switch places. A prompt that the user has erased stays empty.
+func (q *Queue) Refill() {
+	if !q.mayRefill || !q.Idle() || q.Prompt.editor.Pasting() {
+		return
 	}
-	add := func(at int, text string) {
-		if strings.TrimSpace(text) != "" {
-			to.Lines = slices.Insert(to.Lines, at, text)
+	q.mayRefill = false
+	if q.Prompt.editor.Blank() && q.restoreFirst(q.isHere) {
+		q.record(refilled)
+		q.sight.refilledAt = time.Now()
+	}
+}
+
+// restoreFirst moves the first kept line that matches into the prompt, and reports whether there is one.
+func (q *Queue) restoreFirst(match func(Unsent) bool) bool {
+	i := slices.IndexFunc(q.kept, match)
+	if i >= 0 {
+		q.Prompt.put(q.kept[i])
+		q.kept = slices.Delete(q.kept, i, i+1)
+	}
+	return i >= 0
+}
+
+// withdrawReturnedLine takes an untouched line out of the prompt again.
+func (q *Queue) withdrawReturnedLine() {
+	if q.Prompt.untouched && !q.Prompt.editor.ShowsHistory() {
+		q.kept = slices.Insert(q.kept, 0, q.Prompt.take())
+	}
+}
+
+// closeDrafts turns the drafts of the current place into held lines. The user has written another message since, and
+// does not expect to continue them.
+func (q *Queue) closeDrafts() {
+	for i, u := range q.kept {
+		q.kept[i].Held = u.Held || q.isHere(u)
+	}
+}
+
+// Stashed returns the drafts of other places, oldest first.
+func (q *Queue) Stashed() []Draft {
+	return groupByPlace(slices.DeleteFunc(slices.Clone(q.kept), q.isNear))
+}
+
+// fits reports whether drafts are within the limits.
+func fits(all ...Draft) bool {
+	size, places := 0, map[string]bool{}
+	for _, d := range all {
+		places[d.Place] = true
+		for _, u := range d.Lines {
+			size += lineOverhead + len(u.Text)
 		}
+	}
+	return size <= maxDraftBytes && len(places) <= MaxDrafts
+}
+
+// HasSpaceFor reports whether d can be stored without evicting another draft.
+func (q *Queue) HasSpaceFor(d Draft) bool { return fits(append(q.Stashed(), d)...) }
+
+// Stash adds d to the draft of its place, and returns the oldest drafts if they no longer fit. If d alone is too
+// large, Stash returns d instead.
+func (q *Queue) Stash(d Draft) (evicted []Draft) {
+	if !fits(d) {
+		return []Draft{d}
+	}
+	for _, u := range d.Lines {
+		u.Audience.Place, u.Audience.joined = d.Place, d.Joined
+		q.keep(u)
+	}
+	for all := q.Stashed(); !fits(all...); all = all[1:] {
+		evicted = append(evicted, q.TakeStashed(func(place string, _ id.Event) bool { return place == all[0].Place })...)
+	}
+	return evicted
+}
+
+// TakeStashed removes and returns the drafts of the other places that match.
+func (q *Queue) TakeStashed(match func(place string, joined id.Event) bool) []Draft {
+	return groupByPlace(q.takeKept(func(u Unsent) bool { return !q.isNear(u) && match(u.Audience.Place, u.Audience.joined) }))
+}
+
+// Drafts returns all unsent messages by place. The draft of the current place, if any, comes last.
+func (q *Queue) Drafts() []Draft {
+	lines := q.Returned()
+	if u := q.Prompt.value(); strings.TrimSpace(u.Text) != "" {
+		lines = slices.Insert(lines, 0, u)
 	}
 	for _, l := range q.waiting {
-		add(0, l.Draft)
 		if l.Says() {
-			add(len(to.Lines), l.Typed)
-		} else if l.Moves() {
-			to = &later
+			lines = append(lines, l.held())
 		}
 	}
-	add(0, q.screen.Editor.Typed())
-	return slices.DeleteFunc(append(slices.Clone(q.parked), later, own), func(d Draft) bool { return len(d.Lines) == 0 })
+	elsewhere := groupByPlace(slices.DeleteFunc(slices.Clone(lines), q.isHere))
+	here := groupByPlace(slices.DeleteFunc(lines, func(u Unsent) bool { return !q.isHere(u) }))
+	return slices.Concat(q.Stashed(), elsewhere, here)
 }
 
-// PushPlaceSwitchShortcut queues a keyboard shortcut that switches places. The draft is moved from the prompt into
-// the queued line, because the following keystrokes are for the new place.
-func (q *Queue) PushPlaceSwitchShortcut(key string) {
-	ed := q.screen.Editor
-	l, _ := chat.ParseKey(key, ed.Typed())
-	ed.SetDraft("")
-	if strings.TrimSpace(l.Draft) == "" {
-		l.Draft = ""
-	}
-	q.Push(l)
-	q.recordRequestedPlaceSwitch()
-}
-
-// returnDraftToPrompt takes the draft that was saved with a queued place-switching shortcut, and makes it the next
-// line to go back into the prompt.
-func (q *Queue) returnDraftToPrompt(l chat.Line) {
-	if l.Draft != "" {
-		q.returned = slices.Insert(q.returned, 0, l.Draft)
+// SaveToHistory appends the unsent lines of a place to the prompt history, and notifies the user.
+func (q *Queue) SaveToHistory(title string, lines ...Unsent) {
+	if len(lines) > 0 {
+		q.Prompt.remember(lines...)
+		q.screen.ShowResponse(q.screen.Text("What you typed for %s was not sent. To get it back, press Up.", title))
 	}
 }

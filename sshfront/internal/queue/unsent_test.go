@@ -82,9 +82,12 @@ func TestDraftIsNotSentAfterKeyMovesToAnotherIdentity(t *testing.T) {
 	n := w.NickStatus("alice")
 	w.MustApply(w.N1.Inc, fsm.OpenCode{Session: n.Live[0], Token: n.Token, Proof: keyring.Proof{1}})
 	w.MustApply(w.N1.Inc, fsm.AddKey{Key: testkey.ID("dave").First(), Proof: keyring.Proof{1}})
-	dave.WaitForText("What you typed for @alice was not sent. To get it back, press Up.")
-	dave.WaitForText("#lobby alice> ")
-	dave.AssertNotShown("#lobby alice> the")
+	dave.WaitForText("#lobby alice> the password is hunter2")
+	dave.Type("\r")
+	dave.WaitForText("Not sent, because you were moved to #lobby.")
+	if said := w.LobbyTexts(); said != "" {
+		t.Errorf("said in the lobby: %q", said)
+	}
 }
 
 func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
@@ -102,10 +105,12 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 	m.SetHealth(session.Serving, 0)
 	m.Seat().ForceDetach(&refused)
 	alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")
-	alice.WaitForText("Another nickname [alice2]: ")
+	alice.WaitForText("Another nickname [alice2]: draft")
 	alice.Type("\r")
-	s := alice.WaitForText("#lobby alice2> ")
-	if strings.Contains(s, "]: draft") || strings.Contains(s, "alice2> one") {
+	alice.WaitForText("was not taken as a nickname")
+	alice.Type("\r")
+	s := alice.WaitForText("#lobby alice2> draft")
+	if strings.Contains(s, "alice2> one") {
 		t.Errorf("what was typed stands in another prompt:\n%s", s)
 	}
 }

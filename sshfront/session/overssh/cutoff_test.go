@@ -133,13 +133,13 @@ func TestUnsentLinesReturnToPromptAfterReattach(t *testing.T) {
 
 // Text typed before the user can have seen a restored line is not appended to that line. The same holds for text that
 // arrives together with the key that emptied the prompt.
-func TestTypeAheadIsNotAppendedToRestoredDraft(t *testing.T) {
+func TestTypingIsNotAppendedToHeldLine(t *testing.T) {
 	for _, c := range []struct {
 		glance time.Duration
 		typed  string
 		want   string
 	}{
-		{time.Hour, "three\r", "three"}, {time.Hour, "\x1b[200~three\x1b[201~\r", "three"}, {time.Nanosecond, " and three\r", "one and three"},
+		{time.Hour, "three\r", "three"}, {time.Hour, "\x1b[200~three\x1b[201~\r", "three"}, {time.Nanosecond, "three\r", "three"},
 		{time.Hour, "\x05 and three\r", "one and three"}, {time.Hour, "\x03three\r", "three"}, {time.Hour, "\rthree\r", "one|three"},
 	} {
 		m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *session.Limits) { l.Glance = c.glance })
@@ -433,9 +433,6 @@ func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {
 		m.HealPartition(alice)
 		alice.WaitForText("What you typed for another room or DM was not sent.")
 		alice.WaitForText("#lobby alice> one")
-		alice.Type("\r")
-		alice.WaitForText("you are still in #lobby")
-		time.Sleep(time.Second) // Give alice time to read the notice.
 		alice.Type("\r")
 		alice.WaitForText("alice  one")
 		alice.Type("\x1b[A\x1b[A")

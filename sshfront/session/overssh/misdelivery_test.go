@@ -283,7 +283,7 @@ func TestTerminalJoinsLobbyWhenUserLeavesLastRoomFromAnotherClient(t *testing.T)
 		client := o.H1.LogInBot("alice", "")
 		client.Send(`{"do":"leave","room":"#ops"}`)
 		client.WaitForEvent("done")
-		o.Press(alice, "", "hello\r")
+		o.Press(alice, "", "\x03hello\r")
 		o.AssertAlicePosted("#lobby", "hello")
 	})
 }

@@ -96,9 +96,9 @@ func TestKickedUserIsNotifiedAndMovedToLobby(t *testing.T) {
 	carol.WaitForText("--  bob was banned by alice for 2 h: again and again")
 	alice.WaitForText("bob is banned from #ops for 2 h.")
 	bob.WaitForText("#lobby bob> ")
-	bob.WaitForText("What you typed for #ops was not sent. To get it back, press Up.")
-	bob.Type("\x1b[A") // The draft reaches another room's prompt only if bob recalls it.
 	bob.WaitForText("#lobby bob> for ops alone")
+	bob.Type("\r")
+	bob.WaitForText("Not sent, because you were moved to #lobby.")
 	bob.Type("\x03/join ops\r")
 	bob.WaitForText("You are banned from #ops by alice for 2 h more: again and again.")
 	alice.Type("/invite bob\r")
@@ -249,7 +249,7 @@ func TestInputAfterRefusedPlaceSwitchIsNotPostedInOldPlace(t *testing.T) {
 	carol.WaitForText("bob  hello bots")
 	carol.Type("/join #lobby\r/join #ops\rtyped ahead\r/names\r")
 	carol.WaitForText("That room is private.")
-	carol.WaitForText("Not done: /names")
+	carol.WaitForText("#lobby, 3: alice, bob, carol")
 	carol.WaitForText("#lobby carol> typed ahead")
 	bot.In.Close()
 	if got := bot.WaitExit(); got != 1 {
@@ -361,7 +361,7 @@ func TestCommandIsNotAppendedToRestoredDraft(t *testing.T) {
 }
 
 // A draft that is hidden by a Ctrl-R history search is treated like any other draft.
-func TestKickDuringHistorySearchMovesDraftToHistory(t *testing.T) {
+func TestKickDuringHistorySearchHoldsDraft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
@@ -369,13 +369,10 @@ func TestKickDuringHistorySearchMovesDraftToHistory(t *testing.T) {
 		bob.Type("for ops only\x12")
 		bob.WaitForText("not found [for ops only]:")
 		alice.Type("/kick bob out\r")
-		bob.WaitForText("What you typed for #ops was not sent. To get it back, press Up.")
-		bob.Type("\x1b[27u\r")  // Press Esc, then Enter.
-		time.Sleep(time.Second) // Give bob time to notice the new room.
-		bob.Type("here\r")
-		bob.WaitForText("you typed it before you saw")
-		time.Sleep(time.Second)
-		bob.Type("\r")
+		bob.WaitForText("You were kicked")
+		bob.Type("\x1b[27u\r") // Press Esc, then Enter.
+		bob.WaitForText("you were moved to #lobby")
+		bob.Type("\x03here\r")
 		alice.Type("/join #lobby\r")
 		alice.WaitForText("bob  here")
 		bob.Type("unfinished\x12")

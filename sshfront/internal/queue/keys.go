@@ -1,0 +1,174 @@
+package queue
+
+import (
+	"slices"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/line"
+)
+
+// beforeKey decides which line a key belongs to. The editor calls it before it applies the key.
+func (q *Queue) beforeKey(key line.Key, r rune) {
+	p := &q.Prompt
+	switch {
+	case p.editor.Blank():
+		p.begin(q.newLine())
+		if key == line.KeyYank || key == line.KeyUndo {
+			p.line.Target = withSelection(p.line.Target, p.erasedEdit)
+		}
+	case !p.untouched:
+	case key == line.KeyHistory || p.editor.ShowsHistory():
+		if key == line.KeyEnter { // The history entry replaces the returned line.
+			p.begin(q.newLine())
+			p.droppedEntry = 0
+		}
+	case (key == line.KeyText || key == line.KeyYank) && !q.continuesReturnedLine(r):
+		q.beginLineBelowReturnedLine(r)
+	default:
+		q.openReturnedLine(key)
+	}
+	if p.line.Target.Shown.IsZero() { // The line was begun during the login.
+		p.line.Target = withSelection(q.view.Target(), p.line.Target)
+	}
+	if key == line.KeyEdit && p.isEdit() {
+		p.erasedEdit = chat.Target{}
+		if t := p.Target(); t.Whole {
+			p.erasedEdit = t
+		}
+	}
+	if key == line.KeyEnter {
+		p.line = p.value() // The editor is about to clear the text.
+	}
+}
+
+// newLine returns the value of a line whose first key has just arrived.
+func (q *Queue) newLine() Unsent {
+	if q.Idle() { // Otherwise the key may have waited in a buffer, and is no sign of a pause.
+		q.sight.endDoubtAfterPause()
+	}
+	a := q.destination()
+	a.unseen = (q.sight.unreceived() | q.sight.doubt) &^ (refilled | pasted)
+	if a.behind != 0 {
+		a.unseen &^= ofPlace
+	}
+	if q.isInPaste() {
+		a.unseen |= pasted
+	}
+	return Unsent{Audience: a, Target: q.view.Target()}
+}
+
+// continuesReturnedLine reports whether a character is appended to the line that has returned to the prompt. Only a
+// draft is continued, and only by a user who can know that it is there.
+func (q *Queue) continuesReturnedLine(r rune) bool {
+	blind := q.newLine().Audience.unseen&ofPlace != 0 || !q.sight.hasSeenRefill()
+	return !q.Prompt.line.Held && !blind && !isSlash(r)
+}
+
+func isSlash(r rune) bool { return chat.StartsWithSlash([]byte(string(r))) }
+
+// beginLineBelowReturnedLine makes the returned line wait above the prompt, and begins a line with r.
+func (q *Queue) beginLineBelowReturnedLine(r rune) {
+	returned, next := q.Prompt.take(), q.newLine()
+	if returned.Held && !isSlash(r) && chat.Parse(returned.Text).Private() {
+		next.Audience.unseen |= stayed // The user may believe that they continue the direct message.
+	}
+	if q.FreeSlots() < 0 {
+		q.showNotSent(returned.Text)
+	} else {
+		q.kept = slices.Insert(q.kept, 0, returned)
+	}
+	q.Prompt.begin(next)
+}
+
+// openReturnedLine applies the first key to a returned line. An Enter that was pressed before a held line reached the
+// screen leaves it untouched, and so confirms nothing.
+func (q *Queue) openReturnedLine(key line.Key) {
+	p, unseen := &q.Prompt, q.newLine().Audience.unseen
+	if p.line.Held {
+		if key == line.KeyEnter && (q.sight.unreceived()&refilled != 0 || q.isInPaste()) {
+			return
+		}
+		unseen = q.sight.unreceived()
+	}
+	p.line.Audience.unseen |= unseen & (ofPlace | question)
+	p.open()
+}
+
+// Enter returns the value of the text that the editor has submitted. It returns false if the line stays in the prompt.
+func (q *Queue) Enter(text string) (Unsent, bool) {
+	u := q.Prompt.line
+	u.Text = text
+	q.mayRefill = true
+	if q.Prompt.untouched {
+		q.Prompt.put(u)
+		return u, false
+	}
+	if u.Held && u.Audience.unseen&ofPlace == 0 {
+		q.sight.doubt = 0
+	}
+	return u, true
+}
+
+// Interrupt handles Ctrl-C, for which the editor has dropped the text.
+func (q *Queue) Interrupt() {
+	q.Prompt.untouched = false
+	q.Prompt.selected = id.Event{}
+	q.mayRefill = true
+	if !q.screen.IsPipe() {
+		q.sight.doubt = 0
+	}
+}
+
+// LeaveInPrompt puts back an entered line that cannot be queued. If more is true, the line is part of a paste, whose
+// next row follows.
+func (q *Queue) LeaveInPrompt(l Line, more bool) {
+	if l.Moves() {
+		q.RefuseSwitch()
+	}
+	q.Prompt.put(l.held())
+	if more {
+		q.Prompt.Rewrite(l.Typed + "\n")
+		q.Prompt.open()
+	}
+}
+
+// BeginEdit puts an /edit line for a message into the prompt. Unless replace is true, the line waits while the prompt
+// or the queue is in use.
+func (q *Queue) BeginEdit(text string, of id.Event, replace bool) {
+	u := Unsent{Text: line.Sanitize(text), Audience: Audience{Place: q.here}}
+	u.Target = withSelection(q.view.Target(), chat.Target{Pick: of, Whole: true})
+	if replace || (q.Prompt.editor.Blank() && q.Idle()) {
+		q.Prompt.selected = id.Event{}
+		q.Prompt.put(u)
+		q.Prompt.open()
+	} else {
+		q.keep(u)
+	}
+}
+
+// EditNewest moves the newest unsent line into the prompt, which must be empty.
+func (q *Queue) EditNewest() {
+	if n := len(q.waiting); n > 0 {
+		l := q.waiting[n-1]
+		q.waiting = q.waiting[:n-1]
+		if l.number != 0 {
+			q.follow(l.number, Audience{Place: UnknownPlace})
+			q.pendingSwitch = l.Audience.behind
+		}
+		if l.Key != "" {
+			q.Prompt.Rewrite("")
+			q.restoreFirst(func(u Unsent) bool { return u.Audience.behind == l.Audience.behind && q.isNear(u) })
+			return
+		}
+		q.kept = append(q.kept, l.held())
+	}
+	for i, u := range slices.Backward(q.kept) {
+		if q.isNear(u) {
+			q.kept = slices.Delete(q.kept, i, i+1)
+			q.Prompt.put(u)
+			q.Prompt.open()
+			return
+		}
+	}
+}

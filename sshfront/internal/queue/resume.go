@@ -1,0 +1,215 @@
+package queue
+
+import (
+	"cmp"
+	"hash/crc32"
+	"slices"
+	"strings"
+
+	"moniker/sshfront/chat"
+	"moniker/sshfront/resume"
+	"moniker/sshfront/safe"
+)
+
+// This file converts the queue to and from the state that "moniker chat" carries between nodes of any release. That
+// state has bare texts, and two lists for the rest of their values. The lists name their lines by checksums and in
+// order, so that equal texts keep their own values.
+
+// maxRestoredLines bounds each list of lines that a client brings.
+const maxRestoredLines = 2 * MaxLines
+
+// The values of resume.Ahead.Why.
+const (
+	whyMoved byte = iota
+	whyStayed
+	whyNotParted
+	whyOpened
+)
+
+func checksum(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
+
+// Save writes the unsent input into st, whose Typed field must be set. encode returns the wire form of an entered line.
+func (q *Queue) Save(st *resume.State, encode func(chat.Line) resume.Line) {
+	typed, p := st.Typed, &q.Prompt
+	tie := func(place string, u Unsent) {
+		if t := u.Target; t.Picked() {
+			typed.Pick.Tied = append(typed.Pick.Tied, resume.Tie{In: checksum(place), Sum: checksum(u.Text), Pick: t.Pick, Whole: t.Whole})
+		}
+	}
+	save := func(place string, lines []Unsent) []string {
+		for _, u := range lines {
+			tie(place, u)
+			typed.Pick.Origins = append(typed.Pick.Origins, resume.Origin{
+				In: checksum(place), Sum: checksum(u.Text), Shown: u.Target.Shown, PrivateRoom: u.Target.PrivateRoom, Held: u.mustStayApart(),
+			})
+		}
+		return Texts(lines)
+	}
+	st.Drafts = &[]resume.Draft{}
+	for _, d := range q.Stashed() {
+		*st.Drafts = append(*st.Drafts, resume.Draft{Place: d.Place, Joined: d.Joined, Lines: save(d.Place, d.Lines)})
+	}
+	lines, back := q.waiting, q.Returned()
+	if q.request.line.Typed != "" {
+		lines = slices.Concat([]Line{{Line: q.request.line}}, lines)
+	}
+	var ofShortcuts []Unsent
+	for _, l := range lines {
+		saved := encode(l.Line)
+		i := slices.IndexFunc(back, func(u Unsent) bool { return u.Audience.behind == l.Audience.behind })
+		if l.Key != "" && i >= 0 {
+			saved.Drafted = true
+			ofShortcuts = append(ofShortcuts, back[i])
+			back = slices.Delete(back, i, i+1)
+		}
+		typed.Lines = append(typed.Lines, saved)
+	}
+	typed.Back = save(q.here, append(back, ofShortcuts...))
+	for _, entry := range p.editor.Entries() {
+		if u, is := entry.Tag.(Unsent); is {
+			tie(u.Audience.Place, u)
+		}
+	}
+	target := p.Target()
+	typed.Pick.Target = resume.Target(target)
+	typed.Pick.OfText = target.Pick != p.selected
+	typed.Held = p.untouched && p.line.Held && !p.editor.ShowsHistory()
+	typed.Ahead = q.saveSight()
+}
+
+func (q *Queue) saveSight() resume.Ahead {
+	var draft change
+	if a := q.Prompt.line.Audience; !q.Prompt.editor.Blank() {
+		draft = a.unseen | q.placeDoubt(a)
+	}
+	unreceived := q.sight.unreceived()
+	window := func(c change) resume.Window { return resume.Window{Open: unreceived&c != 0, Begun: draft&c != 0} }
+	saved := resume.Ahead{
+		Doubt: window(ofPlace), Next: q.sight.doubt != 0,
+		Paste: resume.Window{Open: q.isInPaste(), Begun: draft&pasted != 0}, Address: q.paste.address, Surely: q.paste.isText,
+		News: window(newSender | question), Reply: draft&recipient != 0,
+	}
+	switch (draft | unreceived | q.sight.doubt) & ofPlace {
+	case stayed:
+		saved.Why = whyStayed
+	case opened:
+		saved.Why = whyOpened
+	}
+	return saved
+}
+
+// savedValues holds the entries of a resume state that no restored line has used yet.
+type savedValues resume.Pick
+
+// takeSelection returns the selected message of a text in a place.
+func (v *savedValues) takeSelection(place, text string) (t chat.Target) {
+	in, sum := checksum(place), checksum(text)
+	if i := slices.IndexFunc(v.Tied, func(t resume.Tie) bool { return t.Sum == sum && (t.In == in || t.Whole) }); i >= 0 {
+		t.Pick, t.Whole = v.Tied[i].Pick, v.Tied[i].Whole
+		v.Tied = slices.Delete(v.Tied, i, i+1)
+	}
+	return t
+}
+
+// take returns the values of texts in a place.
+func (v *savedValues) take(place string, texts []string) (lines []Unsent) {
+	for _, text := range texts {
+		u := Unsent{Text: safe.Text(text), Audience: Audience{Place: place}, Target: v.takeSelection(place, text)}
+		in, sum := checksum(place), checksum(text)
+		if i := slices.IndexFunc(v.Origins, func(o resume.Origin) bool { return o.In == in && o.Sum == sum }); i >= 0 {
+			o := v.Origins[i]
+			u.Target.Shown, u.Target.PrivateRoom = o.Shown, o.PrivateRoom
+			u.Held = o.Held
+			v.Origins = slices.Delete(v.Origins, i, i+1)
+		}
+		lines = append(lines, u)
+	}
+	return lines
+}
+
+func firstN[T any](all []T, n int) []T { return all[:min(len(all), n)] }
+
+// RestoreDrafts restores the drafts of other places, and returns those that do not fit. It removes the entries that
+// it has used from st.
+func (q *Queue) RestoreDrafts(st *resume.State) (evicted []Draft) {
+	values := (*savedValues)(&cmp.Or(st.Typed, &resume.Typed{}).Pick)
+	for _, d := range *cmp.Or(st.Drafts, &[]resume.Draft{}) {
+		lines := values.take(d.Place, firstN(d.Lines, maxRestoredLines))
+		evicted = append(evicted, q.Stash(Draft{Place: safe.Line(d.Place), Joined: d.Joined, Lines: lines})...)
+	}
+	return evicted
+}
+
+// RestoreLines restores the entered and the returned lines. decode returns the line to run, or false if the line must
+// return to the prompt. A blank line is dropped.
+func (q *Queue) RestoreLines(saved *resume.Typed, decode func(resume.Line) (chat.Line, bool)) {
+	lines := firstN(saved.Lines, maxRestoredLines)
+	back := (*savedValues)(&saved.Pick).take(q.here, saved.Back)
+	ofShortcuts := make([]Unsent, len(lines))
+	for i, l := range slices.Backward(lines) {
+		if n := len(back) - 1; l.Drafted && n >= 0 {
+			ofShortcuts[i], back = back[n], back[:n]
+		}
+	}
+	q.kept = append(q.kept, firstN(back, maxRestoredLines)...)
+	q.closeDrafts()
+	for i, wire := range lines {
+		if u := ofShortcuts[i]; u.Text != "" {
+			u.Audience = q.destination()
+			q.kept = slices.Insert(q.kept, 0, u)
+		}
+		parsed, runs := decode(wire)
+		l := Line{Line: parsed, Audience: q.destination()}
+		switch {
+		case strings.TrimSpace(l.Typed) == "":
+		case runs:
+			q.Push(l)
+		default:
+			q.keep(l.held())
+		}
+	}
+}
+
+// RestorePrompt restores the history, the line in the prompt and the doubt. It follows RestoreLines.
+func (q *Queue) RestorePrompt(st *resume.State) {
+	p, typed := &q.Prompt, st.Typed
+	var history []Unsent
+	for _, text := range *cmp.Or(st.History, &[]string{}) {
+		target := (*savedValues)(&typed.Pick).takeSelection(q.here, text)
+		history = append(history, Unsent{Text: text, Audience: Audience{Place: q.here}, Target: target})
+	}
+	p.remember(history...)
+	p.editor.GoOn(*st.Live)
+	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: chat.Target(typed.Pick.Target), Held: typed.Held}
+	p.untouched = typed.Held
+	if !typed.Pick.OfText {
+		p.selected = typed.Pick.Pick
+	}
+	q.restoreSight(typed.Ahead)
+}
+
+func (q *Queue) restoreSight(saved resume.Ahead) {
+	why := moved
+	switch saved.Why {
+	case whyStayed, whyNotParted:
+		why = stayed
+	case whyOpened:
+		why = opened
+	}
+	if saved.Next || saved.Doubt.Open { // The receipt is lost with its node.
+		q.sight.doubt = why
+	}
+	if saved.News.Open {
+		q.record(newSender)
+	}
+	q.paste = pasteGuard{address: safe.Line(saved.Address), isText: saved.Surely, prefixed: saved.Paste.Begun}
+	if saved.Paste.Open {
+		q.extendPaste()
+	}
+	begun := map[change]bool{why: saved.Doubt.Begun, newSender: saved.News.Begun, recipient: saved.Reply, pasted: saved.Paste.Begun}
+	for c, is := range begun {
+		if is {
+			q.Prompt.line.Audience.unseen |= c
+		}
+	}
+}

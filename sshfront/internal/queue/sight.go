@@ -1,0 +1,122 @@
+package queue
+
+import "time"
+
+// change is a set of kinds of output that alter what a line would do.
+type change uint16
+
+const (
+	moved     change = 1 << iota // the user is in a place that they did not name
+	stayed                       // a switch has failed
+	lost                         // the user was put out of their place
+	opened                       // the room is no longer private
+	newSender                    // /reply has another recipient
+	recipient                    // /reply was expanded to that other recipient
+	question                     // the next line may answer a question
+	refilled                     // a line has returned to the prompt
+	pasted                       // a direct message was cut from a paste
+
+	ofPlace = moved | stayed | lost | opened
+)
+
+// A ping travels behind its output, so an answer to the output can overtake the receipt. A first key waits this long
+// for the receipt. A script needs more than a person, because it answers at once.
+const (
+	personReceiptWait = 25 * time.Millisecond
+	scriptReceiptWait = 250 * time.Millisecond
+)
+
+// sight tracks which changes the user cannot have seen.
+type sight struct {
+	fresh     change // changes for which no receipt has been requested
+	requested change // changes that the receipt in flight covers
+	inFlight  bool   // a receipt has been requested and has not arrived
+	doubt     change // why the place is in doubt; zero if it is not
+
+	// A script does not read the screen, and shows by a pause that it has moved on.
+	scriptPause time.Duration // zero for a person and for a pipe
+	doubtSince  time.Time
+	refilledAt  time.Time
+}
+
+func (s *sight) unreceived() change { return s.fresh | s.requested }
+
+func (s *sight) endDoubtAfterPause() {
+	if s.scriptPause > 0 && s.fresh&ofPlace == 0 && time.Since(s.doubtSince) >= s.scriptPause {
+		s.doubt = 0
+	}
+}
+
+func (s *sight) hasSeenRefill() bool {
+	return s.unreceived()&refilled == 0 && time.Since(s.refilledAt) >= s.scriptPause
+}
+
+// settlePlace records that the user knows where they are.
+func (s *sight) settlePlace() {
+	s.fresh &^= ofPlace
+	s.requested &^= ofPlace
+	s.doubt = 0
+}
+
+// record records a change that the next output shows. A pipe has no screen, and gives no receipts.
+func (q *Queue) record(c change) {
+	if !q.screen.IsPipe() {
+		q.sight.fresh |= c
+	}
+}
+
+// doubtPlace puts the current place in doubt.
+func (q *Queue) doubtPlace(why change) {
+	q.record(why)
+	q.sight.doubt = why
+}
+
+// RoomOpened records that the current room is no longer private.
+func (q *Queue) RoomOpened() { q.record(opened) }
+
+// SenderChanged records that /reply has another recipient.
+func (q *Queue) SenderChanged() { q.record(newSender) }
+
+// Asked records a question, which only a line that is begun later can answer.
+func (q *Queue) Asked() {
+	q.record(question)
+	q.Prompt.line.Audience.unseen |= question
+	for i := range q.waiting {
+		q.waiting[i].Audience.unseen |= question
+	}
+}
+
+// RecognizePerson records that the client is "moniker chat", or a terminal that has answered the probe of the screen.
+func (q *Queue) RecognizePerson() { q.sight.scriptPause = 0 }
+
+// MayBeScript reports whether the client has a pty and has not been recognized as a person's.
+func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
+
+// RequestReceipt asks for a receipt if a change needs one. whenReceived must call its argument once the client has
+// received the output so far. Only one request is in flight.
+func (q *Queue) RequestReceipt(whenReceived func(func())) {
+	s := &q.sight
+	if s.fresh == 0 || s.inFlight {
+		return
+	}
+	if s.fresh&ofPlace != 0 {
+		s.doubtSince = time.Now()
+	}
+	s.requested, s.fresh = s.fresh, 0
+	s.inFlight = true
+	whenReceived(func() {
+		s.requested = 0
+		s.inFlight = false
+	})
+}
+
+// ReceiptWait returns how long input that has just arrived should wait for the receipt in flight.
+func (q *Queue) ReceiptWait() time.Duration {
+	switch {
+	case !q.sight.inFlight || q.Prompt.IsOpen():
+		return 0
+	case q.MayBeScript():
+		return scriptReceiptWait
+	}
+	return personReceiptWait
+}

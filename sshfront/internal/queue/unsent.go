@@ -1,0 +1,109 @@
+package queue
+
+import (
+	"strings"
+
+	"moniker/fsm/draft"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/record"
+)
+
+// UnknownPlace is the place of a line that was begun behind a switch that has not succeeded.
+const UnknownPlace = "elsewhere"
+
+// Unsent is a line that the cluster has not accepted.
+type Unsent struct {
+	Text     string
+	Audience Audience
+	Target   chat.Target // the selected message, and what the screen showed at the first key
+	Held     bool        // the line is complete, and waits for the user's decision
+}
+
+// Audience says for whom a line was typed.
+type Audience struct {
+	Place  string
+	joined id.Event // tells the room from a later one with the same name; set when the user leaves the room
+	behind int      // number of the pending switch that decides Place, or zero
+	unseen change   // the changes that the user may not have seen at the first key
+}
+
+// Line is an entered and parsed Unsent.
+type Line struct {
+	chat.Line
+	Audience Audience
+	number   int // set if the line may switch places
+}
+
+// held returns the line as a value that waits for the user's decision.
+func (l Line) held() Unsent {
+	u := Unsent{Text: l.Typed, Audience: l.Audience, Target: l.Target, Held: true}
+	if !l.Points() { // The selection has stayed in the prompt.
+		u.Target = withSelection(u.Target, chat.Target{})
+	}
+	return u
+}
+
+// PrecedesQuestion reports whether the line was begun before the user saw the last question, and so cannot answer it.
+func (l Line) PrecedesQuestion() bool { return l.Audience.unseen&question != 0 }
+
+// withSelection returns t with the selected message of another target.
+func withSelection(t, from chat.Target) chat.Target {
+	t.Pick, t.Whole = from.Pick, from.Whole
+	return t
+}
+
+// isMessageCommand reports whether text is a command that acts on an existing message, such as /edit or /delete.
+func isMessageCommand(text string) bool {
+	l := chat.Parse(text)
+	return l.Points() && !l.Plain()
+}
+
+// mustStayApart reports whether typing may not continue the line after another session has restored it.
+func (u Unsent) mustStayApart() bool { return u.Held || u.Audience.unseen&ofPlace != 0 }
+
+// The cluster stores a draft line as text. A line with more to say begins with flags, the ID of its selected message
+// and a space. Each flag is one of two characters that users cannot type. The flags say whether the line is an edit,
+// whether its room was private, and whether it is held. Releases 0.3.0 and 0.4.0 write and read only the first.
+const (
+	flagOff = "\x01"
+	flagOn  = "\x02"
+)
+
+// Encode returns the line as the cluster stores it.
+func (u Unsent) Encode() string {
+	head := ""
+	for _, on := range []bool{u.Target.Whole, !u.Target.PrivateRoom.IsZero(), u.mustStayApart()} {
+		if on {
+			head += flagOn
+		} else {
+			head += flagOff
+		}
+	}
+	head += record.ID(u.Target.Pick).String()
+	if strings.Trim(head, flagOff) == "" || len(head)+len(u.Text) >= draft.MaxBytes {
+		return u.Text
+	}
+	return head + " " + u.Text
+}
+
+// Decode returns a draft that the cluster has stored. joined is the event at which the user joined its room.
+func Decode(saved draft.Draft, joined id.Event) Draft {
+	d := Draft{Place: saved.Place, Joined: joined}
+	for _, stored := range saved.Lines {
+		u := Unsent{Text: stored, Target: chat.Target{Shown: id.Event{Index: saved.Kept}}}
+		head, text, _ := strings.Cut(stored, " ")
+		pick := strings.TrimLeft(head, flagOff+flagOn)
+		isOn := func(i int) bool { return i < len(head) && head[i] == flagOn[0] }
+		if pick != head && (*record.ID)(&u.Target.Pick).UnmarshalText([]byte(pick)) == nil {
+			u.Text = text
+			u.Target.Whole = isOn(0)
+			if isOn(1) {
+				u.Target.PrivateRoom = joined
+			}
+			u.Held = isOn(2)
+		}
+		d.Lines = append(d.Lines, u)
+	}
+	return d
+}
