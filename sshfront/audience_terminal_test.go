@@ -13,11 +13,13 @@ import (
 )
 
 // typist simulates a user at a terminal. It reads the screen before starting a text and after a long pause, and
-// otherwise types without looking.
+// otherwise types without looking. In writeBlind, it enters several lines before it reads the screen again.
 type typist struct {
 	*simTerminal
-	pending []*markedText
-	done    bool
+	pending      []*markedText
+	clearedAt    time.Time // when the typist last knew that the place was not in doubt
+	hasLeftDraft bool      // a switch may restore a draft, which the next keys would continue
+	done         bool
 }
 
 func newTypist(d *simulation, a *actor) *typist {
@@ -29,7 +31,8 @@ func newTypist(d *simulation, a *actor) *typist {
 		d.spawn(func() { p.runSSHRepeatedly(nodes) })
 	}
 	d.spawn(func() {
-		p.reviewPendingTexts()
+		d.waitForResponses(a)
+		p.clearedAt = time.Now()
 		p.press("\x1b" + oneOf(d, "1", "2"))
 		p.reviewPendingTexts()
 		p.write("")
@@ -98,9 +101,12 @@ func (p *typist) paste(text string) {
 func (p *typist) doRandomAction() {
 	d := p.d
 	switch n := d.rand.IntN(100); {
+	case time.Since(d.start) > warmupDuration && d.chance(20):
+		p.writeBlind()
 	case n < 20:
+		begun := time.Now()
 		p.write("")
-		if shown := p.screen.prompt(); d.chance(30) && shown.place != "" && shown.draft == "" {
+		if shown := p.screen.prompt(); d.chance(30) && shown.place != "" && shown.draft == "" && !p.screen.hasNoticeSince(begun) {
 			p.write("")
 		}
 	case n < 36:
@@ -146,19 +152,14 @@ func (p *typist) switchPlace() {
 	var intended audience
 	key, how := "\r", oneOf(d, "/join", "/join", "/join", "/query", "/query", "Alt-A", "Alt-A", "Alt-digit")
 	switch how {
-	case "/join":
-		intended.places = []string{oneOf(d, simRooms...)}
-		p.typeText("/join " + intended.places[0])
-	case "/query":
-		name := p.chooseName()
-		intended.places = p.nicknameAudience(name).places
-		p.typeText("/query " + name)
-		intended.places = append(intended.places, p.nicknameAudience(name).places...)
+	case "/join", "/query":
+		intended.places = p.typeSwitch(how).places
 	case "Alt-A":
 		key = "\x1ba"
 	default:
 		if hasty { // the draft stays in the old place, and has no audience until reviewPendingTexts finds it
-			_, words := d.newMarkedText(p.actor, "draft", 1, audience{})
+			x, words := d.newMarkedText(p.actor, "draft", 1, audience{})
+			p.leaveDraft(x)
 			p.typeText(words[0])
 		}
 		key, hasty = "\x1b"+oneOf(d, "1", "2", "3"), false
@@ -170,9 +171,6 @@ func (p *typist) switchPlace() {
 	p.press(key)
 	d.pause(50, 250)
 	shown := p.screen.prompt()
-	if shown.place == before && p.screen.hasNoticeSince(pressed) {
-		d.recordDisturbance([]*actor{p.actor}, 0, "%s is refused", how)
-	}
 	switch {
 	case !hasty || shown.place == "" || markPattern.MatchString(shown.draft):
 	case shown.place != before || how == "Alt-A" || p.screen.hasResponseSince(pressed):
@@ -181,9 +179,30 @@ func (p *typist) switchPlace() {
 		if shown.draft == "" {
 			p.writeToAudience(intended, "text after "+how, "")
 		}
-	default:
+	case !p.hasLeftDraft:
 		p.writeToAudience(intended, "text ahead of "+how, "")
 	}
+}
+
+// typeSwitch types /join or /query with a random place, but does not press Enter. It returns the place's audience.
+func (p *typist) typeSwitch(command string) audience {
+	if command == "/join" {
+		place := oneOf(p.d, simRooms...)
+		p.typeText("/join " + place)
+		return audience{places: []string{place}, certain: p.rooms[place]}
+	}
+	name := p.chooseName()
+	intended := p.nicknameAudience(name)
+	p.typeText("/query " + name)
+	intended.places = append(intended.places, p.nicknameAudience(name).places...)
+	return intended
+}
+
+// leaveDraft records that a text ends after its first word, without Enter.
+func (p *typist) leaveDraft(x *markedText) {
+	x.marks = x.marks[:1]
+	x.marks[0].line = nil
+	p.hasLeftDraft = true
 }
 
 // write types an optional command prefix followed by a text. It does nothing unless the screen shows who would
@@ -224,9 +243,8 @@ func (p *typist) writeToAudience(intended audience, how, command string) {
 		p.typeText(words[0])
 		d.pause(1000, 4000)
 		if !strings.Contains(p.screen.prompt().draft, words[0]) {
-			d.recordDisturbance([]*actor{p.actor}, 0, "misses the draft, and stops") // the node cannot know that the next key begins a new text
-
-			x.marks = x.marks[:1] // the second word was never typed
+			p.appendTrace("misses the draft, and stops")
+			p.leaveDraft(x)
 			return
 		}
 		p.typeText(" " + words[1])
@@ -244,7 +262,7 @@ func (p *typist) submitText(x *markedText) {
 }
 
 // reviewPendingTexts waits for the server's responses and checks the outcome of the pending texts. It then resends or
-// discards any text that was returned to the prompt.
+// discards any text that was returned to the prompt, and ends any doubt about the place.
 func (p *typist) reviewPendingTexts() {
 	d := p.d
 	for range 30 {
@@ -264,18 +282,31 @@ func (p *typist) reviewPendingTexts() {
 			d.pause(1000, 2000) // the user reads why the text was returned
 			if p.screen.prompt() == shown {
 				p.resendDraft(shown.draft)
-			} else {
-				d.recordDisturbance([]*actor{p.actor}, 0, "misses the returned text")
 			}
 		case shown.draft != "":
-			p.press("\x03")
+			p.clearPrompt()
 		case shown.hasSelection:
 			p.press(fronttest.KeyEsc)
+		case p.suspectsDoubt():
+			p.clearPrompt()
 		default:
 			return
 		}
 	}
 	d.t.Errorf("seed %d: %s gets no empty prompt:\n%s", d.seed, p.login, p.screen)
+}
+
+// clearPrompt presses Ctrl-C, which discards the line and ends any doubt about the place.
+func (p *typist) clearPrompt() {
+	p.press("\x03")
+	p.clearedAt = time.Now()
+}
+
+// suspectsDoubt reports whether a disturbance or a notice suggests that the place is in doubt. After a failed switch, a
+// kick, a lost place or a held line, the next line would be held however much later it is typed.
+func (p *typist) suspectsDoubt() bool {
+	const responseTime = 20 * time.Millisecond // skips the response to Ctrl-C
+	return !p.disturbedUntil.Before(p.clearedAt) || p.screen.hasNoticeSince(p.clearedAt.Add(responseTime))
 }
 
 // resendDraft sends a returned text to the audience that the screen shows now.

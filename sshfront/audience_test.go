@@ -24,10 +24,11 @@ var (
 
 // TestMessagesReachOnlyTheirAudience simulates users who type at terminals, in moniker chat and over IRC. Between
 // keystrokes, messages arrive, nicknames change owners, users are kicked, connections stall and nodes die. Each text
-// begins and ends with a mark, a unique word that is tagged with the audience shown on the writer's screen. The test
-// checks three invariants:
+// begins and ends with a mark, a unique word that is tagged with the audience that the writer last saw on the screen
+// or asked for. Typists sometimes enter several lines without looking. The test checks four invariants:
 //
 //   - No mark is posted in an unintended place, or shown by any interface to a user outside its audience.
+//   - No message is made of two typed lines. The rows of a paste count as one line.
 //   - Every text is posted or returned to the prompt, or its writer gets a notice. With plain ssh, a text may be lost
 //     when the node dies.
 //   - If nothing disturbs the writer of a text, the text is posted without any further keystroke.
@@ -49,14 +50,11 @@ func forEachSeed(t *testing.T, count int, test func(t *testing.T, seed uint64)) 
 	}
 }
 
-// readingTime is how long a writer needs to notice that a text was returned to the prompt.
-const readingTime = 500 * time.Millisecond
-
 var markPattern = regexp.MustCompile(`m\d{3}x`)
 
 // audience describes where a writer expects a text to be posted.
 type audience struct {
-	places  []string // more than one if the screen is ambiguous
+	places  []string // more than one if the screen is ambiguous; none if the text must not be posted
 	name    string   // the recipient's nickname; empty for a room
 	private bool     // the place is a private room
 	certain bool     // the screen shows no reason to refuse the text
@@ -76,7 +74,8 @@ type markedText struct {
 // may be returned to the prompt and sent again.
 type textMark struct {
 	word     string
-	text     *markedText
+	text     *markedText // the latest attempt to send the mark
+	line     *markedText // the line in which the mark was typed; nil for an unfinished draft, which any line may continue
 	intended audience
 	entered  time.Time
 	posted   *turn.Event // nil until the mark is committed
@@ -92,11 +91,13 @@ type actor struct {
 	rooms          map[string]bool
 	left           map[string]time.Time
 	disturbedUntil time.Time // the end of the last disturbance
-	refusedAt      time.Time // when the user last entered a text that was legitimately refused
 	nodeDiedAt     time.Time // when the user's node last died
 	trace          []string
 	screenText     func() string // returns the screen; may be nil
 }
+
+// isUndisturbedSince reports whether the user had recovered from the last disturbance by t.
+func (a *actor) isUndisturbedSince(t time.Time) bool { return t.Sub(a.disturbedUntil) > recoveryTime }
 
 // conversationPlace returns the place of the conversation with another user.
 func (a *actor) conversationPlace(other id.Identity) string { return room.Conversation(a.who, other) }
@@ -117,7 +118,7 @@ type audienceChecker struct {
 	ownerships map[string][]nickOwnership
 	opened     time.Time // when privateRoom became public; zero while it is private
 
-	entered, delivered, undisturbed int // counts of the texts typed by simulated users
+	entered, delivered, undisturbed int // counts of the typed texts that have an audience
 }
 
 // appendTrace appends a line to the traces of the given users.
@@ -161,7 +162,7 @@ func (c *audienceChecker) formatPlaces(places ...string) string {
 func (c *audienceChecker) newMarkedText(writer *actor, how string, n int, intended audience) (x *markedText, words []string) {
 	x = &markedText{writer: writer, how: how, begun: time.Now(), mustPost: intended.certain}
 	for range n {
-		m := &textMark{word: fmt.Sprintf("m%03dx", len(c.marks)), text: x, intended: intended}
+		m := &textMark{word: fmt.Sprintf("m%03dx", len(c.marks)), text: x, line: x, intended: intended}
 		c.marks[m.word] = m
 		x.marks = append(x.marks, m)
 		words = append(words, m.word)
@@ -217,8 +218,19 @@ func (c *audienceChecker) handleEvent(e turn.Event) {
 		a.rooms[e.Place] = false
 		a.left[e.Place] = time.Now()
 	}
+	c.checkSingleLine(e.Text)
 	for _, m := range c.findMarks(e.Text) {
 		c.checkPosted(m, &e)
+	}
+}
+
+// checkSingleLine checks that all marks of a message were typed in the same line.
+func (c *audienceChecker) checkSingleLine(message string) {
+	marks := slices.DeleteFunc(c.findMarks(message), func(m *textMark) bool { return m.line == nil })
+	for _, m := range marks {
+		if m.line != marks[0].line {
+			c.reportViolation(m.text, "joined lines", "%s and %s are typed in two lines and said as %q", marks[0].word, m.word, message)
+		}
 	}
 }
 
@@ -250,17 +262,15 @@ func (c *audienceChecker) checkOutput(reader *actor, by, output string) {
 // checkOutcome checks that an entered text was neither lost nor needlessly refused. It is called after all responses
 // have arrived. informed is true if the writer got a notice.
 func (c *audienceChecker) checkOutcome(x *markedText, informed bool) {
-	c.entered++
+	if len(x.marks[0].intended.places) > 0 {
+		c.entered++
+	}
 	name := x.marks[0].intended.name
-	undisturbed := x.mustPost && x.begun.Sub(x.writer.disturbedUntil) > recoveryTime && (name == "" || c.isNickStable(name))
-	due := undisturbed && x.begun.Sub(x.writer.refusedAt) > readingTime
+	due := x.mustPost && x.writer.isUndisturbedSince(x.begun) && (name == "" || c.isNickStable(name))
 	if due {
 		c.undisturbed++
 	}
 	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.posted == nil })
-	if missing >= 0 && !undisturbed {
-		x.writer.refusedAt = x.marks[missing].entered
-	}
 	switch {
 	case missing < 0:
 		c.delivered++

@@ -29,6 +29,7 @@ import (
 
 const (
 	privateRoom    = "#hr"
+	closedRoom     = "#board" // a private room to which no user is invited
 	simDuration    = 40 * time.Second
 	warmupDuration = 8 * time.Second // initial period with messages but no faults
 	maxStall       = 1300 * time.Millisecond
@@ -164,6 +165,8 @@ func (d *simulation) runAudienceScenario() *scrollScreen {
 	}
 	d.onIdle = func() { d.checkTypistAndIRCOutput(irc) }
 	d.commit(d.roomOperator, fsm.SetPrivate{Room: privateRoom, On: true})
+	d.commit(d.roomOperator, fsm.Join{Room: closedRoom, Skeletons: fake.Name(closedRoom[1:]).Skeletons})
+	d.commit(d.roomOperator, fsm.SetPrivate{Room: closedRoom, On: true})
 	n3 := d.nodes["n3"].server
 	outsider := d.addActor("eve", "JSON")
 	bot := n3.LogInBot(outsider.login, "")
