@@ -43,14 +43,15 @@ var simRooms = []string{room.Lobby, "#dev", privateRoom}
 // the system under test is idle.
 type simulation struct {
 	audienceChecker
-	rand    *rand.Rand
-	cluster *fakecluster.Cluster
-	cursor  uint64 // position in the cluster's event feed
-	clock   time.Time
-	scripts []*simScript
-	yield   func(time.Duration) bool // suspends the running script
-	running sync.WaitGroup
-	onIdle  func() // runs checks whenever the system is idle; may be nil
+	rand      *rand.Rand
+	cluster   *fakecluster.Cluster
+	cursor    uint64 // position in the cluster's event feed
+	clock     time.Time
+	scripts   []*simScript
+	yield     func(time.Duration) bool // suspends the running script
+	running   sync.WaitGroup
+	onIdle    func()        // runs checks whenever the system is idle; may be nil
+	roundTrip time.Duration // added to the round trip of each new connection
 
 	typists         []*typist
 	users           []*actor // the users under test, who connect to n1 and n2
@@ -306,7 +307,7 @@ func (d *simulation) dial(a *actor, name, node string) (*ssh.Client, error) {
 	d.mu.Lock()
 	d.links[a] = simConn{node, conn.(*fake.Conn), time.Now()}
 	d.mu.Unlock()
-	link := fronttest.Link{Latency: time.Millisecond}
+	link := fronttest.Link{Latency: time.Millisecond, Transit: d.roundTrip}
 	return testkey.Handshake(link.Wrap(conn), testkey.Login(name, a.login))
 }
 

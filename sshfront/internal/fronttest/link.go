@@ -10,6 +10,10 @@ import (
 type Link struct {
 	Latency time.Duration // delays every read; must be set before Wrap
 
+	// Transit is how long written data is in flight. It adds a constant time to each round trip, whereas Latency also
+	// delays the data that arrives during an earlier read. It must be set before Wrap.
+	Transit time.Duration
+
 	mu    sync.Mutex
 	fault fault
 }
@@ -73,6 +77,9 @@ func (l *Link) current() fault {
 
 // Wrap returns a connection that has the link's faults. Closing the connection unblocks its reads and writes.
 func (l *Link) Wrap(nc net.Conn) net.Conn {
+	if l.Transit > 0 {
+		nc = newTransitConn(nc, l.Transit)
+	}
 	return &linkConn{Conn: nc, link: l, closed: make(chan struct{})}
 }
 
