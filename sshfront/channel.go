@@ -12,6 +12,7 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
@@ -156,7 +157,7 @@ func (h *channel) handlePTYRequest(payload []byte) bool {
 	}
 	h.term.PTY, h.term.Term = true, m.Term
 	h.term.Resize(m.Width, m.Height)
-	h.term.Interactive = m.Width > 0 && len(m.Modes) > 1 // an empty mode list still has a terminator byte
+	screen.SetSource(&h.term, m.Width > 0, len(m.Modes) > 1) // an empty mode list still has a terminator byte
 	return true
 }
 

@@ -44,7 +44,12 @@ const (
 	terminal  clientKind = iota // a user with an ordinary SSH client
 	pipe                        // a program, which answers no questions and has no prompt
 	resumable                   // a user with the "moniker chat" client, which can resume on another node
+	script                      // a program whose pty has neither size nor modes; it has a prompt, but does not look at it
 )
+
+// isProgram reports whether the client is known to be a program. Such a client does not paste, does not continue a
+// line of an earlier terminal, and leaves its user's drafts alone.
+func (k clientKind) isProgram() bool { return k == pipe || k == script }
 
 // base holds the state that all components of a session share.
 type base struct {

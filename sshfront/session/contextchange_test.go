@@ -48,7 +48,7 @@ func TestLineIsHeldBackIfUserHasNotSeenRoomBecomePublic(t *testing.T) {
 func TestConfirmationIsIgnoredUntilWarningReachesClient(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/join #mine\rnotes\r", settleTime)
-		carol.typeAndWait("/part\r", pastReactionTime)
+		carol.typeAndWait("/part\r", typingPause)
 		carol.typeAndWait("/part\r", settleTime)
 		r.checkPosted(t, carol, "#mine", "notes")
 		carol.typeAndWait("/part\r", settleTime)
@@ -97,7 +97,7 @@ func TestHeldBackReplyKeepsRecipientAcrossRoomSwitch(t *testing.T) {
 func TestConfirmationIsAcceptedAfterOneRoundTrip(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
 		carol.typeAndWait("/join #mine\rnotes\r", settleTime)
-		carol.typeAndWait("/part\r", slowRTT+pastReactionTime)
+		carol.typeAndWait("/part\r", slowRTT+typingPause)
 		carol.typeAndWait("/part\r", settleTime)
 		r.checkPosted(t, carol, "#mine", "")
 	})

@@ -23,6 +23,7 @@
 //	status.go      updates the prompt and the status row
 //	resume.go      saves and restores the state with which "moniker chat" fails over
 //	keyboard.go    turns bytes into keys and lines; paste.go splits a long paste
+//	script.go      handles the line ends of scripts with a pty
 //	runner.go      sends messages and runs commands, one at a time
 //	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick
 //	suspension.go  detaches an unresponsive client, and reattaches it later

@@ -34,6 +34,7 @@ type keyboard struct {
 	escAt         time.Time // when a lone Esc counts as a key
 	warnedNotUTF8 bool      // the user knows that their terminal does not send UTF-8
 	paste         pasteState
+	lineEnds      lineEnds
 
 	// Each line from "moniker chat" has an idempotency key, which stays the same when the client resends the line to
 	// another node.
@@ -50,7 +51,7 @@ func (k *keyboard) canAcceptInput() bool {
 	switch k.kind {
 	case pipe:
 		return !k.queue.Full()
-	case resumable:
+	case resumable, script:
 		return len(k.queue.Waiting()) < queue.MaxLines || k.mustHoldInput()
 	}
 	return true
@@ -62,17 +63,20 @@ func (k *keyboard) handleInput(p []byte) {
 	if k.paste.isEndMarkerLost(ed.Pasting(), p, now, k.host.Limits.Paste) {
 		ed.EndPaste()
 	}
+	k.checkLineEnds(p)
 	k.paste.inspectInput(p, !k.queue.Prompt.IsOpen())
 	before, replaced := ed.Draft(), ed.Replaced()
 	for k.rest = nil; len(p) > 0 && !k.lifecycle.isClosing(); {
 		n := len(p)
 		switch enter := bytes.IndexByte(p, '\r'); {
-		case k.kind == resumable && !k.canAcceptInput():
+		case k.kind != pipe && !k.canAcceptInput():
 			k.rest, p = p, nil
 			continue
 		case k.kind == resumable:
 			n = 1 // Feed one byte at a time, because a line's idempotency key is its byte offset.
 			k.consumed, k.partial = k.consumed+1, k.partial+1
+		case k.kind == script:
+			n = 1 // Any byte may end the line that fills the queue.
 		case k.kind == terminal && enter >= 0:
 			n = enter + 1
 		}
@@ -139,6 +143,9 @@ func (k *keyboard) expandReply(text string) string {
 // handleEOF handles the end of the client's input.
 func (k *keyboard) handleEOF() {
 	k.ended = true
+	if k.enterDraftByLines() { // The session reports the end again after these lines.
+		return
+	}
 	switch k.kind {
 	case resumable: // "moniker chat" never closes its input, so EOF means that the connection was lost.
 		k.lifecycle.finish(endLinkLost)
@@ -255,7 +262,7 @@ func (k *keyboard) parse(u queue.Unsent, pasted bool) queue.Line {
 
 // detectPaste tells the queue how an entered line arrived, so that the queue can recognize an unbracketed paste.
 func (k *keyboard) detectPaste(l chat.Line, more bool) {
-	if k.kind != pipe {
+	if !k.kind.isProgram() {
 		k.queue.DetectPaste(l, more && !k.paste.enterWasTyped, k.paste.endsLine && !k.paste.enterWasTyped)
 	}
 	k.paste.endsLine = false

@@ -137,7 +137,7 @@ func (l *loginFlow) startClaim(line chat.Line, n lease.Nick) {
 	if !l.user.Named() {
 		l.host.View(func(st *fsm.State) {
 			l.previousLogin = lookupPreviousLogin(st, l.client.Identity(), n.Key)
-			l.placeAmbiguous = l.kind != pipe && isLoginPlaceAmbiguous(st, l.client.Identity(), n.Key)
+			l.placeAmbiguous = !l.kind.isProgram() && isLoginPlaceAmbiguous(st, l.client.Identity(), n.Key)
 		})
 	}
 	l.requestedNick = n.Display

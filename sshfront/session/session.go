@@ -86,6 +86,8 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	iface := host.Terminal
 	if b.screen.IsPipe() {
 		b.kind, iface = pipe, host.Pipe
+	} else if b.screen.IsScript() {
+		b.kind = script
 	}
 	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
 	client.IsHuman = b.kind != pipe

@@ -105,7 +105,7 @@ func (s *shutdown) showUnsent() {
 		s.screen.ShowRefusal(s.screen.Text("It is not known whether your last command was done."))
 	}
 	unsent := q.Drain()
-	piped := s.kind == terminal && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
+	piped := (s.kind == terminal || s.kind == script) && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
 	if draft := strings.TrimSpace(s.screen.Editor.Typed()); piped && draft != "" {
 		unsent = slices.Insert(unsent, 0, draft)
 		q.Prompt.Rewrite("")

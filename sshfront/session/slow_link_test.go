@@ -28,13 +28,13 @@ func (c slowConn) Answers(limit time.Duration) bool {
 }
 
 const (
-	probeAnswer      = "\x1b[1;3R"
-	altA             = "\x1ba"
-	shortRTT         = 20 * time.Millisecond // a key can overtake a receipt by this much
-	slowRTT          = 900 * time.Millisecond
-	verySlowRTT      = 2 * time.Second
-	settleTime       = 10 * time.Second // long enough for all receipts to arrive and for the user to read the screen
-	pastReactionTime = 700 * time.Millisecond
+	probeAnswer = "\x1b[1;3R"
+	altA        = "\x1ba"
+	shortRTT    = 20 * time.Millisecond // a key can overtake a receipt by this much
+	slowRTT     = 900 * time.Millisecond
+	verySlowRTT = 2 * time.Second
+	settleTime  = 10 * time.Second       // long enough for all receipts to arrive and for the user to read the screen
+	typingPause = 700 * time.Millisecond // shorter than slowRTT, and longer than the pause of a script
 )
 
 // typeAndWait sends input, and lets time pass.
@@ -99,7 +99,7 @@ func TestTypeAheadStaysHeldBackAfterUnrelatedCommands(t *testing.T) {
 	for _, keys := range []string{"/msg bob |password\r", "/msg bob |password\r|/who\r", "/part\r", "\x1b9|/part\r", "/part #lobby\r"} {
 		withSlowLink(t, 2*verySlowRTT, func(r *testEnv, carol *client) {
 			for read := range strings.SplitSeq(altA+"|"+keys+"|/|me secret\r", "|") {
-				carol.typeAndWait(read, pastReactionTime)
+				carol.typeAndWait(read, typingPause)
 			}
 			time.Sleep(settleTime)
 			r.checkPosted(t, carol, "#ops", "news")
@@ -226,7 +226,7 @@ func TestJoinWorksWhenHeldBackLinesFillQueue(t *testing.T) {
 func TestTypeAheadOnSlowLinkIsNotAppendedToRestoredDraft(t *testing.T) {
 	for _, keys := range []string{altA + "one\r", "/msg bob zero\rone\r", "/join #a,#b\r/msg bob one\r"} {
 		withSlowLink(t, slowRTT, func(_ *testEnv, carol *client) {
-			carol.typeAndWait(keys, pastReactionTime)
+			carol.typeAndWait(keys, typingPause)
 			carol.typeAndWait("two\r", settleTime)
 			if out := carol.out.String(); strings.Contains(out, "onetwo") || !strings.Contains(out, "two") {
 				t.Errorf("after %q carol was shown\n%s", keys, out)
@@ -260,7 +260,7 @@ func TestPasteProtectionEndsWhenDraftIsCleared(t *testing.T) {
 
 func TestPasteWarningIsRepeatedIfPasteContinuesAfterPause(t *testing.T) {
 	withSlowLink(t, verySlowRTT, func(_ *testEnv, carol *client) {
-		carol.typeAndWait("/msg bob one\rtwo\rthree\r", pastReactionTime)
+		carol.typeAndWait("/msg bob one\rtwo\rthree\r", typingPause)
 		carol.typeAndWait("four\r", settleTime)
 		if out := carol.out.String(); strings.Count(out, "The lines after your direct message") != 2 {
 			t.Errorf("carol was shown\n%s", out)
@@ -282,7 +282,7 @@ func TestLinesAfterRefusedJoinReturnToPromptWithReason(t *testing.T) {
 	for _, keys := range []string{"/join #a,#b\rone\rtwo\r", "/join #a,#b\r|one\r|two\r"} {
 		withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 			for read := range strings.SplitSeq(keys, "|") {
-				carol.typeAndWait(read, pastReactionTime)
+				carol.typeAndWait(read, typingPause)
 			}
 			time.Sleep(settleTime)
 			if out := carol.out.String(); !strings.Contains(out, "you are still in #lobby") {
@@ -330,5 +330,25 @@ func TestPauseBetweenCRAndLFAddsNoBlankLine(t *testing.T) {
 	withSlowLink(t, 0, func(r *testEnv, carol *client) {
 		carol.typeAndWait("\x1b[200~one\r\x00\ntwo\x1b[201~\r", settleTime)
 		r.checkPosted(t, carol, "#lobby", "one\ntwo")
+	})
+}
+
+func TestReceiptForOlderOutputDoesNotCoverLaterChange(t *testing.T) {
+	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
+		carol.typeAndWait(altA, typingPause)
+		carol.typeAndWait(altA, typingPause)
+		carol.typeAndWait("for ops\r", settleTime)
+		r.checkPosted(t, carol, "#lobby", "")
+	})
+}
+
+func TestEnterBeforeHeldLineIsShownConfirmsNothing(t *testing.T) {
+	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
+		carol.typeAndWait("/join #a,#b\r", settleTime)
+		carol.typeAndWait("secret\r", typingPause)
+		carol.typeAndWait("\r", settleTime)
+		r.checkPosted(t, carol, "#lobby", "")
+		carol.typeAndWait("\r", settleTime)
+		r.checkPosted(t, carol, "#lobby", "secret")
 	})
 }

@@ -102,6 +102,9 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 // IsPipe reports whether the client has no terminal, which means that it is a program using stdin and stdout.
 func (s *Screen) IsPipe() bool { return !s.term.PTY }
 
+// IsScript reports whether the client has a pty with neither size nor modes, as `ssh -tt` with piped input does.
+func (s *Screen) IsScript() bool { return s.term.script }
+
 // IsDumb reports whether the client lacks support for cursor movement.
 func (s *Screen) IsDumb() bool { return s.term.Dumb() }
 

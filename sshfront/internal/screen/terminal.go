@@ -22,6 +22,14 @@ type Terminal struct {
 	// Interactive is set if the client sent a terminal size and terminal modes. `ssh -tt` with piped input sends
 	// neither, and most SSH libraries send no modes.
 	Interactive bool
+
+	script bool // the client sent neither a size nor modes
+}
+
+// SetSource records whether the request for a pty had a size and terminal modes.
+func SetSource(t *Terminal, hasSize, hasModes bool) {
+	t.Interactive = hasSize && hasModes
+	t.script = !hasSize && !hasModes
 }
 
 // Resize sets the size reported by the client, clamped to a safe range. A zero width or height is replaced by 80 or

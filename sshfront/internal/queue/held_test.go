@@ -1,0 +1,89 @@
+package queue_test
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/sshfront/internal/fronttest"
+)
+
+const (
+	probeAnswer  = "\x1b[1;3R"
+	failedSwitch = "/query nobody\r"
+)
+
+// TestHeldLines types at "moniker chat". In the keys, | is a pause of a second, and ~ is a failover.
+func TestHeldLines(t *testing.T) {
+	for name, c := range map[string]struct{ keys, inLobby, prompt string }{
+		"the doubt lasts":           {failedSwitch + "|one\r|two\r", "", "one"},
+		"Enter confirms":            {failedSwitch + "|one\r|\r|two\r", "one two", ""},
+		"Ctrl-C drops":              {failedSwitch + "|one\r|\x03two\r", "two", ""},
+		"a switch ends the doubt":   {failedSwitch + "|/join #lobby\rone\r", "one", ""},
+		"other commands do not":     {failedSwitch + "|/focus on\r|/part #dev\r|\x1baone\r", "", "one"},
+		"nothing is unread":         {"\x1baone\r|two\r", "one two", ""},
+		"Backspace opens":           {failedSwitch + "|one\r|\x7fly\r", "only", ""},
+		"history confirms nothing":  {"old\r|" + failedSwitch + "|one\r|\x10\x10\x10\r", "old", "old"},
+		"held across a switch":      {failedSwitch + "|one\r|\x1b2|~|\x1b1|two\r", "two", "one"},
+		"held across a failover":    {failedSwitch + "|one\r|~|two\r|\r", "one", "two"},
+		"a draft is continued":      {"on|\x1b2|~|\x1b1|/who\r|e\r", "one", ""},
+		"unless a message followed": {"one|\x1b2|\x1b1two\r|three\r", "two three", "one"},
+		"or a switch failed":        {"one|\x1b9|two\r", "", "one"},
+		"below a direct message":    {"/msg bob a\rb\r|c\r", "", "/msg bob b"},
+		"behind /part":              {"\x1b2|/part\rone\r", "", "one"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+				alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
+				alice.WaitForText("#lobby alice> ")
+				for keys := range strings.SplitSeq(c.keys, "|") {
+					if keys == "~" {
+						alice.MakeNodeUnreachable("n1")
+						alice.WaitForText("reconnected to n2")
+					} else {
+						o.Press(alice, keys)
+					}
+				}
+				o.AssertAlicePosted("#lobby", strings.Fields(c.inLobby)...)
+				o.AssertPrompt(&alice.Out, strings.TrimSpace("#lobby alice> "+c.prompt))
+			})
+		})
+	}
+}
+
+func TestPauseEndsDoubtOnlyForClientThatMayBeScript(t *testing.T) {
+	for answer, want := range map[string][]string{"": {"one"}, probeAnswer: nil} {
+		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+			o.Press(o.H1.LogInToLobby("alice"), answer+failedSwitch, "one\r")
+			o.AssertAlicePosted("#lobby", want...)
+		})
+	}
+}
+
+func TestOfflineTypingBeginsLineBelowHeldLine(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := fronttest.StartChatClient(o.T, "alice", o.H1)
+		o.Press(alice, "", failedSwitch, "one\r")
+		alice.MakeNodeUnreachable("n1")
+		o.Press(alice, "", "two")
+		alice.WaitForText("unsent  one")
+		o.AssertPrompt(&alice.Out, "#lobby alice> two")
+	})
+}
+
+func TestSavedLinesKeepTheirValues(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(o.Bob, "/private\r")
+		o.Press(alice, failedSwitch+"held\r", "/join #ops\r", "between us")
+		dropConnection(alice, o.Cluster, "alice")
+		if _, out, _ := o.H1.Exec("alice", "export"); !strings.Contains(out, `["held"],["between us"]`) {
+			t.Errorf("the export is %s", out)
+		}
+		o.Press(o.Bob, "/open\r")
+		alice = o.H2.LogIn("alice")
+		o.Press(alice, "", "\r", "/join #lobby\r", "new\r")
+		alice.WaitForText("#ops was opened to everybody")
+		o.AssertAlicePosted("#ops")
+		o.AssertAlicePosted("#lobby", "new")
+	})
+}

@@ -1,0 +1,84 @@
+package overssh
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/sshfront/internal/fronttest"
+)
+
+// startScript logs alice in with a pty that has neither size nor modes, and sends input ahead of the prompt.
+func startScript(o fronttest.TwoNodeFixture, input string) *fronttest.User {
+	script := o.H1.NewSession(o.H1.Dial("alice", "alice"))
+	o.H1.Must(script.Session.RequestPty("xterm", 0, 0, nil))
+	script.Type(input)
+	o.H1.Must(script.Session.Shell())
+	o.Press(script, "")
+	return script
+}
+
+func TestScriptWithPtyDeliversItsLines(t *testing.T) {
+	for name, c := range map[string]struct {
+		input   string
+		inLobby []string
+		status  int
+	}{
+		"line feeds":        {"one\n\ntwo", []string{"one", "two"}, 0},
+		"line break":        {"one\ntwo\rthree\n", []string{"one\ntwo"}, 1},
+		"direct message":    {"/msg bob one\rtwo\r", []string{"two"}, 0},
+		"more than a queue": {strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 0},
+		"refused switch":    {"/join #a,#b\n" + strings.Repeat("x\n", 45) + "/quit\n", nil, 1},
+		"not UTF-8":         {"one\ncaf\xe9\n", nil, 1},
+		"too long":          {strings.Repeat("line\n", 4000), nil, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+				script := startScript(o, c.input)
+				o.H1.Must(script.In.Close())
+				if status := script.WaitExit(); status != c.status {
+					o.T.Errorf("exit status %d", status)
+				}
+				o.AssertAlicePosted("#lobby", c.inLobby...)
+			})
+		})
+	}
+}
+
+func TestScriptLeavesSavedDraftAlone(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(alice, "/join #dev\r", "unfinished")
+		alice.Client.Close()
+		o.Press(o.Bob, "")
+		script := startScript(o, "hi\n")
+		o.H1.Must(script.In.Close())
+		script.WaitExit()
+		o.AssertAlicePosted("#dev", "hi")
+		o.H1.LogIn("alice").WaitForText("#dev alice> unfinished")
+	})
+}
+
+func TestScriptDraftIsNotEnteredAfterKick(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(alice, "/join #ops\r", "here\r", "/quit\r")
+		script := startScript(o, "for ops\n")
+		o.Press(o.Bob, "/kick alice\r")
+		o.H1.Must(script.In.Close())
+		script.WaitForText("Not sent: for ops")
+		o.AssertAlicePosted("#lobby")
+	})
+}
+
+func TestLineFeedIsExplainedOnceToScripts(t *testing.T) {
+	for first, want := range map[string]int{"": 1, "\r": 0, "\x1b[1;3R": 0} {
+		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+			alice := o.H1.LogInToLobby("alice")
+			o.Press(alice, first, "one\n", "two\n")
+			if got := strings.Count(alice.Out.String(), "A line feed begins"); got != want {
+				t.Errorf("after %q the hint is shown %d times", first, got)
+			}
+		})
+	}
+}
