@@ -352,3 +352,11 @@ func TestEnterBeforeHeldLineIsShownConfirmsNothing(t *testing.T) {
 		r.checkPosted(t, carol, "#lobby", "secret")
 	})
 }
+
+func TestKeysOfStalledLinkDoNotWaitForReceipt(t *testing.T) {
+	withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
+		carol.typeAndWait(altA, verySlowRTT-time.Millisecond)
+		carol.typeAndWait("secret\r", settleTime)
+		r.checkPosted(t, carol, "#ops", "news")
+	})
+}

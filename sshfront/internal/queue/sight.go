@@ -26,12 +26,16 @@ const (
 	scriptReceiptWait = 250 * time.Millisecond
 )
 
+// maxRoundTrip is the delay from which a receipt shows that the link has stalled. The keys that arrive with such a
+// receipt were typed during the stall.
+const maxRoundTrip = time.Second
+
 // sight tracks which changes the user cannot have seen.
 type sight struct {
-	fresh     change // changes for which no receipt has been requested
-	requested change // changes that the receipt in flight covers
-	inFlight  bool   // a receipt has been requested and has not arrived
-	doubt     change // why the place is in doubt; zero if it is not
+	fresh     change    // changes for which no receipt has been requested
+	requested change    // changes that the receipt in flight covers
+	askedAt   time.Time // when the receipt in flight was requested; zero if there is none
+	doubt     change    // why the place is in doubt; zero if it is not
 
 	// A script does not read the screen, and shows by a pause that it has moved on.
 	scriptPause time.Duration // zero for a person and for a pipe
@@ -41,8 +45,13 @@ type sight struct {
 
 func (s *sight) unreceived() change { return s.fresh | s.requested }
 
+// expectsReceipt reports whether a receipt is in flight on a link that has not stalled.
+func (s *sight) expectsReceipt() bool {
+	return !s.askedAt.IsZero() && time.Since(s.askedAt) < maxRoundTrip
+}
+
 func (s *sight) endDoubtAfterPause() {
-	if s.scriptPause > 0 && s.fresh&ofPlace == 0 && time.Since(s.doubtSince) >= s.scriptPause {
+	if s.scriptPause > 0 && s.unreceived()&ofPlace == 0 && time.Since(s.doubtSince) >= s.scriptPause {
 		s.doubt = 0
 	}
 }
@@ -96,24 +105,27 @@ func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
 // received the output so far. Only one request is in flight.
 func (q *Queue) RequestReceipt(whenReceived func(func())) {
 	s := &q.sight
-	if s.fresh == 0 || s.inFlight {
+	if s.fresh == 0 || !s.askedAt.IsZero() {
 		return
 	}
 	if s.fresh&ofPlace != 0 {
 		s.doubtSince = time.Now()
 	}
 	s.requested, s.fresh = s.fresh, 0
-	s.inFlight = true
+	s.askedAt = time.Now()
 	whenReceived(func() {
+		if !s.expectsReceipt() {
+			s.doubtSince = time.Now()
+		}
 		s.requested = 0
-		s.inFlight = false
+		s.askedAt = time.Time{}
 	})
 }
 
 // ReceiptWait returns how long input that has just arrived should wait for the receipt in flight.
 func (q *Queue) ReceiptWait() time.Duration {
 	switch {
-	case !q.sight.inFlight || q.Prompt.IsOpen():
+	case !q.sight.expectsReceipt() || q.Prompt.IsOpen():
 		return 0
 	case q.MayBeScript():
 		return scriptReceiptWait
