@@ -43,6 +43,9 @@
 // TestBridgesWorkWithNodesOfAnotherRelease does the same for `moniker irc` and `moniker webhook`. A release is built
 // once and cached in moniker-releases in the user's cache directory.
 //
+// TestScriptsWithPtyDeliverWhatReleasesDelivered runs scripts through `ssh -tt`, expect and a Go client against the
+// releases and the current code. The tests in drafts_test.go carry unsent text from one version to the other.
+//
 // TestBurstsOfFaultsDoNotBreakRollingUpgrade and TestBurstsOfFaultsDoNotBreakAdminUpgrade upgrade a cluster while
 // nodes are killed, suspended, demoted and made leader. The flags -rounds and -seed run them on more clusters, and
 // -artifacts keeps the data directories.
