@@ -19,6 +19,7 @@ type script struct {
 	setup     func(t *testing.T, n *node, user string) // nil for a first login
 	steps     []string                                 // text to send, in which | is the line end, or one of the steps below
 	roundTrip time.Duration
+	hurried   bool // the script must answer the prompt within half a second, so no other case runs beside it
 
 	meant []string // each line that may be delivered, as "PLACE TEXT"
 
@@ -55,7 +56,7 @@ func scripts() []script {
 	early := func(steps ...string) []string { return steps }
 	prompted := func(steps ...string) []string { return append([]string{awaitPrompt}, steps...) }
 	return []script{
-		{name: "30 lines", steps: early(manyLines), meant: many, promisedForLF: true},
+		{name: "30 lines", steps: early(manyLines), meant: many, promised: true},
 		{name: "prompt, 30 lines", steps: prompted(manyLines, "/quit|"), meant: many},
 		{name: "prompt, slow link", setup: joinOps, roundTrip: 600 * time.Millisecond, steps: prompted("one|", pause, pause, "two|", "/quit|"), meant: ops},
 		{name: "prompt, slow link, no pause", setup: joinOps, roundTrip: 600 * time.Millisecond, steps: prompted("one|", "two|", "/quit|"), meant: ops},
@@ -68,11 +69,11 @@ func scripts() []script {
 		{name: "other terminal", setup: keepTerminalOpen, steps: early("one|/quit|"), meant: lobby[:1], promised: true, likeLeak: blindLogin},
 		{name: "prompt, other terminal", setup: keepTerminalOpen, steps: prompted("one|", "/quit|"), meant: lobby[:1], promised: true},
 		{name: "saved draft", setup: saveDraftInOps, steps: early("one|/quit|"), meant: ops[:1], promised: true, likeLeak: blindLogin},
-		{name: "prompt, saved draft", setup: saveDraftInOps, steps: prompted("one|", "/quit|"), meant: ops[:1]},
+		{name: "prompt, saved draft", setup: saveDraftInOps, hurried: true, steps: prompted("one|", "/quit|"), meant: ops[:1]},
 		{name: "join", setup: joinOps, steps: early("/join #dev|one|/quit|"), meant: []string{"#dev one"}, promised: true},
 		{name: "prompt, join", steps: prompted("/join #ops|", "one|", "two|", "/quit|"), meant: ops, promised: true},
-		{name: "msg", steps: early("/msg bob one|two|/quit|"), meant: dm, likeLeak: pastedDM},
-		{name: "prompt, msg", steps: prompted("/msg bob one|two|", "/quit|"), meant: dm, likeLeak: pastedDM},
+		{name: "msg", steps: early("/msg bob one|two|/quit|"), meant: dm, promised: true, likeLeak: pastedDM},
+		{name: "prompt, msg", steps: prompted("/msg bob one|two|", "/quit|"), meant: dm, promised: true, likeLeak: pastedDM},
 		{name: "prompt, msg, pause", steps: prompted("/msg bob one|", pause, pause, "two|", "/quit|"), meant: dm},
 		{name: "refused join", steps: early("/join #closed|one|two|/quit|")},
 		{name: "prompt, refused join", steps: prompted("/join #closed|one|two|", "/quit|")},
@@ -131,6 +132,9 @@ func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
 				if !c.canRun(s) {
 					continue
 				}
+				if s.hurried {
+					cases.Wait()
+				}
 				slots <- struct{}{}
 				cases.Go(func() {
 					defer func() { <-slots }()
@@ -138,6 +142,9 @@ func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
 						*cell = scriptRun{script: s, client: c, lineEnd: end.text, user: user}.compare(t, servers)
 					})
 				})
+				if s.hurried {
+					cases.Wait()
+				}
 			}
 		}
 	}
