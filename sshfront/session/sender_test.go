@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 )
 
 // failingCluster is a cluster whose seats fail every command.
@@ -52,4 +53,20 @@ func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSenderRunsAllStepsOfChange(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+		program := r.host.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
+		program.Identify()
+		s, err := program.NewSender(t.Context(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		err = s.Do(t.Context(), func(actor ops.Actor) (ops.Change, error) { return runSlash(actor, "/private #new") })
+		if created, _ := r.cluster.Leader.Rooms().Room("#new"); err != nil || !created.Private {
+			t.Errorf("the room is %+v: %v", created, err)
+		}
+	})
 }

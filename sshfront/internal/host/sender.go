@@ -112,7 +112,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	}
 }
 
-// Do performs the first step of an operation other than posting. It counts as one message against the rate limit.
+// Do performs an operation other than posting a message. Each step counts as one message against the rate limit.
 func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, error)) error {
 	if err := s.user.client.Throttle(ctx, CostWrite); err != nil {
 		return err
@@ -124,13 +124,22 @@ func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, 
 	if change.Command == nil || change.NoOpReason != nil {
 		return nil
 	}
-	a, err := s.user.Do(ctx, s.user.Wake, "", change)
-	if err != nil {
-		return err
-	}
-	change.AfterRefusal = nil // no later step runs that could report the refusal
-	if _, ok := ops.Advance(change, a, s.user.Texts()); !ok {
-		return Refusal(s.user.Texts().Refused(a))
+	for change.Command != nil {
+		a, err := s.user.Do(ctx, s.user.Wake, "", change)
+		if err != nil {
+			return err
+		}
+		step, ok := ops.Advance(change, a, s.user.Texts())
+		if !ok {
+			return Refusal(change.ExplainRefusal(s.user.Texts().Refused(a)))
+		}
+		if step.NextStep == nil {
+			break
+		}
+		change, err = s.user.NextStep(step)
+		if err != nil {
+			return err
+		}
 	}
 	s.Note = change.Note
 	return nil
