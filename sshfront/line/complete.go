@@ -66,7 +66,7 @@ func (e *Editor) hasSpaceAfterCursor() bool {
 
 // handleTab handles Tab and Shift-Tab.
 func (e *Editor) handleTab(dir int, emit func(Action)) {
-	e.report(KeyEdit, 0)
+	e.report(KeyText, '\t')
 	if e.completion.words != nil {
 		e.cycleCompletion(e.completion, dir)
 		return

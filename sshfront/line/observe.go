@@ -5,9 +5,10 @@ type Key uint8
 
 // The kinds of keys that Observe reports.
 const (
-	KeyText    Key = iota + 1 // inserts a typed or pasted character
-	KeyEdit                   // moves the cursor, or deletes, swaps or completes text
-	KeyYank                   // inserts the text that was deleted last
+	KeyText    Key = iota + 1 // inserts a typed or pasted character, or completes a word
+	KeyEdit                   // moves the cursor, or deletes or swaps characters
+	KeyCut                    // deletes text that KeyYank can insert again
+	KeyYank                   // inserts the text that was cut last
 	KeyUndo                   // reverts the last change
 	KeyHistory                // browses or searches the history
 	KeyEnter                  // submits the draft
@@ -30,6 +31,8 @@ func (e *Editor) reportCommand(k key) {
 	case keyEnter, keyBackTab: // submitDraft and handleTab report these keys.
 	case keyUp, keyDown, keySearch, keySearchOlder, keySearchNewer, keyCancel:
 		e.report(KeyHistory, 0)
+	case keyKillWordLeft, keyKillToSpaceLeft, keyKillWordRight, keyKillEnd, keyKillStart:
+		e.report(KeyCut, 0)
 	case keyYank:
 		e.report(KeyYank, 0)
 	case keyUndo:

@@ -9,7 +9,7 @@ func TestObserverGetsDecodedKeys(t *testing.T) {
 	for input, want := range map[string][]Key{
 		"é\n\x1b[97u":            {KeyText, KeyText, KeyText},
 		"\x1b[200~a\r\x1b[201~":  {KeyText, KeyText},
-		"\x1b[D\x7f\x15\t\x1b[Z": {KeyEdit, KeyEdit, KeyEdit, KeyEdit, KeyEdit},
+		"\x1b[D\x7f\x15\t\x1b[Z": {KeyEdit, KeyEdit, KeyCut, KeyText, KeyText},
 		"\x19\x1f\x1bOA\x12":     {KeyYank, KeyUndo, KeyHistory, KeyHistory},
 		"\r\n\x1b[13u":           {KeyEnter, KeyEnter},
 		"\x1b[1;3R\x0f\x1ba\x0c": nil,

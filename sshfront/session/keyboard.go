@@ -52,7 +52,7 @@ func (k *keyboard) canAcceptInput() bool {
 	case pipe:
 		return !k.queue.Full()
 	case resumable, script:
-		return len(k.queue.Waiting()) < queue.MaxLines || k.mustHoldInput()
+		return !k.queue.Full() || k.queue.Idle() || k.mustHoldInput()
 	}
 	return true
 }

@@ -10,7 +10,7 @@
 //  7. A change holds only the lines that it affects. A doubt about the place holds no direct message.
 //  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it.
 //  9. Other typing begins a new line, and the held line waits above. A restored draft is simply continued.
-//  10. Text for a place that the user cannot enter moves to the prompt history.
+//  10. Text for a place that the user cannot enter moves to the prompt history, as does a line left behind in doubt.
 //
 // A receipt is the client's answer to a ping that follows some output. It proves that the client has that output.
 //

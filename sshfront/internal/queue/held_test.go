@@ -23,7 +23,13 @@ func TestHeldLines(t *testing.T) {
 		"nothing is unread":         {"\x1baone\r|two\r", "one two", ""},
 		"Backspace opens":           {failedSwitch + "|one\r|\x7fly\r", "only", ""},
 		"history confirms nothing":  {"old\r|" + failedSwitch + "|one\r|\x10\x10\x10\r", "old", "old"},
-		"held across a switch":      {failedSwitch + "|one\r|\x1b2|~|\x1b1|two\r", "two", "one"},
+		"held across a switch":      {failedSwitch + "|x\r|one\r|\x03|\x1b2|~|\x1b1|two\r", "two", "one"},
+		"left behind in doubt":      {failedSwitch + "|one\r|/query bob\r|\x1b1", "", ""},
+		"Up has such a line":        {"\x1b2|" + failedSwitch + "|one\r|/join #lobby\r|\x10\r", "one", ""},
+		"Tab is typing":             {failedSwitch + "|one\r|\ttwo\r", "", "one"},
+		"a DM confirms nothing":     {failedSwitch + "|one\r|\x01/msg bob \r|two\r", "", "two"},
+		"yank of other text":        {"onee\r|/edit\r|\x7f\r|two\r|2nd\x15\x19\x01/edit \r", "one 2nd", ""},
+		"history after a failover":  {"one\r|two\r|\x0f\x0f/edit 1st\r|\x1b2|~|\x1b1|\x10!\r", "1st! two", ""},
 		"held across a failover":    {failedSwitch + "|one\r|~|two\r|\r", "one", "two"},
 		"a draft is continued":      {"on|\x1b2|~|\x1b1|/who\r|e\r", "one", ""},
 		"unless a message followed": {"one|\x1b2|\x1b1two\r|three\r", "two three", "one"},
@@ -74,7 +80,7 @@ func TestSavedLinesKeepTheirValues(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(o.Bob, "/private\r")
-		o.Press(alice, failedSwitch+"held\r", "/join #ops\r", "between us")
+		o.Press(alice, failedSwitch+"x\rheld\r", "\x03", "/join #ops\r", "between us")
 		dropConnection(alice, o.Cluster, "alice")
 		if _, out, _ := o.H1.Exec("alice", "export"); !strings.Contains(out, `["held"],["between us"]`) {
 			t.Errorf("the export is %s", out)

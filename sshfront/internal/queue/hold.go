@@ -7,7 +7,7 @@ import (
 )
 
 // actsOnPlace reports whether a line writes or changes something in the place where it runs.
-func actsOnPlace(l Line) bool { return l.NeedsPlace() && !l.Reads() }
+func actsOnPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 
 // placeDoubt returns why a line may not be meant for the current place, or zero.
 func (q *Queue) placeDoubt(a Audience) change {
@@ -32,7 +32,7 @@ func (q *Queue) holdReason(l Line) change {
 	if why == stayed && q.screen.IsPipe() && !l.Plain() { // A pipe may continue with commands after a failed switch.
 		return 0
 	}
-	if why != 0 && actsOnPlace(l) {
+	if why != 0 && actsOnPlace(l.Line) {
 		return why
 	}
 	if _, isReply := chat.CutReply(l.Typed); isReply {

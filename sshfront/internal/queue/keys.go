@@ -13,33 +13,21 @@ func (q *Queue) beforeKey(key line.Key, r rune) {
 	p := &q.Prompt
 	switch {
 	case p.editor.Blank():
-		p.begin(q.newLine())
-		if key == line.KeyYank || key == line.KeyUndo {
-			p.line.Target = withSelection(p.line.Target, p.erasedEdit)
-		}
+		p.begin(q.newLine(), key)
 	case !p.untouched:
 	case key == line.KeyHistory || p.editor.ShowsHistory():
 		if key == line.KeyEnter { // The history entry replaces the returned line.
-			p.begin(q.newLine())
-			p.droppedEntry = 0
+			p.begin(q.newLine(), key)
 		}
 	case (key == line.KeyText || key == line.KeyYank) && !q.continuesReturnedLine(r):
-		q.beginLineBelowReturnedLine(r)
+		q.beginLineBelowReturnedLine(key, r)
 	default:
 		q.openReturnedLine(key)
 	}
 	if p.line.Target.Shown.IsZero() { // The line was begun during the login.
 		p.line.Target = withSelection(q.view.Target(), p.line.Target)
 	}
-	if key == line.KeyEdit && p.isEdit() {
-		p.erasedEdit = chat.Target{}
-		if t := p.Target(); t.Whole {
-			p.erasedEdit = t
-		}
-	}
-	if key == line.KeyEnter {
-		p.line = p.value() // The editor is about to clear the text.
-	}
+	p.beforeKey(key)
 }
 
 // newLine returns the value of a line whose first key has just arrived.
@@ -67,8 +55,8 @@ func (q *Queue) continuesReturnedLine(r rune) bool {
 
 func isSlash(r rune) bool { return chat.StartsWithSlash([]byte(string(r))) }
 
-// beginLineBelowReturnedLine makes the returned line wait above the prompt, and begins a line with r.
-func (q *Queue) beginLineBelowReturnedLine(r rune) {
+// beginLineBelowReturnedLine makes the returned line wait above the prompt, and begins a line with the key.
+func (q *Queue) beginLineBelowReturnedLine(key line.Key, r rune) {
 	returned, next := q.Prompt.take(), q.newLine()
 	if returned.Held && !isSlash(r) && chat.Parse(returned.Text).Private() {
 		next.Audience.unseen |= stayed // The user may believe that they continue the direct message.
@@ -78,14 +66,18 @@ func (q *Queue) beginLineBelowReturnedLine(r rune) {
 	} else {
 		q.kept = slices.Insert(q.kept, 0, returned)
 	}
-	q.Prompt.begin(next)
+	q.Prompt.begin(next, key)
 }
 
-// openReturnedLine applies the first key to a returned line. An Enter that was pressed before a held line reached the
-// screen leaves it untouched, and so confirms nothing.
+// openReturnedLine applies the first key to a returned line. An Enter leaves a held line untouched if it precedes the
+// receipt, or if it may be an empty row of a paste or a script.
 func (q *Queue) openReturnedLine(key line.Key) {
 	p, unseen := &q.Prompt, q.newLine().Audience.unseen
 	if p.line.Held {
+		if key == line.KeyEnter && q.MayBeScript() && q.sight.doubt != 0 {
+			q.doubtPlace(q.sight.doubt) // The script has not paused.
+			return
+		}
 		if key == line.KeyEnter && (q.sight.unreceived()&refilled != 0 || q.isInPaste()) {
 			return
 		}
@@ -104,7 +96,7 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 		q.Prompt.put(u)
 		return u, false
 	}
-	if u.Held && u.Audience.unseen&ofPlace == 0 {
+	if u.Held && u.Audience.unseen&ofPlace == 0 && actsOnPlace(chat.Parse(text)) {
 		q.sight.doubt = 0
 	}
 	return u, true

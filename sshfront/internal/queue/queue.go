@@ -36,6 +36,7 @@ type Queue struct {
 	request inFlightRequest
 
 	kept      []Unsent // held lines, and the drafts of all places
+	setAside  bool     // an unsent line has moved to the history
 	mayRefill bool     // a kept line may return to the prompt
 
 	here          string // the place that the prompt shows

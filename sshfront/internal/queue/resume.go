@@ -135,7 +135,7 @@ func (q *Queue) RestoreDrafts(st *resume.State) (evicted []Draft) {
 	values := (*savedValues)(&cmp.Or(st.Typed, &resume.Typed{}).Pick)
 	for _, d := range *cmp.Or(st.Drafts, &[]resume.Draft{}) {
 		lines := values.take(d.Place, firstN(d.Lines, maxRestoredLines))
-		evicted = append(evicted, q.Stash(Draft{Place: safe.Line(d.Place), Joined: d.Joined, Lines: lines})...)
+		evicted = append(evicted, q.Stash(Draft{Place: cmp.Or(safe.Line(d.Place), UnknownPlace), Joined: d.Joined, Lines: lines})...)
 	}
 	return evicted
 }
@@ -173,12 +173,7 @@ func (q *Queue) RestoreLines(saved *resume.Typed, decode func(resume.Line) (chat
 // RestorePrompt restores the history, the line in the prompt and the doubt. It follows RestoreLines.
 func (q *Queue) RestorePrompt(st *resume.State) {
 	p, typed := &q.Prompt, st.Typed
-	var history []Unsent
-	for _, text := range *cmp.Or(st.History, &[]string{}) {
-		target := (*savedValues)(&typed.Pick).takeSelection(q.here, text)
-		history = append(history, Unsent{Text: text, Audience: Audience{Place: q.here}, Target: target})
-	}
-	p.remember(history...)
+	p.remember(q.savedHistory(st)...)
 	p.editor.GoOn(*st.Live)
 	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: chat.Target(typed.Pick.Target), Held: typed.Held}
 	p.untouched = typed.Held
@@ -186,6 +181,23 @@ func (q *Queue) RestorePrompt(st *resume.State) {
 		p.selected = typed.Pick.Pick
 	}
 	q.restoreSight(typed.Ahead)
+}
+
+// savedHistory returns the history of a resume state. Equal commands all get the newest of their selections.
+func (q *Queue) savedHistory(st *resume.State) (history []Unsent) {
+	places := map[uint32]string{checksum(q.here): q.here}
+	for _, read := range st.Shown.Reads {
+		places[checksum(read.Place)] = read.Place
+	}
+	ties := map[uint32]resume.Tie{}
+	for _, t := range st.Typed.Pick.Tied {
+		ties[t.Sum] = t
+	}
+	for _, text := range *cmp.Or(st.History, &[]string{}) {
+		t := ties[checksum(text)]
+		history = append(history, Unsent{Text: text, Audience: Audience{Place: places[t.In]}, Target: chat.Target{Pick: t.Pick, Whole: t.Whole}})
+	}
+	return history
 }
 
 func (q *Queue) restoreSight(saved resume.Ahead) {
