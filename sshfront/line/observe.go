@@ -1,5 +1,7 @@
 package line
 
+import "unicode/utf8"
+
 // Key says what a decoded key is about to do.
 type Key uint8
 
@@ -14,8 +16,8 @@ const (
 	KeyEnter                  // submits the draft
 )
 
-// Observe makes the editor call f before it applies a key to the draft. r is the character of a KeyText. f may replace
-// the draft, and the key then applies to the new draft.
+// Observe makes the editor call f before it applies a key to the draft. r is the first character that a KeyText or a
+// KeyYank inserts. f may replace the draft, and the key then applies to the new draft.
 func (e *Editor) Observe(f func(k Key, r rune)) { e.observer = f }
 
 func (e *Editor) report(k Key, r rune) {
@@ -34,7 +36,8 @@ func (e *Editor) reportCommand(k key) {
 	case keyKillWordLeft, keyKillToSpaceLeft, keyKillWordRight, keyKillEnd, keyKillStart:
 		e.report(KeyCut, 0)
 	case keyYank:
-		e.report(KeyYank, 0)
+		first, _ := utf8.DecodeRune(e.killed)
+		e.report(KeyYank, first)
 	case keyUndo:
 		e.report(KeyUndo, 0)
 	default:

@@ -92,7 +92,9 @@ type Typed struct {
 	Pick Pick `json:"pick,omitzero"`
 
 	Ahead Ahead `json:"ahead,omitzero"`
-	Held  bool  `json:"held,omitempty"` // the prompt has a held line, so typing begins a new line
+
+	Returned bool `json:"returned,omitempty"` // the line in the prompt has returned there, and no key has opened it
+	Held     bool `json:"held,omitempty"`     // that line is held, so typing begins a new line
 }
 
 // Ahead determines which typed-ahead lines are returned to the user instead of being sent, because they may be

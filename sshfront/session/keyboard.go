@@ -45,8 +45,8 @@ type keyboard struct {
 }
 
 // canAcceptInput reports whether more input may be read. Programs and "moniker chat" send many messages at once, so
-// their input pauses while the queue is full. A terminal is never paused, because a line that does not fit stays in
-// its prompt.
+// their input pauses until a full queue has drained. A terminal is never paused, because a line that does not fit
+// stays in its prompt.
 func (k *keyboard) canAcceptInput() bool {
 	switch k.kind {
 	case pipe:
@@ -257,7 +257,7 @@ func (k *keyboard) parse(u queue.Unsent, pasted bool) queue.Line {
 	if k.kind == resumable {
 		l.ID = k.stream + "." + strconv.FormatInt(k.consumed, 36)
 	}
-	return queue.Line{Line: l, Audience: u.Audience}
+	return queue.Line{Line: l, Audience: u.Audience, WasHeld: u.Held}
 }
 
 // detectPaste tells the queue how an entered line arrived, so that the queue can recognize an unbracketed paste.

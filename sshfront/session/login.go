@@ -306,7 +306,7 @@ func (l *loginFlow) startPrompt(p phase) {
 	}
 }
 
-// handleNickLost returns the session to the connecting phase and moves unsent input into the prompt history. It does
+// handleNickLost returns the session to the connecting phase and moves entered lines into the prompt history. It does
 // nothing if the session had no nickname.
 func (l *loginFlow) handleNickLost(cause string) {
 	if l.user.Named() {

@@ -159,16 +159,12 @@ func (r *resumeState) snapshot() resume.State {
 	}
 	st := resume.State{
 		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.cycleStart},
-		Shown: &shown, Typed: &typed, Live: &live, Trouble: &outage, History: r.sent.History,
+		Shown: &shown, Typed: &typed, Live: &live, Trouble: &outage,
 	}
 	r.queue.Save(&st, r.encodeLine)
 	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
 	st.Printed = new(resume.Printed(t.Printed))
 	st.Search = (*resume.Search)(t.LastSearch)
-	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // Without new input, the history is unchanged.
-		h := ed.History()
-		st.History = &h
-	}
 	return st
 }
 

@@ -238,10 +238,10 @@ func (s *Session) updateAndRedraw() {
 		if !b.lifecycle.isClosing() && !b.mustHoldInput() {
 			b.queue.Refill()
 		}
-		if !s.hasBufferedInput() { // Buffered input precedes this output, so the receipt must not vouch for it.
-			b.queue.RequestReceipt(b.afterOutputReceived)
-		}
 		b.selector.refreshSelection()
+	}
+	if !b.lifecycle.isClientAway() && !s.hasBufferedInput() { // The receipt must not vouch for input that precedes this output.
+		b.queue.RequestReceipt(b.afterOutputReceived)
 	}
 	if b.screen.Editor.Blank() && b.queue.Idle() { // The unread list must not change while the user is typing /next.
 		b.timeline.RefreshUnreadAfterLocalReads()

@@ -360,3 +360,19 @@ func TestKeysOfStalledLinkDoNotWaitForReceipt(t *testing.T) {
 		r.checkPosted(t, carol, "#ops", "news")
 	})
 }
+
+func TestLineTypedBeforeUnexpectedQuestionIsNoNickname(t *testing.T) {
+	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
+		carol.session.StandStill()
+		synctest.Wait()
+		r.apply(fsm.FreeName{Key: "carol"})
+		r.apply(fsm.Claim{Session: bobSession, Nick: nameOf("carol")})
+		carol.session.GoOn()
+		time.Sleep(typingPause)
+		carol.typeAndWait("secret\r", settleTime)
+		carol.typeAndWait("caroline\r", settleTime)
+		if name := carol.session.Name(); name != "caroline" {
+			t.Errorf("the nickname is %q", name)
+		}
+	})
+}

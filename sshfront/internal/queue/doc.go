@@ -5,12 +5,12 @@
 //  2. A line that is begun behind a switch that names its place is for that place. It is held if the switch fails.
 //  3. After any other change of audience, a line that was begun before the client's receipt is held.
 //  4. After a failed switch, a lost place or a line held for its place, the place is in doubt, and new lines are held.
-//  5. The doubt ends when the user switches, presses Ctrl-C or confirms a held line.
-//  6. For a client that may be a script, the doubt also ends after a pause. A pipe's lines are refused, not held.
+//  5. The doubt ends when the user switches, presses Ctrl-C or confirms a held line for the place.
+//  6. A client that may be a script ends the doubt by a pause instead of Enter. A program's lines are refused, not held.
 //  7. A change holds only the lines that it affects. A doubt about the place holds no direct message.
 //  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it.
 //  9. Other typing begins a new line, and the held line waits above. A restored draft is simply continued.
-//  10. Text for a place that the user cannot enter moves to the prompt history, as does a line left behind in doubt.
+//  10. Text for a place that the user has lost or never reached moves to the prompt history when they go elsewhere.
 //
 // A receipt is the client's answer to a ping that follows some output. It proves that the client has that output.
 //

@@ -169,14 +169,10 @@ func (q *Queue) Drafts() []Draft {
 	return slices.Concat(q.Stashed(), elsewhere, here)
 }
 
-// HasSetAside reports whether an unsent line has moved to the history or waits in another place.
-func (q *Queue) HasSetAside() bool { return q.setAside || len(q.Stashed()) > 0 }
-
 // SaveToHistory appends the unsent lines of a place to the prompt history, and notifies the user.
 func (q *Queue) SaveToHistory(title string, lines ...Unsent) {
 	if len(lines) > 0 {
 		q.Prompt.remember(lines...)
-		q.setAside = true
 		q.screen.ShowResponse(q.screen.Text("What you typed for %s was not sent. To get it back, press Up.", title))
 	}
 }

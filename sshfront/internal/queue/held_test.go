@@ -1,10 +1,12 @@
 package queue_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/queue"
 )
 
 const (
@@ -15,27 +17,35 @@ const (
 // TestHeldLines types at "moniker chat". In the keys, | is a pause of a second, and ~ is a failover.
 func TestHeldLines(t *testing.T) {
 	for name, c := range map[string]struct{ keys, inLobby, prompt string }{
-		"the doubt lasts":           {failedSwitch + "|one\r|two\r", "", "one"},
-		"Enter confirms":            {failedSwitch + "|one\r|\r|two\r", "one two", ""},
-		"Ctrl-C drops":              {failedSwitch + "|one\r|\x03two\r", "two", ""},
-		"a switch ends the doubt":   {failedSwitch + "|/join #lobby\rone\r", "one", ""},
-		"other commands do not":     {failedSwitch + "|/focus on\r|/part #dev\r|\x1baone\r", "", "one"},
-		"nothing is unread":         {"\x1baone\r|two\r", "one two", ""},
-		"Backspace opens":           {failedSwitch + "|one\r|\x7fly\r", "only", ""},
-		"history confirms nothing":  {"old\r|" + failedSwitch + "|one\r|\x10\x10\x10\r", "old", "old"},
-		"held across a switch":      {failedSwitch + "|x\r|one\r|\x03|\x1b2|~|\x1b1|two\r", "two", "one"},
-		"left behind in doubt":      {failedSwitch + "|one\r|/query bob\r|\x1b1", "", ""},
-		"Up has such a line":        {"\x1b2|" + failedSwitch + "|one\r|/join #lobby\r|\x10\r", "one", ""},
-		"Tab is typing":             {failedSwitch + "|one\r|\ttwo\r", "", "one"},
-		"a DM confirms nothing":     {failedSwitch + "|one\r|\x01/msg bob \r|two\r", "", "two"},
-		"yank of other text":        {"onee\r|/edit\r|\x7f\r|two\r|2nd\x15\x19\x01/edit \r", "one 2nd", ""},
-		"history after a failover":  {"one\r|two\r|\x0f\x0f/edit 1st\r|\x1b2|~|\x1b1|\x10!\r", "1st! two", ""},
-		"held across a failover":    {failedSwitch + "|one\r|~|two\r|\r", "one", "two"},
-		"a draft is continued":      {"on|\x1b2|~|\x1b1|/who\r|e\r", "one", ""},
-		"unless a message followed": {"one|\x1b2|\x1b1two\r|three\r", "two three", "one"},
-		"or a switch failed":        {"one|\x1b9|two\r", "", "one"},
-		"below a direct message":    {"/msg bob a\rb\r|c\r", "", "/msg bob b"},
-		"behind /part":              {"\x1b2|/part\rone\r", "", "one"},
+		"the doubt lasts":               {failedSwitch + "|one\r|two\r", "", "one"},
+		"Enter confirms":                {failedSwitch + "|one\r|\r|two\r", "one two", ""},
+		"Ctrl-C drops":                  {failedSwitch + "|one\r|\x03two\r", "two", ""},
+		"a switch ends the doubt":       {failedSwitch + "|/join #lobby\rone\r", "one", ""},
+		"other commands do not":         {failedSwitch + "|/focus on\r|/part #dev\r|\x1baone\r", "", "one"},
+		"nothing is unread":             {"\x1baone\r|two\r", "one two", ""},
+		"Backspace opens":               {failedSwitch + "|one\r|\x7fly\r", "only", ""},
+		"history confirms nothing":      {"old\r|" + failedSwitch + "|one\r|\x10\x10\x10\r", "old", "old"},
+		"held across a switch":          {"one|\x1b2|\x1b1two\r|\x1b2|~|\x1b1|three\r", "two three", "one"},
+		"left behind after the doubt":   {failedSwitch + "|one\r|/qeury|\x03|/query bob\r|\x1b1", "", ""},
+		"history is carried at once":    {failedSwitch + "|one\r|/join #new\r|~|\x1b1|\x10", "", "one"},
+		"command below a carried draft": {"on|\x1b2|\x1b1|~|/msg bob secret\r", "", "on"},
+		"undo of an edit":               {"one\r|two\r|/edit 2\r|\x15\x15\x1f!\r", "one! two", ""},
+		"yank after another edit":       {"one\r|two\r|/edit 2\r|\x15/edit\r|?\r|\x19!\r", "one! two?", ""},
+		"yank of a word of an edit":     {"one\r|two\r|/edit 2\r|\x17\x03\x19!\x01/edit \r", "one one!", ""},
+		"newest of equal commands":      {"one\r|\x0f/edit\r|\x03two\r|/edit\r|\x03|~|\x10\r", "one two", "/edit two"},
+		"left behind in doubt":          {failedSwitch + "|one\r|/query bob\r|\x1b1", "", ""},
+		"Up has such a line":            {"\x1b2|" + failedSwitch + "|one\r|/join #lobby\r|\x10\r", "one", ""},
+		"Tab is typing":                 {failedSwitch + "|one\r|\ttwo\r", "", "one"},
+		"a DM confirms nothing":         {failedSwitch + "|one\r|\x01/msg bob \r|two\r", "", "two"},
+		"yank of other text":            {"onee\r|/edit\r|\x7f\r|two\r|2nd\x15\x19\x01/edit \r", "one 2nd", ""},
+		"history after a failover":      {"one\r|two\r|\x0f\x0f/edit 1st\r|\x1b2|~|\x1b1|\x10!\r", "1st! two", ""},
+		"held across a failover":        {failedSwitch + "|one\r|~|two\r|\r", "one", "two"},
+		"a draft is continued":          {"on|\x1b2|~|\x1b1|/who\r|e\r", "one", ""},
+		"unless a message followed":     {"one|\x1b2|\x1b1two\r|three\r", "two three", "one"},
+		"or a switch failed":            {"one|\x1b9|two\r", "", "one"},
+		"below a direct message":        {"/msg bob a\rb\r|c\r", "", "/msg bob b"},
+		"a burst below a held line":     {failedSwitch + "|one\r|/join #lobby\r" + strings.Repeat("x\r", 25), strings.Repeat("x ", 25), "one"},
+		"behind /part":                  {"\x1b2|/part\rone\r", "", "one"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
@@ -65,6 +75,25 @@ func TestPauseEndsDoubtOnlyForClientThatMayBeScript(t *testing.T) {
 	}
 }
 
+func TestRefusedLinesLeaveInOrderEvenFromFullQueue(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(alice, "/join #ops\r")
+		o.Press(o.Bob, "/mute alice 1h\r")
+		var lines []string
+		for i := range queue.MaxLines + 1 {
+			lines = append(lines, strconv.Itoa(i))
+			o.Press(alice, lines[i]+"\r")
+		}
+		o.Press(alice, "\r")
+		o.Press(o.Bob, "/unmute alice\r")
+		for range lines {
+			o.Press(alice, "\r")
+		}
+		o.AssertAlicePosted("#ops", lines...)
+	})
+}
+
 func TestOfflineTypingBeginsLineBelowHeldLine(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1)
@@ -80,7 +109,7 @@ func TestSavedLinesKeepTheirValues(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(o.Bob, "/private\r")
-		o.Press(alice, failedSwitch+"x\rheld\r", "\x03", "/join #ops\r", "between us")
+		o.Press(alice, "held", "\x1b2", "\x1b1sent\r", "/join #ops\r", "between us")
 		dropConnection(alice, o.Cluster, "alice")
 		if _, out, _ := o.H1.Exec("alice", "export"); !strings.Contains(out, `["held"],["between us"]`) {
 			t.Errorf("the export is %s", out)
@@ -90,6 +119,6 @@ func TestSavedLinesKeepTheirValues(t *testing.T) {
 		o.Press(alice, "", "\r", "/join #lobby\r", "new\r")
 		alice.WaitForText("#ops was opened to everybody")
 		o.AssertAlicePosted("#ops")
-		o.AssertAlicePosted("#lobby", "new")
+		o.AssertAlicePosted("#lobby", "sent", "new")
 	})
 }

@@ -83,6 +83,7 @@ func (q *Queue) hold(l Line, why change, explain bool) {
 	if why&ofPlace != 0 && !isEarlyAnswer {
 		q.doubtPlace(why)
 	}
+	l.Audience.astray = why&(moved|stayed|lost) != 0
 	isNext := !slices.ContainsFunc(q.kept, q.isHere) && q.Prompt.editor.Blank()
 	if q.HoldIfRoom(q.readdress(l)) && explain {
 		q.screen.ShowRefusal(q.explain(why, isNext))
@@ -124,9 +125,11 @@ func (q *Queue) explain(why change, isNext bool) string {
 }
 
 // HoldIfRoom keeps an entered line for the user's decision, and reports whether it fit. One slot stays free, so that
-// the user can still enter a command. A line that does not fit is printed.
+// the user can still enter a command. A line that does not fit is printed, and so is that of a program, which
+// decides nothing.
 func (q *Queue) HoldIfRoom(l Line) bool {
-	if q.screen.IsPipe() || len(q.Returned()) >= MaxLines-1 {
+	isProgram := q.screen.IsPipe() || (q.screen.IsScript() && q.MayBeScript())
+	if isProgram || len(q.Returned()) >= MaxLines-1 {
 		q.showNotSent(l.Typed)
 		return false
 	}
@@ -135,7 +138,13 @@ func (q *Queue) HoldIfRoom(l Line) bool {
 	return true
 }
 
-func (q *Queue) showNotSent(text string) { q.screen.ShowRefusal(q.screen.Text("Not sent: %s", text)) }
+func (q *Queue) showNotSent(text string) {
+	q.screen.ShowRefusal(q.screen.Text("Not sent: %s", text))
+	q.dropped = true
+}
+
+// HasDropped reports whether a line was printed as not sent.
+func (q *Queue) HasDropped() bool { return q.dropped }
 
 // HoldRefused holds the running line, which was refused, and the lines that were typed on the assumption that it was
 // sent. deselect is true if its selected message is gone.
@@ -144,7 +153,12 @@ func (q *Queue) HoldRefused(deselect bool) {
 	if deselect && l.Plain() {
 		l.Target = withSelection(l.Target, chat.Target{})
 	}
+	var later []Unsent
+	if l.WasHeld { // The line keeps its turn.
+		later = q.takeKept(q.isHere)
+	}
 	q.keep(l.held())
+	q.kept = append(q.kept, later...)
 	q.HoldWaiting()
 }
 
@@ -174,5 +188,8 @@ func (q *Queue) HoldWaiting() (held bool) {
 func (q *Queue) AskForNick() bool {
 	q.withdrawReturnedLine()
 	q.Prompt.line.Audience.unseen |= question
+	if q.here != "" { // The user was chatting, and expects no question.
+		q.record(question)
+	}
 	return q.HoldWaiting()
 }

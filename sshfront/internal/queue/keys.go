@@ -13,21 +13,21 @@ func (q *Queue) beforeKey(key line.Key, r rune) {
 	p := &q.Prompt
 	switch {
 	case p.editor.Blank():
-		p.begin(q.newLine(), key)
+		p.begin(q.newLine())
 	case !p.untouched:
 	case key == line.KeyHistory || p.editor.ShowsHistory():
 		if key == line.KeyEnter { // The history entry replaces the returned line.
-			p.begin(q.newLine(), key)
+			p.begin(q.newLine())
 		}
 	case (key == line.KeyText || key == line.KeyYank) && !q.continuesReturnedLine(r):
-		q.beginLineBelowReturnedLine(key, r)
+		q.beginLineBelowReturnedLine(r)
 	default:
 		q.openReturnedLine(key)
 	}
 	if p.line.Target.Shown.IsZero() { // The line was begun during the login.
 		p.line.Target = withSelection(q.view.Target(), p.line.Target)
 	}
-	p.beforeKey(key)
+	p.beforeKey(key, r)
 }
 
 // newLine returns the value of a line whose first key has just arrived.
@@ -55,8 +55,8 @@ func (q *Queue) continuesReturnedLine(r rune) bool {
 
 func isSlash(r rune) bool { return chat.StartsWithSlash([]byte(string(r))) }
 
-// beginLineBelowReturnedLine makes the returned line wait above the prompt, and begins a line with the key.
-func (q *Queue) beginLineBelowReturnedLine(key line.Key, r rune) {
+// beginLineBelowReturnedLine makes the returned line wait above the prompt, and begins a line with r.
+func (q *Queue) beginLineBelowReturnedLine(r rune) {
 	returned, next := q.Prompt.take(), q.newLine()
 	if returned.Held && !isSlash(r) && chat.Parse(returned.Text).Private() {
 		next.Audience.unseen |= stayed // The user may believe that they continue the direct message.
@@ -66,7 +66,7 @@ func (q *Queue) beginLineBelowReturnedLine(key line.Key, r rune) {
 	} else {
 		q.kept = slices.Insert(q.kept, 0, returned)
 	}
-	q.Prompt.begin(next, key)
+	q.Prompt.begin(next)
 }
 
 // openReturnedLine applies the first key to a returned line. An Enter leaves a held line untouched if it precedes the

@@ -15,7 +15,8 @@ type Prompt struct {
 	untouched bool     // the line has returned to the prompt, and no key has opened it
 	selected  id.Event // the message that the user has selected; it overrides a selection that came with the text
 
-	cutFrom      chat.Target // the target of the line from which text was cut last
+	cutFrom      chat.Target // the target of the line from which text was cut last, for a yank
+	erasedFrom   chat.Target // the target of the line that was changed last, for an undo
 	droppedEntry uint32      // Editor.Replaced when the selection of a history entry was dropped
 }
 
@@ -58,35 +59,42 @@ func (p *Prompt) value() Unsent {
 // IsOpen reports whether the next key continues a line.
 func (p *Prompt) IsOpen() bool { return !p.editor.Blank() && !p.untouched }
 
-// begin gives the prompt the value of a new line, whose first key is about to apply. A key that brings back text also
-// brings back the selection of that text.
-func (p *Prompt) begin(u Unsent, key line.Key) {
-	switch {
-	case p.editor.ShowsHistory(): // The Down key brings back the line that the history covers.
+// begin gives the prompt the value of a new line.
+func (p *Prompt) begin(u Unsent) {
+	if p.editor.ShowsHistory() { // The Down key brings back the line that the history covers.
 		u.Target = withSelection(u.Target, p.line.Target)
 		u.Audience.unseen |= p.line.Audience.unseen
-	case key == line.KeyUndo && p.line.Target.Whole:
-		u.Target = withSelection(u.Target, p.line.Target)
-	case key == line.KeyYank && p.cutFrom.Whole:
-		u.Target = withSelection(u.Target, p.cutFrom)
 	}
-	if p.editor.Blank() && key != line.KeyUndo && !(key == line.KeyYank && p.cutFrom.Whole) {
+	if p.editor.Blank() {
 		p.droppedEntry = p.editor.Replaced()
 	}
 	p.line = u
 	p.untouched = false
 }
 
-// beforeKey saves what the editor is about to remove.
-func (p *Prompt) beforeKey(key line.Key) {
-	if key == line.KeyCut && !p.editor.Blank() {
-		p.cutFrom = p.Target()
-	}
-	if key == line.KeyEnter {
+// beforeKey keeps the selection with its text when the editor removes that text or brings it back.
+func (p *Prompt) beforeKey(key line.Key, r rune) {
+	blank := p.editor.Blank()
+	switch {
+	case key == line.KeyEnter:
 		p.line = p.value()
-		if p.line.Target.Whole { // The edit is over.
-			p.cutFrom = chat.Target{}
-		}
+	case blank && key == line.KeyUndo:
+		p.resumeEdit(p.erasedFrom)
+	case blank && key == line.KeyYank && r == '/':
+		p.resumeEdit(p.cutFrom)
+	case !blank && key == line.KeyCut:
+		p.cutFrom = p.Target()
+		p.erasedFrom = p.cutFrom
+	case !blank && key != line.KeyText:
+		p.erasedFrom = p.Target()
+	}
+}
+
+// resumeEdit gives an empty prompt the selection of an erased /edit line.
+func (p *Prompt) resumeEdit(erased chat.Target) {
+	if erased.Whole {
+		p.editor.SetDraft("") // The line no longer stands for a history entry.
+		p.line.Target = withSelection(p.line.Target, erased)
 	}
 }
 
@@ -112,6 +120,7 @@ func (p *Prompt) take() Unsent {
 		u = p.value()
 		p.selected = id.Event{}
 	}
+	p.erasedFrom = u.Target
 	p.editor.SetDraft("")
 	p.untouched = false
 	return u
@@ -130,7 +139,6 @@ func (p *Prompt) Select(at id.Event) { p.selected = at }
 func (p *Prompt) Deselect() {
 	if p.Target().Whole {
 		p.remember(p.take())
-		return
 	}
 	p.selected = id.Event{}
 	p.line.Target = withSelection(p.line.Target, chat.Target{})

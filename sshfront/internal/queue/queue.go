@@ -12,6 +12,8 @@ const (
 	// MaxLines is the capacity of the queue. When the queue is full, Enter leaves the draft in the prompt.
 	MaxLines = 20
 
+	maxReturnedLines = 2 * MaxLines // also bounds each list of lines in a resume state
+
 	slowAfter = time.Second // delay before the status row shows the line in flight
 )
 
@@ -36,7 +38,7 @@ type Queue struct {
 	request inFlightRequest
 
 	kept      []Unsent // held lines, and the drafts of all places
-	setAside  bool     // an unsent line has moved to the history
+	dropped   bool     // a line could not be kept
 	mayRefill bool     // a kept line may return to the prompt
 
 	here          string // the place that the prompt shows
@@ -125,9 +127,11 @@ func (q *Queue) FreeSlots() int { return MaxLines - len(q.waiting) - len(q.Retur
 // Full reports whether no more lines may be entered.
 func (q *Queue) Full() bool { return q.FreeSlots() <= 0 }
 
-// CanAccept reports whether l may be entered. A command to switch places is accepted even if returned lines fill the
-// whole queue.
-func (q *Queue) CanAccept(l chat.Line) bool { return !q.Full() || (l.Moves() && q.Idle()) }
+// CanAccept reports whether l may be entered. If returned lines fill the whole queue, lines are accepted one at a
+// time, so that the user can empty it.
+func (q *Queue) CanAccept(l chat.Line) bool {
+	return !q.Full() || (q.Idle() && (l.Moves() || len(q.Returned()) < maxReturnedLines))
+}
 
 // Idle reports whether no line waits or is in flight.
 func (q *Queue) Idle() bool { return !q.request.active && len(q.waiting) == 0 }

@@ -13,10 +13,7 @@ import (
 
 // This file converts the queue to and from the state that "moniker chat" carries between nodes of any release. That
 // state has bare texts, and two lists for the rest of their values. The lists name their lines by checksums and in
-// order, so that equal texts keep their own values.
-
-// maxRestoredLines bounds each list of lines that a client brings.
-const maxRestoredLines = 2 * MaxLines
+// order, so that equal unsent texts keep their own values.
 
 // The values of resume.Ahead.Why.
 const (
@@ -65,15 +62,18 @@ func (q *Queue) Save(st *resume.State, encode func(chat.Line) resume.Line) {
 		typed.Lines = append(typed.Lines, saved)
 	}
 	typed.Back = save(q.here, append(back, ofShortcuts...))
-	for _, entry := range p.editor.Entries() {
-		if u, is := entry.Tag.(Unsent); is {
+	history := p.editor.History()
+	st.History = &history
+	for i, entry := range p.editor.Entries() {
+		if u, is := entry.Tag.(Unsent); is && !slices.Contains(history[i+1:], entry.Text) {
 			tie(u.Audience.Place, u)
 		}
 	}
 	target := p.Target()
 	typed.Pick.Target = resume.Target(target)
 	typed.Pick.OfText = target.Pick != p.selected
-	typed.Held = p.untouched && p.line.Held && !p.editor.ShowsHistory()
+	typed.Returned = p.untouched
+	typed.Held = p.untouched && p.line.Held
 	typed.Ahead = q.saveSight()
 }
 
@@ -134,7 +134,7 @@ func firstN[T any](all []T, n int) []T { return all[:min(len(all), n)] }
 func (q *Queue) RestoreDrafts(st *resume.State) (evicted []Draft) {
 	values := (*savedValues)(&cmp.Or(st.Typed, &resume.Typed{}).Pick)
 	for _, d := range *cmp.Or(st.Drafts, &[]resume.Draft{}) {
-		lines := values.take(d.Place, firstN(d.Lines, maxRestoredLines))
+		lines := values.take(d.Place, firstN(d.Lines, maxReturnedLines))
 		evicted = append(evicted, q.Stash(Draft{Place: cmp.Or(safe.Line(d.Place), UnknownPlace), Joined: d.Joined, Lines: lines})...)
 	}
 	return evicted
@@ -143,7 +143,7 @@ func (q *Queue) RestoreDrafts(st *resume.State) (evicted []Draft) {
 // RestoreLines restores the entered and the returned lines. decode returns the line to run, or false if the line must
 // return to the prompt. A blank line is dropped.
 func (q *Queue) RestoreLines(saved *resume.Typed, decode func(resume.Line) (chat.Line, bool)) {
-	lines := firstN(saved.Lines, maxRestoredLines)
+	lines := firstN(saved.Lines, maxReturnedLines)
 	back := (*savedValues)(&saved.Pick).take(q.here, saved.Back)
 	ofShortcuts := make([]Unsent, len(lines))
 	for i, l := range slices.Backward(lines) {
@@ -151,7 +151,7 @@ func (q *Queue) RestoreLines(saved *resume.Typed, decode func(resume.Line) (chat
 			ofShortcuts[i], back = back[n], back[:n]
 		}
 	}
-	q.kept = append(q.kept, firstN(back, maxRestoredLines)...)
+	q.kept = append(q.kept, firstN(back, maxReturnedLines)...)
 	q.closeDrafts()
 	for i, wire := range lines {
 		if u := ofShortcuts[i]; u.Text != "" {
@@ -176,14 +176,14 @@ func (q *Queue) RestorePrompt(st *resume.State) {
 	p.remember(q.savedHistory(st)...)
 	p.editor.GoOn(*st.Live)
 	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: chat.Target(typed.Pick.Target), Held: typed.Held}
-	p.untouched = typed.Held
+	p.untouched = typed.Returned
 	if !typed.Pick.OfText {
 		p.selected = typed.Pick.Pick
 	}
 	q.restoreSight(typed.Ahead)
 }
 
-// savedHistory returns the history of a resume state. Equal commands all get the newest of their selections.
+// savedHistory returns the history of a resume state. Equal commands all get the selection of the newest.
 func (q *Queue) savedHistory(st *resume.State) (history []Unsent) {
 	places := map[uint32]string{checksum(q.here): q.here}
 	for _, read := range st.Shown.Reads {

@@ -117,17 +117,19 @@ func (q *Queue) PushShortcut(key string) {
 func (q *Queue) Leave(joined id.Event) (evicted []Draft) {
 	q.withdrawReturnedLine()
 	d := Draft{Place: q.here, Joined: joined}
-	q.SaveToHistory(q.view.Title(), q.takeKept(q.isUnfitAsDraft)...)
-	d.Lines = q.takeKept(q.isHere)
+	for _, u := range q.takeKept(q.isHere) {
+		switch {
+		case u.Audience.astray:
+			u.Audience.Place = UnknownPlace
+			q.keep(u)
+		case isMessageCommand(u.Text) && !u.Target.Picked(): // Later, the command could act on another message.
+			q.SaveToHistory(q.view.Title(), u)
+		default:
+			d.Lines = append(d.Lines, u)
+		}
+	}
 	q.here = ""
 	return q.Stash(d)
-}
-
-// isUnfitAsDraft reports whether a line of the current place must not come back by itself. A line that is held in
-// doubt was meant for another place. A command without a selection could later act on another message.
-func (q *Queue) isUnfitAsDraft(u Unsent) bool {
-	heldInDoubt := u.Held && q.sight.doubt != 0
-	return q.isHere(u) && (heldInDoubt || (isMessageCommand(u.Text) && !u.Target.Picked()))
 }
 
 // SetPlace records the place that the prompt shows.

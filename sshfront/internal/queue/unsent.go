@@ -25,6 +25,7 @@ type Audience struct {
 	Place  string
 	joined id.Event // tells the room from a later one with the same name; set when the user leaves the room
 	behind int      // number of the pending switch that decides Place, or zero
+	astray bool     // the line was typed for another place, and is only offered for Place
 	unseen change   // the changes that the user may not have seen at the first key
 }
 
@@ -32,7 +33,8 @@ type Audience struct {
 type Line struct {
 	chat.Line
 	Audience Audience
-	number   int // set if the line may switch places
+	WasHeld  bool // the user has confirmed the line
+	number   int  // set if the line may switch places
 }
 
 // held returns the line as a value that waits for the user's decision.

@@ -26,15 +26,15 @@ func TestScriptWithPtyDeliversItsLines(t *testing.T) {
 		inLobby []string
 		status  int
 	}{
-		"line feeds":         {"one\n\ntwo", []string{"one", "two"}, 0},
-		"line break":         {"one\ntwo\rthree\n", []string{"one\ntwo"}, 1},
-		"direct message":     {"/msg bob one\rtwo\r", []string{"two"}, 0},
-		"more than a queue":  {strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 0},
-		"refused switch":     {"/join #a,#b\n" + strings.Repeat("x\n", 45) + "/quit\n", nil, 1},
-		"switch after all":   {"/join #a,#b\nheld\n/join #dev\n", nil, 1},
-		"behind a held line": {"/join #a,#b\nheld\n/join #lobby\n" + strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 1},
-		"not UTF-8":          {"one\ncaf\xe9\n", nil, 1},
-		"too long":           {strings.Repeat("line\n", 4000), nil, 1},
+		"line feeds":            {"one\n\ntwo", []string{"one", "two"}, 0},
+		"line break":            {"one\ntwo\rthree\n", []string{"one\ntwo"}, 1},
+		"direct message":        {"/msg bob one\rtwo\r", []string{"two"}, 0},
+		"more than a queue":     {strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 0},
+		"refused switch":        {"/join #a,#b\n" + strings.Repeat("x\n", 45) + "/quit\n", nil, 1},
+		"switch after all":      {"/join #a,#b\nheld\n/join #dev\n", nil, 1},
+		"behind a refused line": {"/join #a,#b\nheld\n/join #lobby\n" + strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 1},
+		"not UTF-8":             {"one\ncaf\xe9\n", nil, 1},
+		"too long":              {strings.Repeat("line\n", 4000), nil, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
@@ -51,13 +51,20 @@ func TestScriptWithPtyDeliversItsLines(t *testing.T) {
 
 func TestEmptyRowsOfScriptConfirmNothing(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		script := startScript(o, "")
+		script := o.H1.LogInToLobby("alice")
 		for _, row := range []string{"/join #a,#b", "one", "", "", "", "\ttwo"} {
 			script.Type(row + "\r")
 			time.Sleep(200 * time.Millisecond)
 			synctest.Wait()
 		}
 		o.AssertAlicePosted("#lobby")
+	})
+}
+
+func TestRefusedLineOfScriptNeverReturns(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		o.Press(startScript(o, "/query nobody\rsecret\r"), "\r", "public\r", "\r")
+		o.AssertAlicePosted("#lobby", "public")
 	})
 }
 
