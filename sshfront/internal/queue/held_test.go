@@ -45,6 +45,8 @@ func TestHeldLines(t *testing.T) {
 		"or a switch failed":            {"one|\x1b9|two\r", "", "one"},
 		"below a direct message":        {"/msg bob a\rb\r|c\r", "", "/msg bob b"},
 		"a burst below a held line":     {failedSwitch + "|one\r|/join #lobby\r" + strings.Repeat("x\r", 25), strings.Repeat("x ", 25), "one"},
+		"a held line starts a doubt":    {"\x1b2|/part\rone\r|two\r", "", "one"},
+		"so does a garbled switch":      {"/join #caf\xe9\r|one\r", "", "one"},
 		"behind /part":                  {"\x1b2|/part\rone\r", "", "one"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,6 +93,18 @@ func TestRefusedLinesLeaveInOrderEvenFromFullQueue(t *testing.T) {
 			o.Press(alice, "\r")
 		}
 		o.AssertAlicePosted("#ops", lines...)
+	})
+}
+
+func TestLineBehindSwitchKnowsThatItsRoomWasPrivate(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(o.Bob, "/private\r")
+		o.Press(alice, "/join #ops\rbetween us")
+		o.Press(o.Bob, "/open\r")
+		o.Press(alice, "\r")
+		alice.WaitForText("#ops was opened to everybody")
+		o.AssertAlicePosted("#ops")
 	})
 }
 
