@@ -169,12 +169,15 @@ func (s *scrollScreen) takeNewOutput() string {
 	return string(s.output[from:])
 }
 
-// lastRows returns up to n rows, bottom row first. They are valid until the next write.
+// lastRows returns copies of up to n rows, bottom row first.
 func (s *scrollScreen) lastRows(n int) []scrollRow {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	rows := slices.Clone(s.rows[max(0, len(s.rows)-n):])
 	slices.Reverse(rows)
+	for i := range rows {
+		rows[i].cells = slices.Clone(rows[i].cells)
+	}
 	for i := 1; i < len(rows); i++ {
 		rows[i].below = rows[i-1].cells
 	}

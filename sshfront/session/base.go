@@ -60,6 +60,7 @@ type base struct {
 	ctx       context.Context // canceled when the SSH channel closes
 	tasks     sync.WaitGroup  // goroutines that wait for the cluster or the client
 	inbox     inbox
+	onReceipt []func() // functions that wait for the output of this iteration
 	lifecycle lifecycle
 
 	hostKeys func() chat.HostKeys // returns the connection's host key status; may be nil
@@ -92,7 +93,16 @@ func (b *base) callAsync(call func(context.Context) (then func())) {
 }
 
 // afterOutputReceived makes the session loop call f once the client has received all output of the current iteration.
-func (b *base) afterOutputReceived(f func()) {
+func (b *base) afterOutputReceived(f func()) { b.onReceipt = append(b.onReceipt, f) }
+
+// requestReceipt pings the client behind the output of this iteration, if a function waits for that output. The
+// functions share one ping, because pings wait for each other.
+func (b *base) requestReceipt() {
+	waiting := b.onReceipt
+	if len(waiting) == 0 {
+		return
+	}
+	b.onReceipt = nil
 	ping := b.conn.Answers
 	if c, has := b.conn.(receiptConn); has {
 		ping = c.Receipt
@@ -101,7 +111,9 @@ func (b *base) afterOutputReceived(f func()) {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
 				if b.screen.Out.WaitDrained(drainTimeout) && ping(receiptTimeout) {
-					b.inbox.post(f)
+					for _, f := range waiting {
+						b.inbox.post(f)
+					}
 					return
 				}
 			}

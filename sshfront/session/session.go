@@ -248,6 +248,7 @@ func (s *Session) updateAndRedraw() {
 	}
 	s.status.update()
 	b.screen.Flush()
+	b.requestReceipt()
 }
 
 // waitForWork waits for the next wake-up and processes its causes. All wake-up sources signal a single channel. A

@@ -1,6 +1,9 @@
 package queue
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // change is a set of kinds of output that alter what a line would do.
 type change uint16
@@ -32,10 +35,10 @@ const maxRoundTrip = time.Second
 
 // sight tracks which changes the user cannot have seen.
 type sight struct {
-	fresh     change    // changes for which no receipt has been requested
-	requested change    // changes that the receipt in flight covers
-	askedAt   time.Time // when the receipt in flight was requested; zero if there is none
-	doubt     change    // why the place is in doubt; zero if it is not
+	fresh    change    // changes for which no receipt has been requested
+	receipts []receipt // the receipts in flight, oldest first
+	requests int       // number of receipts requested so far
+	doubt    change    // why the place is in doubt; zero if it is not
 
 	// A script does not read the screen, and shows by a pause that it has moved on.
 	scriptPause time.Duration // zero for a person and for a pipe
@@ -43,11 +46,24 @@ type sight struct {
 	refilledAt  time.Time
 }
 
-func (s *sight) unreceived() change { return s.fresh | s.requested }
+// maxReceipts bounds the receipts in flight. Further changes share the next one.
+const maxReceipts = 4
 
-// expectsReceipt reports whether a receipt is in flight on a link that has not stalled.
-func (s *sight) expectsReceipt() bool {
-	return !s.askedAt.IsZero() && time.Since(s.askedAt) < maxRoundTrip
+// receipt is a receipt that has been requested.
+type receipt struct {
+	number  int
+	covers  change
+	askedAt time.Time
+}
+
+func (r receipt) hasStalled() bool { return time.Since(r.askedAt) >= maxRoundTrip }
+
+func (s *sight) unreceived() change {
+	all := s.fresh
+	for _, r := range s.receipts {
+		all |= r.covers
+	}
+	return all
 }
 
 func (s *sight) endDoubtAfterPause() {
@@ -63,7 +79,9 @@ func (s *sight) hasSeenRefill() bool {
 // settlePlace records that the user knows where they are.
 func (s *sight) settlePlace() {
 	s.fresh &^= ofPlace
-	s.requested &^= ofPlace
+	for i := range s.receipts {
+		s.receipts[i].covers &^= ofPlace
+	}
 	s.doubt = 0
 }
 
@@ -102,30 +120,31 @@ func (q *Queue) RecognizePerson() { q.sight.scriptPause = 0 }
 func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
 
 // RequestReceipt asks for a receipt if a change needs one. whenReceived must call its argument once the client has
-// received the output so far. Only one request is in flight.
+// received the output so far.
 func (q *Queue) RequestReceipt(whenReceived func(func())) {
 	s := &q.sight
-	if s.fresh == 0 || !s.askedAt.IsZero() {
+	if s.fresh == 0 || len(s.receipts) == maxReceipts {
 		return
 	}
 	if s.fresh&ofPlace != 0 {
 		s.doubtSince = time.Now()
 	}
-	s.requested, s.fresh = s.fresh, 0
-	s.askedAt = time.Now()
+	s.requests++
+	r := receipt{number: s.requests, covers: s.fresh, askedAt: time.Now()}
+	s.receipts = append(s.receipts, r)
+	s.fresh = 0
 	whenReceived(func() {
-		if !s.expectsReceipt() {
+		if r.hasStalled() {
 			s.doubtSince = time.Now()
 		}
-		s.requested = 0
-		s.askedAt = time.Time{}
+		s.receipts = slices.DeleteFunc(s.receipts, func(other receipt) bool { return other.number <= r.number })
 	})
 }
 
-// ReceiptWait returns how long input that has just arrived should wait for the receipt in flight.
+// ReceiptWait returns how long input that has just arrived should wait for the receipts in flight.
 func (q *Queue) ReceiptWait() time.Duration {
 	switch {
-	case !q.sight.expectsReceipt() || q.Prompt.IsOpen():
+	case len(q.sight.receipts) == 0 || q.sight.receipts[0].hasStalled() || q.Prompt.IsOpen():
 		return 0
 	case q.MayBeScript():
 		return scriptReceiptWait
