@@ -108,6 +108,24 @@ func TestLineBehindSwitchKnowsThatItsRoomWasPrivate(t *testing.T) {
 	})
 }
 
+func TestOpeningRoomHoldsOnlyLinesOfOtherUsers(t *testing.T) {
+	for opener, want := range map[string][]string{"alice": {"hello"}, "bob": nil} {
+		t.Run(opener, func(t *testing.T) {
+			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+				alice, link := o.H1.LogInPausable("alice")
+				o.Press(o.Bob, "/private\r", "/op alice\r")
+				o.Press(alice, "/join #ops\r")
+				link.Sleep() // alice gives no receipt for the notice.
+				o.Press(map[string]*fronttest.User{"alice": alice, "bob": o.Bob}[opener], "/open\r")
+				o.Press(alice, "hello\r")
+				link.Resume()
+				alice.WaitForText(opener + " opened #ops to everybody")
+				o.AssertAlicePosted("#ops", want...)
+			})
+		})
+	}
+}
+
 func TestOfflineTypingBeginsLineBelowHeldLine(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1)

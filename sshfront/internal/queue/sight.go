@@ -98,7 +98,7 @@ func (q *Queue) doubtPlace(why change) {
 	q.sight.doubt = why
 }
 
-// RoomOpened records that the current room is no longer private.
+// RoomOpened records that another user has opened the current room to everybody.
 func (q *Queue) RoomOpened() { q.record(opened) }
 
 // SenderChanged records that /reply has another recipient.

@@ -45,7 +45,9 @@ func (t *Timeline) showEvents(events []*turn.Event) {
 			t.handleErasure(e)
 			t.showNotice(e, session)
 		case turn.RoomOpened:
-			t.changes.RoomBecamePublic = t.changes.RoomBecamePublic || e.Place == t.Place
+			if e.Place == t.Place && e.Identity != t.identity() {
+				t.changes.RoomBecamePublic = true
+			}
 			t.showNotice(e, session)
 		case turn.Reacted:
 			t.handleReaction(e)

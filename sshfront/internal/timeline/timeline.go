@@ -69,7 +69,7 @@ type Changes struct {
 	Presence             bool // the user's away status or the idle timeout may have changed
 	PreviousSessionEnded bool // a session that this terminal had on another node has ended
 	ReplyTarget          bool // the recipient of /reply has changed
-	RoomBecamePublic     bool // the current room is no longer private
+	RoomBecamePublic     bool // another user has opened the current room to everybody
 }
 
 // Timeline shows cluster events on one terminal. Only the goroutine that runs the session may use it.
