@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/crypto/ssh"
 
@@ -132,23 +133,25 @@ func TestFullClusterRejectsNewUserInsteadOfAskingForAnotherNick(t *testing.T) {
 // The state retains nothing about a guest who has left. A /reply to that guest must not go to the author of an older
 // message instead.
 func TestReplyToDepartedGuestIsRefused(t *testing.T) {
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	w.Set(setting.Guests, 1)
-	alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")
-	bob.Type("/msg alice from bob\r")
-	alice.WaitForText("[bob]  from bob")
-	gus := h.LogInGuest("gus")
-	gus.WaitForText("#lobby gus> ")
-	gus.Type("/msg alice from gus\r")
-	alice.WaitForText("[gus]  from gus")
-	gus.Type("/quit\r")
-	gus.WaitExit()
-	alice.Type("/reply for gus alone\r")
-	alice.WaitForText("You cannot reply to gus, who no longer has a nickname.")
-	bob.Type("/msg alice again\r")
-	alice.WaitForText("[bob]  again")
-	alice.Type("\x15/reply for bob\r")
-	bob.WaitForText("[alice]  for bob")
-	bob.AssertNotShown("for gus")
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		w.Set(setting.Guests, 1)
+		alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")
+		bob.Type("/msg alice from bob\r")
+		alice.WaitForText("[bob]  from bob")
+		gus := h.LogInGuest("gus")
+		gus.WaitForText("#lobby gus> ")
+		gus.Type("/msg alice from gus\r")
+		alice.WaitForText("[gus]  from gus")
+		gus.Type("/quit\r")
+		gus.WaitExit()
+		alice.Type("/reply for gus alone\r")
+		alice.WaitForText("You cannot reply to gus, who no longer has a nickname.")
+		bob.Type("/msg alice again\r")
+		alice.WaitForText("[bob]  again")
+		alice.Type("\x15/reply for bob\r")
+		bob.WaitForText("[alice]  for bob")
+		bob.AssertNotShown("for gus")
+	})
 }

@@ -62,16 +62,18 @@ func waitForWebhookResponse(s *fronttest.Fixture) {
 }
 
 func TestMessageReturnsToPromptWhenDiskIsFull(t *testing.T) {
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
-	for typed, shown := range map[string]string{"hello": "alice  hello", "/me waves": "alice waves", "/msg bob psst": "[alice]  psst"} {
-		w.DeclinePosts.Store(new(session.ErrDiskFull))
-		alice.Out.Clear()
-		alice.Type(typed + "\r")
-		alice.WaitForText("disk is full")
-		w.DeclinePosts.Store(nil)
-		alice.Type("\r")
-		bob.WaitForText(shown)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
+		for typed, shown := range map[string]string{"hello": "alice  hello", "/me waves": "alice waves", "/msg bob psst": "[alice]  psst"} {
+			w.DeclinePosts.Store(new(session.ErrDiskFull))
+			alice.Out.Clear()
+			alice.Type(typed + "\r")
+			alice.WaitForText("disk is full")
+			w.DeclinePosts.Store(nil)
+			alice.Type("\r")
+			bob.WaitForText(shown)
+		}
+	})
 }

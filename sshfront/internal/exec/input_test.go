@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
@@ -204,30 +205,32 @@ func TestPipedAndPastedCodeArrivesVerbatim(t *testing.T) {
 }
 
 func TestTerminalOffersToSplitLongPasteIntoMessages(t *testing.T) {
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.LogInToLobby("bob")
-	var lines []string
-	for n := range 130 {
-		lines = append(lines, fmt.Sprint("line ", n))
-	}
-	lines[60], lines[120] = "/me is no command here", "//nor this"
-	text := strings.Join(lines, "\n")
-	bob.Type("\x1b[200~" + text + "\x1b[201~\r")
-	bob.WaitForText("Enter sends it as 3 messages")
-	bob.Type("\x03first\r")
-	bob.WaitForText("bob  first")
-	bob.Type("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // the /msg must not become part of the paste
-	bob.WaitForText("No user has the nickname nobody")
-	bob.Type("\r")
-	fakecluster.WaitUntil(t, "the parts are sent", func() bool { return len(w.PostedTexts("#lobby")) == 4 })
-	bob.Type("last\r")
-	bob.WaitForText("bob  last")
-	if posted := w.PostedTexts("#lobby"); len(posted) != 5 || strings.Join(posted, "\n") != "first\n"+text+"\nlast" {
-		t.Errorf("said %q", posted)
-	}
-	bob.Type("\x1b[200~" + strings.Repeat(text, 20) + "\x1b[201~\r")
-	bob.WaitForText("ssh HOST send ROOM < FILE")
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		bob := h.LogInToLobby("bob")
+		var lines []string
+		for n := range 130 {
+			lines = append(lines, fmt.Sprint("line ", n))
+		}
+		lines[60], lines[120] = "/me is no command here", "//nor this"
+		text := strings.Join(lines, "\n")
+		bob.Type("\x1b[200~" + text + "\x1b[201~\r")
+		bob.WaitForText("Enter sends it as 3 messages")
+		bob.Type("\x03first\r")
+		bob.WaitForText("bob  first")
+		bob.Type("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // the /msg must not become part of the paste
+		bob.WaitForText("No user has the nickname nobody")
+		bob.Type("\r")
+		fakecluster.WaitUntil(t, "the parts are sent", func() bool { return len(w.PostedTexts("#lobby")) == 4 })
+		bob.Type("last\r")
+		bob.WaitForText("bob  last")
+		if posted := w.PostedTexts("#lobby"); len(posted) != 5 || strings.Join(posted, "\n") != "first\n"+text+"\nlast" {
+			t.Errorf("said %q", posted)
+		}
+		bob.Type("\x1b[200~" + strings.Repeat(text, 20) + "\x1b[201~\r")
+		bob.WaitForText("ssh HOST send ROOM < FILE")
+	})
 }
 
 func TestColourEscapesAreStrippedFromPipedLines(t *testing.T) {

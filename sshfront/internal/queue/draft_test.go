@@ -41,20 +41,22 @@ func TestDraftIsRestoredAtNextLogin(t *testing.T) {
 }
 
 func TestSentDraftIsNotRestoredAgain(t *testing.T) {
-	w := fakecluster.New(t)
-	h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	bob, alice := h2.LogInToLobby("bob"), h1.LogInToLobby("alice")
-	alice.Type("half a li")
-	alice.WaitForText("alice> half a li")
-	dropConnection(alice, w, "alice")
-	alice = h2.LogIn("alice")
-	alice.WaitForText("alice> half a li")
-	alice.Type("\x1b[F") // The End key shows that the user wants to continue the restored line.
-	alice.Type("ne\r")
-	bob.WaitForText("alice  half a line")
-	dropConnection(alice, w, "alice")
-	alice = h1.LogInToLobby("alice")
-	alice.AssertNotShown(inPrompt)
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
+		bob, alice := h2.LogInToLobby("bob"), h1.LogInToLobby("alice")
+		alice.Type("half a li")
+		alice.WaitForText("alice> half a li")
+		dropConnection(alice, w, "alice")
+		alice = h2.LogIn("alice")
+		alice.WaitForText("alice> half a li")
+		alice.Type("\x1b[F") // The End key shows that the user wants to continue the restored line.
+		alice.Type("ne\r")
+		bob.WaitForText("alice  half a line")
+		dropConnection(alice, w, "alice")
+		alice = h1.LogInToLobby("alice")
+		alice.AssertNotShown(inPrompt)
+	})
 }
 
 func TestDraftIsNotSavedAfterQuitOrKick(t *testing.T) {

@@ -3,6 +3,7 @@ package queue_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -91,26 +92,28 @@ func TestDraftIsNotSentAfterKeyMovesToAnotherIdentity(t *testing.T) {
 }
 
 func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
-	m, h := fronttest.NewFakeHealthNode(t)
-	alice := h.LogInToLobby("alice")
-	m.PartitionAndSendInput(alice, "one")
-	alice.Type("draft")
-	alice.WaitForText("#lobby alice> draft")
-	m.Cluster.Events.Mute(true) // Alice's node learns of the following changes late.
-	m.Cluster.MustApply(m.Cluster.N1.Inc, fsm.Detach{Session: m.Seat().Holds().Session})
-	m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.FreeName{Key: "alice"})
-	m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 99}, Identity: testkey.ID("mallory"), Nick: fake.Name("alice"), By: testkey.ID("mallory").First()})
-	refused := m.Cluster.Apply(m.Cluster.N2.Inc,
-		fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})
-	m.SetHealth(session.Serving, 0)
-	m.Seat().ForceDetach(&refused)
-	alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")
-	alice.WaitForText("Another nickname [alice2]: draft")
-	alice.Type("\r")
-	alice.WaitForText("was not taken as a nickname")
-	alice.Type("\r")
-	s := alice.WaitForText("#lobby alice2> draft")
-	if strings.Contains(s, "alice2> one") {
-		t.Errorf("what was typed stands in another prompt:\n%s", s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m, h := fronttest.NewFakeHealthNode(t)
+		alice := h.LogInToLobby("alice")
+		m.PartitionAndSendInput(alice, "one")
+		alice.Type("draft")
+		alice.WaitForText("#lobby alice> draft")
+		m.Cluster.Events.Mute(true) // Alice's node learns of the following changes late.
+		m.Cluster.MustApply(m.Cluster.N1.Inc, fsm.Detach{Session: m.Seat().Holds().Session})
+		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.FreeName{Key: "alice"})
+		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 99}, Identity: testkey.ID("mallory"), Nick: fake.Name("alice"), By: testkey.ID("mallory").First()})
+		refused := m.Cluster.Apply(m.Cluster.N2.Inc,
+			fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})
+		m.SetHealth(session.Serving, 0)
+		m.Seat().ForceDetach(&refused)
+		alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")
+		alice.WaitForText("Another nickname [alice2]: draft")
+		alice.Type("\r")
+		alice.WaitForText("was not taken as a nickname")
+		alice.Type("\r")
+		s := alice.WaitForText("#lobby alice2> draft")
+		if strings.Contains(s, "alice2> one") {
+			t.Errorf("what was typed stands in another prompt:\n%s", s)
+		}
+	})
 }

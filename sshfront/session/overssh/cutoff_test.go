@@ -112,52 +112,56 @@ func TestUnsentLineIsRestoredOnlyWhenPromptIsEmpty(t *testing.T) {
 // Lines typed for a session that has since ended are sent only if the user presses Enter, because the user may have
 // moved to another terminal.
 func TestUnsentLinesReturnToPromptAfterReattach(t *testing.T) {
-	m, h := fronttest.NewFakeHealthNode(t)
-	alice := h.LogInToLobby("alice")
-	m.PartitionAndSendInput(alice, "one", "two")
-	m.HealPartition(alice)
-	alice.WaitForText("Not sent while n1 was cut off. Enter sends it, Ctrl-C drops it.")
-	alice.WaitForText("#lobby alice> one")
-	if said := m.Cluster.LobbyTexts(); said != "" {
-		t.Fatalf("%q went out by itself", said)
-	}
-	alice.Type("\r")
-	alice.WaitForText("alice  one")
-	alice.WaitForText("#lobby alice> two")
-	alice.Type("\x03three\r")
-	alice.WaitForText("alice  three")
-	if said := m.Cluster.LobbyTexts(); said != "one|three" {
-		t.Errorf("said %q", said)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m, h := fronttest.NewFakeHealthNode(t)
+		alice := h.LogInToLobby("alice")
+		m.PartitionAndSendInput(alice, "one", "two")
+		m.HealPartition(alice)
+		alice.WaitForText("Not sent while n1 was cut off. Enter sends it, Ctrl-C drops it.")
+		alice.WaitForText("#lobby alice> one")
+		if said := m.Cluster.LobbyTexts(); said != "" {
+			t.Fatalf("%q went out by itself", said)
+		}
+		alice.Type("\r")
+		alice.WaitForText("alice  one")
+		alice.WaitForText("#lobby alice> two")
+		alice.Type("\x03three\r")
+		alice.WaitForText("alice  three")
+		if said := m.Cluster.LobbyTexts(); said != "one|three" {
+			t.Errorf("said %q", said)
+		}
+	})
 }
 
 // Text typed before the user can have seen a restored line is not appended to that line. The same holds for text that
 // arrives together with the key that emptied the prompt.
 func TestTypingIsNotAppendedToHeldLine(t *testing.T) {
-	for _, c := range []struct {
-		glance time.Duration
-		typed  string
-		want   string
-	}{
-		{time.Hour, "three\r", "three"}, {time.Hour, "\x1b[200~three\x1b[201~\r", "three"}, {time.Nanosecond, "three\r", "three"},
-		{time.Hour, "\x05 and three\r", "one and three"}, {time.Hour, "\x03three\r", "three"}, {time.Hour, "\rthree\r", "one|three"},
-	} {
-		m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *session.Limits) { l.Glance = c.glance })
-		alice := h.LogInToLobby("alice")
-		m.Seat().ForceDetach(nil)
-		m.SetHealth(session.ReadOnly, 12*time.Second)
-		alice.WaitForText("Read-only.")
-		alice.Type("one\rtwo\r")
-		alice.WaitForText(" 2 unsent | ")
-		m.SetHealth(session.Serving, 0)
-		m.Seat().Reattach()
-		alice.WaitForText("#lobby alice> one")
-		alice.Type(c.typed)
-		alice.WaitForText("three\r\n")
-		fakecluster.WaitUntil(t, c.want, func() bool { return m.Cluster.LobbyTexts() == c.want })
-		alice.Type("\x03\x03\x03\x04")
-		alice.WaitExit()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			glance time.Duration
+			typed  string
+			want   string
+		}{
+			{time.Hour, "three\r", "three"}, {time.Hour, "\x1b[200~three\x1b[201~\r", "three"}, {time.Nanosecond, "three\r", "three"},
+			{time.Hour, "\x05 and three\r", "one and three"}, {time.Hour, "\x03three\r", "three"}, {time.Hour, "\rthree\r", "one|three"},
+		} {
+			m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *session.Limits) { l.Glance = c.glance })
+			alice := h.LogInToLobby("alice")
+			m.Seat().ForceDetach(nil)
+			m.SetHealth(session.ReadOnly, 12*time.Second)
+			alice.WaitForText("Read-only.")
+			alice.Type("one\rtwo\r")
+			alice.WaitForText(" 2 unsent | ")
+			m.SetHealth(session.Serving, 0)
+			m.Seat().Reattach()
+			alice.WaitForText("#lobby alice> one")
+			alice.Type(c.typed)
+			alice.WaitForText("three\r\n")
+			fakecluster.WaitUntil(t, c.want, func() bool { return m.Cluster.LobbyTexts() == c.want })
+			alice.Type("\x03\x03\x03\x04")
+			alice.WaitExit()
+		}
+	})
 }
 
 func TestUpKeyEditsQueuedLine(t *testing.T) {
@@ -326,22 +330,24 @@ func TestUserIsNotifiedWhenLossOfPreviousNodeIsDetected(t *testing.T) {
 
 // A second terminal that was opened while the first node was healthy does not count as a reconnect.
 func TestSecondTerminalDoesNotShowReconnectedStatus(t *testing.T) {
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	other := fronttest.StartServer(t, w.N2, func(c *sshfront.Config) { c.Limits.Return = time.Hour })
-	h.LogInToLobby("alice")
-	again := other.LogIn("alice")
-	again.WaitForText("#lobby alice> ")
-	w.AdvanceAndRenew(4 * id.Second)
-	for i := range uint64(3) { // Only n2 renews its lease.
-		w.Advance(4 * id.Second)
-		w.Apply(0, fsm.Renew{Incarnation: w.N2.Inc, Counter: 1<<40 + i})
-	}
-	w.Apply(0, fsm.Tick{})
-	again.WaitForText("--  Your terminal on n1 is offline: n1 does not answer.")
-	again.Type("still here\r")
-	again.WaitForText("alice  still here")
-	again.AssertNotShown("reconnected")
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		other := fronttest.StartServer(t, w.N2, func(c *sshfront.Config) { c.Limits.Return = time.Hour })
+		h.LogInToLobby("alice")
+		again := other.LogIn("alice")
+		again.WaitForText("#lobby alice> ")
+		w.AdvanceAndRenew(4 * id.Second)
+		for i := range uint64(3) { // Only n2 renews its lease.
+			w.Advance(4 * id.Second)
+			w.Apply(0, fsm.Renew{Incarnation: w.N2.Inc, Counter: 1<<40 + i})
+		}
+		w.Apply(0, fsm.Tick{})
+		again.WaitForText("--  Your terminal on n1 is offline: n1 does not answer.")
+		again.Type("still here\r")
+		again.WaitForText("alice  still here")
+		again.AssertNotShown("reconnected")
+	})
 }
 
 // After a node is lost, its users briefly see "reconnected" on their new node. A user who had logged out does not see
@@ -404,22 +410,24 @@ func TestCommandsWorkWhileTheQueueIsFull(t *testing.T) {
 // The seat may be reattached before the node reports itself healthy. The unsent line must still be restored to the
 // prompt.
 func TestUnsentLineIsRestoredWhenNodeIsHealthyAgain(t *testing.T) {
-	m, h := fronttest.NewFakeHealthNode(t)
-	alice := h.LogInToLobby("alice")
-	m.Seat().ForceDetach(nil)
-	m.SetHealth(session.ReadOnly, 12*time.Second)
-	alice.WaitForText("Read-only.")
-	alice.Type("one\r")
-	alice.WaitForText(" 1 unsent | ")
-	m.Seat().Reattach()
-	alice.WaitForText("Not sent while n1 was cut off.")
-	if said := m.Cluster.LobbyTexts(); said != "" {
-		t.Fatalf("%q went out by itself", said)
-	}
-	m.SetHealth(session.Serving, 0)
-	alice.WaitForText("#lobby alice> one")
-	alice.Type("\r")
-	alice.WaitForText("alice  one")
+	synctest.Test(t, func(t *testing.T) {
+		m, h := fronttest.NewFakeHealthNode(t)
+		alice := h.LogInToLobby("alice")
+		m.Seat().ForceDetach(nil)
+		m.SetHealth(session.ReadOnly, 12*time.Second)
+		alice.WaitForText("Read-only.")
+		alice.Type("one\r")
+		alice.WaitForText(" 1 unsent | ")
+		m.Seat().Reattach()
+		alice.WaitForText("Not sent while n1 was cut off.")
+		if said := m.Cluster.LobbyTexts(); said != "" {
+			t.Fatalf("%q went out by itself", said)
+		}
+		m.SetHealth(session.Serving, 0)
+		alice.WaitForText("#lobby alice> one")
+		alice.Type("\r")
+		alice.WaitForText("alice  one")
+	})
 }
 
 func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {

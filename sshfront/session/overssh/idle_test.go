@@ -82,49 +82,51 @@ func TestAwayNoticeAppearsBelowDirectMessage(t *testing.T) {
 }
 
 func TestIgnoredUserIsHiddenOnAllTerminals(t *testing.T) {
-	w := fakecluster.New(t)
-	one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	here, there := one.LogIn("alice"), two.LogIn("alice")
-	here.WaitForText("#lobby alice> ")
-	there.WaitForText("#lobby alice> ")
-	bob, mallory := two.LogIn("bob"), one.LogIn("mallory")
-	bob.WaitForText("#lobby bob> ")
-	mallory.WaitForText("#lobby mallory> ")
-	for _, p := range []*fronttest.User{here, bob, mallory} {
-		p.Type("/join #ops\r")
-		p.WaitForText("#ops on n")
-	}
-	here.Type("/join #lobby\r")
-	here.Type("/ignore mallory\r")
-	here.WaitForText("You ignore mallory, under any nickname.")
-	mallory.Type("alice: 1\r/msg alice 2\r/join #lobby\ralice: 3\r/nick innocent\ralice: 4\r/part #ops\r")
-	mallory.WaitForText("You have left #ops.")
-	bob.Type("/join #lobby\rover\r")
-	for _, p := range []*fronttest.User{here, there} {
-		s := p.WaitForText("bob  over\r\n")
-		s = s[strings.Index(s, "mallory joined")+1:]
-		if i := strings.Index(s, "under any nickname"); i > 0 {
-			s = s[i:]
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
+		here, there := one.LogIn("alice"), two.LogIn("alice")
+		here.WaitForText("#lobby alice> ")
+		there.WaitForText("#lobby alice> ")
+		bob, mallory := two.LogIn("bob"), one.LogIn("mallory")
+		bob.WaitForText("#lobby bob> ")
+		mallory.WaitForText("#lobby mallory> ")
+		for _, p := range []*fronttest.User{here, bob, mallory} {
+			p.Type("/join #ops\r")
+			p.WaitForText("#ops on n")
 		}
-		for _, not := range []string{"alice: ", "[mallory]", "innocent", "\a", "#ops 1", "mallory 1"} {
-			if strings.Contains(s, not) {
-				t.Errorf("%q in\n%q", not, s)
+		here.Type("/join #lobby\r")
+		here.Type("/ignore mallory\r")
+		here.WaitForText("You ignore mallory, under any nickname.")
+		mallory.Type("alice: 1\r/msg alice 2\r/join #lobby\ralice: 3\r/nick innocent\ralice: 4\r/part #ops\r")
+		mallory.WaitForText("You have left #ops.")
+		bob.Type("/join #lobby\rover\r")
+		for _, p := range []*fronttest.User{here, there} {
+			s := p.WaitForText("bob  over\r\n")
+			s = s[strings.Index(s, "mallory joined")+1:]
+			if i := strings.Index(s, "under any nickname"); i > 0 {
+				s = s[i:]
+			}
+			for _, not := range []string{"alice: ", "[mallory]", "innocent", "\a", "#ops 1", "mallory 1"} {
+				if strings.Contains(s, not) {
+					t.Errorf("%q in\n%q", not, s)
+				}
 			}
 		}
-	}
-	mallory.AssertNotShown("ignore")
-	there.Type("\x04")
-	there.WaitExit()
-	mallory.Type("alice: 5\r")
-	mallory.WaitForText("alice: 5\r\n")
-	again := two.LogIn("alice")
-	again.WaitForText("#lobby alice> ")
-	syncTerminal(again, "end")
-	again.AssertNotShown("alice: ")
-	again.AssertNotShown("@innocent")
-	again.Type("/unignore innocent\r")
-	again.WaitForText("You no longer ignore innocent.")
-	mallory.Type("alice: 6\r")
-	again.WaitForText("innocent  alice: 6")
-	here.WaitForText("innocent  alice: 6")
+		mallory.AssertNotShown("ignore")
+		there.Type("\x04")
+		there.WaitExit()
+		mallory.Type("alice: 5\r")
+		mallory.WaitForText("alice: 5\r\n")
+		again := two.LogIn("alice")
+		again.WaitForText("#lobby alice> ")
+		syncTerminal(again, "end")
+		again.AssertNotShown("alice: ")
+		again.AssertNotShown("@innocent")
+		again.Type("/unignore innocent\r")
+		again.WaitForText("You no longer ignore innocent.")
+		mallory.Type("alice: 6\r")
+		again.WaitForText("innocent  alice: 6")
+		here.WaitForText("innocent  alice: 6")
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -31,80 +32,84 @@ func requestPairingCode(p *fronttest.User) string {
 }
 
 func TestPairingCodeAddsKeyOfNewDevice(t *testing.T) {
-	w := fakecluster.New(t)
-	h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice := h1.LogInToLobby("alice")
-	phone := h2.LogInWithKey("alice", "phone", true)
-	phone.WaitForText("If alice is you, type the code that /key add shows on your other device.")
-	phone.Type(strings.ToLower(requestPairingCode(alice)) + "\r")
-	phone.WaitForText("This key is one of alice's now")
-	phone.WaitForText("You also logged in on n1 at 10:30; both are you.")
-	phone.WaitForText("#lobby alice> ")
-	short := string(testkey.ID("phone")[:15])
-	alice.WaitForText(short + " is a key of yours now.")
-	phone.Type("it is me\r")
-	alice.WaitForText("alice  it is me")
-	// The next login with the new key needs no code.
-	again := h1.LogInWithKey("alice", "phone", true)
-	again.WaitForText("You also logged in at 2 other terminals; all are you.")
-	// Alice removes the key. Both of its sessions end, and it can no longer log in.
-	alice.Type("/key remove " + short + "\r")
-	alice.WaitForText("This key can no longer log in, and its sessions are closed:")
-	for _, p := range []*fronttest.User{phone, again} {
-		p.WaitForText("Your key was removed.")
-		if got := p.WaitExit(); got != 1 {
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
+		alice := h1.LogInToLobby("alice")
+		phone := h2.LogInWithKey("alice", "phone", true)
+		phone.WaitForText("If alice is you, type the code that /key add shows on your other device.")
+		phone.Type(strings.ToLower(requestPairingCode(alice)) + "\r")
+		phone.WaitForText("This key is one of alice's now")
+		phone.WaitForText("You also logged in on n1 at 10:30; both are you.")
+		phone.WaitForText("#lobby alice> ")
+		short := string(testkey.ID("phone")[:15])
+		alice.WaitForText(short + " is a key of yours now.")
+		phone.Type("it is me\r")
+		alice.WaitForText("alice  it is me")
+		// The next login with the new key needs no code.
+		again := h1.LogInWithKey("alice", "phone", true)
+		again.WaitForText("You also logged in at 2 other terminals; all are you.")
+		// Alice removes the key. Both of its sessions end, and it can no longer log in.
+		alice.Type("/key remove " + short + "\r")
+		alice.WaitForText("This key can no longer log in, and its sessions are closed:")
+		for _, p := range []*fronttest.User{phone, again} {
+			p.WaitForText("Your key was removed.")
+			if got := p.WaitExit(); got != 1 {
+				t.Errorf("exit status %d", got)
+			}
+		}
+		phone = h2.LogInWithKey("alice", "phone", true)
+		phone.WaitForText("This key was removed, and cannot log in any more.")
+		phone.WaitForText("Code: ")
+		phone.Type("phone\r")
+		phone.WaitForText("Only a code is accepted here.")
+		phone.Type(strings.ReplaceAll(requestPairingCode(alice), " ", "") + "\r")
+		phone.WaitForText("#lobby alice> ")
+		if got, want := h1.Owner("alice"), testkey.ID("alice"); got != want {
+			t.Errorf("alice is %s's", got)
+		}
+		p := h2.LogInWithKey("alice", "phone", false)
+		p.Type("/quit\n")
+		if got := p.WaitExit(); got != 0 {
 			t.Errorf("exit status %d", got)
 		}
-	}
-	phone = h2.LogInWithKey("alice", "phone", true)
-	phone.WaitForText("This key was removed, and cannot log in any more.")
-	phone.WaitForText("Code: ")
-	phone.Type("phone\r")
-	phone.WaitForText("Only a code is accepted here.")
-	phone.Type(strings.ReplaceAll(requestPairingCode(alice), " ", "") + "\r")
-	phone.WaitForText("#lobby alice> ")
-	if got, want := h1.Owner("alice"), testkey.ID("alice"); got != want {
-		t.Errorf("alice is %s's", got)
-	}
-	p := h2.LogInWithKey("alice", "phone", false)
-	p.Type("/quit\n")
-	if got := p.WaitExit(); got != 0 {
-		t.Errorf("exit status %d", got)
-	}
+	})
 }
 
 // When a logged-in session redeems a code, it switches to the other user's identity. All other sessions with the same
 // key switch too.
 func TestSessionsSwitchIdentityWhenKeyChangesOwner(t *testing.T) {
-	w := fakecluster.New(t)
-	h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice := h1.LogInToLobby("alice")
-	one, two := h1.LogInWithKey("stray", "phone", true), h2.LogInWithKey("stray", "phone", true)
-	one.WaitForText("#lobby stray> ")
-	two.WaitForText("#lobby stray> ")
-	one.Type("/join #strays\r")
-	one.WaitForText("#strays stray> ")
-	one.Type("/key " + requestPairingCode(alice) + "\r")
-	one.WaitForText("#lobby alice> ")
-	two.WaitForText("#lobby alice> ")
-	alice.WaitForText("stray left")
-	two.Type("both of us\r")
-	one.WaitForText("alice  both of us")
-	alice.WaitForText("alice  both of us")
-	if n := w.NickStatus("stray"); n.State != lease.Free {
-		t.Errorf("stray is %+v", n)
-	}
-	w.N1.View(func(st *fsm.State) {
-		if got := len(st.Lease().Of(testkey.ID("alice"))); got != 3 {
-			t.Errorf("she has %d sessions", got)
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
+		alice := h1.LogInToLobby("alice")
+		one, two := h1.LogInWithKey("stray", "phone", true), h2.LogInWithKey("stray", "phone", true)
+		one.WaitForText("#lobby stray> ")
+		two.WaitForText("#lobby stray> ")
+		one.Type("/join #strays\r")
+		one.WaitForText("#strays stray> ")
+		one.Type("/key " + requestPairingCode(alice) + "\r")
+		one.WaitForText("#lobby alice> ")
+		two.WaitForText("#lobby alice> ")
+		alice.WaitForText("stray left")
+		two.Type("both of us\r")
+		one.WaitForText("alice  both of us")
+		alice.WaitForText("alice  both of us")
+		if n := w.NickStatus("stray"); n.State != lease.Free {
+			t.Errorf("stray is %+v", n)
 		}
-		if _, exists := st.Rooms().Room("#strays"); exists {
-			t.Error("the room of nobody is there")
+		w.N1.View(func(st *fsm.State) {
+			if got := len(st.Lease().Of(testkey.ID("alice"))); got != 3 {
+				t.Errorf("she has %d sessions", got)
+			}
+			if _, exists := st.Rooms().Room("#strays"); exists {
+				t.Error("the room of nobody is there")
+			}
+		})
+		if err := w.CheckState(); err != nil {
+			t.Error(err)
 		}
 	})
-	if err := w.CheckState(); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestPairingCodeTypedInRoomIsNotPosted(t *testing.T) {
@@ -276,43 +281,47 @@ func TestOperatorCanReplaceLostKey(t *testing.T) {
 }
 
 func TestMistypedPairingCodeIsNotPublished(t *testing.T) {
-	const warning = "That looks like a mistyped code"
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.LogInToLobby("alice")
-	h.LogInToLobby("bart1simpson") // No code is valid yet.
-	code := requestPairingCode(alice)
-	owner := h.LogInToLobby("bart1simpson")
+	synctest.Test(t, func(t *testing.T) {
+		const warning = "That looks like a mistyped code"
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		alice := h.LogInToLobby("alice")
+		h.LogInToLobby("bart1simpson") // No code is valid yet.
+		code := requestPairingCode(alice)
+		owner := h.LogInToLobby("bart1simpson")
 
-	phone := h.LogInWithKey("41ZG6J7VZ8A", "phone", true)
-	phone.WaitForText(warning)
-	for _, typed := range []string{"41zg6j7vz8abx", "41ZG-6J7V-Z8A"} {
-		phone.Out.Clear()
-		phone.Type(typed + "\r")
+		phone := h.LogInWithKey("41ZG6J7VZ8A", "phone", true)
 		phone.WaitForText(warning)
-	}
-	for _, typed := range []string{"/nick 41ZG6J7VZ8A", "41ZG 6J7V Z8A"} {
-		owner.Out.Clear()
-		owner.Type(typed + "\r")
-		owner.WaitForText(warning)
-	}
-	phone.Type(code + "\r")
-	phone.WaitForText("#lobby alice> ")
-	if s := alice.WaitForText("is a key of yours now."); strings.Contains(strings.ToUpper(s), "41ZG") {
-		t.Errorf("alice reads %s", s)
-	}
+		for _, typed := range []string{"41zg6j7vz8abx", "41ZG-6J7V-Z8A"} {
+			phone.Out.Clear()
+			phone.Type(typed + "\r")
+			phone.WaitForText(warning)
+		}
+		for _, typed := range []string{"/nick 41ZG6J7VZ8A", "41ZG 6J7V Z8A"} {
+			owner.Out.Clear()
+			owner.Type(typed + "\r")
+			owner.WaitForText(warning)
+		}
+		phone.Type(code + "\r")
+		phone.WaitForText("#lobby alice> ")
+		if s := alice.WaitForText("is a key of yours now."); strings.Contains(strings.ToUpper(s), "41ZG") {
+			t.Errorf("alice reads %s", s)
+		}
+	})
 }
 
 func TestNicknameThatResemblesPairingCodeCanBeConfirmed(t *testing.T) {
-	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	requestPairingCode(h.LogInToLobby("alice"))
-	bart := h.LogIn("bart1simpson")
-	bart.WaitForText("mistyped code")
-	bart.Type("bart1simpson\r")
-	bart.WaitForText("#lobby bart1simpson> ")
-	bart.Out.Clear()
-	bart.Type("/nick bart2simpson\r")
-	bart.WaitForText("mistyped code")
-	bart.Type("/nick bart2simpson\r")
-	bart.WaitForText("#lobby bart2simpson> ")
+	synctest.Test(t, func(t *testing.T) {
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+		requestPairingCode(h.LogInToLobby("alice"))
+		bart := h.LogIn("bart1simpson")
+		bart.WaitForText("mistyped code")
+		bart.Type("bart1simpson\r")
+		bart.WaitForText("#lobby bart1simpson> ")
+		bart.Out.Clear()
+		bart.Type("/nick bart2simpson\r")
+		bart.WaitForText("mistyped code")
+		bart.Type("/nick bart2simpson\r")
+		bart.WaitForText("#lobby bart2simpson> ")
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
@@ -84,26 +85,28 @@ func TestBellFollowsTheSetting(t *testing.T) {
 }
 
 func TestColourRequiresSettingAndTerminalSupport(t *testing.T) {
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.LogIn("bob") // This terminal sets NO_COLOR.
-	bob.WaitForText("#lobby bob> ")
-	for i, c := range []struct {
-		term, set string
-		colour    bool
-	}{{"xterm-256color", "on", true}, {"xterm-256color", "off", false}, {"dumb", "on", false}, {"", "on", false}} {
-		bob.Type("/set colour " + c.set + "\r")
-		syncTerminal(bob, fmt.Sprint("set ", i)) // Wait until the setting has been applied.
-		p := h.NewSession(h.Dial("bob", "bob"))
-		h.Must(p.Session.RequestPty(c.term, 24, 80, nil))
-		h.Must(p.Session.Shell())
-		p.WaitForText("bob> ")
-		syncTerminal(p, "over")
-		if got := strings.Contains(p.Out.String(), "\x1b[1m"); got != c.colour {
-			t.Errorf("%q, set %s: colour %v in %q", c.term, c.set, got, p.Out.String())
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		bob := h.LogIn("bob") // This terminal sets NO_COLOR.
+		bob.WaitForText("#lobby bob> ")
+		for i, c := range []struct {
+			term, set string
+			colour    bool
+		}{{"xterm-256color", "on", true}, {"xterm-256color", "off", false}, {"dumb", "on", false}, {"", "on", false}} {
+			bob.Type("/set colour " + c.set + "\r")
+			syncTerminal(bob, fmt.Sprint("set ", i)) // Wait until the setting has been applied.
+			p := h.NewSession(h.Dial("bob", "bob"))
+			h.Must(p.Session.RequestPty(c.term, 24, 80, nil))
+			h.Must(p.Session.Shell())
+			p.WaitForText("bob> ")
+			syncTerminal(p, "over")
+			if got := strings.Contains(p.Out.String(), "\x1b[1m"); got != c.colour {
+				t.Errorf("%q, set %s: colour %v in %q", c.term, c.set, got, p.Out.String())
+			}
+			p.Client.Close()
 		}
-		p.Client.Close()
-	}
+	})
 }
 
 // The user's settings name a time zone that this node does not know and a theme from a later release.

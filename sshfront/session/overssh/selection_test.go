@@ -356,15 +356,17 @@ func TestDumbTerminalPrintsSelectedMessage(t *testing.T) {
 
 func TestReplyIsRefusedBelowFeatureLevel3(t *testing.T) {
 	t.Parallel()
-	w := fakecluster.NewAtLevel(t, nil, 2)
-	alice := fronttest.StartServer(t, w.N1, nil).LogInToLobby("alice")
-	alice.Type("Friday?\r")
-	alice.WaitForText("alice  Friday?")
-	alice.Type("\x0fyes\r")
-	alice.WaitForText("Replies work once an operator has finished the upgrade")
-	alice.WaitForText("replying to alice")
-	alice.Type("\x1b[27u\r")
-	alice.WaitForText("alice  yes")
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.NewAtLevel(t, nil, 2)
+		alice := fronttest.StartServer(t, w.N1, nil).LogInToLobby("alice")
+		alice.Type("Friday?\r")
+		alice.WaitForText("alice  Friday?")
+		alice.Type("\x0fyes\r")
+		alice.WaitForText("Replies work once an operator has finished the upgrade")
+		alice.WaitForText("replying to alice")
+		alice.Type("\x1b[27u\r")
+		alice.WaitForText("alice  yes")
+	})
 }
 
 func TestReplyCountsAsMentionOfOriginalAuthor(t *testing.T) {

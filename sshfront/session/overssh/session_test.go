@@ -89,19 +89,21 @@ func TestLinePastedAfterNickCommandUsesNewNickname(t *testing.T) {
 }
 
 func TestRefusedReattachPromptsForAnotherNickname(t *testing.T) {
-	w := fakecluster.New(t)
-	node := &fronttest.SeatTrackingNode{Node: w.N1}
-	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Cluster = node })
-	alice := h.LogInToLobby("alice")
-	seat := node.Seat()
-	w.Apply(w.N1.Inc, fsm.Release{Session: seat.Holds().Session})
-	mallory := fronttest.StartServer(t, w.N2, nil).LogInWithKey("alice", "mallory", true)
-	mallory.WaitForText("#lobby alice> ")
-	seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.NickStatus("alice")}})
-	alice.WaitForText("alice belongs to another key, and its owner is connected.")
-	alice.WaitForText("Another nickname [alice2]: ")
-	alice.Type("\r")
-	alice.WaitForText("#lobby alice2> ")
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.New(t)
+		node := &fronttest.SeatTrackingNode{Node: w.N1}
+		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Cluster = node })
+		alice := h.LogInToLobby("alice")
+		seat := node.Seat()
+		w.Apply(w.N1.Inc, fsm.Release{Session: seat.Holds().Session})
+		mallory := fronttest.StartServer(t, w.N2, nil).LogInWithKey("alice", "mallory", true)
+		mallory.WaitForText("#lobby alice> ")
+		seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.NickStatus("alice")}})
+		alice.WaitForText("alice belongs to another key, and its owner is connected.")
+		alice.WaitForText("Another nickname [alice2]: ")
+		alice.Type("\r")
+		alice.WaitForText("#lobby alice2> ")
+	})
 }
 
 func TestInvalidInputIsRefusedWithExplanation(t *testing.T) {
