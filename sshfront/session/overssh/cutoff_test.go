@@ -155,6 +155,7 @@ func TestTypingIsNotAppendedToHeldLine(t *testing.T) {
 			m.SetHealth(session.Serving, 0)
 			m.Seat().Reattach()
 			alice.WaitForText("#lobby alice> one")
+			time.Sleep(time.Millisecond) // The short glance ends.
 			alice.Type(c.typed)
 			alice.WaitForText("three\r\n")
 			fakecluster.WaitUntil(t, c.want, func() bool { return m.Cluster.LobbyTexts() == c.want })
