@@ -13,6 +13,7 @@
 //  10. Text for a place that the user has lost or never reached moves to the prompt history when they go elsewhere.
 //
 // A receipt is the client's answer to a ping that follows some output. It proves that the client has that output.
+// A user who opens a room, on any of their terminals, needs no receipt for that change.
 //
 // A line is in one of three stores. The Prompt has the line that is being typed. Entered lines wait in order and run
 // one at a time, so that each sees the effect of the one before. Held lines and the drafts of all places are kept
