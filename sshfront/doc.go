@@ -67,7 +67,7 @@
 //	internal/reconnect  the order in which a client tries nodes
 //	lang             translations; fsmtime: converts the state's times; internal/zone: time zones
 //	line             the line editor; internal/queue: unsent lines and their audiences
-//	internal/screen  draws the screen; internal/timeline: turns events into lines
+//	internal/screen  draws the screen; internal/timeline: turns events into lines; internal/reading: decides what is read
 //	record           messages, events, rooms and users as JSON, for programs
 //	export           exports a room or a user as JSON lines
 //	render           text, tables and colours on a terminal; markup: parses users' formatting

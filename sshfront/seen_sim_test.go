@@ -158,7 +158,7 @@ func (r *readPositionSim) postRandomMessages() (lines []*sentMessage) {
 		from, post = d.backgroundUsers[i], fsm.Post{To: r.user.name}
 	}
 	for range count {
-		l := &sentMessage{word: fmt.Sprintf("w%04dz", len(r.lines)), place: r.places[target], forUser: post.To != ""}
+		l := &sentMessage{word: fmt.Sprintf("w%04dz", len(r.lines)), place: r.places[target], forUser: post.To != "", posted: time.Now()}
 		post.Text = l.word + oneOf(d, "", "", "", " deploy", "\nand more", strings.Repeat(" and so on", 7))
 		if !l.forUser && d.chance(mentions) {
 			l.forUser, post.Text = true, r.user.name+": "+post.Text

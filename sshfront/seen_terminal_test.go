@@ -51,6 +51,9 @@ func startTerminalDevice(r *readPositionSim, v *device) {
 
 func (t *terminalDevice) receive() {
 	lines := t.r.recordOutput(t.v.deviceView, t.screen.takeNewOutput(), t.answer != nil && t.answer.lookup)
+	if t.clientKind == withoutPty {
+		t.r.recordOrdinarySeen(t.v.deviceView)
+	}
 	if t.answer != nil {
 		t.answer.lines = append(t.answer.lines, lines...)
 		t.r.recordSeen(t.v.deviceView, lines, seenInAnswer)
@@ -130,6 +133,7 @@ func (t *terminalDevice) send(keys string) {
 	}
 	t.r.record("%s presses %q at %s", t.v.label, keys, t.screen.prompt().place)
 	t.r.recordSeen(t.v.deviceView, t.r.findMessagesInText(t.screen.String()), seenAtKey)
+	t.r.recordOrdinarySeen(t.v.deviceView)
 	t.keys <- []byte(keys)
 }
 

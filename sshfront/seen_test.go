@@ -28,8 +28,9 @@ const (
 // The test compares the emulated screens with the cluster's read positions:
 //
 //   - A mention or a direct message is unread until it is seen.
-//   - A message that is not addressed to the user is unread until it is printed. The exceptions are messages beyond
-//     the limit on printed lines and messages that the feed has lost.
+//   - A message that is not addressed to the user is unread until a key is pressed on a device that has printed it,
+//     or until a pipe has printed it. A key may also skip messages beyond the limit on printed lines, and messages
+//     that the feed has lost.
 //   - A seen message is marked read, unless advancing the read position would also mark an earlier message that must
 //     stay unread.
 //   - After a keystroke, the terminal lists again the unseen messages that have scrolled off the screen. A login and
@@ -40,7 +41,7 @@ func TestReadMeansSeen(t *testing.T) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, seed), cases).runScenario() })
 	})
-	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead} {
+	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead, awaitedKey} {
 		t.Logf("%d messages %s", cases[c], c)
 		if seeds >= readSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no messages %s", c)
@@ -49,7 +50,7 @@ func TestReadMeansSeen(t *testing.T) {
 }
 
 // coverageCase is a situation that the test must cover. A run is valid only if each case occurs for at least one
-// message addressed to the user.
+// message. Except for awaitedKey, that message must be addressed to the user.
 type coverageCase string
 
 const (
@@ -59,6 +60,7 @@ const (
 	seenOnIRC    coverageCase = "were seen on IRC"
 	leftUnread   coverageCase = "stayed unread on an idle screen"
 	becameRead   coverageCase = "had to become read, and did"
+	awaitedKey   coverageCase = "were not for the user, and stayed unread on an idle screen"
 )
 
 var wordPattern = regexp.MustCompile(`w\d{4}z`)
@@ -69,6 +71,7 @@ type sentMessage struct {
 	place   string
 	id      id.Event
 	forUser bool
+	posted  time.Time
 	lost    bool      // the feed lost the message's event
 	printed time.Time // when the message was first printed on any device; zero if it has not been printed
 	seen    bool      // the user has seen the message on at least one device
@@ -89,14 +92,15 @@ func newDeviceView(label string, shows func() string) *deviceView {
 
 // readPositionChecker checks the invariants of TestReadMeansSeen.
 type readPositionChecker struct {
-	d      *simulation
-	user   *actor
-	lines  map[string]*sentMessage   // all messages, keyed by their unique word
-	unread map[string][]*sentMessage // the unread messages of each place, oldest first
-	views  []*deviceView
-	limit  int // a line may be skipped if at least this many lines follow it
-	cases  map[coverageCase]int
-	broken []string // the format strings of the violations already reported
+	d        *simulation
+	user     *actor
+	lines    map[string]*sentMessage   // all messages, keyed by their unique word
+	unread   map[string][]*sentMessage // the unread messages of each place, oldest first
+	views    []*deviceView
+	limit    int // a line may be skipped if at least this many lines follow it
+	cases    map[coverageCase]int
+	attended time.Time // when the user was last at any device
+	broken   []string  // the format strings of the violations already reported
 }
 
 func (c *readPositionChecker) record(format string, args ...any) {
@@ -187,15 +191,26 @@ func summarizeMessages(lines []*sentMessage) string {
 
 // recordSeen records that the user has seen some lines.
 func (c *readPositionChecker) recordSeen(s *deviceView, lines []*sentMessage, how coverageCase) {
-	for _, l := range filterAddressedToUser(lines) {
-		if !l.seen {
+	c.attended = time.Now()
+	for _, l := range lines {
+		switch waited := time.Since(l.printed) > reportTime; {
+		case l.seen:
+		case l.forUser:
 			c.cases[how]++
-			if time.Since(l.printed) > reportTime {
+			if waited {
 				c.cases[leftUnread]++
 			}
+		case waited:
+			c.cases[awaitedKey]++
 		}
 		l.seen, s.seen[l] = true, true
 	}
+}
+
+// recordOrdinarySeen records that the user has seen the lines of a device that are not addressed to them, even those
+// that have scrolled away.
+func (c *readPositionChecker) recordOrdinarySeen(s *deviceView) {
+	c.recordSeen(s, slices.DeleteFunc(slices.Collect(maps.Keys(s.printed)), func(l *sentMessage) bool { return l.forUser }), seenAtKey)
 }
 
 // expectRead records which messages of a place must be marked read after a keystroke. Unless the place is currently
@@ -203,7 +218,7 @@ func (c *readPositionChecker) recordSeen(s *deviceView, lines []*sentMessage, ho
 func (c *readPositionChecker) expectRead(s *deviceView, place string, open bool) {
 	for _, l := range c.unread[place] {
 		switch {
-		case !l.forUser && (open || s.printed[l]):
+		case !l.forUser && open != s.printed[l]:
 		case !s.printed[l] || !s.seen[l]:
 			return
 		case s.due[l].IsZero():
@@ -258,7 +273,9 @@ func (c *readPositionChecker) checkMarkedRead(l *sentMessage, later int) {
 		c.reportViolation(l, "is for the user and read, although no key was pressed while a screen showed it")
 	case l.printed.IsZero() && !l.lost && later < c.limit:
 		c.reportViolation(l, "is skipped, although only %d lines follow it", later)
-	case slices.ContainsFunc(c.views, func(s *deviceView) bool { return !s.due[l].IsZero() }):
+	case !l.seen && (l.posted.After(c.attended) || !l.lost && later < c.limit):
+		c.reportViolation(l, "is read, although it arrived at an unattended terminal")
+	case l.forUser && slices.ContainsFunc(c.views, func(s *deviceView) bool { return !s.due[l].IsZero() }):
 		c.cases[becameRead]++
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/lang"
 )
@@ -60,7 +61,7 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 		away = 0
 	}
 	n.afterOutputReceived(n.view.markInputStale())
-	n.screen.Out.AddReadMarks(n.timeline.Read) // The previous seat may not have reported these read positions.
+	n.screen.Out.AddReadMarks(n.timeline.ReadPositions()) // The previous seat may not have reported these read positions.
 	n.timeline.Resume(away, fromLostNode)
 	if !open || !same {
 		n.timeline.RefreshAccess()
@@ -113,7 +114,7 @@ func (n navigator) initialRoom() string {
 
 // enterPlace switches to a room that the user has joined, or to the direct conversation with partner. It returns
 // false if the user can no longer read the place.
-func (n navigator) enterPlace(place, partner string, cause timeline.PrintCause) bool {
+func (n navigator) enterPlace(place, partner string, cause reading.Cause) bool {
 	moves := place != n.timeline.Place
 	entered := n.timeline.EnterPlace(place, partner, cause, func() {
 		if moves {
@@ -143,7 +144,7 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 	if command.Picks() { // The command replaces the selection.
 		n.queue.Prompt.Select(id.Event{})
 	}
-	if !n.enterPlace(place, partner, timeline.UserRequested) {
+	if !n.enterPlace(place, partner, reading.Requested) {
 		if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Access.Live {
 			n.screen.ShowRefusal(text)
 		}
@@ -188,7 +189,7 @@ func (n navigator) leaveInaccessiblePlace() {
 	if slices.Contains(access.Rooms, room.Lobby) {
 		to = room.Lobby
 	}
-	n.enterPlace(to, "", timeline.Unsolicited)
+	n.enterPlace(to, "", reading.Unasked)
 	n.queue.HoldUncertainLines()
 	n.inbox.wakeUp() // Lines for other places may still wait.
 }

@@ -81,9 +81,11 @@ func (r *resumeState) restore(saved *resume.State) {
 	r.timeline.SetLastShownEvent(saved.Shown.Past)
 	r.timeline.EventAtLastKey = saved.Shown.Keyed
 	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
+	var positions screen.Marks
 	for _, read := range firstN(saved.Shown.Reads, maxReadPositions) {
-		r.timeline.Read = r.timeline.Read.WithReadPosition(read.Place, read.At)
+		positions = positions.WithReadPosition(read.Place, read.At)
 	}
+	r.timeline.SetReadPositions(positions)
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
 	}
@@ -144,8 +146,8 @@ func (r *resumeState) snapshot() resume.State {
 	if r.lifecycle.isClientAway() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()), Reads: make([]resume.Read, 0, len(t.Read))}
-	for _, m := range t.Read {
+	shown := resume.Shown{Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()), Reads: make([]resume.Read, 0, len(t.ReadPositions()))}
+	for _, m := range t.ReadPositions() {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
 	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Pick: resume.Pick{Sent: r.selector.sent}}

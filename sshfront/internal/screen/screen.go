@@ -105,6 +105,9 @@ func (s *Screen) IsPipe() bool { return !s.term.PTY }
 // IsScript reports whether the client has a pty with neither size nor modes, as `ssh -tt` with piped input does.
 func (s *Screen) IsScript() bool { return s.term.script }
 
+// IsProgram reports whether the client is a pipe or a script, whose output no person reads as a screen.
+func (s *Screen) IsProgram() bool { return s.IsPipe() || s.IsScript() }
+
 // IsDumb reports whether the client lacks support for cursor movement.
 func (s *Screen) IsDumb() bool { return s.term.Dumb() }
 

@@ -12,6 +12,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
@@ -140,11 +141,12 @@ func (t *Timeline) startLiveUpdates(r *recap) {
 // ShowWelcome greets a user who has just logged in, and shows the last messages.
 func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.terminals.setReconnected(before.Lost)
-	cause := UserRequested
+	cause := reading.Requested
 	if !t.LastShownEvent().IsZero() { // The session lost its nickname and may have claimed a new one without user input.
-		cause = Unsolicited
+		cause = reading.Unasked
 	}
-	t.reading = readTracker{}
+	t.reading.Reset(t.reading.Positions())
+	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
 	t.screen.ShowResponse(t.greeting(&a, before))
 	if a.motd.Text != "" {
@@ -155,7 +157,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 		news = lang.New("%s since you left at %s", r.countPhrase(), t.screen.FormatTime(before.Left))
 	}
 	t.showRecap(r, news, false, cause)
-	if cause == UserRequested {
+	if cause == reading.Requested {
 		t.EventAtLastKey = t.LastShownEvent()
 	}
 	t.startLiveUpdates(&r)
@@ -209,7 +211,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 		away = render.Ago(absence)
 		left = fsmtime.FromTime(t.screen.Now().Add(-absence))
 	}
-	t.reading.viewed = t.reading.viewed.WithReadPosition(t.Place, t.LastShownEvent())
+	t.reading.Enter(t.Place, t.Room, t.LastShownEvent())
 	_, r := t.prepareArrival(kind, left)
 	for i := range r.lines[:r.old] { // These are the user's own messages, sent from another terminal.
 		t.showMessage(&r.lines[i])
@@ -222,14 +224,14 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away)), false)
 		}
 	}
-	t.showRecap(r, news, away != "", Unsolicited)
+	t.showRecap(r, news, away != "", reading.Unasked)
 	t.startLiveUpdates(&r)
 }
 
 // EnterPlace switches to a room that the user has joined, or to the direct conversation with partner. It returns
 // false if the user can no longer read the place. Otherwise it calls onLeave before switching. Switching turns focus
 // mode off.
-func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave func()) bool {
+func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeave func()) bool {
 	a := t.loadArrivalInfo(place, arrivalSwitch)
 	t.RefreshAccess()
 	if !t.user.Access.Reads(place) {
@@ -237,8 +239,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave f
 	}
 	onLeave()
 	t.catchUp(a.at.Cursor) // Show the remaining events of the old place first.
-	t.reading.viewed = t.reading.viewed.WithReadPosition(t.Place, t.LastShownEvent())
-	t.reading.unlisted.drop(t.Place, place)
+	t.reading.Leave(t.LastShownEvent(), cause)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
@@ -252,11 +253,12 @@ func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave f
 	} else {
 		t.Location = Location{Place: place, Room: t.Room, With: partner}
 	}
+	t.reading.Enter(t.Place, t.Room, id.Event{})
 	t.screen.ShowResponse(t.placeHeading(&a))
 	r := t.buildRecap(a.backlog, nil)
-	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.viewed.LastShown(place).IsZero(), cause)
+	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.LastViewed(place).IsZero(), cause)
 	if partner == "" && r.newMessages[0].Name == place { // Even an empty room is marked as read, so that the next login starts in it.
-		t.markCurrentPlaceRead(a.at.Event)
+		t.reading.Printed(a.at.Event, cause)
 	}
 	t.RefreshUnread()
 	return true
@@ -272,8 +274,8 @@ func (t *Timeline) CommandContext() chat.Call {
 	c.With = t.With
 	c.Focus = t.Focus
 	c.Wrote = t.LastDirectSender
-	c.Seen = t.lastPrintedEvent
-	c.Read = t.localReadPosition
+	c.Seen = t.reading.LastPrinted
+	c.Read = t.reading.LocalPosition
 	c.Now, c.Searched = t.screen.Now(), t.LastSearch
 	c.Deleted, c.Bookmark = t.LastDeletion, t.historyCursor
 	c.Lang = t.screen.Prefs.Lang

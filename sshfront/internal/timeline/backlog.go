@@ -27,7 +27,7 @@ type backlog struct {
 // findBacklog finds where the new messages begin in each place. Its cost does not depend on the number of messages.
 // place is "" if the user cannot read their current place.
 func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) backlog {
-	read := t.localReadPosition
+	read := t.reading.LocalPosition
 	if kind == arrivalAfterAbsence { // Use the state's read positions, because they record what the client acknowledged before it stopped responding.
 		read = nil
 	}

@@ -24,7 +24,7 @@ func (g *feedGap) findMessages(st *fsm.State) {
 		if p.Name != t.Place && (t.Focus || !p.IsDirect()) {
 			continue
 		}
-		if shown := t.lastPrintedEvent(p.Name); shown.After(p.After) {
+		if shown := t.reading.LastPrinted(p.Name); shown.After(p.After) {
 			p = p.WithMessagesAfter(st, shown)
 		}
 		if p.Cursor.After(t.gapEnd) { // The search has a limited budget, which must not be spent on messages after the gap.

@@ -9,12 +9,12 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/history"
-	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -64,18 +64,18 @@ func (t *Timeline) handleNewMessage(e *turn.Event) {
 	switch {
 	case e.Place == t.Place:
 		t.showMessage(&p)
-		t.holdUnreadUntilKeypress(&p)
-		t.markCurrentPlaceRead(p.ID)
+		t.recordUnasked(&p)
+		t.reading.Printed(p.ID, reading.Unasked)
 	case private && mine:
 		t.showMessage(&p)
-		t.markOtherPlaceRead(e.Place, p.ID, nil)
+		t.reading.ReadElsewhere(e.Place, p.ID)
 	case private || t.unread.isTracked(e.Place):
 		rule := t.mentionRule()
 		weight := rule.Classify(e.Place, &p.Message)
 		t.unread.add(e.Place, &p.Message, weight)
 		if !t.Focus && weight == mention.ForUser {
 			t.showMessage(&p)
-			t.holdUnreadUntilKeypress(&p)
+			t.recordUnasked(&p)
 		}
 	}
 }
@@ -96,9 +96,8 @@ func (t *Timeline) ShowResults(out chat.Outcome) {
 	}
 	t.restoreLastShown(before, all)
 	if len(all) > 0 && t.live {
-		t.markSeen(all)
-		t.markCurrentPlaceRead(id.Event{})
-		t.keepCurrentRoomForNextLogin()
+		t.recordPrinted(all, reading.Requested)
+		t.reading.KeepRoomForNextLogin()
 	}
 	if out.ListUnread {
 		t.startMentionSearch()
@@ -251,7 +250,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 	case e.Text != "":
 		p.edited = at
 		t.showMessage(&p)
-		t.holdUnreadUntilKeypress(&p)
+		t.recordUnasked(&p)
 	case m.Wall == 0 && e.By == "" && e.Identity == t.identity(): // The message is no longer in memory, so its time is unknown.
 		t.screen.ShowResponse(t.screen.Text("An old message of yours is deleted."))
 	case m.Wall == 0 && e.By == "":

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
 )
@@ -43,9 +44,9 @@ func (t *Timeline) SetFocus(on bool) {
 	t.CatchUp()
 	t.Focus = on
 	c := t.findChanges(t.user.Client().Past(), changeQuery{knownUpTo: t.otherPlacesToCatchUp(id.Event{})}, t.lastConsumedEvent())
-	t.showChanges(&c, UserRequested)
-	t.markChangesRead()
-	t.keepCurrentRoomForNextLogin()
+	t.showChanges(&c, reading.Requested)
+	t.reading.ReadChanges()
+	t.reading.KeepRoomForNextLogin()
 }
 
 // findRecapChanges returns the missed changes to messages that the recap does not print itself.
@@ -64,7 +65,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 			q.knownUpTo = append(q.knownUpTo, screen.Mark{Place: p.Name, At: p.Read})
 		}
 	} else {
-		here := cmp.Or(t.reading.viewed.LastShown(t.Place), t.Read.LastShown(t.Place), r.unread[0].Read)
+		here := cmp.Or(t.reading.LastViewed(t.Place), t.reading.LocalPosition(t.Place), r.unread[0].Read)
 		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).WithReadPosition(t.Place, here)
 	}
 	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
@@ -79,14 +80,14 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 func (t *Timeline) showChangesInGap(reader chathistory.Reader, after id.Event) {
 	c := t.findChanges(reader, changeQuery{knownUpTo: t.otherPlacesToCatchUp(after).WithReadPosition(t.Place, after)}, t.gapEnd)
 	c.topic = t.takeChangedTopic()
-	t.showChanges(&c, Unsolicited)
+	t.showChanges(&c, reading.Unasked)
 }
 
 // findChanges returns the changes that match q, at least up to the given end event. The state records whether a
 // message has ever changed, but only the archive records when. If the archive cannot supply the time, every changed
 // message is included.
 func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.Event) (c missedChanges) {
-	end = end.Previous() // Stop one event early, so that keepCurrentRoomForNextLogin can still give the current room a newer read position than any other place.
+	end = end.Previous() // Stop one event early, so that KeepRoomForNextLogin can still give the current room a newer read position than any other place.
 	var here, elsewhere []chathistory.Ref
 	for _, f := range q.knownUpTo {
 		for _, m := range t.changedMessageIDs(f.Place, t.changeCandidates(reader, f), q.login) {
@@ -155,10 +156,10 @@ func (t *Timeline) changedMessageIDs(place string, last []history.Message, login
 	return all
 }
 
-// showChanges prints missed changes. They count as read only after markChangesRead is called.
-func (t *Timeline) showChanges(c *missedChanges, cause PrintCause) {
+// showChanges prints missed changes. They count as read only after ReadChanges is called.
+func (t *Timeline) showChanges(c *missedChanges, cause reading.Cause) {
 	for _, m := range c.shownUpTo {
-		t.reading.changes = t.reading.changes.WithReadPosition(m.Place, m.At)
+		t.reading.ChangeShown(m.Place, m.At)
 	}
 	switch {
 	case c.timeUnknown:
@@ -179,7 +180,7 @@ func (t *Timeline) showChanges(c *missedChanges, cause PrintCause) {
 		case !p.Edited:
 			t.showReactions(&p)
 		default:
-			if cause == UserRequested {
+			if cause == reading.Requested {
 				t.alerter.add(p.ID) // Prevent the message from ringing the bell.
 			}
 			t.showMessage(&p)
@@ -187,7 +188,7 @@ func (t *Timeline) showChanges(c *missedChanges, cause PrintCause) {
 		}
 	}
 	t.restoreLastShown(before, edited)
-	if cause == Unsolicited {
+	if cause == reading.Unasked {
 		t.recordPrinted(edited, cause)
 	}
 	t.showDeleted(deleted)

@@ -55,7 +55,7 @@ func (t *Timeline) recordChangeVisibility(e *turn.Event) bool {
 		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, e.ID.Previous())
 		return false
 	}
-	t.reading.changes = t.reading.changes.WithReadPosition(e.Place, e.ID)
+	t.reading.ChangeShown(e.Place, e.ID)
 	return true
 }
 
@@ -72,7 +72,7 @@ func (t *Timeline) otherPlacesToCatchUp(after id.Event) (followed screen.Marks) 
 	t.host.View(func(st *fsm.State) {
 		for _, place := range st.Rooms().Reads(t.identity()) {
 			if place != t.Place {
-				followed = append(followed, screen.Mark{Place: place, At: after.Max(t.reading.viewed.LastShown(place))})
+				followed = append(followed, screen.Mark{Place: place, At: after.Max(t.reading.LastViewed(place))})
 			}
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/lang"
 )
@@ -71,7 +72,7 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		slices.SortFunc(news, byID)
 	}
 	for _, m := range b.before {
-		if m.ID.After(t.reading.viewed.LastShown(here.Name)) {
+		if m.ID.After(t.reading.LastViewed(here.Name)) {
 			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
 	}
@@ -125,7 +126,7 @@ func (t *Timeline) countUnreadCandidates(all []displayMessage) (n int) {
 
 // showRecap prints a recap and advances the read positions as far as allowed. label describes the new messages, for
 // example "3 messages since you left". If forceLabel is true, the label is shown even if no old messages precede it.
-func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause PrintCause) {
+func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause reading.Cause) {
 	here := r.newMessages[0]
 	if here.Missing.Expired() && r.missed == 0 {
 		t.screen.ShowMarker(here.Missing.PlaceholderText().In(t.screen.Prefs.Lang))
@@ -151,12 +152,12 @@ func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause
 	t.scheduleMentionSearch(r.unread[:r.inView], id.Event{})
 	t.recordPrinted(append(listed, r.lines...), cause)
 	if all := slices.Concat(r.before, here.Messages[max(0, len(here.Messages)-1):]); len(all) > 0 {
-		t.markCurrentPlaceRead(all[len(all)-1].ID)
+		t.reading.Printed(all[len(all)-1].ID, cause)
 	}
-	if cause == UserRequested {
-		t.markChangesRead()
+	if cause == reading.Requested {
+		t.reading.ReadChanges()
 	}
-	t.keepCurrentRoomForNextLogin()
+	t.reading.KeepRoomForNextLogin()
 }
 
 // showRecapMentions lists the messages addressed to the user below a recap, and returns the messages that it printed.
@@ -174,10 +175,10 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 		switch line, private := printed[hit.ID], hit.To != ""; {
 		case r.kind == arrivalResume && !hit.ID.After(r.resumeAfter): // The previous node has already printed the message.
 			if hit.Place == t.Place || hit.ID.After(t.EventAtLastKey) {
-				t.holdUnreadUntilKeypress(&displayMessage{place: hit.Place, Message: hit.Message, forUser: true})
+				t.recordUnasked(&displayMessage{place: hit.Place, Message: hit.Message, forUser: true})
 			}
 		case line != nil && (private || r.kind == arrivalResume || t.screen.IsPipe()): // Printing the message in the recap is enough.
-		case line != nil && slices.Contains(t.reading.seenAhead, chathistory.Ref{Place: hit.Place, ID: hit.ID}): // The user has already seen the message twice.
+		case line != nil && t.reading.WasSeenAhead(line.ref()): // The user has already seen the message twice.
 		case private && hit.Place == t.Place && !r.kind.isResume(): // The message did not fit in the recap.
 			held = append(held, hit)
 		default:
@@ -201,7 +202,7 @@ func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event)
 		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})
 	}
 	for _, hit := range rest {
-		t.keepUnread(hit.Place, hit.ID)
+		t.reading.KeepUnread(hit.Place, hit.ID)
 	}
 	t.showMentionList(listed, len(rest))
 	return listed

@@ -1,11 +1,6 @@
 // Package timeline shows cluster events on one terminal, in the same order for all users. It tracks the user's
 // current place, what they have been shown, and what is unread in other places. Events come from a host.Reader, which
-// enforces what the user may read. The package does not handle input.
-//
-// A message addressed to the user counts as read only once they have seen it. It is seen if it was printed in
-// response to their input, or if they press a key while it is on the screen. The read position of the current place
-// advances with the printed lines, but stops before any such message that is still unseen. The read positions of
-// other places advance only past seen messages.
+// enforces what the user may read. The package does not handle input, and package reading decides what is read.
 //
 //	timeline.go       reads the feed and handles gaps in it
 //	gap.go            counts the messages in a gap
@@ -17,8 +12,7 @@
 //	arrival.go        handles logins, reconnects and switching places
 //	backlog.go        finds the messages to show on arrival
 //	recap.go          prints those messages
-//	read.go           decides when a printed message counts as read
-//	readtracker.go    tracks the messages that hold a read position back
+//	read.go           reports printed messages and keys to package reading
 //	unlisted.go       finds mentions that were too many to print
 //	unread.go         counts unread messages in other places
 //	terminals.go      tracks the user's sessions on other nodes
@@ -36,6 +30,7 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
 )
@@ -75,7 +70,6 @@ type Changes struct {
 // Timeline shows cluster events on one terminal. Only the goroutine that runs the session may use it.
 type Timeline struct {
 	Location
-	Read             screen.Marks // how far each place was read at this terminal
 	EventAtLastKey   id.Event     // the last event shown before the user's latest keypress
 	OwnSessions      []id.Session // the sessions that this terminal has had, on any node
 	LastDeletion     id.Event     // the latest deletion in the current place by another session
@@ -90,7 +84,8 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
-	reading        readTracker
+	reading        *reading.Tracker
+	mentionSearch  mentionSearch
 	target         chat.Target // the messages that a command refers to if none is selected; see DefaultTarget
 	cachedRule     mention.Rule
 	cachedRuleNick string // the nickname that cachedRule was built for; "" if the rule is stale
@@ -107,10 +102,12 @@ type Timeline struct {
 
 // New returns a timeline that shows no events until ShowWelcome or Resume is called.
 func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
-	return &Timeline{
+	t := &Timeline{
 		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
 	}
+	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: s.IsProgram()})
+	return t
 }
 
 func (t *Timeline) identity() id.Identity { return t.user.Client().Identity() }
@@ -145,14 +142,20 @@ func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
 // Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {
 	t.live = false
-	t.reading.unlisted = unprintedMentionRanges{} // The next login or resume finds these messages again.
+	t.mentionSearch = mentionSearch{}
+	t.reading.ForgetUnlisted()
 }
+
+// ReadPositions returns how far each place was read at this terminal.
+func (t *Timeline) ReadPositions() screen.Marks { return t.reading.Positions() }
+
+// SetReadPositions restores the value that ReadPositions returned on another node.
+func (t *Timeline) SetReadPositions(read screen.Marks) { t.reading.Reset(read) }
 
 // ResetReadPositions discards this terminal's read positions, so that they are not applied to a different user.
 func (t *Timeline) ResetReadPositions() {
-	t.Read = nil
 	t.EventAtLastKey = id.Event{}
-	t.reading = readTracker{}
+	t.reading.Reset(nil)
 	t.screen.DropReadMarks()
 }
 
@@ -167,7 +170,7 @@ func (t *Timeline) RecentlyReconnected() bool { return !t.terminals.reconnectedU
 
 // NextDeadline returns when Tick must be called, or zero.
 func (t *Timeline) NextDeadline() time.Time {
-	if at := t.reading.unlisted.due; t.terminals.reconnectedUntil.IsZero() || (!at.IsZero() && at.Before(t.terminals.reconnectedUntil)) {
+	if at := t.mentionSearch.due; t.terminals.reconnectedUntil.IsZero() || (!at.IsZero() && at.Before(t.terminals.reconnectedUntil)) {
 		return at
 	}
 	return t.terminals.reconnectedUntil
@@ -178,7 +181,7 @@ func (t *Timeline) Tick(now time.Time) {
 	if !now.Before(t.terminals.reconnectedUntil) {
 		t.terminals.reconnectedUntil = time.Time{}
 	}
-	if due := t.reading.unlisted.due; !due.IsZero() && !now.Before(due) {
+	if due := t.mentionSearch.due; !due.IsZero() && !now.Before(due) {
 		t.stepMentionSearch()
 	}
 }
@@ -246,7 +249,7 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 		if !until.IsZero() {
 			t.gapEnd = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
-		places = mention.UnreadPlaces(st, t.identity(), t.localReadPosition)
+		places = mention.UnreadPlaces(st, t.identity(), t.reading.LocalPosition)
 		g.findMessages(st)
 	})
 	t.LoadPrefs()
@@ -267,8 +270,8 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 	g.showMarker(history, missing.Unavailable == nil)
 	t.showChangesInGap(history, g.after)
 	list, rest := mention.SelectOldest(hits, maxPrinted)
-	t.recordPrinted(t.showMentionHits(list, rest, after), Unsolicited)
-	t.markCurrentPlaceRead(t.gapEnd)
+	t.recordPrinted(t.showMentionHits(list, rest, after), reading.Unasked)
+	t.reading.Printed(t.gapEnd, reading.Unasked)
 	if note := missing.ExplainUnavailable(); note != nil {
 		t.screen.ShowResponse(note.In(t.screen.Prefs.Lang))
 	}

@@ -23,10 +23,9 @@ const maxUnread = 999 // the status row shows higher counts as 999+
 
 // unreadCounts counts the unread messages in the user's rooms and direct conversations, except for the current place.
 type unreadCounts struct {
-	places        map[string]unreadPlace
-	allStale      bool // all places must be recounted after the current batch of events
-	someStale     bool // at least one place must be recounted
-	hasLocalReads bool // this terminal has read messages that may still be in the counts
+	places    map[string]unreadPlace
+	allStale  bool // all places must be recounted after the current batch of events
+	someStale bool // at least one place must be recounted
 
 	// updateSummary derives the following fields from the places map.
 	text    string // the list of unread places for the status row
@@ -242,22 +241,18 @@ func (t *Timeline) NextUnread() (place, with string) {
 // RefreshUnread recounts the places whose read position has moved, for example on another terminal, or in which a
 // message has changed. It is cheap if there are no such places.
 func (t *Timeline) RefreshUnread() {
-	t.unread.someStale, t.unread.hasLocalReads = false, false
+	t.unread.someStale = false
 	if !t.live {
 		return
 	}
-	if len(t.reading.unseen)+len(t.reading.unlisted.ranges) > 0 {
-		t.prunePendingReads()
-		t.markCurrentPlaceRead(id.Event{})
-	}
-	t.advancePastSeenMessages(func(place string) bool { return t.readPosition(place) != t.unread.places[place].read })
+	t.reading.Refresh(func(place string) id.Event { return t.unread.places[place].read })
 	var moved []mention.Place
 	t.host.View(func(st *fsm.State) {
 		for place, p := range t.unread.places {
 			if !t.user.Client().Reads(st, place) {
 				continue
 			}
-			if now := mention.PlaceWithUnreadMessages(st, t.identity(), place, t.localReadPosition); p.stale || now.Read != p.read {
+			if now := mention.PlaceWithUnreadMessages(st, t.identity(), place, t.reading.LocalPosition); p.stale || now.Read != p.read {
 				moved = append(moved, now)
 			}
 		}
@@ -271,7 +266,7 @@ func (t *Timeline) RefreshUnread() {
 
 // RefreshUnreadAfterLocalReads removes the messages that were read on this terminal from the unread counts.
 func (t *Timeline) RefreshUnreadAfterLocalReads() {
-	if t.unread.hasLocalReads {
+	if t.reading.HasReadElsewhere() {
 		t.RefreshUnread()
 	}
 }
@@ -303,7 +298,7 @@ func (t *Timeline) invalidateUnread() { t.unread.allStale = true }
 // recountUnread counts the unread messages of all other places again, up to an event.
 func (t *Timeline) recountUnread(upTo id.Event) {
 	all := fsm.Query(t.host.View, func(st *fsm.State) []mention.Place {
-		return mention.UnreadPlaces(st, t.identity(), t.localReadPosition)
+		return mention.UnreadPlaces(st, t.identity(), t.reading.LocalPosition)
 	})
 	prev := t.unread.places
 	t.unread = unreadCounts{places: map[string]unreadPlace{}}
@@ -325,7 +320,7 @@ func (t *Timeline) initUnreadCounts(all []mention.Place, hits []mention.Hit, upT
 	t.unread = unreadCounts{places: map[string]unreadPlace{}}
 	for i := range all {
 		p := &all[i]
-		p.Read = p.Read.Max(t.localReadPosition(p.Name))
+		p.Read = p.Read.Max(t.reading.LocalPosition(p.Name))
 		count := newUnreadPlace(*p)
 		count.classified = upTo
 		t.unread.places[p.Name] = count

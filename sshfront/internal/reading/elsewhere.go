@@ -1,0 +1,75 @@
+package reading
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/screen"
+)
+
+const maxSeenAhead = 200
+
+// ReadElsewhere advances the position of a place that the user is not viewing, at most to upTo. It stops before the
+// first unread message.
+func (t *Tracker) ReadElsewhere(place string, upTo id.Event) { t.advanceElsewhere(place, upTo, nil) }
+
+// HasReadElsewhere reports whether the position of another place has advanced since the last Refresh.
+func (t *Tracker) HasReadElsewhere() bool { return t.readElsewhere }
+
+// WasSeenAhead reports whether the user has seen a message that stays unread because of an earlier one.
+func (t *Tracker) WasSeenAhead(m chathistory.Ref) bool { return slices.Contains(t.seenAhead, m) }
+
+// advanceElsewhere advances a position, at most to upTo. It passes the seen messages, and the ordinary messages that
+// the user has read while viewing the place.
+func (t *Tracker) advanceElsewhere(place string, upTo id.Event, seen map[id.Event]bool) {
+	rule := t.config.Rule()
+	unread := messageRange{place, t.position(place), t.limitToSeen(place, upTo)}
+	attended := t.attended.LastShown(place)
+	passed := false // An update that passes no message would merely change the room in which the next login starts.
+	at := t.lastEventBeforeMatch(unread, func(m *history.Message) bool {
+		passes := seen[m.ID] || !rule.CanCountAsUnread(m) || (!m.ID.After(attended) && rule.Classify(place, m) != mention.ForUser)
+		passed = passed || passes
+		return !passes
+	})
+	if at.After(unread.after) && (passed || at == upTo) {
+		t.markRead(place, at)
+		t.readElsewhere = true
+	}
+}
+
+// advancePastSeen advances read positions past the messages that the user has seen. It covers the places that match
+// the filter, except for the current place. A seen message that follows an unread message is remembered, so that the
+// position can advance once another terminal has read the earlier message.
+func (t *Tracker) advancePastSeen(wanted func(place string) bool) {
+	seen := map[id.Event]bool{}
+	var newest, read screen.Marks
+	for _, m := range t.seenAhead {
+		seen[m.ID] = true
+		newest = newest.WithReadPosition(m.Place, m.ID)
+	}
+	for _, m := range newest {
+		if m.Place != t.place && wanted(m.Place) {
+			t.advanceElsewhere(m.Place, m.At, seen)
+		}
+		read = read.WithReadPosition(m.Place, t.position(m.Place))
+	}
+	unread := slices.DeleteFunc(t.seenAhead, func(m chathistory.Ref) bool { return !m.ID.After(read.LastShown(m.Place)) })
+	t.seenAhead = append([]chathistory.Ref(nil), unread[max(0, len(unread)-maxSeenAhead):]...)
+}
+
+// KeepRoomForNextLogin makes the next login start in the current room, even if the user has just read a mention from
+// another room. A login starts in the room with the newest read position, so it advances the current room's position.
+// It does nothing if the current room has unread messages.
+func (t *Tracker) KeepRoomForNextLogin() {
+	own := t.LocalPosition(t.room)
+	overtakes := func(m screen.Mark) bool { return m.At.After(own) && room.Valid(m.Place) }
+	if slices.ContainsFunc(t.positions, overtakes) {
+		now := fsm.Query(t.config.Host.View, func(st *fsm.State) id.Event { return t.config.Host.PositionOf(st).Event })
+		t.ReadElsewhere(t.room, now)
+	}
+}
