@@ -46,9 +46,11 @@ func TestReceivedMessagesAreMarkedReadRegardlessOfKeepalives(t *testing.T) {
 					defer c.Close()
 					go sendKeepalives(c)
 				}
-				s.Open(fronttest.InterfaceByName(strings.Replace(client, "ServerAliveInterval", "terminal", 1)), c, "ops")
+				alice := s.Open(fronttest.InterfaceByName(strings.Replace(client, "ServerAliveInterval", "terminal", 1)), c, "ops")
 				for range 3 {
 					message := s.Post("bob", "ops", "news")
+					synctest.Wait()
+					alice.Input("x")
 					s.Wait(confirmTime)
 					checkMarkedRead(s, message, true)
 				}
@@ -69,6 +71,8 @@ func TestClientKeepalivesDoNotMarkMessagesRead(t *testing.T) {
 		s.Post("bob", "ops", "ends the read that is in progress")
 		s.WaitIdle()
 		message := s.Post("bob", "ops", "never received")
+		s.WaitIdle()
+		alice.Type("x")
 		s.Wait(10 * confirmTime)
 		checkMarkedRead(s, message, false)
 		tap.Resume()
@@ -94,12 +98,14 @@ func TestReadConfirmationsAreBatchedInBusyRoom(t *testing.T) {
 		}()
 		client := ssh.NewClient(sc, chans, passed)
 		defer client.Close()
-		h.OpenShell(client, true, 80, 24).Type("/join #ops\r")
+		alice := h.OpenShell(client, true, 80, 24)
+		alice.Type("/join #ops\r")
 		s.WaitIdle()
 		asked.Store(0)
 		for n := range 100 {
 			s.Post("bob", "ops", fmt.Sprint("line ", n))
 			s.Wait(confirmTime / 25)
+			alice.Type("x")
 		}
 		if n := asked.Load(); n < 3 || n > 5 {
 			s.Errorf("the client was asked %d times", n)
@@ -132,13 +138,17 @@ func TestGracefulShutdownSavesReadPositions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 				h := fronttest.StartServer(s.T, s.Cluster.N2, nil)
+				var alice fronttest.Terminal
 				if name == "terminal" {
-					h.LogIn("alice").Type("/join #ops\r")
+					alice = h.LogIn("alice")
 				} else {
-					fronttest.StartChatClient(s.T, "alice", h).Type("/join #ops\r")
+					alice = fronttest.StartChatClient(s.T, "alice", h)
 				}
+				alice.Type("/join #ops\r")
 				s.WaitIdle()
 				message := s.Post("bob", "ops", "news")
+				synctest.Wait()
+				alice.Type("x")
 				synctest.Wait()
 				s.Must(h.Stop())
 				checkMarkedRead(s, message, true)

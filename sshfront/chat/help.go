@@ -70,7 +70,8 @@ func keyBindings(c Call) []keyBinding {
 		{"Ctrl-R", c.Lang.Text("searches the lines that you entered. Ctrl-R again finds an older match. Esc ends the search")},
 		{"Alt-A", c.Lang.Text("goes to the next unread room or DM, as /next does. What you were typing is kept as a draft")},
 		{"Alt-1 ... -9", c.Lang.Text("go to your rooms, by their numbers in /rooms")},
-		{"Alt-Up", c.Lang.Text("selects an earlier message, Alt-Down a later one. Alt-P or Ctrl-O, and Alt-N do the same. Text is " +
+		{"Alt-Up", c.Lang.Text("selects the lowest message on the screen, goes to its room or DM, and then selects earlier ones. " +
+			"Alt-Down selects a later one, and never leaves this place. Alt-P or Ctrl-O, and Alt-N do the same. Text is " +
 			"then a reply, and /react, /edit, /delete and /raw act on it. Esc clears the selection")},
 		{"Ctrl-A, -E", c.Lang.Text("go to the start and to the end of the line. Home and End do the same")},
 		{"Ctrl-Left", c.Lang.Text("goes one word back, Ctrl-Right one word forward. Alt-B and Alt-F do the same")},

@@ -12,6 +12,9 @@ import (
 // NextKey is the Line.Key value for Alt-A, the shortcut for /next. The values for Alt-1 to Alt-9 are "1" to "9".
 const NextKey = "a"
 
+// ReplyKey is the Line.Key value for Alt-Up, if the lowest message on the screen is from another place.
+const ReplyKey = "p"
+
 // ParseKey returns the Line for a keyboard shortcut that switches places. draft is the text of the prompt when the
 // key was pressed. ParseKey returns false for an unknown shortcut.
 func ParseKey(key, draft string) (Line, bool) {
@@ -19,6 +22,12 @@ func ParseKey(key, draft string) (Line, bool) {
 	l.Typed = "Alt-A"
 	l.Key = key
 	l.Draft = draft
+	if key == ReplyKey {
+		l.Typed = "Alt-Up"
+		l.command = newSlashPickCommand()
+		l.command.Run = pickLowestMessage
+		return l, true
+	}
 	if len(key) == 1 && key[0] >= '1' && key[0] <= '9' {
 		l.Typed = "Alt-" + key
 		l.command = Command{Moves: true, Reads: alwaysTrue, Run: func(c Call) Outcome { return switchToNumberedRoom(c, int(key[0]-'0')) }}

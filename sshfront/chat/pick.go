@@ -22,7 +22,7 @@ func newSlashPickCommand() Command {
 	}
 }
 
-// Picks reports whether the line is /pick. The user cannot know in advance which place that command switches to.
+// Picks reports whether the line is /pick or ReplyKey, which switch to a place that the user has not named.
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
 func runSlashPick(c Call) Outcome {
@@ -33,6 +33,19 @@ func runSlashPick(c Call) Outcome {
 	if err != nil {
 		return c.errorOutcome(err)
 	}
+	return pickMessage(c, m)
+}
+
+func pickLowestMessage(c Call) Outcome {
+	m, err := loadMessage(c, c.Target.Lowest)
+	if err != nil {
+		return c.errorOutcome(err)
+	}
+	return pickMessage(c, m)
+}
+
+// pickMessage goes to the place of a message, and selects it.
+func pickMessage(c Call, m Said) Outcome {
 	there := c.actor().WithPlace(m.Place)
 	if there.PartnerNick == "" && !room.Valid(m.Place) {
 		return c.refusef("That message is in a DM with a user who no longer has a nickname.")
@@ -50,6 +63,11 @@ func loadSearchHit(c Call, n int) (Said, error) {
 	if at.IsZero() {
 		return Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
+	return loadMessage(c, at)
+}
+
+// loadMessage returns a message from any of the user's places.
+func loadMessage(c Call, at id.Event) (Said, error) {
 	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
 		return Said{}, missing.ExplainUnavailable()

@@ -143,6 +143,7 @@ type Target struct {
 	Whole bool     `json:"whole,omitempty"`
 	Shown id.Event `json:"shown,omitzero"`
 
+	Lowest      id.Event `json:"lowest,omitzero"`
 	Own         id.Event `json:"own,omitzero"`
 	Other       id.Event `json:"other,omitzero"`
 	Private     id.Event `json:"private,omitzero"`

@@ -105,20 +105,22 @@ func TestEnteringRoomListsMentionsOmittedFromRecap(t *testing.T) {
 	})
 }
 
-func TestSwitchingPlacesDoesNotReprintMessages(t *testing.T) {
+func TestReturnToPlaceRepeatsOnlyItsLastThreeMessages(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.postAsBob("old line")
+		for _, text := range []string{"old 1", "old 2", "old 3", "old 4"} {
+			r.postAsBob(text)
+		}
 		r.applyAsBob(fsm.Post{To: "alice", Text: "old secret"})
 		shown := alice.captureOutput()
 		alice.typeInput("/query bob\r")
-		checkOutput(t, shown(), "old secret") // On the first visit, the message is printed again as part of the conversation.
+		checkOutput(t, shown(), "old secret")
 		r.postAsBob("new line")
 		shown = alice.captureOutput()
-		alice.typeInput("/join ops\r/query bob\r/join ops\r")
-		checkOutput(t, shown(), "!old line", "!old secret", "-- 1 message since you looked here last")
-		if n := strings.Count(shown(), "new line"); n != 1 {
-			t.Errorf("the new line is shown %d times", n)
-		}
+		alice.typeInput("/join ops\r")
+		checkOutput(t, shown(), "!old 1", "old 2", "old 3", "old 4", "-- 1 message since you looked here last", "new line")
+		shown = alice.captureOutput()
+		alice.typeInput("/query bob\r/join ops\r")
+		checkOutput(t, shown(), "old secret", "!old 2", "old 3", "old 4", "new line", "!since you looked")
 	})
 }
 

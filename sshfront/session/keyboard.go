@@ -170,7 +170,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 		k.lifecycle.endInput(!k.mustHoldInput())
 	case line.Pick:
 		if k.lifecycle.phase == attached || k.lifecycle.isClientAway() {
-			k.selector.moveSelection(a.Dir, k.lifecycle.isClientAway())
+			k.handleSelectionKey(a.Dir)
 		}
 	case line.Escape:
 		k.selector.cancelSelection()
@@ -266,6 +266,13 @@ func (k *keyboard) detectPaste(l chat.Line, more bool) {
 		k.queue.DetectPaste(l, more && !k.paste.enterWasTyped, k.paste.endsLine && !k.paste.enterWasTyped)
 	}
 	k.paste.endsLine = false
+}
+
+// handleSelectionKey moves the selection, or goes to the place of the message that the key selects.
+func (k *keyboard) handleSelectionKey(dir int) {
+	if elsewhere := k.selector.moveSelection(dir, k.lifecycle.isClientAway()); elsewhere {
+		k.handlePlaceSwitchShortcut(chat.ReplyKey)
+	}
 }
 
 // handlePlaceSwitchShortcut queues a keyboard shortcut that switches places, so that it runs in order with the

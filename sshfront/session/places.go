@@ -54,7 +54,6 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
 		}
 		n.queue.LosePlace()
-		n.timeline.Location = timeline.RoomLocation(n.initialRoom())
 	}
 	away = max(away, 1)
 	if fromLostNode && away < minReportedAbsence {
@@ -64,7 +63,7 @@ func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 	n.screen.Out.AddReadMarks(n.timeline.ReadPositions()) // The previous seat may not have reported these read positions.
 	n.timeline.Resume(away, fromLostNode)
 	if !open || !same {
-		n.timeline.RefreshAccess()
+		n.timeline.EnterPlace(n.initialRoom(), "", reading.Unasked, func() {})
 		n.followTimeline()
 	}
 	n.drafts.deleteOwnSavedDrafts()

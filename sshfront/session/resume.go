@@ -101,7 +101,9 @@ func (r *resumeState) restore(saved *resume.State) {
 // decodeLine returns an entered line of the resume state, and reports whether it may run. A command that may already
 // have run is not run again. A switch of places is the exception, because the following lines depend on it.
 func (r *resumeState) decodeLine(saved resume.Line) (chat.Line, bool) {
+	target := chat.Target(*cmp.Or(saved.Target, &resume.Target{}))
 	if l, is := chat.ParseKey(saved.Key, ""); is {
+		l.Target = target
 		return l, true
 	}
 	l := chat.Parse(safe.Text(saved.Text))
@@ -110,7 +112,7 @@ func (r *resumeState) decodeLine(saved resume.Line) (chat.Line, bool) {
 		return chat.Line{}, false
 	}
 	l.ID = saved.ID[:min(len(saved.ID), people.MaxLine)]
-	l.Target = chat.Target(*cmp.Or(saved.Target, &resume.Target{}))
+	l.Target = target
 	l.Form = fsm.Markdown
 	if saved.Verbatim {
 		l.Form = fsm.Verbatim
@@ -173,7 +175,7 @@ func (r *resumeState) snapshot() resume.State {
 // encodeLine returns the wire form of an entered line.
 func (r *resumeState) encodeLine(l chat.Line) resume.Line {
 	if l.Key != "" || l.Next() {
-		return resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey)}
+		return resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey), Target: (*resume.Target)(&l.Target)}
 	}
 	begun := r.runner.retry.begun
 	saved := resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim}

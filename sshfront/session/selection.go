@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -39,36 +40,48 @@ type messageSelector struct {
 // moveSelection selects the next older message if dir is -1, or the next newer message if dir is 1. Moving past the
 // newest message clears the selection. away is true if the key was typed while the client was disconnected or
 // reconnecting.
-func (p *messageSelector) moveSelection(dir int, away bool) {
-	target := p.prompt.Target()
+//
+// A new selection begins at the lowest message on the screen. If that message is not in the current place, -1 only
+// returns true, so that the caller goes there, and 1 selects the newest message of the current place.
+func (p *messageSelector) moveSelection(dir int, away bool) (elsewhere bool) {
+	target, shown := p.prompt.Target(), p.view.Target()
 	if target.Whole { // The prompt holds an edit of the selected message, so the selection must not move.
-		return
+		return false
 	}
-	seen := p.view.Target().Shown
-	behind := fsm.Query(p.host.View, func(st *fsm.State) bool { return away && st.Applied() < seen.Index })
+	behind := fsm.Query(p.host.View, func(st *fsm.State) bool { return away && st.Applied() < shown.Shown.Index })
 	if behind {
 		// This node is behind the previous one. Select a nonexistent message, so that the line is refused.
 		p.prompt.Select(id.Event{Index: math.MaxInt64})
-		return
+		return false
 	}
 	messages, isVisible := p.placeHistory()
-	i, _ := slices.BinarySearchFunc(messages, target.Pick, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
+	i, isHere := slices.BinarySearchFunc(messages, cmp.Or(target.Pick, shown.Lowest), compareID)
 	switch {
-	case !target.Picked():
-		i = len(messages)
-	case dir > 0 && (i == len(messages) || messages[i].ID != target.Pick):
-		i--
+	case target.Picked():
+		if isHere || dir < 0 {
+			i += dir
+		}
+	case isHere && dir > 0:
+		return false
+	case isHere:
+	case dir < 0 && !shown.Lowest.IsZero():
+		return true
+	default:
+		i, dir = len(messages)-1, -1
 	}
-	for i += dir; i >= 0 && i < len(messages); i += dir {
-		if m := messages[i]; isVisible(m) && !m.ID.After(seen) {
+	for ; i >= 0 && i < len(messages); i += dir {
+		if m := messages[i]; isVisible(m) && !m.ID.After(shown.Shown) {
 			p.selectMessage(m.ID)
-			return
+			return false
 		}
 	}
 	if dir > 0 {
 		p.cancelSelection()
 	}
+	return false
 }
+
+func compareID(m history.Message, at id.Event) int { return m.ID.Compare(at) }
 
 // selectMessage selects the message with the given ID, which may be zero. It does nothing if the message is not in
 // the current place or the prompt holds an edit.
@@ -139,7 +152,7 @@ func (p *messageSelector) leavePlace() {
 // findMessage returns a message of the place, if the user may see it.
 func (p *messageSelector) findMessage(at id.Event) (history.Message, bool) {
 	messages, isVisible := p.placeHistory()
-	i, found := slices.BinarySearchFunc(messages, at, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
+	i, found := slices.BinarySearchFunc(messages, at, compareID)
 	if !found || !isVisible(messages[i]) {
 		return history.Message{}, false
 	}

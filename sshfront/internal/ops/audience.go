@@ -22,6 +22,7 @@ type Target struct {
 	Shown id.Event // last event that the terminal had shown
 
 	// These fields identify the bottommost message of each kind on the screen, which mixes messages from all places.
+	Lowest  id.Event // bottommost message of any kind
 	Own     id.Event // bottommost message that the user posted
 	Other   id.Event // bottommost message that another user posted
 	Private id.Event // bottommost direct message from another user
@@ -251,16 +252,16 @@ func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 		return m, err
 	case there.PartnerNick != "" && conflict.From == a.Who:
 		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or select a "+
-			"message here with Alt-Up.", there.PartnerNick)
+			"message with Alt-Up.", there.PartnerNick)
 	case there.PartnerNick != "":
 		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the direct message of %s: /query %[1]s first, or "+
-			"select a message here with Alt-Up.", there.PartnerNick)
+			"select a message with Alt-Up.", there.PartnerNick)
 	case room.Valid(conflict.Place):
 		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or select a "+
-			"message here with Alt-Up.",
+			"message with Alt-Up.",
 			conflict.Place)
 	}
-	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Select a message here with Alt-Up.")
+	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Select a message with Alt-Up.")
 }
 
 // findConflictingMessage returns a message that the actor may mean instead of the chosen message. Such a message also

@@ -109,6 +109,7 @@ func (q *Queue) PushShortcut(key string) {
 		p.Rewrite("")
 	}
 	l, _ := chat.ParseKey(key, "")
+	l.Target = q.view.Target()
 	q.Push(Line{Line: l, Audience: q.newLine().Audience})
 }
 

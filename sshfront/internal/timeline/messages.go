@@ -167,8 +167,11 @@ func (t *Timeline) showMessage(p *displayMessage) {
 // recordLastShown records p as the bottommost message on the screen, because a command may refer to it when no
 // message is selected.
 func (t *Timeline) recordLastShown(p *displayMessage) {
+	if p.Deleted() {
+		return
+	}
+	t.target.Lowest = p.ID
 	switch {
-	case p.Deleted():
 	case p.From == t.identity():
 		t.target.Own = p.ID
 	case p.To != "":

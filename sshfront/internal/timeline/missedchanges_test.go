@@ -38,6 +38,11 @@ func sleepOneMinute() {
 	synctest.Wait()
 }
 
+// postContext posts the three messages that every return to #ops prints again.
+func postContext(o fronttest.TwoNodeFixture) {
+	o.Press(o.H2.LogInToLobby("carol"), "/join #ops\r", "one\r", "two\r", "three\r")
+}
+
 // typingStep returns a step that types keys.
 func typingStep(o fronttest.TwoNodeFixture, at fronttest.Terminal, keys ...string) func() {
 	return func() { o.Press(at, keys...) }
@@ -73,8 +78,9 @@ func TestMissedChangesAreShownOnceOnReturnToRoom(t *testing.T) {
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(alice, "/join #ops\r", "restart db2?\r")
 		o.Press(o.Bob, "at ten\r", "tpyo\r", "/edit typo\r", "wrong\r")
+		postContext(o)
 		o.Press(alice, "/join #dev\r")
-		checkPrinted(o, &alice.Out, 0, typingStep(o, o.Bob, "/delete\r", "/edit s/ten/eight/\r", "/react +1\r"), "eight", "deleted")
+		checkPrinted(o, &alice.Out, 0, typingStep(o, o.Bob, "/delete\r", "/edit s/ten/eight/\r", "/react alice +1\r"), "eight", "deleted")
 		checkPrinted(o, &alice.Out, 0, func() {
 			checkPrinted(o, &alice.Out, 1, typingStep(o, alice, "/join #ops\r"),
 				"at eight (edited, 10:30)", "#ops: a message that bob sent at 10:30 is deleted", "to alice: restart db2?")
@@ -176,6 +182,7 @@ func TestMissedEditsAreNotShownAtLoginIfNodeHasNoArchive(t *testing.T) {
 		o.Log.Archive.Fail(archival.ErrNone)
 		alice := o.H1.LogInToLobby("alice")
 		o.Press(o.Bob, "at ten\r", "/query alice\r", "tpyo\r")
+		postContext(o)
 		o.Press(alice, "/join #ops\r", "/join #lobby\r")
 		o.Press(o.Bob, "/edit typo\r", "/join #ops\r", "/edit s/ten/eight/\r")
 		checkPrinted(o, &alice.Out, 1, typingStep(o, alice, "/join #ops\r"), "may have changed", "at eight")

@@ -279,3 +279,32 @@ func TestMissedEditIsShownRegardlessOfBacklogSize(t *testing.T) {
 		})
 	}
 }
+
+func TestOrdinaryMessageIsReadAtNextKeyUnlessTheClientIsAProgram(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		pty     bool
+		size    int
+		program bool
+	}{{"terminal", true, 80, false}, {"pipe", false, 0, true}, {"script", true, 0, true}} {
+		t.Run(c.name, func(t *testing.T) {
+			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+				h := fronttest.StartServer(s.T, s.Cluster.N1, nil)
+				alice := h.OpenShell(h.Dial("alice", "alice"), c.pty, c.size, c.size)
+				alice.Type("/join #ops\r\n")
+				s.WaitIdle()
+				news := s.Post("bob", "ops", "news")
+				isRead := func() bool {
+					s.Wait(5 * time.Second)
+					return !news.After(s.CommitReadPositions("ops"))
+				}
+				s.AssertEqual("read without a key", isRead(), c.program)
+				alice.Type("/join #spare")
+				s.AssertEqual("read after a key", isRead(), true)
+				alice.Type("\r\n/join #ops\r\n")
+				s.WaitIdle()
+				s.AssertEqual("printed only once", strings.Count(alice.Out.String(), "news") == 1, c.program)
+			})
+		})
+	}
+}

@@ -52,8 +52,8 @@ func (r *recap) missedNothing() bool {
 	return r.missed+len(r.forUser) == 0 && !r.changed.hasChanges() && !slices.ContainsFunc(r.newMessages, unsure)
 }
 
-// buildRecap selects the part of a backlog to show. It omits old messages that are already in the terminal's
-// scrollback.
+// buildRecap selects the part of a backlog to show. Of the old messages that are already in the terminal's scrollback,
+// it repeats the last few, so that the rows above the prompt belong to the place. A program gets no message twice.
 func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 	rule := t.mentionRule()
 	r := recap{backlog: b, notes: notes, forUser: rule.Find(b.unread[:b.inView])}
@@ -71,8 +71,9 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		news = append(news, others...)
 		slices.SortFunc(news, byID)
 	}
-	for _, m := range b.before {
-		if m.ID.After(t.reading.LastViewed(here.Name)) {
+	for i, m := range b.before {
+		isContext := i >= len(b.before)-minContext && !t.screen.IsProgram()
+		if isContext || m.ID.After(t.reading.LastViewed(here.Name)) {
 			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
 	}

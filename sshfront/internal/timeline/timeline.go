@@ -19,6 +19,7 @@
 package timeline
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -137,7 +138,10 @@ func (t *Timeline) InvalidateLastOwnMessage() {
 }
 
 // SetDefaultTarget restores the value that DefaultTarget returned on another node.
-func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
+func (t *Timeline) SetDefaultTarget(target chat.Target) {
+	t.target = target
+	t.target.Lowest = cmp.Or(target.Lowest, target.Other.Max(target.Own)) // A node of 0.4.0 does not record the field.
+}
 
 // Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {

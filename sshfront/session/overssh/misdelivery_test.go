@@ -55,7 +55,7 @@ func TestEditOrDeleteWithAmbiguousTargetIsRefused(t *testing.T) {
 		{"/msg bob raise 5000", "/delete", toBob},
 		{"/msg bob raise 5000|/search port", "/edit raise 6000", toBob},
 		{"/msg bob raise 5000|oops|/delete", "/delete", toBob},
-		{"/join #dev|raise 5000|/join #lobby", "/edit raise 6000", inDev},
+		{"/join #dev|raise 5000", "/join #lobby\r/edit raise 6000", inDev},
 		{"/join #dev|raise 5000|/join #lobby|later", "/edit 2 raise 6000", inDev},
 		{"/msg nobody raise 5000", "/edit raise 6000", "gone or elsewhere"},
 		{"", "/msg bob raise 5000\r/edit raise 6000", toBob},
@@ -81,7 +81,7 @@ func TestAmbiguousEditSucceedsAfterSelectingMessage(t *testing.T) {
 	forBothClients(t, func(o fronttest.TwoNodeFixture, alice fronttest.Terminal, screen *fake.Tape, _ *fronttest.User) {
 		o.Press(alice, "one\r", "/msg bob secret\r", "/edit two\r")
 		o.AssertPrompt(screen, "#lobby alice> /edit two")
-		o.Press(alice, "\x1b[1;3A", "\r", "/query bob\r", "/edit still secret\r")
+		o.Press(alice, fronttest.AltDown, "\r", "/query bob\r", "/edit still secret\r")
 		o.AssertAlicePosted("#lobby", "two")
 		o.AssertAlicePosted(aliceConversationWith("bob"), "still secret")
 	})

@@ -141,7 +141,8 @@ func TestRefusedReplyKeepsTargetWhenResent(t *testing.T) {
 func TestReplyCommandIsRefusedWhileMessageIsSelected(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.ApplyAsUser("bob", fsm.Post{To: fake.Name("alice").Key, Text: "psst"})
-		p.PressKeys(fronttest.AltUp, "/reply yes\n")
+		p.WaitIdle()
+		p.PressKeys(fronttest.AltDown, "/reply yes\n")
 		p.AssertShown("Not sent, because /reply sends a direct message")
 		p.AssertNotShown("[to bob]")
 		p.PressKeys("/msg bob secret\n", "yes\n")
@@ -168,7 +169,7 @@ func TestEditCommandPutsOldTextIntoPrompt(t *testing.T) {
 		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is sed! | 2 servers are down")
 		p.PressKeys("/edit 2\n", fronttest.KeyEsc, "new\n", "/edit s/sed/ed/\n", "/edit 2\n", "?", fronttest.KeyEsc, fronttest.KeyUp, "\n")
 		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is ed! | 2 servers are down? | new")
-		p.PressKeys(strings.Repeat(fronttest.AltUp, 4), "/edit mine\n")
+		p.PressKeys(strings.Repeat(fronttest.AltUp, 3), "/edit mine\n") // The edited message is the lowest.
 		p.AssertShown("That message is by carol")
 	})
 }

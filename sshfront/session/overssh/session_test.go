@@ -459,7 +459,7 @@ func TestNewMessagesMarkerExcludesSeenAndOwnMessages(t *testing.T) {
 	bob.WaitForText("alice  mine")
 	alice.Type("/join lobby\r")
 	s := alice.WaitForText("alice  mine")
-	if !strings.Contains(s, "alice, bob.\r\n-- 2 messages since you looked here last ") {
+	if !strings.Contains(s, "bob  old\r\n-- 2 messages since you looked here last ") {
 		t.Errorf("saw\n%s", s)
 	}
 }
