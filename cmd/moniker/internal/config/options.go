@@ -217,7 +217,7 @@ func checkLogFormat(_, format string) error {
 
 func checkAddress(flag, addr string) error {
 	if !isValidAddress(addr) {
-		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, formatInvalidValue(addr)), addressHint(addr))
+		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, formatInvalidValue(addr)), addressHint(flag, addr))
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func isValidAddress(s string) bool {
 }
 
 // addressHint returns advice on how to correct an invalid address.
-func addressHint(s string) string {
+func addressHint(flag, s string) string {
 	const form = "An address is HOST:PORT"
 	_, err := strconv.Atoi(s)
 	switch {
@@ -263,8 +263,12 @@ func addressHint(s string) string {
 		return form + ", without a scheme such as ssh://, a user or a path."
 	case strings.Count(s, ":") > 1 && !strings.HasPrefix(s, "["):
 		return form + ". An IPv6 address needs brackets: [::1]:PORT"
-	case err == nil:
+	case err == nil && flag == "--ssh":
+		return form + ". To listen on all addresses of the machine: --ssh :" + s
+	case err == nil && flag == "--metrics":
 		return form + ", such as 127.0.0.1:" + s
+	case err == nil: // other machines must reach the address
+		return form + ", such as chat1.example.org:" + s
 	}
 	return form + "."
 }
