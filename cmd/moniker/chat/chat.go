@@ -62,7 +62,7 @@ func runChat(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.W
 	defer t.restoreMode()
 	status, err := resume.Run(ctx, resume.Config{Nodes: nodes.Names(), Learned: d.Learned, Dial: d.Dial, Open: func() (resume.Terminal, error) {
 		d.Settle()
-		return t.enterRawMode()
+		return t.enterRawMode(append(os.Environ(), nodes.Env()...))
 	}})
 	if err == nil {
 		return status, nil

@@ -97,8 +97,9 @@ func (t *terminal) ShareWithProxy() (screen io.Writer, restore func() (changed b
 	}
 }
 
-// enterRawMode puts the terminal in raw mode and starts reading keyboard input.
-func (t *terminal) enterRawMode() (resume.Terminal, error) {
+// enterRawMode puts the terminal in raw mode and starts reading keyboard input. If environ has a variable twice, the
+// last value counts.
+func (t *terminal) enterRawMode(environ []string) (resume.Terminal, error) {
 	var err error
 	if t.savedState, err = term.MakeRaw(int(t.in.Fd())); err != nil {
 		return resume.Terminal{}, err
@@ -107,8 +108,11 @@ func (t *terminal) enterRawMode() (resume.Terminal, error) {
 	t.cleanups = append(t.cleanups, stop, t.enableEscapeSequences())
 	keys := make(chan []byte)
 	go t.readKeys(keys) // runs until the process exits, because a Read on a terminal cannot be interrupted
+	env := displayEnv(environ)
+	name := termName(env["TERM"])
+	delete(env, "TERM") // it is sent with the request for a terminal
 	return resume.Terminal{
-		Keys: keys, Resized: resized, Size: t.size, Screen: t.out, Term: termName(os.Getenv("TERM")), Env: displayEnv(os.Environ()),
+		Keys: keys, Resized: resized, Size: t.size, Screen: t.out, Term: name, Env: env,
 	}, nil
 }
 
@@ -142,13 +146,13 @@ func (t *terminal) restoreMode() {
 	}
 }
 
-// displayEnv returns the environment variables that affect the display: locale, time zone and colour settings.
+// displayEnv returns the environment variables that affect the display: terminal type, locale, time zone and colours.
 func displayEnv(all []string) map[string]string {
 	env := map[string]string{}
 	for _, v := range all {
 		name, value, _ := strings.Cut(v, "=")
 		switch {
-		case name == "LANG", name == "NO_COLOR", name == "TZ", name == "COLORTERM", strings.HasPrefix(name, "LC_"):
+		case name == "TERM", name == "LANG", name == "NO_COLOR", name == "TZ", name == "COLORTERM", strings.HasPrefix(name, "LC_"):
 			env[name] = value
 		}
 	}

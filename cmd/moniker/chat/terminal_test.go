@@ -47,3 +47,22 @@ func TestInterruptCancelsPromptAndRestoresEcho(t *testing.T) {
 		t.Errorf("%v, and the mode is restored: %t", err, mode() == before)
 	}
 }
+
+func TestLaterVariablesOverrideEnvironment(t *testing.T) {
+	keys, tty, err := pty.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tty.Close()
+	user, _ := openTerminal(t.Context(), tty, tty)
+	got, err := user.enterRawMode([]string{"TERM=xterm-kitty", "TZ=UTC", "TOKEN=x", "TERM=xterm", "TZ=Asia/Tokyo"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	user.restoreMode()
+	keys.Close()
+	<-got.Keys
+	if got.Term != "xterm" || len(got.Env) != 1 || got.Env["TZ"] != "Asia/Tokyo" {
+		t.Errorf("%s, %v", got.Term, got.Env)
+	}
+}

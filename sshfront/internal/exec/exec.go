@@ -201,9 +201,13 @@ func (c command) refuse(format string, args ...any) int {
 	return exitRefused
 }
 
-// usageError prints what is wrong with the arguments and returns exitUsage.
+// usageError prints what is wrong with the arguments and returns exitUsage. At a terminal it also explains how to
+// chat, because some terminals wrap ssh and add a shell script that the user never typed.
 func (c command) usageError(format string, args ...any) int {
 	c.refuse(format, args...)
+	if c.Width > 0 {
+		fmt.Fprintln(c.Err, c.Text("To chat, connect without a command.\nIf your terminal adds one to ssh, use:\n  command ssh NAME@HOST"))
+	}
 	return exitUsage
 }
 

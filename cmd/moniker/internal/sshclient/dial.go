@@ -81,7 +81,7 @@ type Dialer struct {
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
-		keys: &keyring{explicitKey: n.key, onlyExplicit: n.onlyKey, prompter: user, files: map[string]*keyFile{}}}
+		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
 	d.proxyLimiters = newProxyLimiters(n.hosts)
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
@@ -147,7 +147,7 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	if h.referrer != nil {
 		tcp.Control = h.referrer.checkDialAddress
 	}
-	nc, err := tcp.DialContext(ctx, "tcp", h.address())
+	nc, err := tcp.DialContext(ctx, h.network(), h.address())
 	if err != nil {
 		return nil, simplifyNetError(err)
 	}
@@ -194,6 +194,7 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 	var acceptedKey ssh.PublicKey // nil until the host key is accepted
 	conn, chans, reqs, err := ssh.NewClientConn(nc, h.address(), &ssh.ClientConfig{
 		User: offer.host.user, ClientVersion: clientVersion, Auth: offer.authMethods(), BannerCallback: d.storeBanner,
+		Config:            ssh.Config{KeyExchanges: h.config.list("kexalgorithms"), Ciphers: h.config.list("ciphers"), MACs: h.config.list("macs")},
 		HostKeyAlgorithms: hostKeyAlgorithms(h.config),
 		HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
 			if keysEqual(key, acceptedKey) { // a rekey with the same host key
@@ -226,6 +227,8 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 	case err == nil:
 	case errors.As(err, &negotiationErr) && negotiationErr.What == "host key":
 		return nil, &resume.RefusedError{Err: lang.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
+	case negotiationErr != nil:
+		return nil, &resume.RefusedError{Err: lang.New("Ciphers, MACs or KexAlgorithms allows none of its algorithms")}
 	case errors.As(err, &netErr) || isClosedByPeer(err) || errors.Is(err, net.ErrClosed) || acceptedKey == nil:
 		return nil, simplifyNetError(err)
 	default:

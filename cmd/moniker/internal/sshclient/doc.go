@@ -17,11 +17,14 @@
 //   - A key that only OpenSSH can use is skipped with a warning.
 //   - A wrong passphrase or an agent that refuses to sign is an error, because falling back to the next key would log
 //     in as a different user.
+//   - USER@, :PORT, -l and -p override -o, wherever they stand. The first node's SetEnv applies to all nodes.
+//   - AddressFamily, Ciphers, MACs and KexAlgorithms count only on the command line.
 //   - Lines are never removed from known_hosts.
 //
 // The files are:
 //
-//	nodes.go       parses the node list and options on the command line
+//	nodes.go       parses the node list on the command line
+//	options.go     defines the flags, and the options that -o accepts
 //	host.go        resolves a node's ssh_config settings
 //	paths.go       handles spaces, ~, %h and ${NAME} in ssh_config paths
 //	knownhosts.go  reads and writes known_hosts, and reads lists of revoked keys

@@ -60,6 +60,14 @@ func (c config) get(option string) string {
 	return ""
 }
 
+// list returns the items of a comma-separated option, or nil if it is unset.
+func (c config) list(option string) []string {
+	if c[option] == nil {
+		return nil
+	}
+	return strings.Split(c.getRaw(option), ",")
+}
+
 // isOn and isOff report whether a boolean option is enabled or disabled. ssh -G prints some options as yes or no, and
 // others as true or false.
 func (c config) isOn(option string) bool  { return c.get(option) == "yes" || c.get(option) == "true" }
@@ -93,6 +101,9 @@ func resolveHost(t target, o Options) (*host, error) {
 		if o.Config != "" {
 			return nil, cli.Failf("Install it, or leave -F out.", "Only OpenSSH can read %s, and it is not installed.", cli.Path(o.Config))
 		}
+		if len(o.sshArgs()) > 0 {
+			return nil, cli.Failf("Install it, or leave them out.", "-o, -J, -4 and -6 need OpenSSH, and it is not installed.")
+		}
 		h, err := newHost(t, fallbackConfig(t, o), "", home)
 		if path := expandHome(userConfig, home); err == nil && fileExists(path) {
 			h.ignoredConfig = path
@@ -102,6 +113,11 @@ func resolveHost(t target, o Options) (*host, error) {
 	c, err := queryOpenSSHConfig(ssh, t, o)
 	if err != nil {
 		return nil, err
+	}
+	for _, option := range commandLineOptions {
+		if !o.sets(option) {
+			delete(c, option)
+		}
 	}
 	if me, err := user.Current(); err == nil {
 		home = cmp.Or(me.HomeDir, home) // prefer the home directory from the user database, because OpenSSH ignores $HOME
@@ -120,6 +136,7 @@ func queryOpenSSHConfig(ssh string, t target, o Options) (config, error) {
 	if o.Key != "" {
 		args = append(args, "-o", "IdentityFile=none") // as with ssh -i, skip the default key files
 	}
+	args = append(args, o.sshArgs()...)
 	var errs bytes.Buffer
 	cmd := exec.Command(ssh, append(args, t.name)...)
 	cmd.Stderr = &errs
@@ -173,6 +190,17 @@ func (h *host) configuredHost() *host {
 		return h.referrer.host
 	}
 	return h
+}
+
+// network returns the network to dial, according to AddressFamily.
+func (h *host) network() string {
+	switch h.config.get("addressfamily") {
+	case "inet":
+		return "tcp4"
+	case "inet6":
+		return "tcp6"
+	}
+	return "tcp"
 }
 
 // address returns the host:port to dial.

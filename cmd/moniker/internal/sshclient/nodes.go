@@ -11,38 +11,17 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/spf13/pflag"
-
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/lang"
 )
-
-// Options holds the SSH command-line options. Every field may be empty.
-type Options struct {
-	Key    string // path of the key file (-i)
-	Config string // path of the ssh_config (-F)
-	Port   string // default port for nodes given without one (-p)
-	User   string
-
-	// OnlyKey forbids offering any key but Key, so that a bot whose key is refused cannot log in as the local user.
-	OnlyKey bool
-}
-
-// AddFlags registers the options as flags. Their short forms are the same as in ssh.
-func (o *Options) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVarP(&o.Key, "identity", "i", "", "key file to log in with")
-	flags.StringVarP(&o.Config, "config", "F", "", "ssh_config to use in place of ~/.ssh/config")
-	flags.StringVarP(&o.Port, "port", "p", "", "port of each HOST that has no :PORT")
-	flags.StringVarP(&o.User, "login", "l", "", "nickname to log in as, in place of USER@")
-}
 
 // Nodes holds the nodes given on the command line and their SSH configuration.
 type Nodes struct {
 	Lang lang.Lang // language of the Dialer's prompts and warnings
 
 	hosts   []*host
+	options Options
 	key     string // the absolute path of Options.Key
-	onlyKey bool   // Options.OnlyKey
 	config  string // path of the user's ssh_config
 }
 
@@ -53,7 +32,10 @@ func Resolve(list string, o Options) (*Nodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Nodes{config: userConfig, onlyKey: o.OnlyKey && o.Key != ""}
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	n := &Nodes{options: o, config: userConfig}
 	if o.Config != "" {
 		n.config, _ = filepath.Abs(o.Config) // the error is ignored, because only SSHConfig uses the path
 	}
@@ -82,7 +64,15 @@ func (n *Nodes) Names() []string {
 }
 
 // User returns the user name given on the command line, or "".
-func (n *Nodes) User() string { return n.hosts[0].target.user }
+func (n *Nodes) User() string {
+	if n.options.sets("User") {
+		return n.hosts[0].user
+	}
+	return n.hosts[0].target.user
+}
+
+// Env returns the variables that SetEnv gives for the first node, as NAME=VALUE.
+func (n *Nodes) Env() []string { return n.hosts[0].config["setenv"] }
 
 // Destination returns the ssh arguments for connecting to the first node.
 func (n *Nodes) Destination() string {

@@ -42,6 +42,7 @@ type compatCase struct {
 	name        string
 	known       string            // contents of known_hosts
 	config      string            // ssh_config options, separated by semicolons
+	args        string            // flags, separated by spaces
 	files       map[string]string // additional files, by name
 	script      string            // shell script to run in DIR after the files are written
 	answer      string            // answer to the first prompt; "" means yes
@@ -269,7 +270,7 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	must(t, os.Chmod(askpass, 0o700))
 	base := t.TempDir()
 
-	for _, s := range append(hostKeyCases(t), identityCases(t)...) {
+	for _, s := range slices.Concat(hostKeyCases(t), identityCases(t), commandLineCases()) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			n := &fakeNode{key: "host", proofKey: "next"}
@@ -335,6 +336,10 @@ func (f *fixture) prepare(t *testing.T) (config string, before files) {
 	return config, f.readFiles(t)
 }
 
+func (f *fixture) flags(config string) []string {
+	return append(strings.Fields(strings.NewReplacer(f.placeholders...).Replace(f.args)), "-F", config)
+}
+
 func (f *fixture) readFiles(t *testing.T) files {
 	all := files{}
 	must(t, filepath.WalkDir(f.dir, func(path string, entry fs.DirEntry, err error) error {
@@ -368,7 +373,7 @@ func (f *fixture) describeOutcome(t *testing.T, asked bool, login string, before
 func (f *fixture) runOpenSSH(t *testing.T, askpass string) (outcome, log string) {
 	config, before := f.prepare(t)
 	questions := f.dir + "-asked"
-	cmd := exec.Command("ssh", "-T", "-F", config, "chat")
+	cmd := exec.Command("ssh", append(f.flags(config), "-T", "chat")...)
 	cmd.Dir = f.dir
 	cmd.Env = append(os.Environ(), "SSH_ASKPASS="+askpass, "SSH_ASKPASS_REQUIRE=force", "ASKED="+questions, "ANSWER="+cmp.Or(f.answer, "yes"))
 	r, login := rig.Run(t, cmd, time.Minute), ""
@@ -384,7 +389,7 @@ func (f *fixture) runOpenSSH(t *testing.T, askpass string) (outcome, log string)
 func (f *fixture) runDialer(t *testing.T) (outcome, messages string) {
 	config, before := f.prepare(t)
 	u, login := &fakePrompter{answers: []string{cmp.Or(f.answer, "yes")}}, ""
-	nodes, err := Resolve("chat", Options{Config: config})
+	nodes, err := Resolve("chat", parseFlags(t, f.flags(config)...))
 	if err == nil {
 		var d *Dialer
 		d, err = nodes.Dialer(u)

@@ -52,7 +52,19 @@ func (n *Nodes) SSHConfig() string {
 		return found.status != keyUnknown
 	}))
 	line("Host %s", strings.Join(names, " "))
+	for _, given := range n.options.configLines() {
+		if !strings.EqualFold(optionName(given), "IdentityFile") { // fileOptions lists the keys in their order
+			line("  %s", given)
+		}
+	}
 	line("  SendEnv LANG LC_*")
+	var variables []string
+	for _, v := range n.Env() {
+		variables = append(variables, quoteConfigArg(v))
+	}
+	if variables != nil {
+		line("  SetEnv %s", strings.Join(variables, " "))
+	}
 	line("  # All nodes have one host key.")
 	line("  HostKeyAlias %s", n.hosts[listed].knownHostsName())
 	line("  CheckHostIP no")
