@@ -183,8 +183,9 @@ var ircSwitchNames = []string{"window", "win", "buffer"}
 
 var ircCommandHints = []ircCommandHint{
 	{[]string{"mode", "umode"}, lang.New("For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others."), false},
-	{[]string{"notice"}, lang.New("To write to one user: /msg NAME TEXT"), true},
-	{[]string{"nickserv", "ns", "identify", "oper"}, lang.New("Your SSH key logs you in, so there is no password. To keep your nickname: /register"), true},
+	{[]string{"notice", "squery"}, lang.New("To write to one user: /msg NAME TEXT"), true},
+	{[]string{"nickserv", "ns", "authserv", "hostserv", "operserv", "identify", "oper", "pass"},
+		lang.New("Your SSH key logs you in, so there is no password. To keep your nickname: /register"), true},
 	{[]string{"chanserv", "cs"}, lang.New("The user who creates a room moderates it, with /op, /ban and the other commands under " +
 		"manage in /help."), true},
 	{[]string{"whowas"}, lang.New("/whois NAME also shows a user who has left, and when."), false},

@@ -307,6 +307,8 @@ func isReservedSkeleton(skeleton string) bool {
 		"管理员", "系统管理员", "超级管理员", "管理者", "版主", "操作员", "系统", "服务", "服务器", "伺服器",
 		"客服", "官方", "工作人员", "技术支持":
 		return true
+	case "nickserv", "chanserv", "authserv", "hostserv", "operserv": // IRC's services, to which users send passwords
+		return true
 	}
 	return false
 }

@@ -113,7 +113,8 @@ func TestNameMayHave24Letters(t *testing.T) {
 
 func TestServiceNicknamesAndLookAlikesAreReserved(t *testing.T) {
 	for _, s := range []string{"admin", "Admin", "ADMIN", "аdmin", "operator", "0perator", "server",
-		"moniker", "Moniker", "system", "ѕystem", "root", "r00t", "ｒｏｏｔ"} {
+		"moniker", "Moniker", "system", "ѕystem", "root", "r00t", "ｒｏｏｔ",
+		"NickServ", "NICKSERV", "ChanServ", "AuthServ", "H0stServ", "OperServ"} {
 		if !Reserved(mustParse(t, s)) {
 			t.Errorf("%s is not reserved", s)
 		}

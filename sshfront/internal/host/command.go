@@ -64,6 +64,10 @@ func (s *CommandSession) Open(ctx context.Context) error {
 	if s.passive && (answer.Code == fsm.Taken || answer.Code == fsm.Unwanted || answer.Code == fsm.BadName) {
 		_, err = s.Login(ctx, s.client.fallbackNick())
 	}
+	var end *End
+	if _, invalid := ops.ParseNewNick(s.client.user); invalid != nil && errors.As(err, &end) && end.Code == fsm.BadName {
+		end.Text = s.client.Lang().Error(invalid) // the cluster only saw an empty nickname
+	}
 	if errors.Is(err, ErrUnsent) {
 		s.resetSession("no answer") // the cluster may still attach this seat
 	}

@@ -56,7 +56,7 @@ func checkTarget(target string) *localRefusal {
 	case !isChannel(target) && isChannel(strings.TrimLeft(target, "~&@%+")):
 		return &localRefusal{"404", target, "Not sent, because moniker cannot send to a part of a channel, such as its moderators."}
 	case isService(name):
-		return &localRefusal{"404", target, "Not sent, because moniker has no services, and any user can take that nickname. Your SSH key has logged you in."}
+		return &localRefusal{"404", target, "Not sent, because moniker has no services. Your SSH key has logged you in."}
 	}
 	return nil
 }

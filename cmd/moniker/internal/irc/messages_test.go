@@ -69,6 +69,7 @@ func TestMessageRefusalsIncludeReason(t *testing.T) {
 		"bob :\x01VERSION 1\x01":   "404 alice bob :... no CTCP ...",
 		"@#ops :hi":                "404 alice @#ops :... a part of a channel...",
 		"+#bob :hi":                "404 alice +#bob :... a part of a channel...",
+		"support :hi":              "401 alice support :...",
 		"NickServ :hi":             "404 alice NickServ :... no services...",
 		"alice :hi":                "404 alice alice :Not sent: alice is you.",
 	} {

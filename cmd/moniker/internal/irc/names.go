@@ -64,9 +64,11 @@ func foldName(name string) string {
 }
 
 // isService reports whether name is an IRC service such as NickServ, to which clients may send a password
-// automatically. In moniker any user can claim such a nickname.
+// automatically. Such a nickname is reserved, but can have an owner from an older release. Other reserved nicknames,
+// such as "support", get messages if an operator has assigned them.
 func isService(name string) bool {
-	return slices.Contains([]string{"nickserv", "chanserv", "authserv", "hostserv", "operserv"}, foldName(name))
+	n, err := rules.Parse(name)
+	return err == nil && rules.Reserved(n) && strings.HasSuffix(n.Key, "serv")
 }
 
 func isChannel(target string) bool { return strings.HasPrefix(target, "#") }
