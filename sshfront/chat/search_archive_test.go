@@ -163,3 +163,32 @@ func TestSearchReportsWhyArchiveIsUnavailable(t *testing.T) {
 		}
 	}
 }
+
+func TestPhraseIsFoundAcrossMarkupAndLineBreaks(t *testing.T) {
+	for _, c := range []struct {
+		text, phrase string
+		found        bool
+	}{
+		{"run `make` again", "run make again", true},
+		{"run `make` again", "run `make` again", true},
+		{"**run** `make_all`, _again_", "run make_all, again", true},
+		{"run\n```sh\nmake\n```\nagain", "run make again", true},
+		{"> run\n> - make\n12. again", "run make again", true},
+		{"run [make](https://x.example/a_(b)) again", "run make again", true},
+		{"请运行`make`再看[文档](https://x.example)里的说明", "运行make再看文档里", true},
+		{"run - make > again", "run make again", false},
+		{"run make (twice) again", "run make again", false},
+		{"again `run` make", "run make again", false},
+	} {
+		w := newArchivedOpsRoom(t)
+		w.post("bob", "#ops", c.text)
+		for _, where := range []string{"memory", "the archive"} {
+			call := w.newCall("alice")
+			call.Archive = &indexedArchive{testCluster: w}
+			if out := Parse(`/search "` + c.phrase + `"`).Run(call); (len(out.Shown) == 1) != c.found {
+				t.Errorf("%q in %s: %s", c.text, where, out.Answer)
+			}
+			w.postFillerMessages(30)
+		}
+	}
+}

@@ -59,7 +59,7 @@ func Unmarked(text string) string {
 	if replaced := Emojize(text); replaced != text {
 		text += " " + replaced
 	}
-	for _, mark := range [...]string{"*", "_", "[", ")"} {
+	for _, mark := range [...]string{"*", "_", "[", ")", "`"} {
 		text = strings.ReplaceAll(text, mark, "")
 	}
 	return text

@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strings"
 
 	"moniker/sshfront/markup"
 )
@@ -46,21 +47,21 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 // matches.
 func highlightMatches(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
+	texts := make([]string, len(lines))
+	for i, l := range lines {
+		texts[i] = l.Text
+	}
+	matched := markTerms(strings.Join(texts, "\n")+"\n", words)
 	for i := range lines {
 		l := &lines[i]
-		bold := make([]bool, len(l.Text))
+		bold := matched[:len(l.Text)]
+		matched = matched[len(l.Text)+1:]
 		inLine := search
 		if l.Indent > 0 { // a line of a code block
 			inLine.Name = ""
 		}
 		for from, to := range inLine.allMentions(l.Text, false, nil) {
 			fillTrue(bold[from:to])
-		}
-		if len(words) > 0 {
-			folded := newFoldedText(l.Text)
-			for _, w := range words {
-				folded.markMatches(bold, Fold(w))
-			}
 		}
 		if slices.Contains(bold, true) {
 			l.Runs = applyBoldToRuns(l.Runs, bold)

@@ -33,3 +33,29 @@ func TestMessageMatchesEachOfItsIndexedWords(t *testing.T) {
 		}
 	})
 }
+
+func TestPhraseIsFoundAcrossBackticksInVerbatimMessage(t *testing.T) {
+	var q Query
+	q.addText("run make again")
+	if !q.matches(&history.Message{Text: "> run `make`\n> again", Verbatim: true}, render.NewSearchable()) {
+		t.Error("the phrase was not found")
+	}
+}
+
+func BenchmarkMatches(b *testing.B) {
+	searchable := render.NewSearchable()
+	var q Query
+	q.addText("run make again")
+	for name, m := range map[string]history.Message{
+		"plain": {Text: "Morning. The backup finished at 04:00, and the restore test is green on all three"},
+		"code":  {Text: "Morning. The backup finished at 04:00, and `restore` is green on all three"},
+		"link":  {Text: "Morning. The **backup** finished at 04:00, and [the test](https://ci.example/1) is green"},
+		"log":   {Text: strings.Repeat("10:00:03 INFO job_name finished (3 s)\n", 60), Verbatim: true},
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				q.matches(&m, searchable)
+			}
+		})
+	}
+}

@@ -206,25 +206,35 @@ func (q Query) equal(o Query) bool {
 	return slices.Equal(q.Terms, o.Terms) && slices.Equal(q.From, o.From) && q.Period == o.Period && slices.Equal(q.Places, o.Places)
 }
 
-// matches reports whether a message contains all terms, either in its source text or in its rendered text.
+// matches reports whether a message contains all terms, as typed, as rendered or without its markup.
 func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	if m.Deleted() || len(q.Terms) == 0 {
 		return !m.Deleted()
 	}
 	text := m.Sentence()
 	folded := render.Fold(text)
-	if has := q.hasTerms(folded); has || m.Verbatim {
-		return has
+	if q.hasTerms(folded) {
+		return true
+	}
+	if m.Verbatim {
+		bare := words.WithoutMarkup(text)
+		return bare != text && q.hasTerms(folded+" \x00 "+render.Fold(bare))
 	}
 	if unmarked := markup.Unmarked(text); unmarked != text {
 		folded = render.Fold(unmarked)
 	}
 	for _, word := range q.longest { // cheap check first, because parsing markup is slow
-		if !strings.Contains(folded, word) {
+		if !strings.Contains(folded, word) && !mayBeSplitByLink(text, folded, word) {
 			return false
 		}
 	}
 	return q.hasTerms(searchable(text))
+}
+
+// mayBeSplitByLink reports whether a link's target may stand inside word, as it can in a language without spaces.
+func mayBeSplitByLink(text, folded, word string) bool {
+	continuesAfterLink := strings.Count(strings.TrimRight(text, ")."), ")") > strings.Count(text, ") ") && strings.Contains(text, "://")
+	return continuesAfterLink && !strings.ContainsFunc(word, func(r rune) bool { return !strings.ContainsRune(folded, r) })
 }
 
 // hasTerms reports whether a folded text contains all terms. A space in a phrase matches any run of whitespace,

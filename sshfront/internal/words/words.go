@@ -4,6 +4,8 @@
 // Any Unicode whitespace separates words. Quotes and backslashes work as in a shell, but no other shell syntax is
 // supported. Unlike in a shell, an apostrophe after a letter (don't) and a backslash before a letter (C:\Users) are
 // literal. The package also accepts the typographic quotes that phones, editors and input methods produce.
+//
+// It also defines the whitespace and markup that may stand between the words of a searched phrase.
 package words
 
 import (
