@@ -90,6 +90,9 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		return requestPlan{}, refusal{eventRefused, "Type a code at a terminal, because it changes who you are."}
 	case out.Raw != nil:
 		out.Shown = []chathistory.Said{{Place: c.Place, Message: *out.Raw}}
+		if row, found := j.user.Client().Past().Find("", out.Raw.ID); found { // An ID may name a message of another place.
+			out.Shown[0].Place = row.Place
+		}
 	}
 	return j.planFromOutcome(line, out), nil
 }

@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
 )
 
 func runEdit(c Call) Outcome {
@@ -235,8 +236,25 @@ func runReact(c Call) Outcome {
 	return c.toOutcome(c.actor().React(m.ID, text, on))
 }
 
+// resolveSlashRawArgument returns the message that /raw prints. An ID such as 12-1 is also a valid nickname. The
+// message takes priority, so that no user can redirect the command below a folded message.
+func resolveSlashRawArgument(c Call) (history.Message, error) {
+	if n := parseHitNumber(c.Args); n > 0 {
+		m, err := loadSearchHit(c, n)
+		return m.Message, err
+	}
+	var at record.ID
+	if len(c.words) == 1 && strings.Contains(c.words[0], "-") && at.UnmarshalText([]byte(c.words[0])) == nil {
+		m, err := loadMessage(c, id.Event(at))
+		if _, unowned := c.actor().ResolveOwner(c.words[0]); err == nil || unowned != nil {
+			return m.Message, err
+		}
+	}
+	return resolveMessageArg(c, c.words, ops.MessageSelector{DisplayOnly: true})
+}
+
 func runSlashRaw(c Call) Outcome {
-	m, err := resolveMessageArg(c, c.words, ops.MessageSelector{DisplayOnly: true})
+	m, err := resolveSlashRawArgument(c)
 	switch own := c.actor().Profile(); {
 	case err != nil:
 		return c.errorOutcome(err)

@@ -91,9 +91,9 @@ func messageCommands() []Command {
 			Synonyms: []string{"reaction", "emoji", "+1"},
 		},
 		{
-			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: alwaysTrue,
+			Name: "raw", Usage: "[N|NAME|ID]", Points: true, Reads: alwaysTrue,
 			Help: "print a message as it was typed, for copying: the one that you have selected with Alt-Up, the last one here, " +
-				"the Nth last, or the last one of NAME",
+				"the Nth last, the last one of NAME, or the one with the ID that a folded message shows",
 			Run:      runSlashRaw,
 			Complete: completeNick,
 		},

@@ -66,7 +66,7 @@ func loadSearchHit(c Call, n int) (Said, error) {
 	return loadMessage(c, at)
 }
 
-// loadMessage returns a message from any of the user's places.
+// loadMessage returns a message of any age from any of the user's places.
 func loadMessage(c Call, at id.Event) (Said, error) {
 	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {

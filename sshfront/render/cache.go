@@ -90,20 +90,35 @@ func (c *Cache) Message(dst []byte, st *Style, s Said, mark byte, own bool) []by
 }
 
 func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
-	color := -1
-	if !s.Bare {
-		color = ColorOf(s.By)
+	style := s.textStyle(st)
+	return Message(s.appendQuote(dst, style), style, s.Clock, mark, s.Name, s.color(), s.Text, s.Note, own)
+}
+
+func (s *Said) color() int {
+	if s.Bare {
+		return -1
 	}
+	return ColorOf(s.By)
+}
+
+// textStyle returns the style in which a user with the settings st sees the message.
+func (s *Said) textStyle(st *Style) Style {
 	style := *st
 	if s.Verbatim {
 		style.NoMarkdown, style.NoEmoji = true, true
 	}
-	if s.QuoteBy != "" {
-		dst = appendQuoteRow(dst, style, s.Clock, s.QuoteBy+": "+s.Quote)
-	} else if s.Quote != "" {
-		dst = appendQuoteRow(dst, style, s.Clock, s.Quote)
+	return style
+}
+
+// appendQuote appends the row above the message, if the message is a reply.
+func (s *Said) appendQuote(dst []byte, st Style) []byte {
+	switch {
+	case s.QuoteBy != "":
+		return appendQuoteRow(dst, st, s.Clock, s.QuoteBy+": "+s.Quote)
+	case s.Quote != "":
+		return appendQuoteRow(dst, st, s.Clock, s.Quote)
 	}
-	return Message(dst, style, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
+	return dst
 }
 
 // timestampCacheKey holds every input that affects a formatted timestamp. Fractions of a second are never shown.

@@ -2,7 +2,6 @@ package render
 
 import (
 	"slices"
-	"strings"
 
 	"moniker/sshfront/markup"
 )
@@ -47,11 +46,13 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 // matches.
 func highlightMatches(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
-	texts := make([]string, len(lines))
-	for i, l := range lines {
-		texts[i] = l.Text
+	text := joinLines(lines)
+	matched := make([]bool, len(text))
+	for ofTerm := range termMatches(text, words) {
+		for i := range matched {
+			matched[i] = matched[i] || ofTerm[i]
+		}
 	}
-	matched := markTerms(strings.Join(texts, "\n")+"\n", words)
 	for i := range lines {
 		l := &lines[i]
 		bold := matched[:len(l.Text)]

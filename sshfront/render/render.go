@@ -64,9 +64,26 @@ func (st Style) textCol() int { return st.Stamps.columnWidth() + 1 + nameCells +
 // cannot imitate it, and gets its own row if the text has several lines. color is the result of ColorOf for the
 // author, or negative for no colour. own is true if the viewing user is the author.
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
-	name = safe.Line(name)
 	text = ExpandTabs(safe.Text(text))
 	note = safe.Line(note)
+	w := startMessage(dst, st, clock, mark, name, color, text, own)
+	switch lines, ok := st.markupLines(text, mark == '>'); {
+	case note != "":
+		if !ok {
+			lines = splitPlainLines(text)
+		}
+		w.writeLines(withServerAnnotation(lines, note))
+	case ok:
+		w.writeLines(lines)
+	default:
+		w.writePlainLines(text)
+	}
+	return st.endRow(w.dst)
+}
+
+// startMessage appends the timestamp, mark and nickname, and returns a lineWrapper that stands where text starts.
+func startMessage(dst []byte, st Style, clock string, mark byte, name string, color int, text string, own bool) lineWrapper {
+	name = safe.Line(name)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
 	dst, used := appendTimestamp(dst, st, clock)
@@ -98,18 +115,7 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 		w.dst = st.resetSGR(w.dst)
 	}
 	w.startText(text)
-	switch lines, ok := st.markupLines(text, mark == '>'); {
-	case note != "":
-		if !ok {
-			lines = splitPlainLines(text)
-		}
-		w.writeLines(withServerAnnotation(lines, note))
-	case ok:
-		w.writeLines(lines)
-	default:
-		w.writePlainLines(text)
-	}
-	return st.endRow(w.dst)
+	return w
 }
 
 // appendQuoteRow appends the row above a reply, which shows the start of the original message. QuoteSign goes in the
@@ -177,11 +183,21 @@ func splitPlainLines(text string) (lines []markup.Line) {
 	return lines
 }
 
+// joinLines returns the text of lines, with a line break after each.
+func joinLines(lines []markup.Line) string {
+	var b strings.Builder
+	for _, l := range lines {
+		b.WriteString(l.Text)
+		b.WriteByte('\n')
+	}
+	return b.String()
+}
+
 // withServerAnnotation returns the given lines with the server annotation appended. It does not modify its input,
 // which is shared between users.
 func withServerAnnotation(lines []markup.Line, note string) []markup.Line {
 	if len(lines) > 1 {
-		return append(slices.Clip(lines), markup.Line{Text: note, Runs: []markup.Run{{End: len(note), Face: markup.Faint}}})
+		return append(slices.Clip(lines), annotationLine(note))
 	}
 	l := lines[0]
 	if len(l.Runs) == 0 {
@@ -190,6 +206,10 @@ func withServerAnnotation(lines []markup.Line, note string) []markup.Line {
 	l.Text += " " + note
 	l.Runs = append(slices.Clip(l.Runs), markup.Run{End: len(l.Text), Face: markup.Faint})
 	return []markup.Line{l}
+}
+
+func annotationLine(note string) markup.Line {
+	return markup.Line{Text: note, Runs: []markup.Run{{End: len(note), Face: markup.Faint}}}
 }
 
 // System appends a server notice, with "--" in the nickname column. The notice is bold if isError is true, and dim

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -37,28 +38,37 @@ func NewSearchable() Searchable {
 	}
 }
 
-// markTerms reports for each byte of a displayed text whether it is part of a match of a search term. A match may span
-// markup and line breaks.
-func markTerms(text string, terms []string) []bool {
-	matched := make([]bool, len(text))
-	if len(terms) == 0 {
-		return matched
-	}
-	bare := words.MaskMarkup(text)
-	unemphasized := bare // Some display modes show these delimiters, too.
-	for _, delimiter := range []string{"*", "_", "["} {
-		unemphasized = strings.ReplaceAll(unemphasized, delimiter, words.Masked)
-	}
-	for _, form := range slices.Compact([]string{text, bare, unemphasized}) {
-		folded, inForm := newFoldedText(form).squeezed(), make([]bool, len(text))
+// termMatches yields, for each search term, which bytes of a displayed text belong to its matches. A match may span
+// markup and line breaks. The slice is reused for the next term.
+func termMatches(text string, terms []string) iter.Seq[[]bool] {
+	return func(yield func([]bool) bool) {
+		if len(terms) == 0 {
+			return
+		}
+		bare := words.MaskMarkup(text)
+		unemphasized := bare // Some display modes show these delimiters, too.
+		for _, delimiter := range []string{"*", "_", "["} {
+			unemphasized = strings.ReplaceAll(unemphasized, delimiter, words.Masked)
+		}
+		forms := slices.Compact([]string{unemphasized, bare, text}) // Each form masks less than the one before.
+		var folded []foldedText
+		for _, form := range forms {
+			folded = append(folded, newFoldedText(form).squeezed())
+		}
+		matched := make([]bool, len(text))
 		for _, term := range terms {
-			folded.markMatches(inForm, words.CollapseWhitespace(Fold(term)))
-		}
-		for i := range matched {
-			matched[i] = matched[i] || (inForm[i] && form[i] == text[i])
+			clear(matched)
+			for n, form := range forms {
+				folded[n].markMatches(matched, words.CollapseWhitespace(Fold(term)))
+				for i := range matched {
+					matched[i] = matched[i] && form[i] == text[i]
+				}
+			}
+			if !yield(matched) {
+				return
+			}
 		}
 	}
-	return matched
 }
 
 // squeezed returns s without masked bytes, and with one space for each run of whitespace.

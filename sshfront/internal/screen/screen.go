@@ -26,6 +26,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/line"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
@@ -105,8 +106,8 @@ func (s *Screen) IsPipe() bool { return !s.term.PTY }
 // IsScript reports whether the client has a pty with neither size nor modes, as `ssh -tt` with piped input does.
 func (s *Screen) IsScript() bool { return s.term.script }
 
-// IsProgram reports whether the client is a pipe or a script, whose output no person reads as a screen.
-func (s *Screen) IsProgram() bool { return s.IsPipe() || s.IsScript() }
+// HasViewer reports whether the output is for a person's screen. Programs and scripts get output that they can parse.
+func (s *Screen) HasViewer() bool { return !s.IsPipe() && !s.IsScript() && s.term.Term != "" }
 
 // IsDumb reports whether the client lacks support for cursor movement.
 func (s *Screen) IsDumb() bool { return s.term.Dumb() }
@@ -182,6 +183,8 @@ type Message struct {
 	Own       bool     // the reader is the author
 	Mentioned bool     // the message mentions the reader
 	Bold      []string // search matches to highlight
+	ID        id.Event
+	Fold      bool // a viewer sees only a few rows of a long message
 }
 
 // ShowMessage renders a chat message above the prompt.
@@ -196,7 +199,13 @@ func (s *Screen) ShowMessage(m *Message) {
 	}
 	m.Clock = s.timestampLine(m.At)
 	s.style.Name, s.style.Words = m.Reader, m.Bold
-	s.above = s.shared.renderCache.Message(s.above, &s.style, m.Said, sign, m.Own)
+	if m.Fold && s.HasViewer() {
+		s.above = render.Abridged(s.above, &s.style, m.Said, sign, m.Own, func(hidden int) string {
+			return s.Text("%d more rows: /raw %s", hidden, record.ID(m.ID).String())
+		})
+	} else {
+		s.above = s.shared.renderCache.Message(s.above, &s.style, m.Said, sign, m.Own)
+	}
 	s.style.Words = nil
 }
 

@@ -28,6 +28,7 @@ type displayMessage struct {
 	missed bool         // the terminal missed the message earlier, so the bell may ring if the message is addressed to the user
 	listed bool         // the message is in a list that spans places, so its room is shown
 	fresh  bool         // the message was just posted, so the bell may ring
+	fold   bool         // the message is in a recap or a search result, so it is folded if it is long
 	edited string       // formatted time of the original message; set only when showing an edit
 	bold   []string     // search matches to highlight
 	number int          // number of the search result; 0 for other messages
@@ -91,6 +92,7 @@ func (t *Timeline) ShowResults(out chat.Outcome) {
 		all[i] = displayMessage{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter}
 		if out.Search != nil {
 			all[i].number = out.Search.Number(m.ID)
+			all[i].fold = true
 		}
 		t.showMessage(&all[i])
 	}
@@ -115,6 +117,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	m.By = string(p.From)
 	m.At = p.Wall
 	m.Bold = p.bold
+	m.ID, m.Fold = p.ID, p.fold || p.listed
 	m.Reader = t.user.Name().Display
 	m.Own = own
 	m.Mentioned = t.mentionsUser(p)

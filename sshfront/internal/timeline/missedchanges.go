@@ -28,6 +28,7 @@ type missedChanges struct {
 	timeUnknown bool           // the time of some changes is unknown, so the user may have seen them already
 	topic       room.Topic     // the new topic; zero if the terminal has already shown it
 	shownUpTo   screen.Marks   // for each place, the last event that these changes cover
+	fold        bool           // long messages are folded
 }
 
 func (c *missedChanges) hasChanges() bool { return len(c.rows) > 0 || c.topic.Nick != "" }
@@ -170,7 +171,7 @@ func (t *Timeline) showChanges(c *missedChanges, cause reading.Cause) {
 	before := t.target
 	var edited, deleted []displayMessage
 	for _, row := range c.rows {
-		p := displayMessage{place: row.Place, Message: row.Message, edited: t.screen.FormatTime(row.Wall)}
+		p := displayMessage{place: row.Place, Message: row.Message, edited: t.screen.FormatTime(row.Wall), fold: c.fold}
 		switch {
 		case p.Deleted():
 			deleted = append(deleted, p)

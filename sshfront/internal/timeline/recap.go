@@ -72,7 +72,7 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		slices.SortFunc(news, byID)
 	}
 	for i, m := range b.before {
-		isContext := i >= len(b.before)-minContext && !t.screen.IsProgram()
+		isContext := i >= len(b.before)-minContext && t.screen.HasViewer()
 		if isContext || m.ID.After(t.reading.LastViewed(here.Name)) {
 			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
@@ -84,6 +84,11 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		r.old++
 	}
 	r.changed = t.findRecapChanges(&r)
+	fold := b.kind != arrivalResume // After a quick reconnect, messages look as if they had arrived live.
+	r.changed.fold = fold
+	for i := range r.lines {
+		r.lines[i].fold = fold
+	}
 	return r
 }
 

@@ -107,7 +107,7 @@ func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
 	}
-	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: s.IsProgram()})
+	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: !s.HasViewer()})
 	return t
 }
 
