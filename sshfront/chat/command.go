@@ -40,6 +40,9 @@ type Call struct {
 
 	Person bool // the caller is a human, who must confirm before messages are destroyed or exposed to more users
 
+	// AtScreen is set if a person reads the response at a terminal. Unlike Person, it excludes bridges and scripts.
+	AtScreen bool
+
 	// Seen returns the last event of a place that this terminal has displayed. It may be nil.
 	Seen func(place string) id.Event
 	// Read returns this terminal's read position in a place, which may be ahead of the replicated state. If it is

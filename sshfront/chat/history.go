@@ -63,7 +63,7 @@ func historyCommand() Command {
 		},
 		Reads: alwaysTrue,
 		Help: "show the last N messages, or the first N of DATE. DATE is a day or time such as 2026-03-05, 08:00, yesterday, mon " +
-			"or 2d. N is 50 by default. In a room, your DMs are included, unless you give #ROOM or @NAME. /history more shows the next " +
+			"or 2d. N is 50 by default. In a room, scripts also get your DMs, unless they give #ROOM or @NAME. /history more shows the next " +
 			"page. At most 1,000 messages and 256 KiB are shown",
 		Run: showHistory,
 		Complete: func(c Call, _, word string) []string {
@@ -99,7 +99,7 @@ func mergeTimeWords(c Call) (joined []string) {
 // be given without #, even if the name looks like a date. If ok is false and refusal is empty, the caller should show
 // the usage.
 func parseHistoryArgs(c Call) (b Bookmark, refusal string, ok bool) {
-	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == ""}
+	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == "" && !c.AtScreen}
 	var named, more bool
 	for _, word := range mergeTimeWords(c) {
 		n, notNumber := amount.Number(word)

@@ -211,6 +211,7 @@ func (b *base) commandContext() chat.Call {
 	c.Drafts = b.titlesOfPlacesWithDrafts
 	c.Round = b.cycleStart
 	c.Warned = b.pendingConfirmation
+	c.AtScreen = b.screen.HasViewer()
 	c.Sent = b.selector.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()

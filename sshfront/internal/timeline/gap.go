@@ -39,13 +39,27 @@ func (g *feedGap) findMessages(st *fsm.State) {
 // showMarker shows a marker with the number of skipped messages. searched is true if the archive was readable.
 func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 	t := g.t
-	missed := 0
-	open := false
 	var missing chathistory.Missing
 	if g.noRetention {
 		missing = findGapInRoomWithoutHistory(history, t.Place, g.after)
 	}
+	var here []mention.Place
 	for _, p := range g.places {
+		if p.Name != t.Place && t.screen.HasViewer() { // A viewer's /history shows only one place.
+			g.showCount([]mention.Place{p}, chathistory.Missing{}, searched, "/history "+t.placeTitle(p.Name))
+		} else {
+			here = append(here, p)
+		}
+	}
+	g.showCount(here, missing, searched, "/history")
+}
+
+// showCount shows how many messages of the given places were skipped, and the command that lists them.
+func (g *feedGap) showCount(places []mention.Place, missing chathistory.Missing, searched bool, command string) {
+	t := g.t
+	missed := 0
+	open := false
+	for _, p := range places {
 		open = open || (p.HasMore() && searched)
 		missing.Add(p.Missing)
 		for _, m := range p.Messages {
@@ -59,7 +73,7 @@ func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 		count = lang.New("at least %s", count)
 	}
 	if missed > 0 {
-		t.screen.ShowMarker(t.screen.Text("%s skipped, /history", count))
+		t.screen.ShowMarker(t.screen.Text("%s skipped, %s", count, command))
 	} else if missing.Expired() {
 		t.screen.ShowMarker(missing.PlaceholderText().In(t.screen.Prefs.Lang))
 	}
