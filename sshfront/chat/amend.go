@@ -14,6 +14,7 @@ import (
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
+	"moniker/sshfront/render"
 )
 
 func runEdit(c Call) Outcome {
@@ -52,7 +53,26 @@ func runEdit(c Call) Outcome {
 			return c.refusef("Nothing would be left of the message. To delete it: /delete")
 		}
 	}
-	return c.toOutcome(c.actor().Edit(m.ID, text))
+	change, err := c.actor().Edit(m.ID, text)
+	if n > 0 && c.Person { // The number may have been meant as text, so the user may need the old message back.
+		change.Note = withReplacedText(c, m.Text, change.Note)
+	}
+	return c.toOutcome(change, err)
+}
+
+// withReplacedText returns a Change.Note function that shows the whole old text of a message before note, which may be
+// nil.
+func withReplacedText(c Call, old string, note func() string) func() string {
+	if strings.Contains(old, "\n") {
+		old = "\n" + old
+	}
+	return func() string {
+		text := c.Lang.Text("Replaced: %s", old)
+		if note != nil {
+			text += "\n" + note()
+		}
+		return strings.TrimSpace(text)
+	}
 }
 
 // parseEditArgs splits the arguments of /edit into the message index, or 0 if there is none, and the text. If a
@@ -121,7 +141,24 @@ func runDelete(c Call) Outcome {
 		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]",
 			n, texts.Shorten(m.Text), n)
 	}
-	return c.toOutcome(c.actor().DeleteRecent(m.ID), nil)
+	return deletionOutcome(c, c.actor().DeleteRecent(m.ID), m)
+}
+
+// deletionOutcome returns the outcome of a change that deletes m. On a screen, the response quotes the start of m. It
+// fits in one row, so that another user's text cannot start a row.
+func deletionOutcome(c Call, change ops.Change, m history.Message) Outcome {
+	if !c.AtScreen {
+		return c.toOutcome(change, nil)
+	}
+	text := m.Text
+	switch own := c.actor().Profile(); {
+	case own.Ignoring(m.From):
+		text = c.Lang.Text("(a user whom you ignore)")
+	case m.From != c.Who:
+		text = m.Nick + ": " + text
+	}
+	change.Note = func() string { return render.Style{Wide: true}.Excerpt(c.Lang.Text("Deleted: %s", text), c.Width) }
+	return c.toOutcome(change, nil)
 }
 
 // parseHitNumber returns N if word has the form "[N]", which refers to a search hit. Otherwise it returns 0.
@@ -156,9 +193,9 @@ func deleteSearchHit(c Call, n int) Outcome {
 	if r.From != c.Who && !isOperator {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
-	out := c.toOutcome(c.actor().Delete(r), nil)
-	// confirm the deletion only if the user will not see the deletion event
-	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) {
+	out := deletionOutcome(c, c.actor().Delete(r), r.Message)
+	// a program gets a confirmation only if it will not see the deletion event
+	if _, private := ops.Partner(r.Place, c.Who); !c.AtScreen && r.Place != c.Place && (!private || c.Focus) {
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
 	return out

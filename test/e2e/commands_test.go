@@ -147,7 +147,7 @@ func chatSteps() []commandStep {
 		{"/query", `#lobby alice> `},
 		{"a frist try", `alice  a frist try`},
 		{"/edit s/frist/first/", `a first try`},
-		{"/delete", `deleted`},
+		{"/delete", `Deleted: a first try`},
 		{"bob: any news?", `bob  any news\?`},
 		{"/react bob +1", `alice \+1 to bob`},
 		{"/raw bob", `bob at .*, as typed`},

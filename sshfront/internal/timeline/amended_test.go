@@ -22,7 +22,7 @@ func TestEditsAndDeletionsAreShownLiveAndInHistory(t *testing.T) {
 	bob.WaitForText("10:33      bob  the interval is four (edited, 10:30)")
 	bob.Type("/delete\r")
 	alice.WaitForText("10:33       --  bob deleted a message that they sent at 10:30")
-	bob.WaitForText("One message that you sent at 10:30 is deleted.")
+	bob.WaitForText("Deleted: forget this")
 	bob.Type("/msg alice psst\r/query alice\r/edit pst\r")
 	alice.WaitForText("[bob]  pst (edited, 10:33)")
 	alice.Type("\x04")

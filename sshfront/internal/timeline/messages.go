@@ -2,8 +2,6 @@ package timeline
 
 import (
 	"cmp"
-	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -249,7 +247,8 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 	if !t.shouldShowChanges(e.Place, &p.Message) || !t.recordChangeVisibility(e) {
 		return // findChanges reports the change when the user returns to the place.
 	}
-	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
+	fromHere := e.Session == t.user.Seat().Holds().Session
+	if e.Text == "" && e.Place == t.Place && !fromHere {
 		t.LastDeletion = e.ID
 	}
 	switch at := t.screen.FormatTime(m.Wall); {
@@ -257,6 +256,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 		p.edited = at
 		t.showMessage(&p)
 		t.recordUnasked(&p)
+	case fromHere && t.screen.HasViewer(): // The response to /delete quotes the message.
 	case m.Wall == 0 && e.By == "" && e.Identity == t.identity(): // The message is no longer in memory, so its time is unknown.
 		t.screen.ShowResponse(t.screen.Text("An old message of yours is deleted."))
 	case m.Wall == 0 && e.By == "":
@@ -267,39 +267,11 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 		t.showDeleted([]displayMessage{{place: e.Place, Message: m}})
 	case e.By != "":
 		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that %s sent at %s", e.Old, e.Nick, at), false)
-	case e.Identity == t.identity():
+	case e.Identity == t.identity() && !t.screen.HasViewer(): // A script may wait for this line.
 		t.screen.ShowResponse(t.screen.Text("One message that you sent at %s is deleted.", at))
 	default:
 		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that they sent at %s", e.Nick, at), false)
 	}
-	if e.Identity == t.identity() || e.By == t.identity() {
-		t.showChangeContext(e)
-	}
-}
-
-// showChangeContext identifies an edited or deleted message by quoting the preceding message. The changed message
-// cannot identify itself, because its old text is gone and many messages may share its timestamp. Nothing is shown
-// for an edit of the author's latest message.
-func (t *Timeline) showChangeContext(e *turn.Event) {
-	const cells = 40
-	var all []history.Message
-	t.host.View(func(st *fsm.State) {
-		if t.user.Client().Reads(st, e.Place) {
-			all = st.History().Last(e.Place, math.MaxInt)
-		}
-	})
-	at := slices.IndexFunc(all, func(m history.Message) bool { return m.ID == e.Of })
-	newer := func(m history.Message) bool { return m.From == e.Identity && !m.Deleted() && e.ID.After(m.ID) }
-	if at < 0 || (e.Text != "" && !slices.ContainsFunc(all[at+1:], newer)) {
-		return
-	}
-	for _, m := range slices.Backward(all[:at]) {
-		if !m.Deleted() && !t.screen.Prefs.Row.Ignoring(m.From) {
-			t.screen.ShowSystemAt(e.Wall, t.screen.Text("That was the message after %s: %s", m.Nick, t.screen.Excerpt(m.Text, cells)), false)
-			return
-		}
-	}
-	t.screen.ShowSystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
 }
 
 // handleBulkDelete shows that an operator deleted many messages of a user at once. If the deletion is not in the

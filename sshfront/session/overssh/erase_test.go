@@ -53,7 +53,7 @@ func TestArchivedMessagesCanBeDeleted(t *testing.T) {
 		p.PressKeys("/search lunch\n", "/delete [1]\n", "/delete [2]\n")
 		p.AssertShown("is by carol", `no message with the mark \[2\]`)
 		p.PressKeys("/search password\n", "/delete [1]\n")
-		p.AssertShown("An old message of yours is deleted")
+		p.AssertShown("Deleted: my password")
 		p.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
 		p.PressKeys("/delete carol all\n", "/delete carol all\n", "/delete carol all\n") // The first attempt only asks for confirmation.
 		p.AssertShown("alice deleted 1 message of carol.*carol has no message")

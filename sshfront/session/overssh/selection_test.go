@@ -163,9 +163,9 @@ func TestEditCommandPutsOldTextIntoPrompt(t *testing.T) {
 		p.PressKeys("s/a/b/ is sed\n", "2 servers are dwn\n", "/edit\n")
 		p.AssertShown(`editing 10:30: 2 servers are dwn \(Esc\)`, "> /edit 2 servers are dwn")
 		p.PressKeys("\b\bown\n")
-		p.AssertNotShown("That was the message after")
+		p.AssertNotShown("Replaced")
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/edit \t", "!\n")
-		p.AssertShown(`That was the message after carol: lunch\?`)
+		p.AssertShown(`is sed! \(edited`)
 		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is sed! | 2 servers are down")
 		p.PressKeys("/edit 2\n", fronttest.KeyEsc, "new\n", "/edit s/sed/ed/\n", "/edit 2\n", "?", fronttest.KeyEsc, fronttest.KeyUp, "\n")
 		p.AssertOpsRoomHistory("Friday? | lunch? | s/a/b/ is ed! | 2 servers are down? | new")
@@ -228,12 +228,12 @@ func TestEditPreservesCodeIndentation(t *testing.T) {
 	})
 }
 
-func TestDeletionNoticeQuotesPrecedingMessage(t *testing.T) {
+func TestDeleteQuotesDeletedMessage(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		p.PressKeys("classified\n", "public\n")
 		p.PressKeys("/delete 2\n")
-		p.AssertShown(`is deleted.* That was the message after carol: lunch\?`)
-		p.AssertNotShown("classified")
+		p.AssertShown("Deleted: classified")
+		p.AssertNotShown("deleted")
 		p.PressKeys(fronttest.AltUp+fronttest.AltUp, "/delete\n")
 		p.AssertShown("Only moderators")
 		p.PressKeys(fronttest.AltDown, "/delete\n")
