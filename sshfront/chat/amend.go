@@ -281,7 +281,7 @@ func resolveSlashRawArgument(c Call) (history.Message, error) {
 		return m.Message, err
 	}
 	var at record.ID
-	if len(c.words) == 1 && strings.Contains(c.words[0], "-") && at.UnmarshalText([]byte(c.words[0])) == nil {
+	if len(c.words) == 1 && at.UnmarshalText([]byte(c.words[0])) == nil {
 		m, err := loadMessage(c, id.Event(at))
 		if _, unowned := c.actor().ResolveOwner(c.words[0]); err == nil || unowned != nil {
 			return m.Message, err

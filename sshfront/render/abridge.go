@@ -62,7 +62,7 @@ func (st Style) linesUpToMatch(lines []markup.Line, mentioned bool) []markup.Lin
 	text := joinLines(lines)
 	at, fewest := -1, len(text)
 	for matched := range termMatches(text, st.Words) {
-		if n := countMatchedLines(text, matched); n > 0 && n < fewest {
+		if n := countRuns(matched); n > 0 && n < fewest {
 			at, fewest = slices.Index(matched, true), n
 		}
 	}
@@ -81,13 +81,12 @@ func (st Style) linesUpToMatch(lines []markup.Line, mentioned bool) []markup.Lin
 	return lines
 }
 
-// countMatchedLines returns how many lines of text have a matched byte.
-func countMatchedLines(text string, matched []bool) (n int) {
-	for line := range strings.Lines(text) {
-		if slices.Contains(matched[:len(line)], true) {
+// countRuns returns the number of runs of true values.
+func countRuns(matched []bool) (n int) {
+	for i, is := range matched {
+		if is && (i == 0 || !matched[i-1]) {
 			n++
 		}
-		matched = matched[len(line):]
 	}
 	return n
 }

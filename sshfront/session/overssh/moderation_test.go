@@ -326,7 +326,7 @@ func TestAuthorSeesWhoDeletedTheirMessage(t *testing.T) {
 	bob.Type("rude\r")
 	alice.WaitForText("bob  rude")
 	alice.Type("/delete bob\r")
-	alice.WaitForText("--  alice deleted a message that bob sent at 10:30")
+	alice.WaitForText("Deleted: bob: rude")
 	bob.WaitForText("--  alice deleted a message that bob sent at 10:30")
 }
 
