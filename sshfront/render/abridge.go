@@ -27,7 +27,8 @@ func Abridged(dst []byte, style *Style, s Said, mark byte, own bool, footer func
 	if !ok {
 		lines = splitPlainLines(text)
 	}
-	heading := startMessage(s.appendQuote(nil, st), st, s.Clock, mark, s.Name, s.color(), text, own)
+	heading := startMessage(s.appendQuote(nil, st), st, s.Clock, mark, s.Name, s.color(), own)
+	heading.startText(text, lines)
 	layOut := func(lines []markup.Line) []screenRow {
 		w := heading
 		w.dst = slices.Clone(w.dst)

@@ -21,7 +21,7 @@ import (
 
 const (
 	nameCells      = 8  // width of the name column
-	narrowWidth    = 60 // below this terminal width, message text starts in a new row
+	narrowWidth    = 60 // below this terminal width, text that does not fit beside the name starts in a new row
 	narrowIndent   = 2  // indent of message text on a narrow terminal
 	maxMarkerCells = 80 // maximum width of a separator line
 	tabCells       = 8  // distance between tab stops
@@ -66,23 +66,25 @@ func (st Style) textCol() int { return st.Stamps.columnWidth() + 1 + nameCells +
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
 	text = ExpandTabs(safe.Text(text))
 	note = safe.Line(note)
-	w := startMessage(dst, st, clock, mark, name, color, text, own)
-	switch lines, ok := st.markupLines(text, mark == '>'); {
-	case note != "":
+	w := startMessage(dst, st, clock, mark, name, color, own)
+	lines, ok := st.markupLines(text, mark == '>')
+	if note != "" {
 		if !ok {
 			lines = splitPlainLines(text)
 		}
-		w.writeLines(withServerAnnotation(lines, note))
-	case ok:
+		lines, ok = withServerAnnotation(lines, note), true
+	}
+	w.startText(text, lines)
+	if ok {
 		w.writeLines(lines)
-	default:
+	} else {
 		w.writePlainLines(text)
 	}
 	return st.endRow(w.dst)
 }
 
-// startMessage appends the timestamp, mark and nickname, and returns a lineWrapper that stands where text starts.
-func startMessage(dst []byte, st Style, clock string, mark byte, name string, color int, text string, own bool) lineWrapper {
+// startMessage appends the timestamp, mark and nickname, and returns a lineWrapper that stands after them.
+func startMessage(dst []byte, st Style, clock string, mark byte, name string, color int, own bool) lineWrapper {
 	name = safe.Line(name)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
@@ -114,7 +116,6 @@ func startMessage(dst []byte, st Style, clock string, mark byte, name string, co
 	if styled {
 		w.dst = st.resetSGR(w.dst)
 	}
-	w.startText(text)
 	return w
 }
 
@@ -224,7 +225,7 @@ func System(dst []byte, st Style, clock, text string, isError bool) []byte {
 	dst = appendSpaces(dst, 1+nameCells-2)
 	w := lineWrapper{st: st, dst: append(dst, "--"...), col: used + 1 + nameCells}
 	text = ExpandTabs(safe.Text(text))
-	w.startText(text)
+	w.startText(text, nil)
 	w.writeSystemLines(text)
 	return st.endRow(st.resetSGR(w.dst))
 }
@@ -307,15 +308,15 @@ func appendTimestamp(dst []byte, st Style, clock string) ([]byte, int) {
 	return dst, max(used, column)
 }
 
-// startText moves to the position where text starts: after the name, or in a new row on a
-// narrow terminal.
-func (w *lineWrapper) startText(text string) {
+// startText moves to the position where text starts: after the name, or in a new row if it does not fit there on a
+// narrow terminal. lines is the formatted text, or nil if text is shown as it is.
+func (w *lineWrapper) startText(text string, lines []markup.Line) {
 	w.src = ""
 	w.runs = nil
 	w.hang = w.st.textCol()
 	switch {
 	case text == "":
-	case w.st.Width > 0 && w.st.Width < narrowWidth:
+	case w.st.Width > 0 && w.st.Width < narrowWidth && !w.fitsBesideName(text, lines):
 		w.hang = w.st.textIndent()
 		w.startRow(w.hang)
 	case w.st.Width > 0 && w.st.NoMarkdown && w.col+2 > w.hang && strings.Contains(text, "\n"):
@@ -324,6 +325,15 @@ func (w *lineWrapper) startText(text string) {
 		w.dst = append(w.dst, "  "...)
 		w.col += 2
 	}
+}
+
+// fitsBesideName reports whether the text is a single line that fits in the rest of the current row.
+func (w *lineWrapper) fitsBesideName(text string, lines []markup.Line) bool {
+	indent := 0
+	if len(lines) == 1 {
+		text, indent = lines[0].Text, lines[0].Indent
+	}
+	return len(lines) <= 1 && !strings.Contains(text, "\n") && w.fits(2+indent+w.st.maxDisplayWidth(text))
 }
 
 // textIndent returns the indent of text that starts in a new row. It is never zero unless the

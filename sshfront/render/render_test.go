@@ -76,8 +76,7 @@ alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then
 
 func TestConversationWrapsAt40Columns(t *testing.T) {
 	checkOutput(t, shortConversation(40), `
-10:30    carol
-  then I will sleep
+10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 --
 10:33>     bob
   @alice the disk on n3 is at 80 %
@@ -90,8 +89,7 @@ func TestConversationWrapsAt40Columns(t *testing.T) {
 11:44>     bob
   @alice can you look at this line:
       srv.Interval = 3 * time.Second
-11:45 [to bob]
-  I know
+11:45 [to bob]  I know
 11:46>#ops carol
   @alice the pager is yours until noon
 10:47       --
@@ -423,6 +421,23 @@ func TestEquivalentSpellingsOfSearchWordAreHighlighted(t *testing.T) {
 		got := string(Message(nil, st, "", ' ', "bob", -1, "é e\u0301 "+text+"s", "", false))
 		if want := "  é e\u0301 \x1b[1m" + text + "\x1b[ms\n"; !strings.HasSuffix(got, want) {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestNarrowMessageStaysBesideNameOnlyIfAllOfItFits(t *testing.T) {
+	full := strings.Repeat("x", 24)
+	for _, c := range []struct{ text, note, want string }{
+		{full, "", "  " + full},
+		{full + "x", "", "\n  " + full + "x"},
+		{strings.Repeat("好", 13), "", "\n  " + strings.Repeat("好", 13)},
+		{"yes", "(edited)", "  yes (edited)"},
+		{full, "(edited)", "\n  " + full + " (edited)"},
+		{"a\nb", "", "\n  a\n  b"},
+	} {
+		got := string(Message(nil, Style{Width: 40}, "10:30", ' ', "bob", -1, c.text, c.note, false))
+		if want := "10:30      bob" + c.want + "\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
