@@ -29,11 +29,12 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`  %s   ssh -p %d alice@127\.0\.0\.1   pid (\d+)(   leader)?`, n, d.port+i))
 	}
 	lines = append(lines,
-		`Talk   any nickname works; your key makes it yours\. Open two terminals\.`,
-		fmt.Sprintf(`Look   ssh -p %d 127\.0\.0\.1 admin nick list +\(your keys may do this\)`, d.port),
-		`       moniker admin --dir `+quoted+` status`,
-		`Break  kill -9 (\d+) +and back: moniker serve --dir `+quoted+`/n\d`,
-		`Stop   Ctrl-C +nicknames, history and host key are kept`,
+		`Talk   Run an ssh command above in another terminal\. Any nickname works\.`,
+		`       For a second user: ssh -F `+quoted+`/ssh_config bob@n2`,
+		`Look   moniker admin --dir `+quoted+` status`,
+		fmt.Sprintf(`       You are an operator: ssh -p %d 127\.0\.0\.1 admin nick list`, d.port),
+		`Break  kill -9 (\d+) +to restart: moniker serve --dir `+quoted+`/n\d`,
+		`Stop   Press Ctrl-C\. Nicknames and messages are kept for the next run\.`,
 		`Check  (SHA256:\S+)  host key of all three`)
 	m := regexp.MustCompile(`^` + strings.Join(lines, "\n") + "\n").FindStringSubmatch(output)
 	if m == nil {

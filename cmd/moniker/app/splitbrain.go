@@ -39,7 +39,7 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 	if c.InitWait <= 0 {
 		return nil
 	}
-	out.Announce("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, config.PeerAddress(r))
+	out.Announce("Checking for an existing cluster (%v)", c.InitWait)
 	waitCtx, cancel := context.WithTimeout(ctx, c.InitWait)
 	defer cancel()
 	caller, called := transport.AwaitCaller(waitCtx, network.listener())

@@ -137,7 +137,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	port := ports.Free(t)
 	s := startInPTY(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
 	const all, leads = `n1( leader)?, n2( leader)?, n3( leader)?> `, ` n\d is (still the leader|the new leader after \d+\.\d\d s)\.`
-	s.expect(`Break  kill -9 \d+ +or here: kill \d, start \d, pause \d, cut \d, heal\r`)
+	s.expect(`Break  Type kill \d here, and then start \d\. Type help for other faults\.\r`)
 	s.expect(`Check  SHA256:`)
 	s.expect(all)
 

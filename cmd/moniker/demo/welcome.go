@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -110,10 +109,10 @@ func (s welcomeScreen) String() string {
 	}
 	dir := cli.QuoteArg(filepath.Clean(s.dir))
 	line("%s on this machine, data in %s %s, ready in %.1f s.", s.nodeCountText(), cli.Path(s.dir), s.dataSummary(), s.took.Seconds())
-	for i, n := range s.nodes {
+	for _, n := range s.nodes {
 		sshCommand := fmt.Sprintf("ssh -p %d alice@127.0.0.1", n.port)
 		if !s.hasUserKeys {
-			sshCommand = fmt.Sprintf("ssh -F %s alice@%s", cli.QuoteArg(filepath.Join(s.dir, configFile)), s.nodes[i].name)
+			sshCommand = s.sampleUserLogin("alice", n)
 		}
 		end := ""
 		if n.leader {
@@ -122,32 +121,36 @@ func (s welcomeScreen) String() string {
 		line("  %s   %s   pid %d%s", n.name, sshCommand, n.pid, end)
 	}
 	if s.hasUserKeys {
-		line("Talk   any nickname works; your key makes it yours. Open two terminals.")
-		line("Look   %-48s  (your keys may do this)", fmt.Sprintf("ssh -p %d 127.0.0.1 admin nick list", s.nodes[0].port))
-		line("       moniker admin --dir %s status", dir)
+		line("Talk   Run an ssh command above in another terminal. Any nickname works.")
 	} else {
-		line("Talk   as alice, bob or mallory: their keys are ready, as you have none.")
+		line("Talk   Run an ssh command above in another terminal.")
+	}
+	line("       For a second user: %s", s.sampleUserLogin("bob", s.nodes[1%len(s.nodes)]))
+	if s.hasPrompt {
+		line("Look   Type status here, or run: moniker admin --dir %s status", dir)
+	} else {
 		line("Look   moniker admin --dir %s status", dir)
 	}
-	line("Break  %-20s  %s", fmt.Sprintf("kill -9 %d", first.pid), s.faultHint(first.name))
-	line("Stop   %-20s  nicknames, history and host key are kept", "Ctrl-C")
+	if s.hasUserKeys {
+		line("       You are an operator: ssh -p %d 127.0.0.1 admin nick list", s.nodes[0].port)
+	}
+	line("Break  %s", s.faultHint(first))
+	line("Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.")
 	line("Check  %s  %s", s.hostKey, s.hostKeyLabel())
 	return out.String()
 }
 
-// faultHint returns the hint shown next to the `kill -9` example. It lists the prompt's commands, or the command that
-// restarts the node if there is no prompt.
-func (s welcomeScreen) faultHint(leader string) string {
+// sampleUserLogin returns the command that logs in to a node with one of the demo's own keys.
+func (s welcomeScreen) sampleUserLogin(user string, n welcomeNode) string {
+	return fmt.Sprintf("ssh -F %s %s@%s", cli.QuoteArg(filepath.Join(s.dir, configFile)), user, n.name)
+}
+
+// faultHint explains how to kill and restart a node: at the prompt, or in a shell if there is no prompt.
+func (s welcomeScreen) faultHint(n welcomeNode) string {
 	if !s.hasPrompt {
-		return "and back: moniker serve --dir " + cli.QuoteArg(filepath.Join(s.dir, leader))
+		return fmt.Sprintf("kill -9 %-12d  to restart: moniker serve --dir %s", n.pid, cli.QuoteArg(filepath.Join(s.dir, n.name)))
 	}
-	at := slices.IndexFunc(s.nodes, func(n welcomeNode) bool { return n.name == leader })
-	number := func(i int) string { return strings.TrimPrefix(s.nodes[i%len(s.nodes)].name, "n") }
-	hint := fmt.Sprintf("or here: kill %[1]s, start %[1]s, pause %[1]s", number(at))
-	if len(s.nodes) > 1 {
-		hint += ", cut " + number(at+1) + ", heal"
-	}
-	return hint
+	return fmt.Sprintf("Type kill %[1]s here, and then start %[1]s. Type help for other faults.", strings.TrimPrefix(n.name, "n"))
 }
 
 func (s welcomeScreen) dataSummary() string {

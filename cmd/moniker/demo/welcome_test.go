@@ -3,8 +3,6 @@ package demo
 import (
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,11 +24,12 @@ func TestWelcomeScreenMatchesExpectedText(t *testing.T) {
 	const rest = `  n1   ssh -p 2201 alice@127.0.0.1   pid 48211   leader
   n2   ssh -p 2202 alice@127.0.0.1   pid 48212
   n3   ssh -p 2203 alice@127.0.0.1   pid 48213
-Talk   any nickname works; your key makes it yours. Open two terminals.
-Look   ssh -p 2201 127.0.0.1 admin nick list             (your keys may do this)
-       moniker admin --dir moniker-demo status
-Break  kill -9 48211         and back: moniker serve --dir moniker-demo/n1
-Stop   Ctrl-C                nicknames, history and host key are kept
+Talk   Run an ssh command above in another terminal. Any nickname works.
+       For a second user: ssh -F moniker-demo/ssh_config bob@n2
+Look   moniker admin --dir moniker-demo status
+       You are an operator: ssh -p 2201 127.0.0.1 admin nick list
+Break  kill -9 48211         to restart: moniker serve --dir moniker-demo/n1
+Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of all three
 `
 	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (new), ready in 1.4 s.\n"+rest)
@@ -43,10 +42,11 @@ func TestWelcomeScreenOffersSampleUsersIfUserHasNoKey(t *testing.T) {
 	v.hasUserKeys, v.nodes, v.dir = false, v.nodes[:1], "my demo"
 	checkTextEqual(t, v.String(), `One node on this machine, data in ./my demo (new), ready in 1.4 s.
   n1   ssh -F 'my demo/ssh_config' alice@n1   pid 48211   leader
-Talk   as alice, bob or mallory: their keys are ready, as you have none.
+Talk   Run an ssh command above in another terminal.
+       For a second user: ssh -F 'my demo/ssh_config' bob@n1
 Look   moniker admin --dir 'my demo' status
-Break  kill -9 48211         and back: moniker serve --dir 'my demo/n1'
-Stop   Ctrl-C                nicknames, history and host key are kept
+Break  kill -9 48211         to restart: moniker serve --dir 'my demo/n1'
+Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  its host key
 `)
 }
@@ -92,26 +92,16 @@ func TestFindUserKeysSkipsDuplicateAndInvalidKeys(t *testing.T) {
 func TestWelcomeScreenListsPromptCommands(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasPrompt, v.nodes = true, v.nodes[1:] // n1 was removed
-	v.nodes[0].leader = true
-	if want := "or here: kill 2, start 2, pause 2, cut 3, heal\n"; !strings.Contains(v.String(), want) {
-		t.Errorf("no %q in\n%s", want, v.String())
-	}
-	for _, c := range []struct {
-		leader, nodes int
-		want          string
-	}{
-		{1, 3, "or here: kill 1, start 1, pause 1, cut 2, heal"},
-		{3, 3, "or here: kill 3, start 3, pause 3, cut 1, heal"},
-		{1, 1, "or here: kill 1, start 1, pause 1"},
-	} {
-		v := sampleWelcomeScreen()
-		v.hasPrompt, v.nodes = true, v.nodes[:c.nodes]
-		for i := range v.nodes {
-			v.nodes[i].leader = i+1 == c.leader
-		}
-		want := "Break  kill -9 " + strconv.Itoa(v.nodes[c.leader-1].pid) + "         " + c.want + "\n"
-		if got := v.String(); !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
-	}
+	v.nodes[1].leader = true
+	checkTextEqual(t, v.String(), `Two nodes on this machine, data in ./moniker-demo (new), ready in 1.4 s.
+  n2   ssh -p 2202 alice@127.0.0.1   pid 48212
+  n3   ssh -p 2203 alice@127.0.0.1   pid 48213   leader
+Talk   Run an ssh command above in another terminal. Any nickname works.
+       For a second user: ssh -F moniker-demo/ssh_config bob@n3
+Look   Type status here, or run: moniker admin --dir moniker-demo status
+       You are an operator: ssh -p 2202 127.0.0.1 admin nick list
+Break  Type kill 3 here, and then start 3. Type help for other faults.
+Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
+Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of both
+`)
 }

@@ -65,13 +65,13 @@ func (e *singlePeerBootstrapChecker) bootstrapBlocker(ctx context.Context, entry
 	case len(foreign) > 0 && len(foreign) < len(addrs):
 		return fmt.Sprintf("no cluster is bootstrapped, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
 	case !reached && e.Peer != "" && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s",
+		return fmt.Sprintf("%s does not lead to this node, so it listens for %v to check for an existing cluster. %s",
 			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	case elapsed < e.listenUntil:
-		return fmt.Sprintf("%s has only just begun to lead to this node, so it listens for %v whether a cluster knows it already. %s",
+		return fmt.Sprintf("%s has only just begun to lead to this node, so it listens for %v to check for an existing cluster. %s",
 			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	case isLoopbackAlias(entry, addrs) && elapsed < selfUnreachableWaitFactor*e.QuietPeriod:
-		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s",
+		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v to check for an existing cluster. %s",
 			entry, selfUnreachableWaitFactor*e.QuietPeriod, confirm)
 	}
 	return ""
