@@ -123,7 +123,9 @@ func TestPipedSessionFailsIfNicknameIsRefused(t *testing.T) {
 func TestZeroOrHugePTYSizeIsTolerated(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	p := h.OpenShell(h.Dial("alice", "alice"), true, 0, 0)
-	p.WaitForText("it\r\nstays yours longer")
+	p.WaitForText("#lobby alice> ")
+	p.Type("/xyzzy\r")
+	p.WaitForText("message, type\r\ntwo slashes") // The first row has 80 columns.
 	h.Must(p.Session.WindowChange(1<<31-1, 1<<31-1))
 	p.Type("hello\r")
 	p.WaitForText("alice  hello")

@@ -22,8 +22,8 @@ func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	carol := h.LogInGuest("carol")
-	carol.WaitForText("Welcome, carol. You are a guest: the nickname is yours until you leave. With a\r\nkey")
-	carol.WaitForText("it would stay yours: ssh-keygen -t ed25519")
+	carol.WaitForText("You are a guest: the nickname is yours until you leave. To keep one, log in")
+	carol.WaitForText("To create a key: ssh-keygen -t ed25519")
 	carol.WaitForText("Here: alice, carol (guest).")
 	carol.WaitForText("#lobby carol> ")
 	alice.WaitForText("carol joined")
@@ -48,7 +48,7 @@ func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 		t.Errorf("carol is %+v", n)
 	}
 	again := h.LogInGuest("carol")
-	again.WaitForText("Welcome, carol. You are a guest")
+	again.WaitForText("You are a guest")
 	w.N1.View(func(st *fsm.State) {
 		if all := st.People().Guests(); len(all) != 1 {
 			t.Errorf("remembered are %v", all)
@@ -66,7 +66,7 @@ func TestUserWithKeyIsNotTreatedAsGuest(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	c := h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")), ssh.KeyboardInteractive(
 		func(string, string, []string, []bool) ([]string, error) { return nil, nil })))
-	h.OpenShell(c, true, 80, 24).WaitForText("if you /register")
+	h.OpenShell(c, true, 80, 24).WaitForText("/register keeps your nickname")
 	if got := w.NickStatus("alice").Owner; got != testkey.ID("alice") {
 		t.Errorf("alice is %s's", got)
 	}

@@ -18,7 +18,7 @@ func TestOfflineAutoRegisteredUserGetsDirectMessageAtNextLogin(t *testing.T) {
 	w.Set(setting.LeaseGrace, 0)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, dave := h.LogInToLobby("alice"), h.LogInToLobby("dave")
-	dave.WaitForText("Welcome, dave. The nickname is registered: it stays yours for 90 d")
+	dave.WaitForText("You keep your nickname for 90 d after each visit, and get DMs while offline.")
 	dave.Type("/quit\r")
 	dave.WaitForText("dave is registered: it stays yours.")
 	w.AdvanceAndRenew(id.Second)

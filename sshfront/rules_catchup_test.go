@@ -50,7 +50,7 @@ func connectWhileStarting(s *fronttest.Fixture, change fsm.Command) *fronttest.C
 func checkSecondKeyWaitsForStartingNode(s *fronttest.Fixture) {
 	s.User = "carol"
 	v := connectWhileStarting(s, fsm.AssignKey{Who: testkey.ID("carol"), Key: aliceKey})
-	v.AssertNotShown("another user", "This key is one of")
+	v.AssertNotShown("another user", "This key now logs in")
 	if !s.Interface.HasAbilities(fronttest.StaysOpen) {
 		v.AssertExited(0, "")
 		return

@@ -298,7 +298,7 @@ func TestTeamMemberSeesPendingMessagesAndInvitesAtFirstLogin(t *testing.T) {
 	alice.Type("/msg bob good morning\r")
 	alice.WaitForText("next login")
 	bob := h.LogInWithKey("ubuntu", "bob", true)
-	for _, text := range []string{"Welcome, bob. That is your nickname in the team.", "good morning", "/join #team", "#lobby bob>"} {
+	for _, text := range []string{"Welcome, bob.", "bob is your nickname in the team", "good morning", "/join #team", "#lobby bob>"} {
 		bob.WaitForText(text)
 	}
 }
@@ -307,8 +307,10 @@ func TestTeamNicknameIsShownToOthersAsNeverExpiring(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("dave"), Owner: testkey.ID("dave")})
 		s.Cluster.AdvanceAndRenew(id.Second)
-		s.User = "dave"
-		s.TryOpen("ops").AssertShown("until no end")
+		p := fronttest.StartServer(s.T, s.Cluster.N2, nil).LogInWithKey("dave", "mallory", false)
+		if p.WaitExit() != 1 || !strings.Contains(p.Err.String(), "until      no end") {
+			t.Errorf("the refusal is %q", p.Err.String())
+		}
 	})
 }
 

@@ -40,7 +40,7 @@ func accountCommands() []Command {
 				"away automatically, until you type again",
 			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetAway(c.Args)) },
 			Also:     []string{"afk", "brb"},
-			Synonyms: []string{"gone"},
+			Synonyms: []string{"gone", "status"},
 		},
 		{
 			Name:     "back",

@@ -58,7 +58,7 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	w.quit("alice")
 	wantState(lease.Reserved)
 	wantReply("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
-		"\n  name    registered, kept for 90 d more unless its owner returns (token 1)")
+		"\n  name    registered, kept for 90 d more unless its owner returns")
 	wantReply("bob", "/msg alice hello", "alice is offline and will see this at the next login.")
 	w.connectWithIdentity("al", identityOf("alice"), 1)
 	if got := Complete("/release ", "AL", w.newCall("al")); len(got) != 1 || got[0].Text != "alice" {

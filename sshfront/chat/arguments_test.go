@@ -214,7 +214,7 @@ func TestIRCStyleArgumentsAreAcceptedOrExplained(t *testing.T) {
 		"/invite dave #dev": {"/invite #dev dave"}, "/topic new": {"/topic #crew new"}, "/part #dev": {"/part dev", "/part #dev bye", "/leave #dev"},
 		"/edit c b c": {"/edit s/a/c/g"}, "/delete bob 1": {"/delete 1 bob"}, "/help key": {"/help key add"},
 	})
-	w.wantAnswer("alice", "/topic #dev", "#dev is about: builds (alice)")
+	w.wantAnswer("alice", "/topic #dev", "Topic: builds (alice)")
 	for line, want := range map[string]string{"/topic #1 is speed": "#1 is speed", "/topic #crew #dev is closed": "#dev is closed"} {
 		if out := w.run("alice", line); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != want {
 			t.Errorf("%s: %s", line, w.describeOutcome(line))

@@ -443,10 +443,11 @@ func (l Line) Run(c Call) Outcome {
 		if errText := explainUnavailableBotCommand(c, l.name); errText != "" {
 			return refuse(errText)
 		}
-		if findIRCCommandHint(l.name).private { // do not suggest posting a password
-			return refuse(unknownCommandText(c, l.name))
+		text, suggests := unknownCommandText(c, l.name)
+		if suggests {
+			return refuse(text)
 		}
-		return c.refusef("%s To send it as a message, type two slashes: /%s", unknownCommandText(c, l.name), texts.Shorten(l.Text))
+		return c.refusef("%s To send it as a message, type two slashes: /%s", text, texts.Shorten(l.Text))
 	}
 	cmd, args := l.command, l.args
 	if !cmd.takesKeyCode {

@@ -45,7 +45,7 @@ func infoCommands() []Command {
 			Reads:    alwaysTrue,
 			Help:     "list the nodes, which of them leads, and how many users are on each, as far as your node knows",
 			Run:      runSlashCluster,
-			Synonyms: []string{"nodes", "servers", "status"},
+			Synonyms: []string{"nodes", "servers"},
 		},
 		{
 			Name: "help", Usage: "[COMMAND|keys]", MaxWords: unlimitedWords,

@@ -42,7 +42,8 @@ func runHelp(c Call) Outcome {
 	if o, ok := findBotCommand(c, name); ok {
 		return answer(commandHelp(c, o.helpEntry(c)))
 	}
-	return refuse(unknownCommandText(c, name))
+	text, _ := unknownCommandText(c, name)
+	return refuse(text)
 }
 
 // keyBindingsHelp returns the list of the line editor's key bindings.
@@ -151,22 +152,22 @@ func formatClusterSetting(c Call, name setting.Name) string {
 	return render.Thousands(v)
 }
 
-// unknownCommandText returns the error text for an unknown command, with a suggestion if there is one.
-func unknownCommandText(c Call, name string) string {
+// unknownCommandText returns the error text for an unknown command, and reports whether it has a suggestion.
+func unknownCommandText(c Call, name string) (text string, suggests bool) {
 	if strings.EqualFold(name, "clear") || strings.EqualFold(name, "cls") {
-		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name)
+		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name), true
 	}
 	if h := findIRCCommandHint(name); h.instead != nil {
-		return c.Lang.Text("/%s is not a command. %s", name, h.instead)
+		return c.Lang.Text("/%s is not a command. %s", name, h.instead), true
 	}
 	suggestion, ok := resolveSynonym(name)
 	if !ok {
 		suggestion, ok = nearestCommandName(name)
 	}
 	if !ok {
-		return c.Lang.Text("/%s is not a command. /help lists the commands.", texts.Shorten(name))
+		return c.Lang.Text("/%s is not a command. /help lists the commands.", texts.Shorten(name)), false
 	}
-	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), suggestion)
+	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), suggestion), true
 }
 
 // ircCommandHint is the advice shown for an IRC command that has no direct equivalent. The IRC command's name is not

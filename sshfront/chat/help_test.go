@@ -86,10 +86,10 @@ func TestUnknownCommandErrorSuggestsMostSimilarCommand(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
-		"/nmaes":      "/nmaes is not a command. Do you mean /names? To send it as a message, type two slashes: //nmaes",
-		"/hlep nick":  "/hlep is not a command. Do you mean /help? To send it as a message, type two slashes: //hlep nick",
-		"/hist":       "/hist is not a command. Do you mean /history? To send it as a message, type two slashes: //hist",
-		"/clear":      "/clear is not a command. Ctrl-L clears the screen. To send it as a message, type two slashes: //clear",
+		"/nmaes":      "/nmaes is not a command. Do you mean /names?",
+		"/hlep nick":  "/hlep is not a command. Do you mean /help?",
+		"/hist":       "/hist is not a command. Do you mean /history?",
+		"/clear":      "/clear is not a command. Ctrl-L clears the screen.",
 		"/frobnicate": "/frobnicate is not a command. /help lists the commands. To send it as a message, type two slashes: //frobnicate",
 		"/":           "/ is not a command. /help lists the commands. To send it as a message, type two slashes: //",
 	} {
@@ -110,10 +110,10 @@ func TestIntendedCommandIsSuggestedForTypoOrSynonym(t *testing.T) {
 	w.connect("alice", 1)
 	for typed, want := range map[string]string{
 		"wohis": "whois", "nmaes": "names", "jion": "join", "qiut": "quit", "hlep": "help", "chat": "query", "correct": "edit", "tz": "set",
-		"NMAES": "names", "CHAT": "query", "hist": "history",
+		"NMAES": "names", "CHAT": "query", "hist": "history", "status": "away",
 		"clsuter": "cluster", "rooom": "rooms", "mgs": "msg", "replay": "reply", "aprt": "part", "em": "me", "nik": "nick",
 	} {
-		want := "/" + typed + " is not a command. Do you mean /" + want + "? To send it as a message, type two slashes: //" + typed + " bob"
+		want := "/" + typed + " is not a command. Do you mean /" + want + "?"
 		if got := w.run("alice", "/"+typed+" bob"); got.Answer != want || !got.Refused {
 			t.Errorf("%q", got.Answer)
 		}

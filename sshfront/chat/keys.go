@@ -98,7 +98,12 @@ func listKeys(c Call) Outcome {
 		if k.unlisted {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))
 		}
-		rows = append(rows, wrapItems(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
+		prefix := string(k.Print) + "  "
+		if c.hasTerminal() && len(prefix+facts[0]) >= c.Width {
+			rows = append(rows, string(k.Print))
+			prefix = "  "
+		}
+		rows = append(rows, wrapItems(c.Width, 2, prefix, facts, c.Lang.Text("; ")))
 	}
 	return answer(c.staleStateWarning() + strings.Join(rows, "\n"))
 }
@@ -124,8 +129,8 @@ func addKey(c Call) Outcome {
 	return Outcome{
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
-			return note + "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for "+
-				"a nickname, or after /key. It works once. Everybody who types it can log in as you, so show it to nobody.", texts.RoundedDuration(keyring.CodeLife))
+			return note + "  " + code.String() + "\n" + c.Lang.Text("Connect from the new device within %s, and enter this code as the nickname or "+
+				"as /key CODE. It works once. Keep it secret: it gives access to your account.", texts.RoundedDuration(keyring.CodeLife))
 		},
 	}
 }

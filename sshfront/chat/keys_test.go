@@ -33,8 +33,8 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	wantReply("/key remove "+one, "This is your only key. Add another one before you remove it: /key add")
 	got := w.runAndGetReply("alice", "/key add")
 	code := extractPairingCode(t, got)
-	if want := "  " + code.String() + "\nType this code on the new device within 10 min: where it asks for a nickname, or after /key. " +
-		"It works once. Everybody who types it can log in as you, so show it to nobody."; got != want {
+	if want := "  " + code.String() + "\nConnect from the new device within 10 min, and enter this code as the nickname or " +
+		"as /key CODE. It works once. Keep it secret: it gives access to your account."; got != want {
 		t.Errorf("/key add: %q", got)
 	}
 	phone := id.Fingerprint(identityOf("phone"))
@@ -78,7 +78,7 @@ func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 	w.mustApply(w.incs[0], fsm.AddKey{Key: id.Fingerprint(identityOf("phone")), Proof: code.Proof("c")})
 	c := w.newCall("alice")
 	c.Width = 60
-	want := string(identityOf("alice")) + "  first key;\n  this one, on n1\n" + string(identityOf("phone")) + "  added 10:30;\n  last used 10:30"
+	want := string(identityOf("alice")) + "\n  first key; this one, on n1\n" + string(identityOf("phone")) + "\n  added 10:30; last used 10:30"
 	if got := Parse("/key").Run(c).Answer; got != want {
 		t.Errorf("%q", got)
 	}

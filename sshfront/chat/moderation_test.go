@@ -126,7 +126,7 @@ func TestUnchangedRoomSettingReportsCurrentValue(t *testing.T) {
 	w := newOpsRoom(t)
 	w.wantAnswer("alice", "/topic -", "#ops has no topic.")
 	w.mustRunAndApply("alice", "/topic #ops disks")
-	w.wantAnswer("alice", "/topic disks", "#ops is about: disks (alice)")
+	w.wantAnswer("alice", "/topic disks", "Topic: disks (alice)")
 	w.wantAnswer("alice", "/slow off", "#ops is not in slow mode.")
 	w.mustRunAndApply("alice", "/slow 30s")
 	w.wantAnswer("alice", "/slow 30s", "#ops is already in slow mode: one message per user every 30 s.")

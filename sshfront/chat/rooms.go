@@ -262,7 +262,7 @@ func roomTable(c Call, list []ops.ListedRoom) string {
 	}
 	columns := []render.Column{
 		{Title: c.Lang.Text("ROOM")}, {Title: c.Lang.Text("YOU")}, {Title: c.Lang.Text("PEOPLE"), Right: true}, {Title: c.Lang.Text("CONNECTED"), Right: true},
-		{Title: c.Lang.Text("UNREAD")}, {Title: c.Lang.Text("PRESS")}, {Title: c.Lang.Text("TOPIC"), Cut: true},
+		{Title: c.Lang.Text("UNREAD")}, {Title: c.Lang.Text("KEY")}, {Title: c.Lang.Text("TOPIC"), Cut: true},
 	}
 	order := []int{0, 1, 2, 3, 4, 5, 6}
 	switch {
@@ -316,7 +316,7 @@ func runTopic(c Call) Outcome {
 	c.View(func(st *fsm.State) {
 		if st.Rooms().In(c.Place, c.Who) {
 			r, _ = st.Rooms().Room(c.Place)
-			about = AboutIn(c.Lang, st, r)
+			about = describeRoom(c.Lang, st, r, !c.hasTerminal())
 		}
 	})
 	currentTopic := answer(c.staleStateWarning() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
@@ -338,10 +338,17 @@ func runTopic(c Call) Outcome {
 
 // AboutIn returns the description that users see when they enter a room, which includes its topic and restrictions.
 // It returns "" if there is nothing to show.
-func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
+func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string { return describeRoom(l, st, r, false) }
+
+// describeRoom returns a room's topic and restrictions. forScript selects the form of the topic that scripts parse.
+func describeRoom(l lang.Lang, st *fsm.State, r room.Room, forScript bool) string {
 	var lines []string
-	if r.Topic.Text != "" {
+	switch {
+	case r.Topic.Text == "":
+	case forScript:
 		lines = append(lines, l.Text("%s is about: %s (%s)", r.Name, r.Topic.Text, r.Topic.Nick))
+	default:
+		lines = append(lines, l.Text("Topic: %s (%s)", r.Topic.Text, r.Topic.Nick))
 	}
 	switch {
 	case r.Private && r.Slow > 0:

@@ -123,7 +123,7 @@ func TestRoomsAreListedBySizeThenName(t *testing.T) {
 	}
 	w.join("carol", "#alpha")
 	w.disconnect("carol")
-	want := "ROOM    YOU   PEOPLE  CONNECTED  PRESS\n" +
+	want := "ROOM    YOU   PEOPLE  CONNECTED  KEY\n" +
 		"#beta   in         3          2  Alt-2\n" +
 		"#lobby  here       3          2  Alt-1\n" +
 		"#alpha  -          1          0"

@@ -283,7 +283,11 @@ func (n *whoisInfo) format(c Call) string {
 		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.rooms), c.listSeparator()))
 	}
 	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), wrapItems(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
-	words(c.Lang.Text("  name    "), n.leaseText(c))
+	expiry := n.leaseText(c)
+	if !c.hasTerminal() { // Only scripts have a use for the fencing token.
+		expiry = c.Lang.Text("%s (token %s)", expiry, n.Token)
+	}
+	words(c.Lang.Text("  name    "), expiry)
 	return strings.Join(rows, "\n")
 }
 
@@ -363,17 +367,17 @@ func (n *whoisInfo) keyText(c Call) []string {
 func (n *whoisInfo) leaseText(c Call) string {
 	switch left := n.Until.Sub(n.now); {
 	case n.Team:
-		return c.Lang.Text("of the team, does not expire (token %s)", n.Token)
+		return c.Lang.Text("of the team, does not expire")
 	case n.State == lease.Reserved:
-		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", texts.RoundedDuration(left), n.Token)
+		return c.Lang.Text("registered, kept for %s more unless its owner returns", texts.RoundedDuration(left))
 	case n.Registered:
-		return c.Lang.Text("registered, kept for %s after each visit (token %s)", texts.RoundedDuration(n.holdPeriods.Reserved), n.Token)
+		return c.Lang.Text("registered, kept for %s after each visit", texts.RoundedDuration(n.holdPeriods.Reserved))
 	case n.State == lease.Grace:
-		return c.Lang.Text("not registered, free in %s unless its owner returns (token %s)", texts.ExactDuration(left), n.Token)
+		return c.Lang.Text("not registered, free in %s unless its owner returns", texts.ExactDuration(left))
 	case n.holdPeriods.Grace == 0 || n.Owner.Guest():
-		return c.Lang.Text("not registered, free when its owner leaves (token %s)", n.Token)
+		return c.Lang.Text("not registered, free when its owner leaves")
 	}
-	return c.Lang.Text("not registered, kept for %s after its owner leaves (token %s)", texts.RoundedDuration(n.holdPeriods.Grace), n.Token)
+	return c.Lang.Text("not registered, kept for %s after its owner leaves", texts.RoundedDuration(n.holdPeriods.Grace))
 }
 
 // AbsenceIn returns a user's away status, such as "away 9 min", and the time until that text changes. The text is

@@ -175,17 +175,17 @@ func TestWhoisShowsLeaseAndGracePeriod(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 2)
 	w.setSetting(setting.LeaseGrace, 0)
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free when its owner leaves (token 1)") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free when its owner leaves") {
 		t.Errorf("%q", got)
 	}
 	w.setSetting(setting.LeaseGrace, int64(90*id.Second))
 	w.disconnect("alice")
 	w.setClock("10:31:20")
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 10.0 s unless its owner returns (token 1)") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 10.0 s unless its owner returns") {
 		t.Errorf("%q", got)
 	}
 	w.setClock("10:40:00") // no tick has expired the nickname yet
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 0.0 s unless its owner returns (token 1)") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 0.0 s unless its owner returns") {
 		t.Errorf("%q", got)
 	}
 }

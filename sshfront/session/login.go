@@ -343,7 +343,7 @@ func (l *loginFlow) switchIdentity() {
 	l.user.Reopen()
 	l.timeline.LoadPrefs()
 	name := l.client.DefaultName()
-	l.screen.ShowResponse(l.screen.Text("This key is one of %s's now, so you are %s. /key lists them.", name.Display, name.Display))
+	l.screen.ShowResponse(l.screen.Text("This key now logs in as %s. /key lists your keys.", name.Display))
 	l.claimNick(name)
 }
 

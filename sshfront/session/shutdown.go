@@ -170,7 +170,7 @@ func (s *shutdown) detach() {
 	case s.reason == endNoNick:
 		s.screen.ShowResponse(s.screen.Text("You have chosen no nickname, so this session has ended."))
 	case s.reason.isUserInitiated() && u.Name.Key != "":
-		s.screen.ShowResponse(s.screen.Text("Bye. %s", u.NameAfter(released, err)))
+		s.screen.ShowResponse(strings.TrimSpace(s.screen.Text("Bye. %s", u.NameAfter(released, err))))
 	}
 }
 

@@ -24,8 +24,8 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	}
 
 	alice := d.logIn(t, "alice", "n1")
-	alice.assertShown("Welcome, alice. The nickname is yours now, and for 10 min after you leave; it")
-	alice.assertShown("stays yours longer if you /register. Times are UTC (/set zone). /help for more.")
+	alice.assertShown("Welcome, alice. /help lists the commands. Times are UTC (/set zone).")
+	alice.assertShown("/register keeps your nickname, and lets you get DMs while offline.")
 	alice.assertShown("#lobby on n1. Here: alice, bob.")
 	if alice.countMessages("bob", "message 5") != 0 {
 		t.Errorf("more than %d old messages:\n%s", recapMessages, alice.screenText())
@@ -172,7 +172,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 
 	mallory := d.openTerminal(t, "mallory", "alice", "n2")
 	mallory.waitForPrompt("Another nickname [alice2]:")
-	assertMatches(t, mallory.screenText(), held)
+	assertMatches(t, mallory.screenText(), "alice belongs to another key, and its owner is connected.\nIf alice is you, type /key add")
 	mallory.sendLine("ALICE")
 	mallory.waitFor("Another nickname [ALICE2]:", waitTimeout)
 	mallory.sendLine("alice2")
@@ -213,7 +213,7 @@ func TestNicknameOwnedByAnotherUserIsRefused(t *testing.T) {
 	// On a terminal, pressing Enter accepts the suggested nickname, even if that nickname is in its grace period.
 	mallory = d.openTerminal(t, "mallory", "alice", "n3")
 	mallory.waitForPrompt("Another nickname [alice2]:")
-	assertMatches(t, mallory.screenText(), grace)
+	assertMatches(t, mallory.screenText(), `alice belongs to another key; its owner left \d+ (s|min) ago.\nIf alice is you, type /key add`)
 	mallory.typeKeys("\r")
 	mallory.waitForPrompt("#lobby alice2>")
 	mallory.typeKeys("\x04")

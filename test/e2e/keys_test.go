@@ -25,7 +25,7 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 		t.Fatalf("there is no code on\n%s", alice.screenText())
 	}
 	phone.sendLine(code[1])
-	phone.waitFor("This key is one of alice's now, so you are alice.", waitTimeout)
+	phone.waitFor("This key now logs in as alice.", waitTimeout)
 	phone.waitForPrompt("#lobby alice>")
 	phone.sendLine("it is me")
 	alice.waitForMessage("alice", "it is me", waitTimeout)

@@ -26,7 +26,7 @@ func TestUsersManageRooms(t *testing.T) {
 	olga.sendLine("/invite pete")
 	pete.waitFor("olga invites you to #vault: /join #vault", waitTimeout)
 	pete.sendLine("/join #vault")
-	pete.waitFor("#vault is about: where the keys are kept (olga)", waitTimeout)
+	pete.waitFor("Topic: where the keys are kept (olga)", waitTimeout)
 	pete.sendLine("between us")
 	olga.waitForMessage("pete", "between us", waitTimeout)
 	pete.typeKeys("not for everybody")

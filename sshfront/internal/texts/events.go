@@ -157,5 +157,5 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	case byOperator:
 		return u.Lang.Text("An operator has added %s to your keys. If that is not right: /key remove %s", key, key)
 	}
-	return u.Lang.Text("%s is a key of yours now. If you did not add it: /key remove %s", key, key)
+	return u.Lang.Text("The key %s was added to your account. If you did not add it: /key remove %s", key, key)
 }

@@ -32,7 +32,7 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 }
 
 // explainNickTaken explains that n, or a look-alike of n, belongs to another user. If the user has no nickname yet,
-// the text also lists the keys and times involved, to help them decide what to do.
+// the text also says what to do. A client without a terminal cannot continue to /whois, so it gets the keys and times.
 func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if refusal == nil {
 		return u.Lang.Text("%s belongs to another key.", n.Display)
@@ -80,6 +80,9 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if u.Name.Key != "" {
 		return text
 	}
+	if u.Terminal {
+		return text + u.ownershipHint(conflict)
+	}
 	theirs, mine := "\n"+u.Lang.Text("  its key    %s", key), "\n"+u.Lang.Text("  your key   %s", u.Key)
 	if conflict.Owner.Guest() {
 		theirs = ""
@@ -98,11 +101,10 @@ func (u User) ownershipHint(conflict lease.Status) string {
 	if conflict.Owner.Guest() {
 		return ""
 	}
-	text := "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", conflict.Display)
 	if !u.Terminal || u.Who.Guest() {
-		return text
+		return "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", conflict.Display)
 	}
-	return text + "\n" + u.Lang.Text("If %s is you, type the code that /key add shows on your other device.", conflict.Display)
+	return "\n" + u.Lang.Text("If %s is you, type /key add on your other device and enter the code here. Or use that key: ssh -i KEYFILE ...", conflict.Display)
 }
 
 // explainNickLimit explains that the user or the cluster has reached the limit on nicknames.
@@ -163,29 +165,23 @@ func (u User) NameKept() string {
 }
 
 // NameAfter describes the status of the nickname after the session has detached from the cluster. released is true if
-// the user released the nickname. err is the error from detaching.
+// the user released the nickname. err is the error from detaching. The result is "" if the user only leaves one of
+// several sessions.
 func (u User) NameAfter(released bool, err error) string {
 	name := u.Name.Display
 	if err != nil && released {
 		return u.Lang.Text("It is not known yet whether %s is free.", name)
 	}
-	var now lease.Status
-	var node string
-	u.View(func(st *fsm.State) {
-		now = st.Lease().Name(u.Name.Key)
-		if others := TerminalSessions(st, now.Live); len(others) > 0 {
-			node = SessionNodeName(u.Lang, st, others[0])
-		}
-	})
+	now := fsm.Query(u.View, func(st *fsm.State) lease.Status { return st.Lease().Name(u.Name.Key) })
 	switch {
 	case err != nil:
 		return u.NameKept()
 	case now.Owner != u.Who:
 		return u.Lang.Text("%s is free now.", name)
-	case now.State == lease.Held && node == "":
-		return u.Lang.Text("%s stays yours: a script or a bot of yours is on it.", name)
+	case now.State == lease.Held && released:
+		return u.Lang.Text("%s stays yours, because another of your sessions uses it.", name)
 	case now.State == lease.Held:
-		return u.Lang.Text("%s stays yours: your other terminal (%s) is on it.", name, node)
+		return ""
 	}
 	return u.NameKept()
 }

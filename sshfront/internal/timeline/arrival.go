@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/member"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
@@ -51,7 +52,7 @@ type arrivalInfo struct {
 	motd            setting.Motd
 	notices         []string // invitations, and what happened to the user while they were away
 	others          []otherTerminal
-	grace           id.Duration
+	singleNode      bool        // the cluster has only one node
 	registrationTTL id.Duration // how long the nickname's registration lasts; zero if it is not registered
 	backlog         backlog
 	at              host.Position // the feed position at which the other fields were read
@@ -70,7 +71,8 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 	mine := t.user.Seat().Holds().Session
 	l := t.screen.Prefs.Lang
 	t.host.View(func(st *fsm.State) {
-		a.at, a.grace = t.host.PositionOf(st), st.Settings().Span(setting.LeaseGrace)
+		a.at = t.host.PositionOf(st)
+		a.singleNode = len(slices.DeleteFunc(st.Members().Members(), func(m member.Member) bool { return m.Role == member.Removed })) == 1
 		if st.Lease().Row(t.user.Name().Key).Registered {
 			a.registrationTTL = st.Settings().Span(setting.RegistrationTTL)
 		}
@@ -172,30 +174,26 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 		o := a.others[0]
 		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
 	case len(a.others) == 1: // The greeting says only that the user logged in elsewhere, not that they are still connected, because the other node may have just failed.
-		o := a.others[0]
-		return s.Text("Welcome back, %s. You also logged in on %s at %s; both are you.", name, o.node, s.FormatTime(o.since)) + "\n" + here
+		return s.Text("Welcome back, %s. Your other terminal logged in at %s.", name, s.FormatTime(a.others[0].since)) + "\n" + here
 	case len(a.others) > 1:
-		return s.Text("Welcome back, %s. You also logged in at %d other terminals; all are you.", name, len(a.others)) + "\n" + here
-	case t.identity().Guest():
-		return s.Text("Welcome, %s. You are a guest: the nickname is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
-	case before.Known:
+		return s.Text("Welcome back, %s. You have %d other terminals.", name, len(a.others)) + "\n" + here
+	case before.Known && !t.identity().Guest():
 		return s.Text("Welcome back, %s. %s", name, here)
 	}
 	zone := s.Zone()
 	if !s.Prefs.HasZone {
 		zone += s.Text(" (/set zone)")
 	}
-	if t.user.Actor().HasTeamName() {
-		return s.Text("Welcome, %s. That is your nickname in the team. Times are %s. /help for more.", name, zone) + "\n" + here
+	nickname := s.Text("/register keeps your nickname, and lets you get DMs while offline.")
+	switch {
+	case t.identity().Guest():
+		nickname = s.Text("You are a guest: the nickname is yours until you leave. To keep one, log in with an SSH key. To create a key: %s", texts.MakeKey)
+	case t.user.Actor().HasTeamName():
+		nickname = s.Text("%s is your nickname in the team, and does not expire.", name)
+	case a.registrationTTL > 0:
+		nickname = s.Text("You keep your nickname for %s after each visit, and get DMs while offline.", texts.RoundedDuration(a.registrationTTL))
 	}
-	if a.registrationTTL > 0 {
-		return s.Text("Welcome, %s. The nickname is registered: it stays yours for %s after each visit, and others can write to "+
-			"you meanwhile. Times are %s. /help for more.",
-			name, texts.RoundedDuration(a.registrationTTL), zone) + "\n" + here
-	}
-	return s.Text("Welcome, %s. The nickname is yours now, and for %s after you leave; it stays yours longer if you "+
-		"/register. Times are %s. /help for more.",
-		name, texts.RoundedDuration(a.grace), zone) + "\n" + here
+	return s.Text("Welcome, %s. /help lists the commands. Times are %s.", name, zone) + "\n" + nickname + "\n" + here
 }
 
 // Resume shows a reconnected terminal what it has missed, below its earlier output. absence is how long the user was
@@ -288,18 +286,20 @@ func (t *Timeline) CommandContext() chat.Call {
 func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	s := t.screen
 	place := t.Place
-	node := t.host.NodeName
+	if !a.singleNode || !s.HasViewer() { // Scripts wait for the heading with the node.
+		place = s.Text("%s on %s", place, t.host.NodeName)
+	}
 	if t.With != "" {
 		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
 	}
 	if a.largeRoomSize > 0 {
-		return joinLines(s.Text("%s on %s, which %s users are in. /names shows who is connected.", place, node, texts.FormatCount(a.largeRoomSize)), a.about)
+		return joinLines(s.Text("%s, which %s users are in. /names shows who is connected.", place, texts.FormatCount(a.largeRoomSize)), a.about)
 	}
 	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
 	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {
 		names = s.Text("%s and %s more", names, texts.FormatCount(more))
 	}
-	return joinLines(s.Text("%s on %s. Here: %s.", place, node, names), a.about)
+	return joinLines(s.Text("%s. Here: %s.", place, names), a.about)
 }
 
 // joinLines joins two strings with a newline. The newline is omitted if either string is empty.

@@ -17,8 +17,8 @@ func TestJoinsAndLeavesShareALine(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	head := `
-Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice.
 `
 	alice.Type("hm")
@@ -56,8 +56,8 @@ func TestJoinAnnouncementStopsUpdatingAfterCoalescingPeriod(t *testing.T) {
 	fakecluster.WaitUntil(t, "told of bob", func() bool { return strings.Contains(alice.Out.String(), "bob joined\r\n") })
 	h.LogInToLobby("carol")
 	alice.WaitForScreen(`
-Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice.
 10:30       --  bob joined
 10:30       --  carol joined
@@ -85,8 +85,8 @@ func TestDateMarkerIsShownWhenDayChanges(t *testing.T) {
 	w.AdvanceAndRenew(14 * id.Hour)
 	bob.Type("good morning\r")
 	alice.WaitForScreen(`
-Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice.
 10:30       --  bob joined
 10:30      bob  good night
@@ -95,8 +95,8 @@ stays yours longer if you /register. Times are UTC (/set zone). /help for more.
 #lobby alice>`)
 	carol := h.LogIn("carol")
 	carol.WaitForScreen(`
-Welcome, carol. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, carol. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice, bob, carol.
 -- Tue 6 Jan -------------------------------------------------------------------
 10:30      bob  good night
@@ -105,8 +105,8 @@ stays yours longer if you /register. Times are UTC (/set zone). /help for more.
 #lobby carol>`)
 	carol.Type("/history 2\r")
 	carol.WaitForScreen(`
-Welcome, carol. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, carol. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice, bob, carol.
 -- Tue 6 Jan -------------------------------------------------------------------
 10:30      bob  good night

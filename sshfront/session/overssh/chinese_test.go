@@ -19,7 +19,7 @@ func TestChineseLocaleSelectsChineseUntilOverridden(t *testing.T) {
 	h.Must(p.Session.Setenv("LANG", "zh_CN.UTF-8"))
 	h.Must(p.Session.RequestPty("xterm-256color", 24, 80, nil))
 	h.Must(p.Session.Shell())
-	p.WaitForText("欢迎，小红！这个昵称已绑定你的密钥")
+	p.WaitForText("欢迎，小红！输入 /help 查看命令。")
 	p.Type("/msg 小紅 你好\r") // This is the same nickname in traditional characters.
 	p.WaitForText("小红 就是你。")
 	p.Type("/加入\r")
@@ -39,7 +39,7 @@ func TestNicknameConflictIsExplainedInChinese(t *testing.T) {
 	h.Must(p.Session.RequestPty("xterm-256color", 24, 80, nil))
 	h.Must(p.Session.Shell())
 	p.WaitForText("昵称“alice”已绑定另一把密钥，主人正在线。")
-	p.WaitForText("主人离线 10 分钟后，除非主人回来")
+	p.WaitForText("如果你就是“alice”，请在原设备上输入 /key add")
 	p.WaitForText("换个昵称 [alice2]：")
 }
 

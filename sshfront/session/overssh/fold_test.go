@@ -2,7 +2,6 @@ package overssh
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,10 +37,7 @@ func TestFoldingEditingAndHistoryMatchGoldenScreens(t *testing.T) {
 				"/edit 2 servers are down\r", "/delete\r", "/history\r")
 			screen := alice.ScreenWithSize(width, fronttest.TallScreenRows)
 			got := messageID.ReplaceAllString(screen[strings.Index(screen, "10:30      bob"):], "/raw ID") + "\n"
-			path := fmt.Sprintf("testdata/fold-%d.txt", width)
-			if want, err := os.ReadFile(path); got != string(want) {
-				t.Errorf("%s (%v) differs from the screen:\n%s", path, err, got)
-			}
+			checkGolden(o.T, fmt.Sprint("fold-", width), got)
 		})
 	}
 }

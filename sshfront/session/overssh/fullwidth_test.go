@@ -29,12 +29,12 @@ func TestFullWidthPairingCodeIsNotMistakenForNickname(t *testing.T) {
 		"watch":  func(code string) string { return "key: " + code },
 	} {
 		p := h.LogInWithKey("alice", key, true)
-		p.WaitForText("If alice is you, type the code")
+		p.WaitForText("If alice is you, type /key add on your other device and enter the code here.")
 		p.Type(typed(requestPairingCode(alice)) + "\r")
-		p.WaitForText("This key is one of alice's now")
+		p.WaitForText("This key now logs in as alice")
 	}
 	p := h.LogInWithKey(strings.ReplaceAll(requestPairingCode(alice), " ", ""), "car", true)
-	p.WaitForText("This key is one of alice's now")
+	p.WaitForText("This key now logs in as alice")
 }
 
 // The slash key types 、 or ／ while an input method is in Chinese mode.
@@ -52,7 +52,7 @@ func TestCommandWithFullWidthSlashIsNotPostedToRoom(t *testing.T) {
 	alice.Type("\x15、你好\r")
 	read := bob.WaitForText("alice  、你好") // Capture bob's output now. Once his key has been added to alice's identity, he can read her messages.
 	bob.Type("、key " + code + "\r")       // This is bob's only key, so his identity and nickname cease to exist.
-	bob.WaitForText("This key is one of alice's now")
+	bob.WaitForText("This key now logs in as alice")
 	if s := read + carol.Out.String(); strings.Count(s, "secret") != 3 || strings.Contains(s, "the code is") {
 		t.Errorf("others read %s", s)
 	}

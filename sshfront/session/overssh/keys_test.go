@@ -37,18 +37,18 @@ func TestPairingCodeAddsKeyOfNewDevice(t *testing.T) {
 		h1, h2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 		alice := h1.LogInToLobby("alice")
 		phone := h2.LogInWithKey("alice", "phone", true)
-		phone.WaitForText("If alice is you, type the code that /key add shows on your other device.")
+		phone.WaitForText("If alice is you, type /key add on your other device and enter the code here.")
 		phone.Type(strings.ToLower(requestPairingCode(alice)) + "\r")
-		phone.WaitForText("This key is one of alice's now")
-		phone.WaitForText("You also logged in on n1 at 10:30; both are you.")
+		phone.WaitForText("This key now logs in as alice")
+		phone.WaitForText("Your other terminal logged in at 10:30.")
 		phone.WaitForText("#lobby alice> ")
 		short := string(testkey.ID("phone")[:15])
-		alice.WaitForText(short + " is a key of yours now.")
+		alice.WaitForText(short + " was added to your account.")
 		phone.Type("it is me\r")
 		alice.WaitForText("alice  it is me")
 		// The next login with the new key needs no code.
 		again := h1.LogInWithKey("alice", "phone", true)
-		again.WaitForText("You also logged in at 2 other terminals; all are you.")
+		again.WaitForText("You have 2 other terminals.")
 		// Alice removes the key. Both of its sessions end, and it can no longer log in.
 		alice.Type("/key remove " + short + "\r")
 		alice.WaitForText("This key can no longer log in, and its sessions are closed:")
@@ -186,7 +186,7 @@ func TestLoginRetriesWhenKeyChangesOwnerInFlight(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.OpenCode{Session: her, Token: tok, Proof: keyring.Proof{1}})
 	w.MustApply(w.N2.Inc, fsm.AddKey{Key: testkey.ID("phone").First(), Proof: keyring.Proof{1}})
 	w.ResumeCommits()
-	phone.WaitForText("This key is one of alice's now")
+	phone.WaitForText("This key now logs in as alice")
 	phone.WaitForText("#lobby alice> ")
 }
 
@@ -272,7 +272,7 @@ func TestOperatorCanReplaceLostKey(t *testing.T) {
 	back := h.LogInWithKey("alice2", "phone", true)
 	back.WaitForText("#lobby alice2> ")
 	w.MustApply(w.N1.Inc, fsm.AssignKey{Who: testkey.ID("alice"), Key: testkey.ID("phone").First()})
-	back.WaitForText("This key is one of alice's now, so you are alice.")
+	back.WaitForText("This key now logs in as alice.")
 	alice.WaitForText("An operator has added " + string(testkey.ID("phone")[:15]) + " to your keys.")
 	back.WaitForText("#ops alice> ")
 	w.MustApply(w.N1.Inc, fsm.RevokeKey{Who: testkey.ID("alice"), Key: testkey.ID("alice").First()})
@@ -304,7 +304,7 @@ func TestMistypedPairingCodeIsNotPublished(t *testing.T) {
 		}
 		phone.Type(code + "\r")
 		phone.WaitForText("#lobby alice> ")
-		if s := alice.WaitForText("is a key of yours now."); strings.Contains(strings.ToUpper(s), "41ZG") {
+		if s := alice.WaitForText("was added to your account."); strings.Contains(strings.ToUpper(s), "41ZG") {
 			t.Errorf("alice reads %s", s)
 		}
 	})

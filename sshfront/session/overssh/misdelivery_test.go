@@ -220,9 +220,9 @@ func TestRedeemingAnotherUsersPairingCodeNeedsConfirmation(t *testing.T) {
 		o.Press(mal, "my own\r")
 		o.Press(alice, "/msg bob narwhal\r", line)
 		alice.WaitForText("This gives your key")
-		alice.AssertNotShown("you are mal")
+		alice.AssertNotShown("now logs in as mal")
 		o.Press(alice, line)
-		alice.WaitForText("you are mal")
+		alice.WaitForText("now logs in as mal")
 		if _, out, _ := o.H1.Exec("mal", "export"); strings.Contains(out, "narwhal") || !strings.Contains(out, "my own") {
 			t.Errorf("mal's export: %s", out)
 		}

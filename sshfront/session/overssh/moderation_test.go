@@ -53,7 +53,7 @@ func TestRoomOperatorCommandsTakeEffect(t *testing.T) {
 		bob = h.LogIn("bob") // The invitation is shown again at login.
 		bob.WaitForText("alice invites you to #ops: /join #ops")
 		bob.Type("/join ops\r")
-		bob.WaitForText("#ops is about: the disks of n3 (alice)")
+		bob.WaitForText("Topic: the disks of n3 (alice)")
 		bob.WaitForText("#ops is private.")
 		bob.WaitForText("#ops bob> ")
 		bob.Type("/open\r")

@@ -12,9 +12,10 @@ import (
 // aligned.
 func TestOutputFitsNarrowTerminals(t *testing.T) {
 	for width, want := range map[int]string{60: `
-Welcome, alice. The nickname is yours now, and for 10 min
-after you leave; it stays yours longer if you /register.
-Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC
+(/set zone).
+/register keeps your nickname, and lets you get DMs while
+offline.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
 bob   connected
@@ -22,7 +23,7 @@ bob   connected
   rooms   #lobby
   key     SHA256:pOFYONeRL07H3T9tf0FhwK1slkJs5kvkcnOnf+vGgXA
   name    not registered, kept for 10 min after its owner
-          leaves (token 1)
+          leaves
 #lobby alice> /who
 NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1
@@ -34,11 +35,10 @@ no leader; 2 of 2 voters up, 2 needed
 #lobby alice> /set theme
 theme     auto       colours for the background that your
                      terminal reports`, 40: `
-Welcome, alice. The nickname is yours
-now, and for 10 min after you leave; it
-stays yours longer if you /register.
-Times are UTC (/set zone). /help for
-more.
+Welcome, alice. /help lists the
+commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets
+you get DMs while offline.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
 bob   connected
@@ -48,7 +48,6 @@ bob   connected
 slkJs5kvkcnOnf+vGgXA
   name    not registered, kept for
           10 min after its owner leaves
-          (token 1)
 #lobby alice> /who
 NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1

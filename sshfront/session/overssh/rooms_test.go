@@ -40,7 +40,7 @@ func TestRoomsCommandListsShortcutsUnreadCountsAndDrafts(t *testing.T) {
 		o.Press(o.Bob, "one\ralice: two\r/join #dev\rthree\r")
 		o.Press(alice, "/rooms\r")
 		want := `
-ROOM    YOU   PEOPLE  CONNECTED  UNREAD  PRESS
+ROOM    YOU   PEOPLE  CONNECTED  UNREAD  KEY
 #dev    in         2          2  1       Alt-2
 #lobby  here       2          2          Alt-1
 #ops    in         2          2  2>      Alt-3

@@ -18,16 +18,16 @@ func TestWelcomeScreenGreetsNewAndReturningUsers(t *testing.T) {
 	carol.WaitForText("#lobby carol> ")
 	alice := one.LogIn("alice")
 	alice.WaitForScreen(`
-Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice, bob, carol.
 #lobby alice>`)
 	carol.Type("then I will sleep\r")
 	alice.WaitForText("then I will sleep")
 	alice.Type("hm")
 	alice.WaitForScreen(`
-Welcome, alice. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, alice. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice, bob, carol.
 10:30    carol  then I will sleep
 #lobby alice> hm`)
@@ -65,18 +65,14 @@ func TestLoginScreenExplainsNicknameConflict(t *testing.T) {
 	mallory.Type("mallory\r")
 	mallory.WaitForScreen(`
 alice belongs to another key, and its owner is connected.
-  its key    SHA256:WeXpogacdCqvmaxuNZFUpT1Te6ZU/j7aPAocB0T2i8o
-  your key   SHA256:A16g1CV73CP/WZNmfbPLr1WND08i1wEWLHWtcnfachE
-  since      10:30 UTC (16 min)
-  until      10 min after its owner leaves, unless the owner returns
-If alice is you, connect with that key: ssh -i KEYFILE ...
-If alice is you, type the code that /key add shows on your other device.
+If alice is you, type /key add on your other device and enter the code here. Or
+use that key: ssh -i KEYFILE ...
 Another nickname [alice2]: :
 ":" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between
 them.
 Another nickname [alice2]: mallory
-Welcome, mallory. The nickname is yours now, and for 10 min after you leave; it
-stays yours longer if you /register. Times are UTC (/set zone). /help for more.
+Welcome, mallory. /help lists the commands. Times are UTC (/set zone).
+/register keeps your nickname, and lets you get DMs while offline.
 #lobby on n1. Here: alice, mallory.
 #lobby mallory>`)
 	mallory.Type("/help quit\r/quit\r")

@@ -126,10 +126,19 @@ func TestRefusedClaimOfRegisteredNicknameShowsExpiry(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	alice.Type("/register\r")
 	alice.WaitForText("is registered")
-	h.LogInWithKey("alice", "mallory", true).WaitForText("until      90 d after its owner leaves")
+	wantPipeRefused(h, "until      90 d after its owner leaves")
 	alice.Type("/quit\r")
 	alice.WaitExit()
-	h.LogInWithKey("alice", "mallory", true).WaitForText("until      90 d from now at the earliest")
+	wantPipeRefused(h, "until      90 d from now at the earliest")
+}
+
+// wantPipeRefused checks the error that mallory gets for a login as alice without a terminal.
+func wantPipeRefused(h *fronttest.Server, want string) {
+	p := h.LogInWithKey("alice", "mallory", false)
+	p.T.Helper()
+	if status := p.WaitExit(); status != 1 || !strings.Contains(p.Err.String(), want) {
+		p.T.Errorf("exit status %d, want 1 and %q in\n%s", status, want, p.Err.String())
+	}
 }
 
 func TestClaimOfOwnedOrLookAlikeNicknameIsRefused(t *testing.T) {
@@ -138,18 +147,12 @@ func TestClaimOfOwnedOrLookAlikeNicknameIsRefused(t *testing.T) {
 	h.LogInToLobby("alice")
 	w.AdvanceAndRenew(16 * id.Minute)
 	mallory := h.LogInWithKey("alice", "mallory", true)
-	s := mallory.WaitForText("Another nickname [alice2]: ")
-	for _, want := range []string{
-		"alice belongs to another key, and its owner is connected.\r\n",
-		"  its key    " + string(testkey.ID("alice")) + "\r\n",
-		"  your key   " + string(testkey.ID("mallory")) + "\r\n",
-		"  since      10:30 UTC (16 min)\r\n",
-		"  until      10 min after its owner leaves, unless the owner returns\r\n",
-	} {
-		if !strings.Contains(s, want) {
-			t.Errorf("no %q in\n%s", want, s)
-		}
-	}
+	mallory.WaitForText("Another nickname [alice2]: ")
+	wantPipeRefused(h, "alice belongs to another key, and its owner is connected.\n"+
+		"  its key    "+string(testkey.ID("alice"))+"\n"+
+		"  your key   "+string(testkey.ID("mallory"))+"\n"+
+		"  since      10:30 UTC (16 min)\n"+
+		"  until      10 min after its owner leaves, unless the owner returns\n")
 	mallory.Type("a1ice\r")
 	mallory.WaitForText("a1ice looks like alice, which belongs to another key.")
 	mallory.Type("\u0430lice\r")
@@ -168,7 +171,7 @@ func TestClaimRefusedDuringGracePeriodShowsExpiry(t *testing.T) {
 	w.AdvanceAndRenew(2 * id.Minute)
 	mallory := h.LogInWithKey("alice", "mallory", true)
 	mallory.WaitForText("alice belongs to another key; its owner left 2 min ago.")
-	mallory.WaitForText("until      8 min from now at the earliest")
+	wantPipeRefused(h, "until      8 min from now at the earliest")
 	mallory.Type("\r")
 	mallory.WaitForText("#lobby alice2> ")
 }
@@ -189,9 +192,9 @@ func TestReleaseCommandEndsSessionAndReleasesNickname(t *testing.T) {
 	alice, again := h.LogIn("alice"), fronttest.StartServer(t, w.N2, nil)
 	alice.WaitForText("#lobby alice> ")
 	other := again.LogIn("alice")
-	other.WaitForText("Welcome back, alice. You also logged in on n1 at 10:30; both are you.")
+	other.WaitForText("Welcome back, alice. Your other terminal logged in at 10:30.")
 	alice.Type("/release\r")
-	alice.WaitForText("Bye. alice stays yours: your other terminal (n2) is on it.")
+	alice.WaitForText("Bye. alice stays yours, because another of your sessions uses it.")
 	if got := alice.WaitExit(); got != 0 {
 		t.Errorf("exit status %d", got)
 	}
