@@ -1,7 +1,9 @@
 package bot
 
 import (
+	"cmp"
 	"slices"
+	"unicode"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
@@ -134,8 +136,17 @@ func (j *requestJob) listMembers() (requestPlan, error) {
 	} else if !j.canRead(c.Place) {
 		return requestPlan{}, notInRoomError(c.Place)
 	}
-	return j.listNames(c.ConnectedMembers(c.Place), c.Place), nil
+	s := j.listNames(c.ConnectedMembers(c.Place), c.Place)
+	if s.results.Next == "" {
+		readers := c.PrivateRoomReaders(c.Place)
+		slices.SortFunc(readers, func(a, b record.Reader) int { return cmp.Compare(a.Owner, b.Owner) })
+		s.results.Readers, s.results.Next = paginate(readers, j.Page, readerPageKey)
+	}
+	return s, nil
 }
+
+// readerPageKey returns a key that sorts after every nickname, because the pages of readers follow the pages of users.
+func readerPageKey(r record.Reader) string { return string(unicode.MaxRune) + string(r.Owner) }
 
 func (j *requestJob) listOnlineUsers() (requestPlan, error) {
 	return j.listNames(online.Names(j.host.View, nil), ""), nil

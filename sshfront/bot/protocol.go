@@ -111,11 +111,12 @@ type response struct {
 
 // listing holds the results of a read request.
 type listing struct {
-	Messages  []event        `json:"messages,omitempty"` // oldest first
-	Places    []placeInfo    `json:"places,omitempty"`
-	Positions []readPosition `json:"positions,omitempty"`
-	Users     []any          `json:"users,omitempty"`
-	Bans      []banInfo      `json:"bans,omitempty"`
+	Messages  []event         `json:"messages,omitempty"` // oldest first
+	Places    []placeInfo     `json:"places,omitempty"`
+	Positions []readPosition  `json:"positions,omitempty"`
+	Users     []any           `json:"users,omitempty"`
+	Readers   []record.Reader `json:"readers,omitempty"`
+	Bans      []banInfo       `json:"bans,omitempty"`
 
 	Next string `json:"next,omitempty"` // key of the next page; absent on the last page
 	chathistory.Flags

@@ -30,7 +30,7 @@ func (w *testCluster) wantNotice(name, text, want string) {
 }
 
 func TestMentioningAbsentUserNotifiesSender(t *testing.T) {
-	const left = " left at 2026-01-06 10:30 UTC and is offline."
+	const left = " disconnected at 2026-01-06 10:30 UTC and is offline."
 	for text, want := range map[string]string{
 		"can Bob look at it?":       "bob" + left,
 		"ask dave":                  "dave" + left,
@@ -68,7 +68,7 @@ func TestAbsenceNoticeIsRateLimited(t *testing.T) {
 	w.setClock("11:31:00")
 	w.wantNotice("alice", "bob: five", "bob is away 1 h 1 min")
 	w.disconnect("bob")
-	w.wantNotice("alice", "bob: six", "bob left at 2026-01-06 11:31 UTC and is offline.")
+	w.wantNotice("alice", "bob: six", "bob disconnected at 2026-01-06 11:31 UTC and is offline.")
 	w.wantNotice("alice", "bob: seven", "")
 }
 

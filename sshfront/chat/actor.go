@@ -1,10 +1,9 @@
 package chat
 
 import (
-	"strings"
-
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
 )
 
 // CallOf returns a Call initialized from an actor. The caller fills in the fields about the terminal and the node.
@@ -47,18 +46,9 @@ func (c Call) errorOutcome(err error) Outcome {
 	r := ops.AsRefusal(err)
 	out := Outcome{Refused: true, Answer: r.In(c.Lang), Warned: r.ConfirmationKey, Returns: r.AmbiguousAudience}
 	if r.Hint != nil {
-		out.Answer = joinSentences(out.Answer, r.Hint.In(c.Lang))
+		out.Answer = texts.JoinSentences(out.Answer, r.Hint.In(c.Lang))
 	}
 	return out
-}
-
-// joinSentences joins two sentences with a space. It omits the space after a Chinese full stop, which includes its
-// own spacing.
-func joinSentences(first, second string) string {
-	if strings.HasSuffix(first, "。") {
-		return first + second
-	}
-	return first + " " + second
 }
 
 // readPositionFunc returns the function that looks up the caller's read position in a place, or nil if there is none.

@@ -30,7 +30,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	w := newDevRoom(t, "alice", "dave")
 	w.sendDirectMessage("dave", "alice", "bye")
 	w.disconnectAndExpireNick("dave")
-	const want = "dave left at 2026-01-06 10:30 UTC and has not registered. Direct messages reach an offline user only after /register. " +
+	const want = "dave went offline at 2026-01-06 10:30 UTC and has not registered. Direct messages reach an offline user only after /register. " +
 		"To leave a message, mention dave in #dev."
 	for _, line := range []string{"/msg dave hi", "/msg DAVE", "/query @dave", "/reply hi", "/whois dave", "/invite dave"} {
 		w.wantRefusal("alice", line, want)
@@ -45,7 +45,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	}
 
 	w.connectWithIdentity("DAVE", identityOf("mallory"), 1)
-	w.wantRefusal("alice", "/reply hi", "dave left at 2026-01-06 10:30 UTC, and another user has the nickname dave now.")
+	w.wantRefusal("alice", "/reply hi", "dave went offline at 2026-01-06 10:30 UTC, and another user has the nickname dave now.")
 }
 
 func TestConversationStaysReadableAfterPartnerNickExpires(t *testing.T) {

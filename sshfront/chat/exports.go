@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
+	"moniker/sshfront/record"
 )
 
 // The functions in this file wrap package ops for the admin commands and the bridges, which cannot import that
@@ -18,6 +19,12 @@ import (
 
 // Room parses a room name, with or without the leading #, and returns its canonical form.
 func Room(typed string) (string, error) { return ops.ParseRoom(typed) }
+
+// RoomReaders returns the members of a room and the users who may enter it while it is private. It checks no
+// permissions, and calls view several times.
+func RoomReaders(view func(func(*fsm.State)), room string) []record.Reader {
+	return ops.RoomReaders(view, room)
+}
 
 // Comparable returns n with the skeletons that the given user's claim must carry, so that the state machine can
 // detect confusable nicknames.

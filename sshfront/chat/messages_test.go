@@ -154,7 +154,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	w.connect("zoe", 1)
 	w.sendDirectMessage("zoe", "alice", "two")
 	w.quit("zoe")
-	want := "zoe left at 2026-01-06 10:30 UTC and no longer has a nickname."
+	want := "zoe went offline at 2026-01-06 10:30 UTC and no longer has a nickname."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
 		t.Errorf("%+v", got)
 	}
@@ -224,7 +224,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
 		t.Errorf("answered %d", a.Code)
 	}
-	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a nickname." {
+	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob went offline at 2026-01-06 10:30 UTC and no longer has a nickname." {
 		t.Errorf("%+v", out)
 	}
 }

@@ -185,6 +185,20 @@ func runSlashOp(c Call) Outcome {
 	return answer(c.staleStateWarning() + c.actor().DescribeOperators())
 }
 
+// makeCurrentRoomPrivate also lists the room's readers, because its members and invitations remain.
+func makeCurrentRoomPrivate(c Call) Outcome {
+	readers := func() string { return describeReaders(c, c.actor().PrivateRoomReaders(c.Place)) }
+	out := c.toOutcome(c.actor().SetPrivate(true))
+	switch {
+	case out.Refused || !c.Person:
+	case out.Propose != nil:
+		out.Done = readers
+	default:
+		out.Answer = texts.JoinSentences(out.Answer, readers())
+	}
+	return out
+}
+
 // runSlashPrivate implements /private, which makes the current room private or creates a new private room.
 func runSlashPrivate(c Call) Outcome {
 	name, err := ops.ParseRoom(c.Args)
@@ -192,11 +206,11 @@ func runSlashPrivate(c Call) Outcome {
 	case c.Args != "" && hasNoRoomArg(c.Args): // for example, "/private off"
 		return refuseWithUsage(c)
 	case c.Args == "", err == nil && name == c.Place:
-		return c.toOutcome(c.actor().SetPrivate(true))
+		return makeCurrentRoomPrivate(c)
 	case err != nil:
 		return c.errorOutcome(err)
 	case c.actor().WithPlace(name).RoomProperties().Name != "" && !c.actor().WithPlace(name).IsOnlyMember():
-		return refuse(joinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
+		return refuse(texts.JoinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
 	}
 	out := c.toOutcome(c.actor().CreatePrivate(name))
 	if !out.Refused {

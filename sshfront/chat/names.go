@@ -15,18 +15,6 @@ func WhyNot(l lang.Lang, err error) string {
 	return l.Error(err)
 }
 
-// withGuestOrBotLabel appends "(guest)" or "(bot)" to a nickname if applicable. The labels cannot be spoofed, because
-// a nickname cannot contain them.
-func withGuestOrBotLabel(l lang.Lang, name string, who id.Identity, bot bool) string {
-	if who.Guest() {
-		return l.Text("%s (guest)", name)
-	}
-	if bot {
-		return l.Text("%s (bot)", name)
-	}
-	return name
-}
-
 func isBot(st *fsm.State, who id.Identity) bool {
 	_, ok := st.Bots().Get(who)
 	return ok

@@ -21,6 +21,7 @@ import (
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
@@ -38,8 +39,9 @@ func userCommands() []Command {
 	return []Command{
 		{
 			Name: "names", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg,
-			Reads:    alwaysTrue,
-			Help:     "list who is connected in this room, or in another room of yours. The first 200 are named, all are counted",
+			Reads: alwaysTrue,
+			Help: "list who is connected in this room, or in another room of yours. A private room also lists its offline and invited " +
+				"users. The first 200 are named, all are counted",
 			Run:      runSlashNames,
 			Complete: completeOwnRoom,
 			Also:     []string{"members"},
@@ -97,9 +99,37 @@ func runSlashNames(c Call) Outcome {
 	if !c.actor().IsMemberOf(place) {
 		return refuse(notInRoomText(c, place))
 	}
+	readers := c.actor().PrivateRoomReaders(place)
+	if c.Person && len(readers) > 0 {
+		return answer(c.staleStateWarning() + texts.JoinSentences(c.Lang.Text("%s is private.", place), describeReaders(c, readers)))
+	}
+	// programs parse the first line, so it has the same form in every room
+	text := describeConnected(c, place) + "\n" + texts.AbsentReaders(c.Lang, readers, maxNamesListed)
+	return answer(c.staleStateWarning() + strings.TrimSuffix(text, "\n"))
+}
+
+// describeReaders lists the readers of a private room, as in "Here: alice. Offline: dave. Invited: carol."
+func describeReaders(c Call, readers []record.Reader) string {
+	var here []string
+	ops.ViewInChunks(c.View, readers, func(st *fsm.State, some []record.Reader) {
+		for _, r := range some {
+			if r.Status == record.ReaderConnected {
+				here = append(here, withStatusLabels(c.Lang, st, r.Label, r.Owner))
+			}
+		}
+	})
+	text := ""
+	if len(here) > 0 {
+		text = c.Lang.Text("Here: %s.", strings.Join(texts.TruncateList(c.Lang, maxNamesListed, here), c.listSeparator()))
+	}
+	return texts.JoinSentences(text, texts.AbsentReaders(c.Lang, readers, maxNamesListed))
+}
+
+// describeConnected counts and lists the connected members of a room.
+func describeConnected(c Call, place string) string {
 	connected := c.actor().ConnectedMembers(place)
 	if len(connected) == 0 {
-		return answer(c.staleStateWarning() + c.Lang.Text("%s, 0: nobody is connected.", place))
+		return c.Lang.Text("%s, 0: nobody is connected.", place)
 	}
 	listed := make([]string, len(connected)) // only the entries that will be shown are filled in
 	c.View(func(st *fsm.State) {
@@ -108,7 +138,7 @@ func runSlashNames(c Call) Outcome {
 		}
 	})
 	head := c.Lang.Text("%s, %s: ", place, texts.FormatCount(len(connected)))
-	return answer(c.staleStateWarning() + wrapItems(c.Width, 0, head, texts.TruncateList(c.Lang, maxNamesListed, listed), c.listSeparator()))
+	return wrapItems(c.Width, 0, head, texts.TruncateList(c.Lang, maxNamesListed, listed), c.listSeparator())
 }
 
 // withStatusLabels appends the applicable guest, bot and away labels to a nickname.
@@ -122,13 +152,13 @@ func withStatusLabels(l lang.Lang, st *fsm.State, name string, who id.Identity) 
 	case isAway:
 		return l.Text("%s (%s)", name, a.ShortText())
 	}
-	return withGuestOrBotLabel(l, name, who, isBot(st, who))
+	return texts.WithGuestOrBotLabel(l, name, who, isBot(st, who))
 }
 
 // HereIn returns the sorted nicknames of a room's connected members, with labels for guests and bots.
 func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 	for _, n := range ops.ConnectedNicksIn(st, place) {
-		all = append(all, withGuestOrBotLabel(l, st.Lease().Row(n.Key).Display, n.Owner, isBot(st, n.Owner)))
+		all = append(all, texts.WithGuestOrBotLabel(l, st.Lease().Row(n.Key).Display, n.Owner, isBot(st, n.Owner)))
 	}
 	return all
 }
@@ -157,7 +187,7 @@ func formatWhoTableRow(l lang.Lang, u ops.ListedUser) []string {
 	if u.Away != nil {
 		away = texts.RoundedDuration(id.Duration(*u.Away) * id.Millisecond).In(l)
 	}
-	return []string{withGuestOrBotLabel(l, u.Nick, u.Owner, u.Bot), texts.RoundedDuration(u.ConnectedFor).In(l), strings.Join(slices.Compact(nodes), ", "), away}
+	return []string{texts.WithGuestOrBotLabel(l, u.Nick, u.Owner, u.Bot), texts.RoundedDuration(u.ConnectedFor).In(l), strings.Join(slices.Compact(nodes), ", "), away}
 }
 
 // Silence returns the time since the session's node last renewed its lease, or zero if the renewal is not overdue.

@@ -98,7 +98,7 @@ func TestLongListsAreBuiltInBatchesToReleaseStateLock(t *testing.T) {
 		place, starts string
 		looks         int
 	}{
-		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 2 + lease.Groups + 1},
+		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 3 + lease.Groups + 1},
 		"/who":         {"#lobby", "NAME   CONNECTED", lease.Groups + 1},
 		"/rooms":       {"#lobby", "ROOM    YOU ", 5 + 2*2 + lease.Groups}, // two rooms
 		"/op somebody": {"#ops", "No user has the nickname somebody", 1 + 2 + 1 + 3 + 1},

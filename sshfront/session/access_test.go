@@ -329,7 +329,7 @@ func TestRenameToRegisteredNickIsNotShownAsJoin(t *testing.T) {
 		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.apply(fsm.JoinTeam{Nick: nameOf("bob"), Owner: idOf("bob")})
 		r.apply(fsm.JoinTeam{Nick: nameOf("rob"), Owner: idOf("bob")})
-		if !alice.outputContains("bob is now rob") || alice.outputContains("rob joined") {
+		if !alice.outputContains("bob is now rob") || alice.outputContains("rob joined") || alice.outputContains("rob came online") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 	})

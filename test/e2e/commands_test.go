@@ -114,6 +114,7 @@ func runSSHHelpCommands(t *testing.T, d *demoCluster) {
 		"HOST mentions [-f] [--json]": answers("", "mentions"),
 		"HOST rooms [--json]":         answers(`{"room":"#lobby"`, "rooms", "--json"),
 		"HOST who [--json]":           answers("[", "who", "--json"),
+		"HOST members [--json] ROOM":  answers("STATUS", "members", "lobby"),
 		"HOST whois [--json] NAME":    answers(`"nick":"alice"`, "whois", "--json", "alice"),
 		"HOST export":                 answers(`"text":"by ssh"`, "export"),
 		"HOST help [COMMAND]":         answers("--after ID", "help", "tail"),

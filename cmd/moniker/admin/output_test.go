@@ -264,7 +264,7 @@ func TestRoomDetailsOutput(t *testing.T) {
 		"online    alice\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
 		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
-			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
+			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"invited":[],"bans":[],"mutes":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
 	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
@@ -303,6 +303,17 @@ func TestRoomDetailsIncludeReadOnlyMode(t *testing.T) {
 	}
 }
 
+func TestRoomDetailsIncludeInvitedAndLockedOutUsers(t *testing.T) {
+	f := newPopulatedCluster(t)
+	createModeratedRoom(f)
+	f.mustApply(inc2, fsm.Invite{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", Who: mallory})
+	expectOutputContains(t, f.run(80, "room show ops"), 0, "online    alice\ninvited   mallory\nbanned")
+	f.mustApply(inc2, fsm.Ban{What: ban.Out, Subject: string(mallory)})
+	expectOutputContains(t, f.run(80, "room show ops"), 0, "invited   mallory\nlocked    mallory\n")
+	expectOutputContains(t, f.run(80, "room show ops --json"), 0,
+		`"invited":[{"nick":"mallory","identity":"`+string(mallory)+`","connected":false,"operator":false,"locked":true}]`)
+}
+
 func TestRoomDetailsIncludeModerationState(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
@@ -322,7 +333,7 @@ func TestRoomDetailsIncludeModerationState(t *testing.T) {
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
 		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
-			`"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
+			`"invited":[],"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")
 }
 

@@ -152,17 +152,19 @@ type roomDetailsJSON struct {
 	Connected int              `json:"connected"` // members with an open session
 	Newest    timestamp        `json:"newest"`    // time of the newest message; null if there is none
 	People    []roomMemberJSON `json:"people"`
+	Invited   []roomMemberJSON `json:"invited"`
 	Bans      []banJSON        `json:"bans"`
 	Mutes     []banJSON        `json:"mutes"`
 }
 
-// roomMemberJSON is a member of a room.
+// roomMemberJSON is a member of a room, or an invited user.
 type roomMemberJSON struct {
-	Nick        nullString  `json:"nick"` // the user's latest nickname
-	Identity    id.Identity `json:"identity"`
-	Connected   bool        `json:"connected"`
-	Operator    bool        `json:"operator"` // the member is a room operator
-	displayName string      // the nickname, plus the key if another user currently owns that nickname
+	Nick      nullString  `json:"nick"` // the user's latest nickname
+	Identity  id.Identity `json:"identity"`
+	Connected bool        `json:"connected"`
+	Operator  bool        `json:"operator"`         // the member is a room operator
+	Locked    bool        `json:"locked,omitempty"` // the user is locked out at present
+	label     string      // see record.Reader
 }
 
 // membersPerLock is the number of room members copied each time the state lock is acquired.
@@ -176,9 +178,8 @@ func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
 	var found bool
 	var r roomDetailsJSON
 	var now timestamp
-	var members []id.Identity
 	err = c.readState(cmd.Context(), func(s *fsm.State) {
-		now, members = timestamp(s.Clock()), s.Rooms().Crowd(name)
+		now = timestamp(s.Clock())
 		r, found = roomDetails(s, name)
 	})
 	switch {
@@ -190,9 +191,10 @@ func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
 	if archived, err := c.archiveUsageByRoom(cmd.Context()); err == nil {
 		r.setArchiveUsage(archived[name])
 	}
-	r.People = slices.Grow(r.People, len(members)) // preallocate to avoid growing the slice under the lock
-	for batch := range slices.Chunk(members, membersPerLock) {
-		c.node.View(func(s *fsm.State) { r.addMembers(s, batch) })
+	readers := chat.RoomReaders(c.node.View, name)
+	r.People = slices.Grow(r.People, len(readers)) // preallocate to avoid growing the slice under the lock
+	for batch := range slices.Chunk(readers, membersPerLock) {
+		c.node.View(func(s *fsm.State) { r.addReaders(s, batch) })
 	}
 	slices.SortFunc(r.People, func(a, b roomMemberJSON) int {
 		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Identity, b.Identity))
@@ -211,7 +213,8 @@ func roomDetails(s *fsm.State, name string) (roomDetailsJSON, bool) {
 		return roomDetailsJSON{}, false
 	}
 	r := roomDetailsJSON{
-		roomJSON: roomToJSON(s, row), People: []roomMemberJSON{}, Bans: bansInPlace(s, name, ban.Out), Mutes: bansInPlace(s, name, ban.Mute),
+		roomJSON: roomToJSON(s, row), People: []roomMemberJSON{}, Invited: []roomMemberJSON{},
+		Bans: bansInPlace(s, name, ban.Out), Mutes: bansInPlace(s, name, ban.Mute),
 	}
 	if messages := s.History().Last(name, 1); len(messages) > 0 {
 		r.Newest = timestamp(messages[len(messages)-1].Wall)
@@ -219,17 +222,23 @@ func roomDetails(s *fsm.State, name string) (roomDetailsJSON, bool) {
 	return r, true
 }
 
-// addMembers appends a batch of members to r.People and updates r.Connected.
-func (r *roomDetailsJSON) addMembers(s *fsm.State, batch []id.Identity) {
+// addReaders appends a batch of users to r.People or r.Invited, and updates r.Connected.
+func (r *roomDetailsJSON) addReaders(s *fsm.State, batch []record.Reader) {
 	operators := s.RoomOperators(r.Room)
-	for _, who := range batch {
-		p, _ := s.People().Get(who)
-		connected := s.Lease().Present(who)
-		if connected {
+	for _, reader := range batch {
+		p, _ := s.People().Get(reader.Owner)
+		user := roomMemberJSON{
+			Nick: nullString(p.Nick), Identity: reader.Owner, Connected: s.Lease().Present(reader.Owner),
+			Operator: slices.Contains(operators, reader.Owner), Locked: reader.Status == record.ReaderLocked, label: reader.Label,
+		}
+		if !s.Rooms().In(r.Room, reader.Owner) {
+			r.Invited = append(r.Invited, user)
+			continue
+		}
+		r.People = append(r.People, user)
+		if user.Connected {
 			r.Connected++
 		}
-		operator := slices.Contains(operators, who)
-		r.People = append(r.People, roomMemberJSON{Nick: nullString(p.Nick), Identity: who, Connected: connected, Operator: operator, displayName: chat.ToldApart(s, who, p.Nick)})
 	}
 }
 
@@ -281,18 +290,20 @@ type nickGroup struct {
 }
 
 func roomNickGroups(r roomDetailsJSON) []nickGroup {
-	people := func(match func(roomMemberJSON) bool) (names []string) {
-		for _, p := range r.People {
+	people := func(all []roomMemberJSON, match func(roomMemberJSON) bool) (names []string) {
+		for _, p := range all {
 			if match(p) {
-				names = append(names, safe.Line(p.name()))
+				names = append(names, safe.Line(p.label))
 			}
 		}
 		return names
 	}
 	return []nickGroup{
-		{"mods", people(func(p roomMemberJSON) bool { return p.Operator })},
-		{"online", people(func(p roomMemberJSON) bool { return p.Connected })},
-		{"offline", people(func(p roomMemberJSON) bool { return !p.Connected })},
+		{"mods", people(r.People, func(p roomMemberJSON) bool { return p.Operator })},
+		{"online", people(r.People, func(p roomMemberJSON) bool { return p.Connected })},
+		{"offline", people(r.People, func(p roomMemberJSON) bool { return !p.Connected })},
+		{"invited", people(r.Invited, func(roomMemberJSON) bool { return true })},
+		{"locked", people(slices.Concat(r.People, r.Invited), func(p roomMemberJSON) bool { return p.Locked })},
 		{"banned", formatBans(r.Bans)},
 		{"muted", formatBans(r.Mutes)},
 	}
@@ -305,13 +316,6 @@ func formatBans(all []banJSON) []string {
 		names = append(names, safe.Line(b.targetName())+" ("+b.timeLeft()+")")
 	}
 	return names
-}
-
-func (n roomMemberJSON) name() string {
-	if n.Nick == "" {
-		return shortKey(n.Identity)
-	}
-	return n.displayName
 }
 
 // joinNamesToWidth joins as many names as fit in width terminal cells, but at least one. It summarizes the rest as

@@ -128,6 +128,7 @@ func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	for {
 		page, err := c.Do(ctx, r)
 		all.Places, all.Users = append(all.Places, page.Places...), append(all.Users, page.Users...)
+		all.Readers = append(all.Readers, page.Readers...)
 		r.Page = page.Next
 		if err != nil || r.Page == "" {
 			return all, err

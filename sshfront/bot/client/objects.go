@@ -106,6 +106,7 @@ type Event struct {
 	Places     []Place    `json:"places"` // also set in "skipped" events
 	Positions  []Position `json:"positions"`
 	Users      []User     `json:"users"`
+	Readers    []Reader   `json:"readers"`
 	Bans       []Ban      `json:"bans"`
 	Next       string     `json:"next"`
 	Missing    bool       `json:"missing"`
@@ -175,6 +176,15 @@ type Position struct {
 	ToOwner string `json:"to_owner"`
 	Read    string `json:"read"`
 	TimeUS  int64  `json:"time_us"`
+}
+
+// Reader is a user who is a member of a private room or may join it.
+type Reader struct {
+	Nick   string `json:"nick"`
+	Label  string `json:"label"` // Nick, plus a prefix of the key if Nick could mean another user
+	Owner  string `json:"owner"`
+	Status string `json:"status"` // "connected", "offline", "invited" or "locked"
+	Bot    bool   `json:"bot"`
 }
 
 // User describes a nickname and its owner.

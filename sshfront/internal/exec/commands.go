@@ -57,6 +57,11 @@ A room that is open to you is joined at the first message.`,
 			name: "who", args: "[--json]", summary: "list the connected users", run: command.who,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
+		{
+			name: "members", args: "[--json] ROOM", summary: "list who reads a room", run: command.members,
+			help: `A private room lists all its readers: connected, offline and invited users, and
+those who are locked out. An open room lists its connected members.`,
+		},
 		{name: "whois", args: "[--json] NAME", summary: "show who owns a nickname", run: command.whois},
 		{name: "export", summary: "print all your data as JSON lines", help: exportHelp, run: command.export},
 		{name: "admin", args: "...", summary: "manage the cluster (operators only)", prose: true, run: command.runAdmin},

@@ -13,7 +13,10 @@ import (
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
@@ -75,6 +78,42 @@ func (c command) who() int {
 		rows = append(rows, []string{name, since, nodes, away})
 	}
 	return c.printTable([]render.Column{{Title: "NAME"}, {Title: "SINCE (UTC)"}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
+}
+
+// members lists the readers of a private room, or the connected members of a public room.
+func (c command) members() int {
+	asJSON := false
+	args, exit, ok := c.parseOptions(func(f *pflag.FlagSet) {
+		f.BoolVar(&asJSON, "json", false, "print one JSON object a line")
+	}, 1, 1)
+	if !ok {
+		return exit
+	}
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
+	actor := c.Client.Actor()
+	place, err := ops.ParseRoom(args[0])
+	if err == nil {
+		place, err = placeOrJoinHint(actor.ResolveReadablePlace(place))
+	}
+	if err != nil {
+		return c.refuse("%v", err)
+	}
+	all := actor.PrivateRoomReaders(place)
+	if all == nil {
+		for _, u := range actor.Users(actor.ConnectedMembers(place)) {
+			all = append(all, record.Reader{Nick: u.Nick, Label: u.Nick, Owner: u.Owner, Status: record.ReaderConnected, Bot: u.Bot})
+		}
+	}
+	if asJSON {
+		return c.printJSONLines(len(all), func(i int) any { return all[i] })
+	}
+	var rows [][]string
+	for _, r := range all {
+		rows = append(rows, []string{texts.WithGuestOrBotLabel(lang.English, r.Label, r.Owner, r.Bot), r.Status})
+	}
+	return c.printTable([]render.Column{{Title: "NAME"}, {Title: "STATUS"}}, rows)
 }
 
 // rooms lists the rooms that are visible to the user, in byte order.

@@ -2,6 +2,7 @@ package exec_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -94,7 +95,7 @@ func TestSendCommandDoesNotAnnounceLoginOrLogout(t *testing.T) {
 	bob.Type("that is all\r")
 	s := bob.WaitForText("bob  that is all")
 	_, after, _ := strings.Cut(s, "build 0")
-	if !strings.Contains(s, "ci joined") || strings.Contains(after, "joined") || strings.Contains(s, "left") || strings.Count(s, "ci  build") != 5 {
+	if !strings.Contains(s, "ci joined") || strings.Contains(after, "joined") || departureOrLogin.MatchString(s) || strings.Count(s, "ci  build") != 5 {
 		t.Errorf("bob sees\n%s", s)
 	}
 	before := len(bob.Out.String())
@@ -102,7 +103,7 @@ func TestSendCommandDoesNotAnnounceLoginOrLogout(t *testing.T) {
 		t.Fatalf("%d %q", status, err)
 	}
 	bob.WaitForText("from a script")
-	if s := bob.Out.String()[before:]; strings.Contains(s, "terminal") || strings.Contains(s, "joined") || strings.Contains(s, "left") {
+	if s := bob.Out.String()[before:]; strings.Contains(s, "terminal") || strings.Contains(s, "joined") || departureOrLogin.MatchString(s) {
 		t.Errorf("bob sees\n%s", s)
 	}
 }
@@ -119,7 +120,7 @@ func TestTerminalLoginIsAnnouncedEvenIfUserRanSendCommandBefore(t *testing.T) {
 	bob.Type("hello\r")
 	alice.WaitForText("bob  hello")
 	bob.WaitForText("bob  hello")
-	if s := bob.Out.String()[before:]; !strings.Contains(s, "alice joined") {
+	if s := bob.Out.String()[before:]; !strings.Contains(s, "alice came online") {
 		t.Errorf("bob sees\n%s", s)
 	}
 }
@@ -205,3 +206,5 @@ func TestIdempotencyKeyIsScopedToRoom(t *testing.T) {
 		}
 	}
 }
+
+var departureOrLogin = regexp.MustCompile(`left|went offline|came online`)

@@ -52,13 +52,13 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	log := st.OwnerLog().Of(n.Key)
 	switch left := a.FormatDayAndTime(p.Wall); {
 	case st.Lease().Name(n.Key).State != lease.Free:
-		return lang.New("%s left at %s, and another user has the nickname %s now.", former.Name, left, p.Nick)
+		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Name, left, p.Nick)
 	case len(log) == 0 || log[len(log)-1].Why != turn.GraceOver:
-		return lang.New("%s left at %s and no longer has a nickname.", former.Name, left)
+		return lang.New("%s went offline at %s and no longer has a nickname.", former.Name, left)
 	case shared == "":
-		return lang.New("%s left at %s and has not registered. Direct messages reach an offline user only after /register.", former.Name, left)
+		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register.", former.Name, left)
 	default:
-		return lang.New("%s left at %s and has not registered. Direct messages reach an offline user only after /register. To leave a message, mention %s in %s.",
+		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register. To leave a message, mention %s in %s.",
 			former.Name, left, p.Nick, shared)
 	}
 }

@@ -22,7 +22,7 @@
 //	names.go       parses nicknames and room names
 //	users.go       resolves a nickname to a user; departed.go explains why it has no owner
 //	places.go      resolves an argument to a place
-//	lists.go       lists users, rooms and bans as records
+//	lists.go       lists users, rooms and bans as records; readers.go decides who is listed as a reader of a room
 //	messages.go    post, edit, delete, react; notes.go and here.go report who will not see a message
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room

@@ -139,10 +139,12 @@ func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Stat
 func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 	n, err := parseName(name)
 	if now := st.Lease().Name(n.Key); err == nil && now.State != lease.Free && now.Owner != who {
-		return name + " (" + id.Short(who) + ")"
+		return nickWithKey(name, who)
 	}
 	return name
 }
+
+func nickWithKey(name string, who id.Identity) string { return name + " (" + id.Short(who) + ")" }
 
 // MayLogInAs reports whether a key may log in under an SSH user name. An operator's key may use any name, because
 // operators must be able to administer the cluster whatever their local user name is. It ignores bans, so that a

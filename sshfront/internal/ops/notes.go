@@ -16,6 +16,7 @@ import (
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/nick"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
@@ -161,6 +162,9 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 	}
 	p, _ := st.People().Get(r.ID)
 	_, _, private := room.Partners(place)
+	if readerStatus(st, place, r.ID) == record.ReaderInvited {
+		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", r.Name, place), nil
+	}
 	if !private && !st.Rooms().In(place, r.ID) {
 		return a.Lang.Text("%s is not in %s and will not see this.", r.Name, place), nil // always warn, because the user never gets the message
 	}
@@ -177,7 +181,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
 	}
 	if !online.Connected(st, r.ID) {
-		return a.Lang.Text("%s left at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+		return a.Lang.Text("%s disconnected at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
 		if st.Profiles().Of(a.Who).Ignoring(r.ID) {

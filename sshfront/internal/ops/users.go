@@ -79,7 +79,8 @@ func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
 
 // ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. A
 // nickname without an owner resolves to the member who last owned it, or else to the last user who posted in the room
-// under that nickname. A key prefix also identifies a member.
+// under that nickname. A key prefix also identifies a member. Invited users count as members here, so that every
+// invitation can be withdrawn.
 func (a Actor) ResolveMember(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
@@ -166,7 +167,7 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 // membersByKey returns the members of the actor's room who match a key prefix. The prefix is compared with each
 // member's identity and with the key that /whois shows.
 func (a Actor) membersByKey(prefix string) []User {
-	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return st.Rooms().Crowd(a.Place) })
+	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return membersAndInvitees(st, a.Place) })
 	var found []id.Identity
 	ViewInChunks(a.View, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
@@ -185,7 +186,7 @@ func (a Actor) membersFormerlyNamed(name string, owner id.Identity) []User {
 	n, _ := nick.Parse(name)
 	a.View(func(st *fsm.State) {
 		if st.Rooms().Size(a.Place) <= MaxMembersScanned {
-			members = st.Rooms().Crowd(a.Place)
+			members = membersAndInvitees(st, a.Place)
 			return
 		}
 		for _, en := range st.OwnerLog().Of(n.Key) {

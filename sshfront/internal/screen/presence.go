@@ -31,21 +31,48 @@ type userPresence struct {
 	first, last PresenceChange
 }
 
-// PresenceChange specifies whether a user joined or left.
+// PresenceChange is a change of a user's membership or connection.
 type PresenceChange byte
 
 // The kinds of presence change.
 const (
 	Joined PresenceChange = iota + 1
 	Left
+	CameOnline
+	WentOffline
 )
+
+// asMembership returns Joined for any arrival, and Left for any departure.
+func (m PresenceChange) asMembership() PresenceChange {
+	if m == Joined || m == CameOnline {
+		return Joined
+	}
+	return Left
+}
+
+func (m PresenceChange) isMembership() bool { return m == Joined || m == Left }
+
+// merge records a later change. A change of the connection never hides a change of the membership, which decides who
+// reads the room.
+func (u *userPresence) merge(m PresenceChange) {
+	switch {
+	case m.isMembership() && !u.first.isMembership():
+		u.first, u.last = m, m
+	case !m.isMembership() && u.last == Left:
+	case m == CameOnline && u.first.isMembership():
+		u.last = Joined
+	default:
+		u.last = m
+	}
+}
 
 // add records that a user joined or left. It returns false if the line is full.
 func (c *presenceLine) add(who id.Identity, nick string, m PresenceChange) bool {
 	i := slices.IndexFunc(c.users, func(o userPresence) bool { return o.who == who })
 	switch {
 	case i >= 0:
-		c.users[i].nick, c.users[i].last = nick, m
+		c.users[i].nick = nick
+		c.users[i].merge(m)
 	case len(c.users) == maxUsersPerLine:
 		return false
 	default:
@@ -81,6 +108,16 @@ func formatPresenceChanges(l lang.Lang, users string, moves [2]PresenceChange) s
 		return l.Text("%s joined and left", users)
 	case [2]PresenceChange{Left, Joined}:
 		return l.Text("%s left and came back", users)
+	case [2]PresenceChange{Joined, WentOffline}, [2]PresenceChange{Left, WentOffline}:
+		return l.Text("%s joined and went offline", users)
+	case [2]PresenceChange{CameOnline, CameOnline}:
+		return l.Text("%s came online", users)
+	case [2]PresenceChange{CameOnline, WentOffline}:
+		return l.Text("%s came online and went offline", users)
+	case [2]PresenceChange{WentOffline, CameOnline}:
+		return l.Text("%s went offline and came back", users)
+	case [2]PresenceChange{WentOffline, WentOffline}:
+		return l.Text("%s went offline", users)
 	}
 	return l.Text("%s left", users)
 }
@@ -101,6 +138,9 @@ func formatNickList(l lang.Lang, names []string) string {
 func (s *Screen) ShowPresence(who id.Identity, nick string, at id.Wall, m PresenceChange) {
 	if !s.Prefs.joins {
 		return
+	}
+	if !s.HasViewer() { // Programs parse these lines, and know only "joined" and "left".
+		m = m.asMembership()
 	}
 	c := &s.presence
 	if !c.add(who, nick, m) {

@@ -19,13 +19,16 @@ func TestPresenceLineFormatsJoinsAndLeaves(t *testing.T) {
 		"+a +b +c +d +e +f +g +h":     "a, b, c, d, e, f, g and h joined",
 		"+a +b +c +d +e +f +g +h +i":  "a, b, c, d, e, f, g and 2 more joined",
 		"-a -b -c -d -e -f -g -h -i ": "a, b, c, d, e, f, g and 2 more left",
+		">a <b -c":                    "a came online, b went offline, c left",
+		">a <a <b >b":                 "a came online and went offline, b went offline and came back",
+		"+a <a":                       "a joined and went offline",
+		"-a +a <a":                    "a joined and went offline",
+		"+a <a >a >b +b":              "a and b joined",
+		">a -a <b -b -c <c -d >d":     "a, b, c and d left",
 	} {
 		var c presenceLine
 		for word := range strings.FieldsSeq(moves) {
-			m := Joined
-			if word[0] == '-' {
-				m = Left
-			}
+			m := map[byte]PresenceChange{'+': Joined, '-': Left, '>': CameOnline, '<': WentOffline}[word[0]]
 			c.add(id.Identity(word[1:]), word[1:], m)
 		}
 		if got := c.text(lang.English); got != want {

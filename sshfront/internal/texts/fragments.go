@@ -150,3 +150,24 @@ func TruncateList(l lang.Lang, n int, list []string) []string {
 func ExplainTooLong(subject any, length, limit int) *lang.Phrase {
 	return lang.New("%s can have at most %s characters. Yours has %s.", subject, FormatCount(limit), FormatCount(length))
 }
+
+// WithGuestOrBotLabel appends "(guest)" or "(bot)" to a nickname if applicable. The labels cannot be spoofed, because
+// a nickname cannot contain them.
+func WithGuestOrBotLabel(l lang.Lang, name string, who id.Identity, bot bool) string {
+	if who.Guest() {
+		return l.Text("%s (guest)", name)
+	}
+	if bot {
+		return l.Text("%s (bot)", name)
+	}
+	return name
+}
+
+// JoinSentences joins two sentences with a space. It omits the space after a Chinese full stop, which includes its
+// own spacing. Either sentence may be empty.
+func JoinSentences(first, second string) string {
+	if first == "" || second == "" || strings.HasSuffix(first, "。") {
+		return first + second
+	}
+	return first + " " + second
+}

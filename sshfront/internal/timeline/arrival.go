@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -101,9 +102,12 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.largeRoomSize = n
 		} else {
 			a.onlineNicks = chat.HereIn(l, st, place)
+			// Both lists come from one state, so that a user who is just connecting is in one of them.
+			user := ops.Actor{Who: who, View: func(f func(*fsm.State)) { f(st) }}
+			a.about = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
 		}
 		if r, is := st.Rooms().Room(place); is {
-			a.about = chat.AboutIn(l, st, r)
+			a.about = joinLines(a.about, chat.AboutIn(l, st, r))
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))

@@ -89,12 +89,14 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		t.unread.applyMembershipChange(e, t.Place)
 	}
 	switch e.Kind {
-	case turn.Granted, turn.RoomJoined:
+	case turn.RoomJoined:
+		t.showPresence(e, screen.Joined)
+	case turn.Granted:
 		if !isPartOfRename(events[i:], e) {
-			t.showPresence(e, screen.Joined)
+			t.showPresence(e, screen.CameOnline)
 		}
 	case turn.Freed, turn.Reserved, turn.Graced:
-		t.showPresence(e, screen.Left)
+		t.showPresence(e, screen.WentOffline)
 	case turn.RoomParted:
 		if e.Why == 0 { // A forced removal is shown by showNotice.
 			t.showPresence(e, screen.Left)
@@ -119,14 +121,14 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		case mine && e.Session != session:
 			t.screen.ShowSystem(t.terminals.terminalReconnectedNotice(t.screen.Prefs.Lang, e), false)
 		case !isPartOfRename(events[i:], e):
-			t.showPresence(e, screen.Joined)
+			t.showPresence(e, screen.CameOnline)
 		}
 	case turn.NodeDown:
 		t.terminals.recordNodeDown(e)
 	case turn.Detached:
 		switch {
 		case !mine:
-			t.showPresence(e, screen.Left)
+			t.showPresence(e, screen.WentOffline)
 		case e.Session == session:
 		case t.terminals.programs[e.Session]:
 			delete(t.terminals.programs, e.Session)
@@ -159,7 +161,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 }
 
 func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
-	if m == screen.Joined {
+	if !t.screen.HasViewer() && (m == screen.Joined || m == screen.CameOnline) { // A terminal merges the two events itself.
 		now := joinDedupKey{e.ID.Index, e.Identity}
 		if t.lastJoin == now {
 			return

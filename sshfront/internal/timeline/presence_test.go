@@ -28,24 +28,24 @@ Welcome, alice. /help lists the commands. Times are UTC (/set zone).
 #lobby alice> hm`)
 	bob.Type("/quit\r")
 	bob.WaitExit()
-	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
+	alice.WaitForScreen(head + `10:30       --  bob joined and went offline, carol joined
 #lobby alice> hm`)
 	carol.Type("only us\r")
-	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
+	alice.WaitForScreen(head + `10:30       --  bob joined and went offline, carol joined
 10:30    carol  only us
 #lobby alice> hm`)
 	w.AdvanceAndRenew(id.Minute)
 	carol.Type("\x04")
 	carol.WaitExit() // No leave is shown yet, because she may reconnect during the grace period.
 	h.LogInToLobby("dave")
-	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
+	alice.WaitForScreen(head + `10:30       --  bob joined and went offline, carol joined
 10:30    carol  only us
 10:31       --  dave joined
 #lobby alice> hm`)
 	w.AdvanceAndRenew(11 * id.Minute)
-	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
+	alice.WaitForScreen(head + `10:30       --  bob joined and went offline, carol joined
 10:30    carol  only us
-10:31       --  dave joined, carol left
+10:31       --  dave joined, carol went offline
 #lobby alice> hm`)
 }
 

@@ -61,7 +61,7 @@ func TestDirectMessageNeverReachesNewNicknameOwner(t *testing.T) {
 	bob.WaitExit()
 	fakecluster.WaitUntil(t, "free", func() bool { return w.NickStatus("robert").State == lease.Free })
 	alice.Type("are you there\r")
-	alice.WaitForText("robert left at ")
+	alice.WaitForText("robert went offline at ")
 	alice.WaitForText("@robert alice> are you there")
 	mallory.Type("/names\r")
 	mallory.WaitForText("#lobby, 2:")

@@ -10,6 +10,7 @@ import (
 
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/record"
 )
 
 // lookUpRoom fetches a room's details from the cluster. It returns the zero Place if the user can see no such room.
@@ -99,14 +100,30 @@ func (s *session) showOwnJoin(joined ircmsg.Message, p client.Place) {
 	if s.caps[capMarker] {
 		s.markers.fetchAndSend(s, channel)
 	}
-	s.listNames(channel, p.Private)
+	readers := s.listNames(channel, p.Private)
 	s.reply("366", channel, "End of /NAMES list")
+	s.showAbsentReaders(channel, readers)
+}
+
+// showAbsentReaders sends a notice with the readers of a private room that a NAMES reply omits.
+func (s *session) showAbsentReaders(channel string, readers []client.Reader) {
+	slices.SortStableFunc(readers, func(a, b client.Reader) int { return cmp.Compare(foldName(a.Nick), foldName(b.Nick)) })
+	var absent []string
+	for _, r := range readers {
+		if r.Status != record.ReaderConnected {
+			absent = append(absent, r.Label+" ("+r.Status+")")
+		}
+	}
+	if len(absent) > 0 {
+		s.sendNotice(channel, channel+" is private. Other readers: "+strings.Join(absent, ", ")+".")
+	}
 }
 
 // listNames sends a channel's connected members as a NAMES reply, and replaces the roster's member list with them.
-func (s *session) listNames(channel string, private bool) {
+// It returns the room's readers if the room is private.
+func (s *session) listNames(channel string, private bool) []client.Reader {
 	if s.roster.channels[channel] == nil {
-		return
+		return nil
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
 	s.syncNicks(found.Users)
@@ -143,6 +160,7 @@ func (s *session) listNames(channel string, private bool) {
 			s.roster.remove(channel, owner)
 		}
 	}
+	return found.Readers
 }
 
 func (s *session) showTopic(p client.Place) {
@@ -266,7 +284,8 @@ func (s *session) handleTopic(l line) {
 func (s *session) handleNames(l line) {
 	for channel := range strings.SplitSeq(l.param(0), ",") {
 		p := s.lookUpRoom(channel)
-		s.listNames(p.Room, p.Private)
+		readers := s.listNames(p.Room, p.Private)
+		defer s.showAbsentReaders(p.Room, readers) // clients print the names at the end of the list
 		if p.Room != "" && !p.Joined {
 			s.sendNotice("", "Only members see who is in "+p.Room+".")
 		}
