@@ -95,6 +95,7 @@ func TestTailFollowDoesNotAffectLastSeenOrAwayStatus(t *testing.T) {
 		alice.Type("/join #ops\r")
 		s.WaitIdle()
 		s.Post("bob", "ops", "good night")
+		s.WaitIdle()
 		alice.Type("/away dinner\r")
 		s.Wait(5 * time.Second)
 		alice.Client.Close()

@@ -159,7 +159,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 		t.screen.ShowResponse(texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	news := lang.New("%s you have not seen", r.countPhrase())
-	if before.Left != 0 {
+	if before.Left != 0 && r.old < len(r.lines) && r.lines[r.old].Wall >= before.Left { // An unattended terminal leaves older messages unread.
 		news = lang.New("%s since you left at %s", r.countPhrase(), t.screen.FormatTime(before.Left))
 	}
 	t.showRecap(r, news, false, cause)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
@@ -307,4 +308,18 @@ func TestOrdinaryMessageIsReadAtNextKeyUnlessTheClientIsAProgram(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLoginDoesNotDateUnreadMessagesAfterTheLogout(t *testing.T) {
+	withTerminalFixture(t, func(d *terminalFixture) {
+		d.press("hello\r")
+		d.postFiller("ops", 2)
+		d.Wait(5 * time.Second)
+		d.Cluster.AdvanceAndRenew(id.Minute)
+		d.alice.Client.Close()
+		d.WaitIdle()
+		if out := d.logIn(); !strings.Contains(out, "2 messages you have not seen") {
+			d.Errorf("the login shows\n%s", out)
+		}
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -92,8 +91,8 @@ func TestReplyKeyDuringFailoverMeansTheScreenBeforeIt(t *testing.T) {
 		o.Press(o.Bob, "deploy?\r")
 		o.Press(alice, replyKey)
 		alice.MakeNodeReachable("n2")
-		time.Sleep(10 * time.Second)
-		o.Press(alice, "yes\r")
+		alice.WaitForText("reconnected")
+		o.Press(alice, "", "yes\r")
 		checkReplies(o, "@bob: secret? > yes")
 	})
 }
@@ -117,7 +116,7 @@ func TestResumeAfterKickShowsTheNewPlace(t *testing.T) {
 		alice.MakeNodeUnreachable("n1")
 		o.Press(o.Bob, "/join #ops\r", "/kick alice\r")
 		alice.MakeNodeReachable("n1")
-		time.Sleep(10 * time.Second)
+		alice.WaitForText("reconnected")
 		if _, after, _ := strings.Cut(alice.Out.String(), "reconnecting"); !strings.Contains(after, "old news") {
 			o.T.Errorf("#dev is not shown in %q", after)
 		}

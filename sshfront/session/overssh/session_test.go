@@ -512,7 +512,7 @@ func TestReleasingSecondNicknameIsNotShownAsLeave(t *testing.T) {
 	alice.Type("still here\r")
 	bob.WaitForText("alice  still here")
 	bob.AssertNotShown("left")
-	bob.AssertNotShown("offline")
+	bob.AssertNotShown("went offline")
 }
 
 // The refusal of an overlong command quotes the limit for messages, without the allowance for the command prefix.

@@ -1,8 +1,7 @@
-package timeline_test
+package overssh
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -36,10 +35,7 @@ func TestPrivateRoomShowsItsReadersAndHowTheyLeave(t *testing.T) {
 			enter(alice, "/names", "/join #lobby", "/join #hr", "carol, dave: hello")
 			enter(h.LogIn("dave"), "")
 			_, got, _ := strings.Cut(alice.ScreenWithSize(width, height), "#hr alice> /private\n")
-			want, err := os.ReadFile(fmt.Sprintf("testdata/readers-%d.txt", width))
-			if err != nil || got+"\n" != string(want) {
-				t.Errorf("at %d columns (%v):\n%s\nwant:\n%s", width, err, got, want)
-			}
+			checkGolden(t, fmt.Sprint("readers-", width), got+"\n")
 		})
 	}
 }
