@@ -130,6 +130,8 @@ func TestOnlyOutputConfirmedByClientIsMarkedRead(t *testing.T) {
 		tap.Pause()
 		bob.Type("unseen\r")
 		bob.WaitForText("bob  unseen")
+		synctest.Wait()
+		alice.Type("x")
 		fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("alice").State == lease.Grace })
 		w.N1.View(func(st *fsm.State) {
 			at := st.Rooms().ReadAt(room.Participant{Place: room.Lobby, Who: testkey.ID("alice")})

@@ -57,7 +57,7 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	wantReply("alice", "/release zed", "No user has the nickname zed.")
 	w.quit("alice")
 	wantState(lease.Reserved)
-	wantReply("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
+	wantReply("bob", "/whois alice", "alice   not connected, went offline at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
 		"\n  name    registered, kept for 90 d more unless its owner returns")
 	wantReply("bob", "/msg alice hello", "alice is offline and will see this at the next login.")
 	w.connectWithIdentity("al", identityOf("alice"), 1)

@@ -300,3 +300,16 @@ func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.
 func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {
 	return lastUndeletedMessages(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
 }
+
+// ToldApart disambiguates a user's former nickname. If another user currently owns the nickname, it appends a prefix
+// of the given user's key fingerprint.
+//
+// Deprecated: RoomReaders returns such nicknames as labels.
+func ToldApart(st *fsm.State, who id.Identity, name string) string {
+	return ops.DisambiguateNick(st, who, name)
+}
+
+// AboutIn returns a room's topic and restrictions in the form that scripts parse.
+//
+// Deprecated: Use DescribeRoom.
+func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string { return DescribeRoom(l, st, r, false) }

@@ -32,12 +32,6 @@ func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	return ops.WithCompatibleSkeletons(st, who, n)
 }
 
-// ToldApart disambiguates a user's former nickname. If another user currently owns the nickname, it appends a prefix
-// of the given user's key fingerprint.
-func ToldApart(st *fsm.State, who id.Identity, name string) string {
-	return ops.DisambiguateNick(st, who, name)
-}
-
 // EmptiedBy returns the rooms whose messages would all be erased if the user left. These are the rooms that have a
 // retention period and would close because the user is their last member.
 func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) {

@@ -29,6 +29,7 @@ func TestHistoryReturnsLastMessages(t *testing.T) {
 
 func TestHistoryIncludesRoomAndDirectMessages(t *testing.T) {
 	w := newTestCluster(t, 1)
+	w.isScript = true
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
 	}
@@ -56,6 +57,7 @@ func TestHistoryIncludesRoomAndDirectMessages(t *testing.T) {
 
 func TestHistoryReturnsNewestMessagesAcrossConversations(t *testing.T) {
 	w := newTestCluster(t, 1)
+	w.isScript = true
 	w.connect("alice", 1)
 	var want []string
 	for n := range 40 {

@@ -36,12 +36,23 @@ func runSlashPick(c Call) Outcome {
 	return pickMessage(c, m)
 }
 
+// pickLowestMessage selects the lowest message on the screen. If that message is deleted or too old, the user still
+// goes to its place, where the answer belongs.
 func pickLowestMessage(c Call) Outcome {
 	m, err := loadMessage(c, c.Target.Lowest)
+	var out Outcome
 	if err != nil {
-		return c.errorOutcome(err)
+		out = c.errorOutcome(err)
+	} else {
+		out = pickMessage(c, m)
 	}
-	return pickMessage(c, m)
+	if !out.Refused {
+		return out
+	}
+	if partner := c.actor().WithPlace(m.Place).PartnerNick; partner != "" || room.Valid(m.Place) {
+		return Outcome{Go: m.Place, With: partner, Answer: out.Answer}
+	}
+	return c.refusef("%s Alt-Down selects the last message here.", out.Answer)
 }
 
 // pickMessage goes to the place of a message, and selects it.
@@ -66,16 +77,21 @@ func loadSearchHit(c Call, n int) (Said, error) {
 	return loadMessage(c, at)
 }
 
-// loadMessage returns a message of any age from any of the user's places.
+// loadMessage returns a message of any age from any of the user's places. For a deleted message, it returns the place
+// and an error.
 func loadMessage(c Call, at id.Event) (Said, error) {
 	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
 		return Said{}, missing.ExplainUnavailable()
 	}
-	if len(rows) == 0 || rows[0].Deleted() {
-		return Said{}, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
+	var m Said
+	if len(rows) > 0 {
+		m = chathistory.MessagesWithPlaces(rows)[0]
 	}
-	return chathistory.MessagesWithPlaces(rows)[0], nil
+	if m.Deleted() {
+		return m, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
+	}
+	return m, nil
 }
 
 // resolveSlashPickArgument returns the search hit, mention or direct message that the argument of /pick refers to. It

@@ -316,7 +316,7 @@ func runTopic(c Call) Outcome {
 	c.View(func(st *fsm.State) {
 		if st.Rooms().In(c.Place, c.Who) {
 			r, _ = st.Rooms().Room(c.Place)
-			about = describeRoom(c.Lang, st, r, !c.hasTerminal())
+			about = DescribeRoom(c.Lang, st, r, c.AtScreen)
 		}
 	})
 	currentTopic := answer(c.staleStateWarning() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
@@ -336,16 +336,13 @@ func runTopic(c Call) Outcome {
 	return c.toOutcome(c.actor().SetTopic(text))
 }
 
-// AboutIn returns the description that users see when they enter a room, which includes its topic and restrictions.
-// It returns "" if there is nothing to show.
-func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string { return describeRoom(l, st, r, false) }
-
-// describeRoom returns a room's topic and restrictions. forScript selects the form of the topic that scripts parse.
-func describeRoom(l lang.Lang, st *fsm.State, r room.Room, forScript bool) string {
+// DescribeRoom returns a room's topic and restrictions, or "" if it has none. Unless atScreen is true, the topic has
+// the form that scripts parse.
+func DescribeRoom(l lang.Lang, st *fsm.State, r room.Room, atScreen bool) string {
 	var lines []string
 	switch {
 	case r.Topic.Text == "":
-	case forScript:
+	case !atScreen:
 		lines = append(lines, l.Text("%s is about: %s (%s)", r.Name, r.Topic.Text, r.Topic.Nick))
 	default:
 		lines = append(lines, l.Text("Topic: %s (%s)", r.Topic.Text, r.Topic.Nick))

@@ -19,6 +19,8 @@ import (
 // testCluster simulates a cluster with a single copy of the state machine. Its nodes are named n1, n2 and so on. Its
 // clock starts at 10:30 on 6 January 2026.
 type testCluster struct {
+	isScript bool // commands come from a script instead of a screen
+
 	*memlog.Log
 	t     testing.TB
 	users map[string]*testUser
@@ -198,7 +200,7 @@ func (w *testCluster) newCall(name string) Call {
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
 	c.Now, c.Searched, c.Archive = w.Wall(), u.searched, &w.Archive
 	c.Bookmark = u.bookmark
-	c.Person = true
+	c.Person, c.AtScreen = true, !w.isScript
 	c.View = func(f func(*fsm.State)) { f(w.State) }
 	return c
 }

@@ -50,7 +50,9 @@ func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
 func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 	open, same := n.checkCurrentPlace()
 	if !open || !same {
-		if !open {
+		if open { // The messages of the room must not continue those of an earlier room with its name.
+			n.timeline.Place = ""
+		} else {
 			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
 		}
 		n.queue.LosePlace()

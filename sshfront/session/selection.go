@@ -42,7 +42,8 @@ type messageSelector struct {
 // reconnecting.
 //
 // A new selection begins at the lowest message on the screen. If that message is not in the current place, -1 only
-// returns true, so that the caller goes there, and 1 selects the newest message of the current place.
+// returns true, so that the caller goes there. 1 selects the newest message of the current place, unless that is the
+// lowest.
 func (p *messageSelector) moveSelection(dir int, away bool) (elsewhere bool) {
 	target, shown := p.prompt.Target(), p.view.Target()
 	if target.Whole { // The prompt holds an edit of the selected message, so the selection must not move.
@@ -61,9 +62,9 @@ func (p *messageSelector) moveSelection(dir int, away bool) (elsewhere bool) {
 		if isHere || dir < 0 {
 			i += dir
 		}
-	case isHere && dir > 0:
+	case isHere && dir > 0 && i == len(messages)-1:
 		return false
-	case isHere:
+	case isHere && dir < 0:
 	case dir < 0 && !shown.Lowest.IsZero():
 		return true
 	default:

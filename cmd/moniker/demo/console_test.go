@@ -224,7 +224,7 @@ func TestRemovedNodeIsNotRestarted(t *testing.T) {
 
 	s = startInPTY(t, "moniker", "xterm", command...)
 	s.expect(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes on this machine`)
-	s.expect(`or here: kill (2, start 2, pause 2, cut 3|3, start 3, pause 3, cut 2), heal\r`)
+	s.expect(`Type kill (2 here, and then start 2|3 here, and then start 3)\.`)
 	s.expect(`n2( leader)?, n3( leader)?> `)
 	s.sendKeys("kill 1\r")
 	s.expect(`n1 was removed from the cluster and is not started again\.\r`)

@@ -40,7 +40,7 @@ type Config struct {
 // Tracker holds the read positions of one terminal. Only the goroutine that runs the session may use it.
 type Tracker struct {
 	config Config
-	place  string // the current place
+	place  string // the current place; "" if the user has lost it
 	room   string // the current room or, in a direct conversation, the room to return to
 
 	viewed    screen.Marks // for each place, the last event printed or skipped while it was the current place
@@ -87,7 +87,7 @@ func (t *Tracker) positionInState(st *fsm.State, place string) id.Event {
 }
 
 func (t *Tracker) markRead(place string, at id.Event) {
-	if at.After(t.LocalPosition(place)) {
+	if place != "" && at.After(t.LocalPosition(place)) {
 		t.config.Screen.MarkRead(place, at)
 		t.positions = t.positions.WithReadPosition(place, at)
 	}

@@ -107,7 +107,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.about = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
 		}
 		if r, is := st.Rooms().Room(place); is {
-			a.about = joinLines(a.about, chat.AboutIn(l, st, r))
+			a.about = joinLines(a.about, chat.DescribeRoom(l, st, r, t.screen.HasViewer()))
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
@@ -256,6 +256,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 		t.Location = Location{Place: place, Room: t.Room, With: partner}
 	}
 	t.reading.Enter(t.Place, t.Room, id.Event{})
+	t.target.Lowest = id.Event{} // The reply key must not lead back out of an empty place.
 	t.screen.ShowResponse(t.placeHeading(&a))
 	r := t.buildRecap(a.backlog, nil)
 	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.LastViewed(place).IsZero(), cause)

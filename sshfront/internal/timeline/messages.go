@@ -95,6 +95,9 @@ func (t *Timeline) ShowResults(out chat.Outcome) {
 		t.showMessage(&all[i])
 	}
 	t.restoreLastShown(before, all)
+	if out.Raw != nil {
+		t.target.Lowest = out.Raw.ID
+	}
 	if len(all) > 0 && t.live {
 		t.recordPrinted(all, reading.Requested)
 		t.reading.KeepRoomForNextLogin()

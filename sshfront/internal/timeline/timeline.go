@@ -19,7 +19,6 @@
 package timeline
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -138,10 +137,7 @@ func (t *Timeline) InvalidateLastOwnMessage() {
 }
 
 // SetDefaultTarget restores the value that DefaultTarget returned on another node.
-func (t *Timeline) SetDefaultTarget(target chat.Target) {
-	t.target = target
-	t.target.Lowest = cmp.Or(target.Lowest, target.Other.Max(target.Own)) // A node of 0.4.0 does not record the field.
-}
+func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
 
 // Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {

@@ -54,7 +54,12 @@ func TestReplyKeyAnswersWhereTheQuestionCameFrom(t *testing.T) {
 		{"draft stays behind", dm, []string{"draft", replyKey, "yes\r", "\x1ba", "\r"}, "#ops:  > draft, @bob: secret? > yes"},
 		{"blind line is held", dm, []string{replyKey + "yes\r"}, ""},
 		{"blind line is confirmed", dm, []string{replyKey + "yes\r", "\r"}, "@bob: secret? > yes"},
-		{"question is deleted", "/query alice\rsecret?\r/delete\r", []string{replyKey, "yes\r"}, ""},
+		{"question is deleted", "/query alice\rsecret?\r/delete\r", []string{replyKey, "yes\r"}, "@bob:  > yes"},
+		{"question is not kept", "/join #dev\r/keep nothing\r/keep nothing\ralice?\r", []string{replyKey, "yes\r"}, ""},
+		{"empty place", "", []string{"/query bob\r", replyKey, "yes\r"}, "@bob:  > yes"},
+		{"behind a switch", "/join #dev\ralice?\r", []string{"/query bob\r" + replyKey, "yes\r"}, "@bob:  > yes"},
+		{"raw text", "lunch?\r", []string{"/raw 2\r", replyKey, "yes\r"}, "#ops: deploy? > yes"},
+		{"Alt-Down below a search", "lunch?\r", []string{"/search deploy\r", fronttest.AltDown, "yes\r"}, "#ops: lunch? > yes"},
 		{"own direct message", "", []string{"/msg bob tpyo\r", replyKey, "/edit typo\r"}, "@bob:  > typo"},
 		{"refused correction", "", []string{"hi\r", "/msg bob tpyo\r", "/edit typo\r", replyKey, fronttest.KeyUp, "\r"}, "#ops:  > hi, @bob:  > typo"},
 		{"after a return", dm, []string{"/query bob\r", "/query\r", replyKey, "yes\r"}, "#ops: deploy? > yes"},
@@ -121,6 +126,21 @@ func TestResumeAfterKickShowsTheNewPlace(t *testing.T) {
 			o.T.Errorf("#dev is not shown in %q", after)
 		}
 		o.AssertPrompt(&alice.Out, "#dev alice>")
+	})
+}
+
+func TestResumeInRejoinedRoomShowsItsMessagesOnce(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := fronttest.StartChatClient(o.T, "alice", o.H1)
+		o.Press(alice, "/join #ops\r")
+		alice.MakeNodeUnreachable("n1")
+		o.Press(o.H2.LogIn("alice"), "", "/part #ops\r", "/join #ops\r", "/quit\r")
+		o.Press(o.Bob, "news\r")
+		alice.MakeNodeReachable("n1")
+		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 {
+			o.T.Errorf("alice sees %q", out)
+		}
+		o.AssertPrompt(&alice.Out, "#ops alice>")
 	})
 }
 

@@ -57,12 +57,17 @@ func TestFirstVisitMatchesGoldenScreens(t *testing.T) {
 	}
 }
 
-func TestPipeGetsDetailsThatTerminalsOmit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := startSingleServer(t).LogInWithKey("bob", "bob", false)
-		p.Type("/join #dev\n/topic builds\n/topic\n/whois bob\n")
-		p.WaitForText("#dev on n1. Here: bob.\n")
-		p.WaitForText("#dev is about: builds (bob)\n")
-		p.WaitForText("after its owner leaves (token 1)\n")
-	})
+func TestProgramsGetDetailsThatTerminalsOmit(t *testing.T) {
+	for _, pty := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			h := startSingleServer(t)
+			p := h.OpenShell(h.Dial("bob", "bob"), pty, 0, 0)
+			p.Type("/private #dev\r\n/topic builds\r\n/topic\r\n/join #lobby\r\n/join #dev\r\n/names\r\n/whois bob\r\n")
+			p.WaitForText("#dev on n1. Here: bob.")
+			p.WaitForText("#dev is about: builds (bob)")
+			p.WaitForText("#dev, 1: bob")
+			p.WaitForText("after its owner leaves (token 1)")
+			p.AssertNotShown("Topic:")
+		})
+	}
 }

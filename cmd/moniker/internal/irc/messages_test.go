@@ -69,7 +69,6 @@ func TestMessageRefusalsIncludeReason(t *testing.T) {
 		"bob :\x01VERSION 1\x01":   "404 alice bob :... no CTCP ...",
 		"@#ops :hi":                "404 alice @#ops :... a part of a channel...",
 		"+#bob :hi":                "404 alice +#bob :... a part of a channel...",
-		"support :hi":              "401 alice support :...",
 		"NickServ :hi":             "404 alice NickServ :... no services...",
 		"alice :hi":                "404 alice alice :Not sent: alice is you.",
 	} {
@@ -77,6 +76,7 @@ func TestMessageRefusalsIncludeReason(t *testing.T) {
 		_, reason, _ := strings.Cut(want, ":")
 		alice.sendAndExpect("NOTICE "+params, "NOTICE alice :..."+reason)
 	}
+	alice.sendAndExpect("PRIVMSG support :hi", "401 alice support :...", "NOTICE alice :No user has the nickname support.") // reserved, but no service
 	for _, target := range []string{"$*", "&ops", "&bob", "bob@elsewhere", "bob!u@elsewhere", "#*"} {
 		if got := alice.sync("PRIVMSG " + target + " :hi"); len(got) == 0 {
 			t.Errorf("a message to %s is not refused", target)

@@ -32,7 +32,7 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&o.Port, "port", "p", "", "port of each HOST that has no :PORT")
 	flags.StringVarP(&o.User, "login", "l", "", "nickname to log in as, in place of USER@")
 	flags.StringArrayVarP(&o.jumps, "jump", "J", nil, "`bastion` to connect through, as in ssh")
-	flags.StringArrayVarP(&o.overrides, "option", "o", nil, "option of ssh_config, as `NAME=VALUE`")
+	flags.StringArrayVarP(&o.overrides, "option", "o", nil, "`option` of ssh_config, as NAME=VALUE")
 	flags.BoolVarP(&o.ipv4, "ipv4", "4", false, "use only IPv4")
 	flags.BoolVarP(&o.ipv6, "ipv6", "6", false, "use only IPv6")
 	for short, name := range harmlessFlags {
@@ -63,7 +63,7 @@ var (
 
 	// harmlessOptions ask for something that nodes do not offer, or that the client manages itself.
 	harmlessOptions = strings.Fields(`connecttimeout connectionattempts serveraliveinterval serveralivecountmax tcpkeepalive
-		ipqos compression loglevel requesttty escapechar sendenv addkeystoagent usekeychain ignoreunknown
+		ipqos compression loglevel requesttty remotecommand escapechar sendenv addkeystoagent usekeychain ignoreunknown
 		controlmaster controlpath controlpersist forwardagent forwardx11 forwardx11trusted clearallforwardings
 		passwordauthentication numberofpasswordprompts gssapiauthentication hostbasedauthentication`)
 )
