@@ -281,10 +281,13 @@ func (c *audienceChecker) checkOutcome(x *markedText, informed bool) {
 	}
 }
 
+// minUndisturbed is how many texts of a valid run must meet no fault.
+const minUndisturbed = 3
+
 // checkCoverage fails the test if too few texts were delivered or undisturbed for the run to be meaningful.
 func (c *audienceChecker) checkCoverage() {
 	c.t.Logf("seed %d: %d texts entered, %d delivered, %d undisturbed", c.seed, c.entered, c.delivered, c.undisturbed)
-	if c.delivered < max(12, c.entered/3) || c.undisturbed < 3 {
+	if c.delivered < max(12, c.entered/3) || c.undisturbed < minUndisturbed {
 		c.t.Errorf("seed %d: invalid run, because too few texts were delivered or undisturbed", c.seed)
 	}
 }

@@ -108,7 +108,11 @@ func oneOf[T any](d *simulation, all ...T) T { return all[d.rand.IntN(len(all))]
 
 func (d *simulation) chance(percent int) bool { return d.rand.IntN(100) < percent }
 
-func (d *simulation) isOver() bool { return time.Since(d.start) > simDuration }
+// isOver reports whether the run may end. A run whose faults have disturbed nearly every text gets twice the time.
+func (d *simulation) isOver() bool {
+	elapsed := time.Since(d.start)
+	return elapsed > 2*simDuration || (elapsed > simDuration && d.undisturbed >= minUndisturbed)
+}
 
 // pause lets the other scripts run for a random number of milliseconds.
 func (d *simulation) pause(minMS, maxMS int) {

@@ -217,7 +217,10 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 // checkMissedMessagesUnread checks that the messages which were written to the dead connection are shown as unread.
 func checkMissedMessagesUnread(t *testing.T, p *terminal, author string) {
 	t.Helper()
-	_, unread, _ := strings.Cut(unreadMarker.ReplaceAllString(p.Out.String(), "\x00"), "\x00")
+	out, unread := p.Out.String(), ""
+	if at := unreadMarker.FindStringIndex(out); at != nil {
+		unread = out[at[0]:]
+	}
 	if !strings.Contains(unread, "late word 0 of "+author) && !strings.Contains(unread, ", here the last ") {
 		t.Errorf("%s is not told what she has missed; the screen is\n%s", p.name, p.screenText())
 	}
