@@ -268,11 +268,9 @@ func (k *keyboard) detectPaste(l chat.Line, more bool) {
 	k.paste.endsLine = false
 }
 
-// handleSelectionKey moves the selection, or goes to the place of the message that the key selects. The key
-// starts no second switch, because the first one is about to change the screen.
+// handleSelectionKey moves the selection, or goes to the place of the message that the key selects.
 func (k *keyboard) handleSelectionKey(dir int) {
-	elsewhere := k.selector.moveSelection(dir, k.lifecycle.isClientAway())
-	if elsewhere && !k.queue.IsSwitching() {
+	if elsewhere := k.selector.moveSelection(dir, k.lifecycle.isClientAway()); elsewhere {
 		k.handlePlaceSwitchShortcut(chat.ReplyKey)
 	}
 }

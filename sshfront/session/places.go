@@ -50,12 +50,13 @@ func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
 func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
 	open, same := n.checkCurrentPlace()
 	if !open || !same {
-		if open { // The messages of the room must not continue those of an earlier room with its name.
-			n.timeline.Place = ""
-		} else {
+		if !open {
 			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
 		}
 		n.queue.LosePlace()
+	}
+	if open && !same { // The messages of the room must not continue those of an earlier room with its name.
+		n.timeline.Place = ""
 	}
 	away = max(away, 1)
 	if fromLostNode && away < minReportedAbsence {

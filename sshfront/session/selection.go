@@ -62,7 +62,7 @@ func (p *messageSelector) moveSelection(dir int, away bool) (elsewhere bool) {
 		if isHere || dir < 0 {
 			i += dir
 		}
-	case isHere && dir > 0 && i == len(messages)-1:
+	case isHere && dir > 0 && !slices.ContainsFunc(messages[i+1:], isVisible):
 		return false
 	case isHere && dir < 0:
 	case dir < 0 && !shown.Lowest.IsZero():

@@ -11,9 +11,6 @@ import (
 // loginSwitch is the number of the login, which is the switch to the first place.
 const loginSwitch = 1
 
-// IsSwitching reports whether a switch of places is waiting or running.
-func (q *Queue) IsSwitching() bool { return q.pendingSwitch != 0 }
-
 // destination returns where the user will be when the waiting lines have run.
 func (q *Queue) destination() Audience {
 	if q.pendingSwitch != 0 {

@@ -222,7 +222,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 	news := r.countPhrase()
 	if away != "" {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
-		if r.missedNothing() {
+		if r.missedNothing() && r.newMessages[0].Name != "" { // A user who has lost their place gets another recap.
 			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away)), false)
 		}
 	}

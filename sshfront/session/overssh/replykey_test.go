@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -57,7 +59,7 @@ func TestReplyKeyAnswersWhereTheQuestionCameFrom(t *testing.T) {
 		{"question is deleted", "/query alice\rsecret?\r/delete\r", []string{replyKey, "yes\r"}, "@bob:  > yes"},
 		{"question is not kept", "/join #dev\r/keep nothing\r/keep nothing\ralice?\r", []string{replyKey, "yes\r"}, ""},
 		{"empty place", "", []string{"/query bob\r", replyKey, "yes\r"}, "@bob:  > yes"},
-		{"behind a switch", "/join #dev\ralice?\r", []string{"/query bob\r" + replyKey, "yes\r"}, "@bob:  > yes"},
+		{"behind a switch", dm, []string{"/join #dev\r" + replyKey + "yes\r", "\r"}, "@bob: secret? > yes"},
 		{"raw text", "lunch?\r", []string{"/raw 2\r", replyKey, "yes\r"}, "#ops: deploy? > yes"},
 		{"Alt-Down below a search", "lunch?\r", []string{"/search deploy\r", fronttest.AltDown, "yes\r"}, "#ops: lunch? > yes"},
 		{"own direct message", "", []string{"/msg bob tpyo\r", replyKey, "/edit typo\r"}, "@bob:  > typo"},
@@ -136,8 +138,10 @@ func TestResumeInRejoinedRoomShowsItsMessagesOnce(t *testing.T) {
 		alice.MakeNodeUnreachable("n1")
 		o.Press(o.H2.LogIn("alice"), "", "/part #ops\r", "/join #ops\r", "/quit\r")
 		o.Press(o.Bob, "news\r")
+		time.Sleep(70 * time.Second)
+		synctest.Wait()
 		alice.MakeNodeReachable("n1")
-		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 {
+		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 || strings.Contains(out, "Nothing was sent") {
 			o.T.Errorf("alice sees %q", out)
 		}
 		o.AssertPrompt(&alice.Out, "#ops alice>")

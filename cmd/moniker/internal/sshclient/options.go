@@ -63,7 +63,7 @@ var (
 
 	// harmlessOptions ask for something that nodes do not offer, or that the client manages itself.
 	harmlessOptions = strings.Fields(`connecttimeout connectionattempts serveraliveinterval serveralivecountmax tcpkeepalive
-		ipqos compression loglevel requesttty remotecommand escapechar sendenv addkeystoagent usekeychain ignoreunknown
+		ipqos compression loglevel requesttty escapechar sendenv addkeystoagent usekeychain ignoreunknown
 		controlmaster controlpath controlpersist forwardagent forwardx11 forwardx11trusted clearallforwardings
 		passwordauthentication numberofpasswordprompts gssapiauthentication hostbasedauthentication`)
 )
