@@ -29,6 +29,7 @@ type ircDevice struct {
 
 func startIRCDevice(r *readPositionSim, v *device) {
 	c := &ircDevice{r: r, v: v, marks: r.d.chance(40), windows: map[string][]*sentMessage{}, times: map[*sentMessage]string{}}
+	v.confirmsLate = true
 	c.conn = r.d.dialBridge(v.actor, &c.input)
 	v.client, v.end = c, func() { c.conn.Close() }
 	v.actor.screenText = func() string {

@@ -84,10 +84,12 @@ type deviceView struct {
 	printed    map[*sentMessage]bool // the printed lines, except the output of /history and /search, which need not mark anything as read
 	seen       map[*sentMessage]bool
 	due        map[*sentMessage]time.Time // the time by which each line must be marked read; cleared if the device cannot confirm its output
+
+	confirmsLate bool // the IRC bridge asks for a receipt at once only for messages that are addressed to the user
 }
 
 func newDeviceView(label string, shows func() string) *deviceView {
-	return &deviceView{label, shows, map[*sentMessage]bool{}, map[*sentMessage]bool{}, map[*sentMessage]time.Time{}}
+	return &deviceView{label, shows, map[*sentMessage]bool{}, map[*sentMessage]bool{}, map[*sentMessage]time.Time{}, false}
 }
 
 // readPositionChecker checks the invariants of TestReadMeansSeen.
@@ -218,7 +220,7 @@ func (c *readPositionChecker) recordOrdinarySeen(s *deviceView) {
 func (c *readPositionChecker) expectRead(s *deviceView, place string, open bool) {
 	for _, l := range c.unread[place] {
 		switch {
-		case !l.forUser && open != s.printed[l]:
+		case !l.forUser && (open != s.printed[l] || s.confirmsLate):
 		case !s.printed[l] || !s.seen[l]:
 			return
 		case s.due[l].IsZero():
