@@ -78,7 +78,12 @@ import (
 //     preferred as successors of a room operator (rights.go)
 //   - the "forget" setting, and audit entries for ForgetSelf
 //   - @here mentions that persist after the user disconnects (rights.go): room.Room.LastHere and room.Member.LastHere
-const Newest = 4
+//
+// Level 5 (release 0.5.0) adds:
+//
+//   - certificate authorities in the team file. The state stores them as ordinary keys, and the level ensures that
+//     every node accepts their certificates
+const Newest = 5
 
 // TooNew is the error that a replica returns when it encounters a feature level that it does not support.
 type TooNew struct{ Level uint64 }
