@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/time/rate"
 
-	"moniker/fsm/id"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/lang"
@@ -53,11 +53,12 @@ const (
 // conn is one authenticated connection. It carries up to maxSessions sessions and commands at a
 // time, because OpenSSH and libraries share connections (ControlMaster).
 type conn struct {
+	credential // what authenticated
+
 	srv              *Server
 	net              net.Conn
 	ssh              *ssh.ServerConn
-	key              id.Fingerprint // the key that authenticated
-	bareKey          id.Fingerprint // fingerprint of the public key inside the client's certificate; empty unless a certificate identifies the client
+	certificateFault *authority.Fault // why the client's certificate did not admit it; may be nil
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
 	startTime        time.Time
@@ -89,6 +90,7 @@ type conn struct {
 func (c *conn) newClient() *session.Client {
 	client := c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr())
 	client.Bare, client.CameDuringStart = c.bareKey, c.cameDuringStart
+	host.SetCertificateFault(client, c.certificateFault)
 	return client
 }
 
@@ -183,6 +185,8 @@ func (c *conn) handleGlobalRequest(ctx context.Context, wg *sync.WaitGroup, r *s
 		c.handleReadyRequest(r)
 	case allowed && r.Type == resume.NodesRequest:
 		c.handleNodesRequest(r)
+	case allowed && r.Type == resume.AccountRequest:
+		_ = r.Reply(c.cert != nil, []byte(c.pair.Owner))
 	case allowed && r.Type == proveHostKeys:
 		c.hostKeys.handleProofRequest(ctx, wg, r)
 	default:

@@ -72,7 +72,7 @@
 //	export           exports a room or a user as JSON lines
 //	render           text, tables and colours on a terminal; markup: parses users' formatting
 //	nick             detects lookalike nicknames; keycode: codes for adding another device
-//	pubkey           parses users' public keys and decides which of them can log in
+//	pubkey           parses users' public keys and decides which of them can log in; internal/authority: certificates
 //	internal/words   splits command lines, for both kinds of command
 //	amount           human-readable durations, sizes, numbers and on/off; when: points in time
 //	internal/packer  splits piped or pasted text into messages

@@ -21,6 +21,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/session"
 )
@@ -75,7 +76,7 @@ func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiv
 	if !guests && s.Health().Standing != session.Starting { // a starting node checks the setting once it has caught up
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}
-	return permissionsFor(id.Fingerprint(id.Guest(rand.Text()))), nil
+	return credential{key: id.Fingerprint(id.Guest(rand.Text()))}.permissions(), nil
 }
 
 // rateLimitedSigner signs the key exchanges of one connection with the host key. A key exchange costs as much as a
@@ -108,7 +109,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey}
+	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey, now: s.Now}
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
 	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
 	conf.AddHostKey(signer)
@@ -136,20 +137,24 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	if sc == nil {
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
 	}
-	key := fingerprintFromPermissions(sc.Permissions) // a guest gets a random value instead of a key fingerprint
+	chosen := credentialOf(sc.Permissions)
 	c := &conn{
-		srv: s, net: nc, ssh: sc, key: key, bareKey: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans,
+		srv: s, net: nc, ssh: sc, credential: chosen, certificateFault: keys.faultFor(chosen.key), chans: chans,
 		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
 		account: account, probe: make(chan struct{}, 1), cameDuringStart: starting,
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
-	if err == nil && key == "" {
+	if err == nil && c.key == "" {
 		err = errors.New("it authenticated as nobody")
 	}
 	if err != nil {
 		nc.Close()
 		c.drain()
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
+	}
+	if c.cert != nil {
+		fields := []any{"from", nc.RemoteAddr(), "key", c.key, "principal", c.pair.Principal}
+		s.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
 	}
 	return c, nil
 }

@@ -3,19 +3,15 @@ package sshfront
 import (
 	"bytes"
 	"errors"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/pubkey"
-)
-
-// These are the keys used in ssh.Permissions.Extensions.
-const (
-	extIdentity = "moniker-identity" // the fingerprint that identifies the client
-	extBareKey  = "moniker-bare-key" // the fingerprint of the key inside the certificate, if a certificate identifies the client
 )
 
 var errAnotherKey = errors.New("the nickname asked for is not this key's, and the client may have another")
@@ -34,39 +30,40 @@ var errAnotherKey = errors.New("the nickname asked for is not this key's, and th
 type keySelector struct {
 	view       func(func(*fsm.State))
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
-	fallback   id.Fingerprint                                                                     // a verified key that is not allowed to use the requested nickname; initially ""
+	now        func() time.Time
+
+	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
+	fallbackBlob []byte           // the fallback as the client offered it
+	fault        *authority.Fault // of the offered certificate that was most likely meant for this server
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
 // private key.
 func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
-	shown := pubkey.Of(key)
-	if err := shown.Check(); err != nil {
+	if err := pubkey.Of(key).Check(); err != nil {
 		return nil, err
 	}
-	known := shown.Print
-	if shown.Certificate != "" {
-		k.view(func(st *fsm.State) { known = shown.In(st) })
+	offered, fault := newCredential(k.view, key, m.User(), k.now())
+	if fault != nil && (k.fault == nil || fault.Listed) {
+		k.fault = fault
 	}
-	p := permissionsFor(known)
-	if known != shown.Print { // renewing a certificate changes its fingerprint, so the session also adds the underlying key
-		p.Extensions[extBareKey] = string(shown.Print)
-	}
-	if k.fallback != "" && k.fallback != fingerprintFromPermissions(p) && !k.canLogInAs(m.User(), fingerprintFromPermissions(p)) &&
-		!k.shouldReplaceFallback(fingerprintFromPermissions(p)) {
+	// An expired certificate of the fallback key is not a repetition, because a renewed certificate may follow it.
+	repeated := bytes.Equal(key.Marshal(), k.fallbackBlob)
+	if k.fallback.key != "" && !repeated && !k.canLogInAs(m.User(), offered.key) && !k.shouldReplaceFallback(offered.key) {
 		return nil, errAnotherKey
 	}
-	return p, nil
+	return offered.permissions(), nil
 }
 
 // checkVerifiedKey accepts a key whose signature has been verified, or returns a partial success to ask for another
 // key.
-func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, _ ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
-	settled := k.fallback != "" && !k.shouldReplaceFallback(fingerprintFromPermissions(p))
-	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.canLogInAs(m.User(), fingerprintFromPermissions(p)) {
+func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, key ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
+	verified := credentialOf(p)
+	settled := k.fallback.key != "" && !k.shouldReplaceFallback(verified.key)
+	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.canLogInAs(m.User(), verified.key) {
 		return p, nil
 	}
-	k.fallback = fingerprintFromPermissions(p)
+	k.fallback, k.fallbackBlob = verified, key.Marshal()
 	return nil, &ssh.PartialSuccessError{Next: ssh.ServerAuthCallbacks{
 		PublicKeyCallback: k.checkOfferedKey, KeyboardInteractiveCallback: k.handleNoKeysLeft,
 	}}
@@ -75,13 +72,22 @@ func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, _ ssh.PublicKey, p *s
 // handleNoKeysLeft handles keyboard-interactive authentication, which a client tries when it has no key left to
 // offer. It accepts the fallback key if there is one.
 func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
-	if k.fallback == "" {
+	if k.fallback.key == "" {
 		return k.withoutKey(m, ask)
 	}
 	if _, err := ask("", "", nil, nil); err != nil {
 		return nil, err
 	}
-	return permissionsFor(k.fallback), nil
+	return k.fallback.permissions(), nil
+}
+
+// faultFor returns the fault of the client's certificate if the chosen key is not admitted, and nil otherwise.
+func (k *keySelector) faultFor(chosen id.Fingerprint) *authority.Fault {
+	const anyNickname = ""
+	if k.fault == nil || k.canLogInAs(anyNickname, chosen) {
+		return nil
+	}
+	return k.fault
 }
 
 func (k *keySelector) canLogInAs(user string, key id.Fingerprint) bool {
@@ -90,7 +96,7 @@ func (k *keySelector) canLogInAs(user string, key id.Fingerprint) bool {
 
 // shouldReplaceFallback reports whether key belongs to a team member and the fallback key does not.
 func (k *keySelector) shouldReplaceFallback(key id.Fingerprint) bool {
-	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.fallback) })
+	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.fallback.key) })
 }
 
 func isTeamKey(st *fsm.State, key id.Fingerprint) bool {
@@ -108,14 +114,4 @@ func continuesAfterPartialSuccess(version []byte) bool {
 		}
 	}
 	return false
-}
-
-// permissionsFor returns the SSH permissions for a key. They waive the touch requirement for security keys, because
-// the node has no record of which keys were generated with no-touch-required.
-func permissionsFor(fingerprint id.Fingerprint) *ssh.Permissions {
-	return &ssh.Permissions{Extensions: map[string]string{extIdentity: string(fingerprint), "no-touch-required": ""}}
-}
-
-func fingerprintFromPermissions(p *ssh.Permissions) id.Fingerprint {
-	return id.Fingerprint(p.Extensions[extIdentity])
 }

@@ -32,6 +32,11 @@ func logInWithKeys(h *fronttest.Server, version, user string, keys ...string) (i
 	for _, keyName := range keys {
 		signers = append(signers, testkey.Signer(keyName))
 	}
+	return logInWithSigners(h, version, user, signers)
+}
+
+func logInWithSigners(h *fronttest.Server, version, user string, signers []ssh.Signer) (id.Identity, error) {
+	h.T.Helper()
 	// Like OpenSSH, the client starts with the next key after each partial success.
 	inTurn := func() ([]ssh.Signer, error) {
 		now := signers

@@ -98,6 +98,11 @@ var rules = []rule{
 	{"end/kick of an unlisted key", withAbilities(fronttest.StaysOpen | fronttest.HasSession), unlistedUserKicked.checkRunningClientIsStopped},
 	{"stay/other key unlisted", withAbilities(fronttest.StaysOpen), checkSessionSurvivesUnlistingOfOtherKey},
 
+	{"certificate/valid", withAbilities(fronttest.CanPost), checkCertificateLogsInAndItsKeyDoesNot},
+	{"certificate/expired", anyInterface, checkExpiredCertificateIsRefused},
+	{"certificate/banned user", anyInterface, certifiedUserBanned.checkNewClientIsRefused},
+	{"certificate/line removed", withAbilities(fronttest.StaysOpen), pairRemoved.checkRunningClientIsStopped},
+
 	{"team/name at the login", withoutAbilities(fronttest.OnlyPosts|fronttest.IsBotRequest, fronttest.CanPost), checkLoginUsesTeamNickname},
 	{"team/reader without access", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkSenderIsWarnedIfRecipientHasNoAccess},
 	{"team/whois", func(w fronttest.Interface) bool {

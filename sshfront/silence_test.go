@@ -55,7 +55,7 @@ func TestSilentClientGetsKeepaliveBeforeBeingDropped(t *testing.T) {
 			client := silentConn{asked: make(chan struct{}), ended: ended}
 			c := &conn{
 				srv: srv, net: closeNotifyingConn{ended: ended}, ssh: &ssh.ServerConn{Conn: client}, startTime: time.Now(),
-				key: id.Fingerprint(testkey.ID("alice")), probe: make(chan struct{}, 1),
+				credential: credential{key: id.Fingerprint(testkey.ID("alice"))}, probe: make(chan struct{}, 1),
 			}
 			go c.startKeepalive(t.Context())
 			<-client.asked

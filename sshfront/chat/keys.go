@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -53,14 +54,19 @@ func explainInvalidKeyArgs(c Call, word, args string) string {
 // userKey is one of the user's SSH keys, with the nodes on which it is in use.
 type userKey struct {
 	keyring.Key
-	nodes    []string
-	unlisted bool // the key is excluded by the allowlist
+	nodes        []string
+	unlisted     bool   // the key is excluded by the allowlist
+	certificates string // names the principal and the authority; empty for an ordinary key
 }
 
 func userKeys(c Call) (all []userKey) {
 	c.View(func(st *fsm.State) {
 		for _, k := range st.Keys().Of(c.Who) {
 			own := userKey{Key: k, unlisted: st.UnlistedKey(k.Print)}
+			entry, _ := st.Listing(k.Print)
+			if principal, issuer, ok := authority.ParseNote(entry.Note); ok {
+				own.certificates = c.Lang.Text("certificates for %s from %s", principal, issuer)
+			}
 			for _, sid := range st.Lease().Of(c.Who) {
 				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
 					continue
@@ -77,7 +83,7 @@ func userKeys(c Call) (all []userKey) {
 
 func listKeys(c Call) Outcome {
 	all := userKeys(c)
-	if len(all) == 1 {
+	if len(all) == 1 && all[0].certificates == "" {
 		return c.answerf("%s\nThis is your only key. To log in from another device as well: /key add", all[0].Print)
 	}
 	var rows []string
@@ -94,6 +100,9 @@ func listKeys(c Call) Outcome {
 			facts = append(facts, c.Lang.Text("in use on %s", nodes))
 		case k.Used > 0:
 			facts = append(facts, c.Lang.Text("last used %s", c.formatTime(k.Used)))
+		}
+		if k.certificates != "" {
+			facts = append(facts, k.certificates)
 		}
 		if k.unlisted {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))

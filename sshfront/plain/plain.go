@@ -84,7 +84,8 @@ func SafeLine(input string) string { return strings.TrimSpace(safe.Line(Text(inp
 func Read(r io.Reader, limit int) (string, error) { return read(r, limit, Decoder{}) }
 
 // ReadList reads a list with one entry per line from r as plain text. Unlike Read, it treats every carriage return as
-// a line ending, so that no entry can overwrite another.
+// a line ending, so that no entry can overwrite another. With an UnreadableError it also returns the text, in which
+// undecodable bytes are U+FFFD.
 func ReadList(r io.Reader, limit int) (string, error) {
 	return read(r, limit, Decoder{crModeKnown: true, terminal: terminal{crEndsLine: true}})
 }
@@ -99,7 +100,7 @@ func read(r io.Reader, limit int, d Decoder) (string, error) {
 	}
 	text := append(d.Decode(data), d.End()...)
 	if bad, found := FirstUnreadable(text); found {
-		return "", bad
+		return strings.ToValidUTF8(string(text), "\ufffd"), bad
 	}
 	return string(text), nil
 }

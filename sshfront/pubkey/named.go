@@ -15,7 +15,8 @@ type NamedKey struct {
 const namedKeyFormatHint = "Each line has a nickname of one word and then a key: alice ssh-ed25519 AAAA... laptop"
 
 // ParseNamed parses lines of the form NAME KEY. It accepts the same key formats as Parse, and skips empty lines and
-// comments. A colon, comma or semicolon may follow the name.
+// comments. A colon, comma or semicolon may follow the name. A name alone gives a zero Key, which Key.Check rejects.
+// Check accepts the keys of a cert-authority line with principals.
 func ParseNamed(text string) ([]NamedKey, error) {
 	lines, err := splitLines(text)
 	if err != nil {
@@ -29,6 +30,7 @@ func ParseNamed(text string) ([]NamedKey, error) {
 			return nil, err
 		}
 		for _, k := range keys {
+			k.acceptAuthority()
 			all = append(all, NamedKey{Key: k, Name: name, Line: at + 1})
 		}
 		at += used
@@ -49,11 +51,10 @@ func parseNamedEntry(lines []string) (name string, keys []Key, used int, err *Er
 	}
 	lines[0] = strings.TrimLeftFunc(line[len(name):], isNameTerminator)
 	keys, used, err = parseEntry(lines)
-	switch {
-	case err == nil && len(keys) == 0:
-		err = &Error{What: "this line has no key", Do: namedKeyFormatHint}
-	case err != nil && !startsWithKey(lines[0]): // no key follows the name, perhaps because the name has two words
+	if err != nil {
 		err.Do = namedKeyFormatHint
+	} else if len(keys) == 0 {
+		keys = []Key{{}}
 	}
 	return name, keys, used, err
 }

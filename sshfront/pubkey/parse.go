@@ -1,6 +1,7 @@
 package pubkey
 
 import (
+	"cmp"
 	"encoding/base64"
 	"regexp"
 	"slices"
@@ -57,6 +58,7 @@ func sanitizeInput(text string) string {
 //
 //   - fingerprints, alone, with a comment, or as ssh-keygen -l writes them
 //   - lines of .pub files, certificates and authorized_keys, even if they are wrapped
+//   - cert-authority lines, which give one key for each principal. Key.Check rejects these keys
 //   - the RFC 4716 format, in which PuTTY saves public keys
 //
 // Parse skips empty lines and lines that begin with #. Anything else results in an *Error, so that no key is silently
@@ -156,12 +158,17 @@ func parseEntry(lines []string) (keys []Key, used int, err *Error) {
 	} else if strings.HasPrefix(line, beginBlock) {
 		k, used, err = parseRFC4716Block(lines)
 	} else {
-		k, used, err = parseAuthorizedKey(lines)
+		return parseAuthorizedKey(lines)
 	}
-	if err == nil && keyFragment.MatchString(strings.ReplaceAll(k.Comment, string(k.Print), "")) {
-		err = &Error{What: "the comment of " + string(k.Print) + " has another key, or a part of one", Do: oneKeyPerLineHint}
+	return []Key{k}, used, cmp.Or(err, checkComment(k))
+}
+
+// checkComment returns an error if a lost line break has turned another key into the comment of k.
+func checkComment(k Key) *Error {
+	if keyFragment.MatchString(strings.ReplaceAll(k.Comment, string(k.Print), "")) {
+		return &Error{What: "the comment of " + string(k.Print) + " has another key, or a part of one", Do: oneKeyPerLineHint}
 	}
-	return []Key{k}, used, err
+	return nil
 }
 
 // parseFingerprintList returns one key per word if every word is a fingerprint, and nil otherwise.
@@ -228,14 +235,14 @@ func decodeBase64Key(rows []string) ssh.PublicKey {
 }
 
 // parseAuthorizedKey parses a key in .pub or authorized_keys format. It also returns the number of lines consumed.
-func parseAuthorizedKey(lines []string) (Key, int, *Error) {
+func parseAuthorizedKey(lines []string) ([]Key, int, *Error) {
 	used := 1
 	pub, comment, options, _, err := ssh.ParseAuthorizedKey([]byte(lines[0]))
 	if err != nil {
 		var line string
 		line, used = joinWrappedKey(lines)
 		if pub, comment, options, _, err = ssh.ParseAuthorizedKey([]byte(line)); err != nil {
-			return Key{}, 0, explainInvalidKey(lines[0], line != "")
+			return nil, 0, explainInvalidKey(lines[0], line != "")
 		}
 	}
 	if comment == "" && used < len(lines) && isWrappedComment(lines[used]) {
@@ -245,16 +252,16 @@ func parseAuthorizedKey(lines []string) (Key, int, *Error) {
 	k.Comment = comment
 	for _, option := range options {
 		name, _, _ := strings.Cut(strings.ToLower(option), "=")
-		switch {
-		case name == "cert-authority":
-			return Key{}, 0, &Error{What: "this is the key of a certificate authority, and moniker does not check who issued a certificate",
-				Do: "Give the users' own keys."}
-		case !slices.Contains(harmlessOptions, name) && !slices.Contains(restrictingOptions, name):
-			return Key{}, 0, explainInvalidKey(lines[0], true)
+		if !slices.Contains(harmlessOptions, name) && !slices.Contains(restrictingOptions, name) {
+			return nil, 0, explainInvalidKey(lines[0], true)
 		}
 		k.options = append(k.options, name)
 	}
-	return k, used, nil
+	keys := authorityPairs(k, pub, options)
+	if keys == nil {
+		keys = []Key{k}
+	}
+	return keys, used, checkComment(k)
 }
 
 // isWrappedComment reports whether a line is user@host and nothing else.

@@ -24,6 +24,7 @@ type Key struct {
 	Print       id.Fingerprint // fingerprint of the key; for a certificate, this is the fingerprint of the key inside the certificate
 	Certificate id.Fingerprint // fingerprint of the whole certificate; empty for a plain key
 	Comment     string
+	Principal   string // set for a cert-authority line; Print and Comment then describe the pair of authority and principal
 
 	weakReason string   // why the key is too weak to log in; empty if it is acceptable
 	options    []string // lower-case names of the key's authorized_keys options
@@ -85,12 +86,18 @@ var restrictingOptions = []string{"cert-authority", "command", "environment", "e
 // and keys with an authorized_keys restriction that moniker would not enforce. A rejected key can still have its
 // existing permissions revoked.
 func (k Key) Check() error {
+	if k.Print == "" {
+		return &Error{What: "this line has no key", Do: namedKeyFormatHint}
+	}
 	label := string(k.Print)
 	if k.Comment != "" {
 		label += fmt.Sprintf(" (%.60s)", k.Comment)
 	}
 	if k.weakReason != "" {
 		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To create a new key: ssh-keygen -t ed25519"}
+	}
+	if k.isAuthority() {
+		return &Error{What: "a certificate authority needs a nickname and principals in quotes", Do: authorityLineHint}
 	}
 	for i, name := range k.options {
 		// The "restrict" option is acceptable if "pty" follows it. A node satisfies every restriction that "restrict"

@@ -179,7 +179,6 @@ func TestParseErrorsIncludeCause(t *testing.T) {
 		b.line[:40] + "\n" + a.line:                            "line 1: this key is damaged",
 		a.line + "\nben":                                       "line 2: this is not a key",
 		"<html>\n<h1>404</h1>":                                 "line 1: this is not a key",
-		"cert-authority " + a.line:                             "certificate authority",
 		"host.example " + a.line:                               "not options",
 		strings.TrimSuffix(a.puttyFormat("a"), endBlock):       "PuTTY",
 		beginBlock + "\n" + a.data + "\n" + b.puttyFormat("b"): "PuTTY",

@@ -17,6 +17,10 @@ const (
 	ResumeRequest = "resume@moniker" // channel request that replaces "shell"
 )
 
+// AccountRequest is a global request that succeeds if the client has logged in through a certificate authority. The
+// reply is the identity of the account, which stays the same when the certificate and its key are renewed.
+const AccountRequest = "account@moniker"
+
 const (
 	// MostState is the maximum size of a JSON-encoded State. It is also the maximum amount of state that a node
 	// buffers per connection.

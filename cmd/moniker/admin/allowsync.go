@@ -32,15 +32,15 @@ type allowSyncPlan struct {
 
 func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 	var dry bool
-	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("sync FILE", "replace the allowlist with the keys in a file", func(cmd *cobra.Command, args []string) error {
+	cmd := withOperand(Keys, cli.Command("sync FILE", "replace the allowlist with the keys in a file", func(cmd *cobra.Command, args []string) error {
 		if err := c.requireStdinOperand(cmd, args); err != nil {
 			return err
 		}
 		return c.runAllowSync(cmd, l, args, dry)
-	})))
+	}))
 	cmd.Long = "Replace the allowlist with the keys in a file, and show the difference.\n\n" +
 		"The file has keys in any form that `allow add` takes. Their comments become the\n" +
-		"notes. Nothing is changed if the file has no key, if one line is refused, or if\n" +
+		"notes. Nothing is changed if the file has no key, if one line is damaged, or if\n" +
 		"the list would exceed its limit. A run that finds no difference is not in the\n" +
 		"audit log."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
@@ -53,6 +53,10 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 		return c.beginChangeWithoutState(ctx) // this call fails with the error that says --stale is not allowed
 	}
 	keys, err := c.parseKeyOperand(cmd, args)
+	if err != nil {
+		return err
+	}
+	keys, err = c.skipUnusableKeys(keys)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +21,7 @@ type keyJSON struct {
 	Added    timestamp      `json:"added"` // when the key was added; null for the user's first key
 	Used     timestamp      `json:"used"`  // time of the key's last login; null if unknown
 	Sessions int            `json:"sessions"`
+	Note     nullString     `json:"note,omitempty"` // the note on the allowlist; for certificates, the principal and the authority
 }
 
 // changedKeyJSON is the output of `key add` and `key remove`.
@@ -69,7 +71,7 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 	}); err != nil {
 		return err
 	}
-	return showList(c, keys, []column[keyJSON]{
+	columns := []column[keyJSON]{
 		{title: "KEY", cell: func(k keyJSON) string { return string(k.Key) }},
 		{title: "ADDED (UTC)", cell: func(k keyJSON) string {
 			if k.First {
@@ -79,11 +81,19 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 		}},
 		{title: "LAST LOGIN (UTC)", cell: func(k keyJSON) string { return k.Used.format(now) }},
 		{title: "SESSIONS", right: true, cell: func(k keyJSON) string { return render.Thousands(int64(k.Sessions)) }},
-	})
+	}
+	if slices.ContainsFunc(keys, func(k keyJSON) bool { return k.Note != "" }) {
+		columns = append(columns, column[keyJSON]{title: "NOTE", cell: func(k keyJSON) string { return k.Note.orDash() }})
+	}
+	return showList(c, keys, columns)
 }
 
 func keyToJSON(s *fsm.State, k keyring.Key) keyJSON {
-	return keyJSON{Key: k.Print, First: k.First(), Added: timestamp(k.Wall), Used: timestamp(k.Used), Sessions: countKeySessions(s, k.Who, k.Print)}
+	entry, _ := s.Listing(k.Print)
+	return keyJSON{
+		Key: k.Print, First: k.First(), Added: timestamp(k.Wall), Used: timestamp(k.Used),
+		Sessions: countKeySessions(s, k.Who, k.Print), Note: nullString(entry.Note),
+	}
 }
 
 // countKeySessions returns how many of a user's sessions logged in with the given key.

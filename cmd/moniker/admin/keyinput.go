@@ -11,6 +11,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/team"
+	"moniker/fsm/id"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/safe"
@@ -42,12 +43,18 @@ func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
 }
 
 // readList reads r and returns its text and the parsed items. It returns an error if there are no items.
+// Undecodable bytes are an error only in a line that cannot be parsed, so the encoding of comments does not matter.
 func readList[T any](r io.Reader, name string, parse func(string) ([]T, error)) (string, []T, error) {
 	text, err := plain.ReadList(r, pubkey.MaxInput)
-	if err != nil {
+	var unreadable plain.UnreadableError
+	if err != nil && !errors.As(err, &unreadable) {
 		return "", nil, cli.Failf("", "cannot read %s: %s.", name, err)
 	}
 	items, err := parse(text)
+	var damaged *pubkey.Error
+	if errors.As(err, &damaged) && max(damaged.Line, 1) == unreadable.Line {
+		return "", nil, cli.Failf("", "cannot read %s: %s.", name, unreadable)
+	}
 	if err == nil && len(items) == 0 {
 		return "", nil, &cli.Error{Exit: cli.Usage, What: name + " has no key.", Do: "Nothing was changed."}
 	}
@@ -89,11 +96,15 @@ func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubke
 		}
 		c.warnOfCertificates(keys)
 	}
-	seen := map[[2]string]bool{}
+	type distinct struct {
+		key, certificate id.Fingerprint
+		usable           bool
+	}
+	seen := map[distinct]bool{}
 	keys = slices.DeleteFunc(keys, func(k pubkey.Key) bool {
-		both := [2]string{string(k.Print), string(k.Certificate)}
-		duplicate := seen[both]
-		seen[both] = true
+		d := distinct{k.Print, k.Certificate, k.Check() == nil}
+		duplicate := seen[d]
+		seen[d] = true
 		return duplicate
 	})
 	if c.isStdinOperand(words) { // record the fingerprints in the audit entry
@@ -104,6 +115,31 @@ func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubke
 		c.audit.input = strings.Join(prints, " ")
 	}
 	return keys, nil
+}
+
+// skipUnusableKeys returns the keys that can log in, and warns of the others. It returns an error if no key is left.
+func (c *call) skipUnusableKeys(keys []pubkey.Key) (usable []pubkey.Key, err error) {
+	var skipped []*pubkey.Error
+	for _, k := range keys {
+		var unusable *pubkey.Error
+		if errors.As(k.Check(), &unusable) {
+			skipped = append(skipped, unusable)
+		} else {
+			usable = append(usable, k)
+		}
+	}
+	if len(usable) == 0 {
+		return nil, keyError("", skipped[0])
+	}
+	for _, reason := range skipped {
+		c.warnOfSkippedLine("A line", reason)
+	}
+	c.warnOfCertificates(usable)
+	return usable, nil
+}
+
+func (c *call) warnOfSkippedLine(line string, reason *pubkey.Error) {
+	fmt.Fprintf(c.Stderr, "%s is skipped, because %s.\n  %s\n", line, reason.What, reason.Do)
 }
 
 func (c *call) warnOfCertificates(keys []pubkey.Key) {

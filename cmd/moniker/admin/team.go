@@ -74,6 +74,9 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 	})
 	var keys []pubkey.Key
 	for _, user := range users {
+		for _, reason := range user.Skipped {
+			c.warnOfSkippedLine(fmt.Sprintf("Line %d (%s)", reason.Line, user.Name.Display), reason)
+		}
 		for i, k := range user.Keys {
 			user.Keys[i].Comment = truncateBytes(k.Comment, fsm.MaxNote)
 			keys = append(keys, k.Key)

@@ -113,13 +113,10 @@ func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
 		key.fingerprint: "does not begin with a nickname",
 		"256 " + key.fingerprint + " x (ED25519)": "does not begin with a nickname",
 		"no-pty " + key.line:                      "does not begin with a nickname",
-		"ben":                                     "has no key",
-		"ben # soon":                              "has no key",
 		"Ben Smith " + key.line:                   "a nickname of one word",
 		"ben " + key.line[:40]:                    "damaged",
 		"ben! " + key.line:                        "not a valid nickname",
 		"bi1l " + key.line:                        "looks like bill",
-		`ben from="192.0.2.1" ` + key.line:        "option from",
 		"ben " + key.line + " " + newKey:          "has another key",
 		teamFile("ben laptop"):                    "a key that bill has too",
 	} {

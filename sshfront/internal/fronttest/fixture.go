@@ -44,6 +44,7 @@ type Fixture struct {
 	network       *fake.Listener
 	EarlyEvent    id.Event                  // an event that precedes all activity in the rooms
 	Guest         bool                      // alice connects without a key
+	Signer        ssh.Signer                // the key that alice's clients offer
 	User          string                    // the user name that alice's clients send; "" means alice
 	Wrap          func(net.Conn) net.Conn   // wraps alice's connections; may be nil
 	quorumLostAt  atomic.Pointer[time.Time] // when n1 lost its quorum; nil while n1 has a quorum
@@ -57,7 +58,7 @@ const AliceAddress = "192.0.2.7"
 
 // NewFixture creates a Fixture and starts its server. The caller must run in virtual time.
 func NewFixture(t *testing.T, iface Interface) *Fixture {
-	s := &Fixture{T: t, Interface: iface, Cluster: fakecluster.NewLagging(t), network: fake.Listen()}
+	s := &Fixture{T: t, Interface: iface, Cluster: fakecluster.NewLagging(t), network: fake.Listen(), Signer: testkey.Signer("alice")}
 	s.Cluster.AdvanceAndRenew(id.Second) // the state treats time zero as "never"
 	bob, _ := s.Attach("bob")
 	carol, old := s.Attach("carol")
@@ -203,7 +204,7 @@ func (f *Fixture) IsAliceInRoom(room string) bool {
 
 // Dial connects alice to n1.
 func (f *Fixture) Dial() (*ssh.Client, error) {
-	auth := ssh.PublicKeys(testkey.Signer("alice"))
+	auth := ssh.PublicKeys(f.Signer)
 	if f.Guest {
 		auth = ssh.KeyboardInteractive(func(string, string, []string, []bool) ([]string, error) { return nil, nil })
 	}

@@ -259,6 +259,7 @@ func (a *Attachment) Actor() ops.Actor {
 func (a *Attachment) Texts() texts.User {
 	c := a.client
 	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name, Lang: c.Lang()}
+	u.CertificateFault = c.certificateFault
 	if h := a.Seat().Holds(); h.Attached {
 		u.Held = h.Nick
 	}

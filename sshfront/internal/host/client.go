@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
@@ -33,6 +34,8 @@ type Client struct {
 	listed atomic.Bool  // at the last admission, the key was on the allowlist or belonged to an operator
 	lang   atomic.Value // holds a lang.Lang
 
+	certificateFault *authority.Fault // may be nil
+
 	// Bare is the fingerprint of the public key inside the client's certificate. It is empty if Key returns the
 	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
 	Bare id.Fingerprint
@@ -45,6 +48,9 @@ type Client struct {
 func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client {
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
+
+// SetCertificateFault records why the client's certificate did not admit it. Refusals and the log then name the fault.
+func SetCertificateFault(c *Client, fault *authority.Fault) { c.certificateFault = fault }
 
 // Key returns the fingerprint of the key that the client authenticated with. For a guest it returns a placeholder.
 func (c *Client) Key() id.Fingerprint { return c.key }
@@ -165,8 +171,10 @@ func (c *Client) NotAdmitted() string {
 }
 
 func (c *Client) loginDeniedText(v admissionResult) string {
-	u := texts.User{Key: c.key, Lang: c.Lang()}
+	u := texts.User{Key: c.key, Lang: c.Lang(), CertificateFault: c.certificateFault}
 	switch {
+	case v.removed:
+		return u.WithCertificateFault(c.accessRevokedText(v))
 	case !v.canStayConnected():
 		return c.accessRevokedText(v)
 	case v.unlisted:
@@ -255,7 +263,12 @@ func (c *Client) LogTurnedAway() {
 
 // Log writes a rate-limited log line about a refusal that the client can trigger at will.
 func (c *Client) Log(what, reason string) {
-	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
+	fields := []any{"from", c.addr, "key", c.key}
+	if f := c.certificateFault; f != nil {
+		fields = append(fields, "certificate", f.Cause.Error())
+		fields = append(fields, f.Fields...)
+	}
+	c.host.LogSeldom(hclog.Info, what, reason, fields...)
 }
 
 // LoginName returns the nickname to claim when the client logs in with the requested name. A team member who does not

@@ -140,8 +140,19 @@ func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
 		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To create one: %s", MakeKey)
 	}
-	return u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)) + "\n" +
-		u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+	text := u.WithCertificateFault(u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)))
+	if u.CertificateFault != nil && u.CertificateFault.Listed {
+		return text // the user needs a valid certificate, and not a listed key
+	}
+	return text + "\n" + u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+}
+
+// WithCertificateFault appends the fault of the user's certificate, if there is one, to the refusal of a login.
+func (u User) WithCertificateFault(refusal string) string {
+	if u.CertificateFault == nil {
+		return refusal
+	}
+	return refusal + "\n" + u.CertificateFault.Cause.In(u.Lang)
 }
 
 // NotRegistered explains that only registered users may log in.

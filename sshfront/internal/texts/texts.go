@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -30,6 +31,8 @@ type User struct {
 	Key  id.Fingerprint // the key that the user authenticated with
 	Name lease.Nick     // the session's nickname as the user knows it; zero if there is none
 	Held lease.Nick     // the session's nickname as the node knows it; zero while detached
+
+	CertificateFault *authority.Fault // why the user's certificate did not admit them; may be nil
 
 	Lang     lang.Lang
 	Clock    func(id.Wall) string // formats a time with its zone; if nil, UTC is used

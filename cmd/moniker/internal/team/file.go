@@ -3,30 +3,36 @@ package team
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
 )
 
-// User is a nickname from the team file together with its keys, without duplicates.
+// User is a nickname from the team file together with its usable keys, without duplicates.
 type User struct {
-	Name nick.Name
-	Keys []pubkey.NamedKey
+	Name    nick.Name
+	Keys    []pubkey.NamedKey // may be empty
+	Skipped []*pubkey.Error   // the lines that are understood, but can admit nobody
 }
 
-// Parse parses a team file and returns its users in order of appearance. Any error is a *pubkey.Error.
+// Parse parses a team file and returns its users in order of appearance. A damaged line is an error, and so is a file
+// whose lines are all skipped. Any error is a *pubkey.Error.
 func Parse(text string) ([]*User, error) {
 	keys, err := pubkey.ParseNamed(text)
 	if err != nil {
 		return nil, err
 	}
-	f := fileParser{byName: map[string]*User{}, bySkeleton: map[string]*User{}, byKey: map[id.Fingerprint]*User{}}
+	f := fileParser{byName: map[string]*User{}, bySkeleton: map[string]*User{}, byKey: map[id.Fingerprint][]*User{}}
 	for _, k := range keys {
 		if err := f.addKey(k); err != nil {
 			err.Line = k.Line
 			return nil, err
 		}
+	}
+	if len(f.users) > 0 && len(f.byKey) == 0 {
+		return nil, f.users[0].Skipped[0]
 	}
 	return f.users, nil
 }
@@ -36,25 +42,25 @@ type fileParser struct {
 	users      []*User
 	byName     map[string]*User
 	bySkeleton map[string]*User
-	byKey      map[id.Fingerprint]*User
+	byKey      map[id.Fingerprint][]*User
 }
 
 func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
-	var unusable *pubkey.Error
-	if errors.As(k.Check(), &unusable) {
-		return unusable
-	}
 	user, err := f.findOrAddUser(k.Name)
 	if err != nil {
 		return err
 	}
-	switch other := f.byKey[k.Print]; other {
-	case nil:
-		f.byKey[k.Print] = user
-		user.Keys = append(user.Keys, k)
-	case user:
+	var unusable *pubkey.Error
+	switch others := f.byKey[k.Print]; {
+	case errors.As(k.Check(), &unusable):
+		unusable.Line = k.Line
+		user.Skipped = append(user.Skipped, unusable)
+	case slices.Contains(others, user):
+	case len(others) > 0 && k.Principal == "": // the plan handles a principal under two nicknames
+		return &pubkey.Error{What: fmt.Sprintf("%s has a key that %s has too", user.Name.Display, others[0].Name.Display), Do: "A key belongs to one nickname."}
 	default:
-		return &pubkey.Error{What: fmt.Sprintf("%s has a key that %s has too", user.Name.Display, other.Name.Display), Do: "A key belongs to one nickname."}
+		f.byKey[k.Print] = append(others, user)
+		user.Keys = append(user.Keys, k)
 	}
 	return nil
 }

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
+	for command, name := range map[string]string{"team": "ann ", "allow": ""} {
+		f := newAuditedCluster(t)
+		f.run(0, "setting set allowlist 1")
+		file := name + strings.Join([]string{
+			"cert-authority " + generateKey("ca").line,
+			`from="192.0.2.1" ` + generateKey("office").line,
+			`from="192.0.2.1" ` + generateKey("laptop").line,
+			generateKey("laptop").line + " of Ren\xe9",
+			generateKey("phone").line,
+		}, "\n"+name)
+		r := f.runRequest(Request{Args: []string{command, "sync", "-"}, Stdin: strings.NewReader(file)})
+		expectOutputContains(t, r, 0, "is skipped, because a certificate authority needs", "option from")
+		for key, want := range map[string]bool{"ca": false, "office": false, "laptop": true, "phone": true} {
+			if got := f.loginIdentity(key) != ""; got != want {
+				t.Errorf("after %s sync, the key %s logs in: %v", command, key, got)
+			}
+		}
+	}
+}
+
+func TestNicknameInAnotherEncodingIsNamedAsCause(t *testing.T) {
+	newAuditedCluster(t).expectNoChange(teamRequest("", teamFile("ann laptop", "ren\xe9 desk")), 1, "line 2 is neither UTF-8")
+}
+
+func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {
+	f := newAuditedCluster(t)
+	line := `cert-authority,principals="ann@example.org" ` + generateKey("ca").line
+	for _, command := range []string{"allow add -", "allow sync -", "operator add -"} {
+		f.expectNoChange(Request{Args: strings.Fields(command), Stdin: strings.NewReader(line)}, 2, "for the team file")
+	}
+	note := "ann@example.org by authority " + generateKey("ca").fingerprint
+	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+line)), 0, note)
+	expectOutputContains(t, f.run(0, "allow list"), 0, note)
+	expectOutputContains(t, f.run(0, "key list ann"), 0, note)
+	if f.loginIdentity("ca") != "" {
+		t.Error("the authority's own key logs in")
+	}
+}

@@ -1,0 +1,63 @@
+package sshfront
+
+import (
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront/internal/authority"
+	"moniker/sshfront/pubkey"
+)
+
+// credential is what a key or a certificate counts as.
+type credential struct {
+	key id.Fingerprint // identifies the client; a guest has a random value
+
+	// bareKey is the key inside a certificate that the state knows by the certificate's own fingerprint. A renewal
+	// changes that fingerprint, so the session adds bareKey to the user's keys. It stays empty for a login through an
+	// authority, because the key would outlive the certificate.
+	bareKey id.Fingerprint
+
+	cert *ssh.Certificate // nil unless the login goes through a listed authority
+	pair authority.Pair   // valid if cert is not nil
+}
+
+// newCredential returns what a key counts as. If it is a certificate that counts only as its inner key, the fault may
+// say why.
+func newCredential(view func(func(*fsm.State)), key ssh.PublicKey, user string, now time.Time) (credential, *authority.Fault) {
+	shown := pubkey.Of(key)
+	cert, isCert := key.(*ssh.Certificate)
+	if !isCert {
+		return credential{key: shown.Print}, nil
+	}
+	known := fsm.Query(view, shown.In)
+	pair, fault := authority.Resolve(view, cert, known, user, now)
+	switch {
+	case pair.Key != "":
+		return credential{key: pair.Key, cert: cert, pair: pair}, nil
+	case known != shown.Print:
+		return credential{key: known, bareKey: shown.Print}, fault
+	}
+	return credential{key: known}, fault
+}
+
+// credentialKey is the key of the credential in ssh.Permissions.ExtraData.
+type credentialKey struct{}
+
+// permissions wraps the credential for the SSH library, which returns it once the client has proven its key. They
+// waive the touch of a security key, because the node has no record of which keys were generated with
+// no-touch-required. In a login through an authority, only the certificate can waive the touch.
+func (c credential) permissions() *ssh.Permissions {
+	p := &ssh.Permissions{ExtraData: map[any]any{credentialKey{}: c}}
+	if c.cert == nil {
+		p.Extensions = map[string]string{"no-touch-required": ""}
+	}
+	return p
+}
+
+func credentialOf(p *ssh.Permissions) credential {
+	c, _ := p.ExtraData[credentialKey{}].(credential)
+	return c
+}

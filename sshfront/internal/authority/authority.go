@@ -1,0 +1,45 @@
+// Package authority decides whom an SSH user certificate logs in as.
+//
+// The team file lists pairs of a certificate authority and a principal. Each pair has a fingerprint, and the state
+// stores it as one more key of the user. Ownership, removal, bans and the audit log therefore need no rules for
+// certificates. Resolve checks a certificate and finds its pair. It follows sshd(8), and refuses the restrictions that
+// sshd would enforce.
+package authority
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"regexp"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/fsm/id"
+)
+
+// Fingerprint returns the fingerprint of a pair. It cannot be a key's fingerprint, because the hashed bytes begin with
+// a name that is not a key type. The state stores the result, so the encoding must never change.
+func Fingerprint(authority ssh.PublicKey, principal string) id.Fingerprint {
+	sum := sha256.Sum256(ssh.Marshal(struct {
+		Prefix    string
+		Authority []byte
+		Principal string
+	}{"principal@moniker", authority.Marshal(), principal}))
+	return id.Fingerprint("SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:]))
+}
+
+// Note returns the description of a pair that the allowlist stores.
+func Note(authority ssh.PublicKey, principal string) string {
+	return principal + " by authority " + ssh.FingerprintSHA256(authority)
+}
+
+var notePattern = regexp.MustCompile(`^(.+) by authority (SHA256:\S+)$`)
+
+// ParseNote returns the principal and the authority's fingerprint in a result of Note. It returns false for the note of
+// an ordinary key.
+func ParseNote(note string) (principal, authority string, ok bool) {
+	m := notePattern.FindStringSubmatch(note)
+	if m == nil {
+		return "", "", false
+	}
+	return m[1], m[2], true
+}
