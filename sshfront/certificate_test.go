@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/fakecluster"
@@ -135,8 +136,8 @@ func TestCertificateChoosesAccount(t *testing.T) {
 					return
 				}
 				v.AssertExited(0, "")
-				all := s.InMemoryMessages("ops")
-				s.AssertEqual("the last message", all[len(all)-1].Nick+" "+all[len(all)-1].Text, c.author+" hello")
+				authors := fronttest.JoinFunc(s.InMemoryMessages("ops"), func(m history.Message) string { return m.Nick })
+				s.AssertEqual("the author", authors, c.author)
 			})
 		})
 	}

@@ -109,7 +109,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey, now: s.Now}
+	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey}
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
 	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
 	conf.AddHostKey(signer)

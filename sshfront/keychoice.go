@@ -30,7 +30,6 @@ var errAnotherKey = errors.New("the nickname asked for is not this key's, and th
 type keySelector struct {
 	view       func(func(*fsm.State))
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
-	now        func() time.Time
 
 	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
 	fallbackBlob []byte           // the fallback as the client offered it
@@ -43,7 +42,7 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if err := pubkey.Of(key).Check(); err != nil {
 		return nil, err
 	}
-	offered, fault := newCredential(k.view, key, m.User(), k.now())
+	offered, fault := newCredential(k.view, key, m.User(), time.Now())
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}

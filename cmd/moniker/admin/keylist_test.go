@@ -234,7 +234,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	expectOutputContains(t, f.runWithStdin("allow sync", "# nobody", ""), 2, "has no key")
 	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "<html>"), 2, "line 2")
 	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "\xff"), 1, "cannot read")
-	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "restrict "+b.line), 2, "option restrict")
+	expectOutputContains(t, f.runWithStdin("allow sync", "restrict "+b.line), 2, "option restrict")
 	expectOutputContains(t, f.runWithStdin("allow sync", a.line, b.line, c.line, d.line), 1, "the limit is 3")
 	expectOutputContains(t, f.runWithStdin("allow sync "+a.fingerprint), 2, "complete list")
 	cut := io.MultiReader(strings.NewReader(a.line+"\n"), iotest.ErrReader(io.ErrClosedPipe))
