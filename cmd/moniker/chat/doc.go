@@ -16,7 +16,7 @@
 //
 // A key file with CRLF line ends or no final newline is used, although some releases of ssh skip it. A PEM key
 // without a .pub file is offered before the agent's other keys if the agent also holds it. A CertificateFile whose
-// key is only in the agent is offered even if IdentitiesOnly or PubkeyAcceptedAlgorithms excludes that key.
+// key is only in the agent is offered even if PubkeyAcceptedAlgorithms excludes that key.
 // "PubkeyAcceptedAlgorithms ssh-rsa" allows RSA keys, which sign with SHA-2.
 //
 // "UpdateHostKeys ask" counts as "no". With "yes", the next host key is added even at the first login or during a

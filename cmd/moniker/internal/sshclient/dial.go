@@ -69,6 +69,7 @@ type Dialer struct {
 	verifier      *hostKeyVerifier
 	keys          *keyring
 	proxyLimiters map[proxyOption]*proxyLimiter
+	refused       recentRefusals
 
 	running sync.WaitGroup
 
@@ -93,7 +94,8 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 }
 
 // Settle marks the first login as complete. Later dials do not use the Prompter, and authenticate with the user name
-// and key of the last successful login.
+// and key of the last successful login. If that login went through a certificate authority, they use any certificate
+// that logs in to the same account.
 func (d *Dialer) Settle() {
 	d.prompter.warnAboutSkippedNodes()
 	d.prompter.firstLoginDone.Store(true)
@@ -140,8 +142,16 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	if h == nil {
 		return nil, lang.New("is no node of the cluster any more")
 	}
+	if last := d.keys.settledLogin(); last.account != "" {
+		return d.redialAccount(ctx, h, last)
+	}
+	return d.connect(ctx, h, nil)
+}
+
+// connect opens one connection and logs in. If offer is nil, the keyring chooses the keys.
+func (d *Dialer) connect(ctx context.Context, h *host, offer *keyOffer) (*ssh.Client, error) {
 	if o, ok := h.proxy(); ok {
-		return d.dialProxy(ctx, h, o)
+		return d.dialProxy(ctx, h, o, offer)
 	}
 	tcp := net.Dialer{Timeout: connectTimeout}
 	if h.referrer != nil {
@@ -152,7 +162,7 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 		return nil, simplifyNetError(err)
 	}
 	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
-	return d.logIn(ctx, h, pendingConn{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, onHostKey: func() {}})
+	return d.logIn(ctx, h, offer, pendingConn{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, onHostKey: func() {}})
 }
 
 // pendingConn is a connection to a node before the SSH handshake.
@@ -165,9 +175,16 @@ type pendingConn struct {
 }
 
 // logIn performs the SSH handshake and aborts it when ctx is done. It closes the connection on error.
-func (d *Dialer) logIn(ctx context.Context, h *host, r pendingConn) (*ssh.Client, error) {
+func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingConn) (client *ssh.Client, err error) {
 	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
-	client, err := d.handshake(h, r)
+	if offer == nil {
+		var done func()
+		offer, done, err = d.keys.newKeyOffer(h)
+		defer done()
+	}
+	if err == nil {
+		client, err = d.handshake(h, offer, r)
+	}
 	if err != nil {
 		r.conn.Close()
 	}
@@ -175,13 +192,8 @@ func (d *Dialer) logIn(ctx context.Context, h *host, r pendingConn) (*ssh.Client
 }
 
 // handshake verifies the host and authenticates the user.
-func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
+func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client, error) {
 	nc := r.conn
-	offer, done, err := d.keys.newKeyOffer(h)
-	defer done()
-	if err != nil {
-		return nil, err
-	}
 	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
 	// the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
 	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) }
@@ -231,11 +243,15 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 		return nil, &resume.RefusedError{Err: lang.New("Ciphers, MACs or KexAlgorithms allows none of its algorithms")}
 	case errors.As(err, &netErr) || isClosedByPeer(err) || errors.Is(err, net.ErrClosed) || acceptedKey == nil:
 		return nil, simplifyNetError(err)
+	case d.keys.settledLogin().account != "":
+		return nil, errOtherAccount // not a RefusedError, because the next certificate may be accepted
 	default:
 		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
 	}
-	d.keys.recordLogin(offer)
-	d.startDiscovery(h, conn, &referringNode{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
+	admitted := d.startDiscovery(h, conn, &referringNode{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
+	if err := d.keys.confirmLogin(conn, offer, admitted); err != nil {
+		return nil, err
+	}
 	clearDeadline()
 	none := make(chan *ssh.Request)
 	close(none)
@@ -243,8 +259,9 @@ func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 }
 
 // startDiscovery starts learning the other nodes' addresses and the next host key from a connected node. Its
-// goroutines exit when the connection closes.
-func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) {
+// goroutines exit when the connection closes. It reports whether the node has listed the addresses, which it does
+// only for an admitted user.
+func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) (admitted bool) {
 	if h.config.get("updatehostkeys") == "ask" {
 		d.prompter.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
 	}
@@ -253,8 +270,8 @@ func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <
 		defer close(closed)
 		d.verifier.handleGlobalRequests(h, conn, v, reqs)
 	})
-	d.learnNodes(conn, v)
 	d.running.Go(func() { d.refreshNodesLoop(conn, v, closed) })
+	return d.learnNodes(conn, v)
 }
 
 // Wait blocks until all connections are closed, their proxies have exited, and all writes to known_hosts have

@@ -33,6 +33,7 @@
 //	keyfile.go     reads the user's key files
 //	keys.go        selects and orders the keys to offer
 //	dial.go        connects to a node
+//	relogin.go     keeps a client that reconnects in its account, also with a renewed certificate
 //	proxy.go       connects through ProxyJump or ProxyCommand
 //	proxyargs.go   builds the command line of a proxy
 //	tunnel.go      wraps a proxy process as a net.Conn

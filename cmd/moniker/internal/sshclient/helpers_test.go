@@ -111,6 +111,8 @@ type fakeNode struct {
 	proofKey      string   // name of the test key that signs host key proofs
 	peers         []string // node addresses to report; if nil, the node list request is rejected, as in release 0.2.0
 	rejectsLogins bool     // if set, every login is rejected
+	trouble       string   // why the node is not ready
+	team          fakeTeam // if set, the node admits only these users
 
 	address, port string
 	logins        chan string   // receives "USER with KEY" for each login
@@ -153,6 +155,9 @@ func (n fakeNode) start(t *testing.T) *fakeNode {
 			return as("no key")
 		},
 	}
+	if n.team != nil {
+		n.team.configure(conf)
+	}
 	conf.AddHostKey(rig.Key(n.key))
 	serveConns(t, ln, func(nc net.Conn) {
 		if conn, chans, reqs, err := ssh.NewServerConn(nc, conf); err == nil {
@@ -163,7 +168,7 @@ func (n fakeNode) start(t *testing.T) *fakeNode {
 	return &n
 }
 
-func (n *fakeNode) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ssh.Request) {
+func (n *fakeNode) serve(conn *ssh.ServerConn, chans <-chan ssh.NewChannel, reqs <-chan *ssh.Request) {
 	if n.announce != nil {
 		var payload []byte
 		for _, key := range n.announce {
@@ -202,9 +207,15 @@ func (n *fakeNode) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan
 	}
 }
 
-func (n *fakeNode) handleRequest(conn ssh.Conn, r *ssh.Request) {
+func (n *fakeNode) handleRequest(conn *ssh.ServerConn, r *ssh.Request) {
 	switch {
-	case r.Type == resume.NodesRequest && n.peers != nil:
+	case r.Type == resume.AccountRequest && conn.Permissions.Extensions["account"] != "":
+		_ = r.Reply(true, []byte(conn.Permissions.Extensions["account"]))
+	case r.Type == resume.ReadyRequest:
+		_ = r.Reply(true, ssh.Marshal(resume.Ready{Trouble: n.trouble}))
+	case r.Type == "whoami":
+		_ = r.Reply(true, []byte(conn.Permissions.Extensions["user"]+" with "+conn.Permissions.Extensions["key"]))
+	case r.Type == resume.NodesRequest && (n.peers != nil || conn.Permissions.Extensions["user"] != ""):
 		_ = r.Reply(true, ssh.Marshal(resume.Nodes{Addresses: n.peers}))
 	case r.Type == proveHostKeys:
 		var proofs []byte

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,7 +25,7 @@ var skippedKeyWarning = lang.New("Without it, you may be another user than with 
 // first key offered. Its methods are safe for concurrent use.
 type keyring struct {
 	explicitKey  string // the file given with -i, or ""
-	onlyExplicit bool   // offer no other key
+	onlyExplicit bool   // offer only that key and its certificates
 	prompter     *prompter
 
 	mu        sync.Mutex
@@ -32,17 +33,39 @@ type keyring struct {
 	lastLogin login
 }
 
-// login records the host and key of a successful login.
-type login struct {
-	host *host
-	key  ssh.PublicKey // nil for a guest
-}
-
 // identity is a key or a certificate that may be offered.
 type identity struct {
 	public ssh.PublicKey
 	signer ssh.Signer // nil if no private key is available
 	file   *keyFile   // the key file that the identity comes from, or nil
+}
+
+// certificate returns the identity's certificate, or nil for a plain key.
+func (id identity) certificate() *ssh.Certificate {
+	cert, _ := id.public.(*ssh.Certificate)
+	return cert
+}
+
+func (id identity) isCertificate() bool { return id.certificate() != nil }
+
+func filter(ids []identity, keep func(identity) bool) []identity {
+	return slices.DeleteFunc(slices.Clone(ids), func(id identity) bool { return !keep(id) })
+}
+
+// reloadFiles reads the key files again. A key that can sign is kept until its file has another key, because its
+// passphrase cannot be requested again.
+func (k *keyring) reloadFiles() {
+	k.mu.Lock()
+	files := maps.Clone(k.files)
+	k.mu.Unlock()
+	for path, old := range files {
+		f := loadKeyFile(path, k.prompter)
+		if old.unusableErr != nil || old.needsPassphrase() || (f.public != nil && !keysEqual(f.public, old.public)) {
+			k.mu.Lock()
+			k.files[path] = f
+			k.mu.Unlock()
+		}
+	}
 }
 
 func (k *keyring) loadFile(path string) *keyFile {
@@ -113,13 +136,15 @@ func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 	all := slices.Concat(first, others, files)
 	for i, id := range all { // give each certificate the signer of its underlying key
 		for _, other := range all {
-			if all[i].signer == nil && !keysEqual(id.public, underlyingKey(id.public)) && keysEqual(other.public, underlyingKey(id.public)) {
+			if all[i].signer == nil && id.isCertificate() && keysEqual(other.public, underlyingKey(id.public)) {
 				all[i].signer = other.signer
 			}
 		}
 	}
 	if k.onlyExplicit {
-		return all[:1]
+		return append(all[:1], filter(all[1:], func(id identity) bool {
+			return id.isCertificate() && keysEqual(id.certificate().Key, all[0].public)
+		})...)
 	}
 	return all
 }
@@ -178,12 +203,10 @@ func (k *keyring) checkExplicitKey(h *host) error {
 
 // newKeyOffer returns the keys to offer when logging in to h. The caller must call done after the handshake, even on
 // error. Once the first login has succeeded, every later offer reuses the user name and key of that login, regardless
-// of how h is configured.
+// of how h is configured. After a provisional login, the current certificates follow that key.
 func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
-	k.mu.Lock()
-	last := k.lastLogin
-	k.mu.Unlock()
-	reuseLogin := k.prompter.firstLoginDone.Load() && last.host != nil
+	last := k.settledLogin()
+	reuseLogin := last.host != nil
 	if reuseLogin {
 		h = last.host
 	}
@@ -192,9 +215,14 @@ func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 		return o, func() {}, nil
 	}
 	inAgent, done := agentKeys(h.agent)
+	if last.provisional {
+		k.reloadFiles()
+	}
 	ids := k.candidates(h, inAgent)
 	if reuseLogin {
-		ids = slices.DeleteFunc(ids, func(id identity) bool { return !keysEqual(underlyingKey(id.public), underlyingKey(last.key)) })
+		ids = slices.Concat(
+			filter(ids, func(id identity) bool { return last.hasKey(id.public) }),
+			filter(ids, func(id identity) bool { return last.provisional && id.isCertificate() }))
 	}
 	if h.config.get("pkcs11provider") != "" {
 		k.prompter.warn("the key of PKCS11Provider can only be used through an SSH agent (ssh-add -s). %s", skippedKeyWarning)
@@ -204,16 +232,6 @@ func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 		err = lang.New("%s: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(underlyingKey(last.key)))
 	}
 	return o, done, err
-}
-
-// recordLogin records the host and key of a successful login.
-func (k *keyring) recordLogin(o *keyOffer) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.lastLogin = login{host: o.host}
-	if n := len(o.used); n > 0 {
-		k.lastLogin.key = o.used[n-1].public
-	}
 }
 
 // keyOffer tracks the keys offered during one SSH handshake. If the requested nickname belongs to a different key,

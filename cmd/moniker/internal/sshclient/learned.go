@@ -55,11 +55,11 @@ func (r *referringNode) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 }
 
 // learnNodes fetches the node list and stores the nodes that were not given on the command line. It retains the
-// previous list if the request fails.
-func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) {
+// previous list and returns false if the request fails.
+func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) bool {
 	all, ok := v.fetchNodes(conn)
 	if !ok {
-		return
+		return false
 	}
 	var learned []*host
 	for _, h := range all {
@@ -70,6 +70,7 @@ func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.learned = learned
+	return true
 }
 
 // refreshNodesLoop refreshes the learned nodes periodically until done is closed.

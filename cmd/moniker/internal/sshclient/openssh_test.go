@@ -230,6 +230,8 @@ func identityCases(t *testing.T) []compatCase {
 		{name: "CertificateFile comes first", config: agent + "CertificateFile DIR/b-cert.pub", files: certs, want: "the certificate of b"},
 		{name: "CertificateFile with a key file", config: "IdentityFile DIR/a;IdentityFile DIR/b;CertificateFile DIR/b-cert.pub",
 			files: certs, want: "the certificate of b"},
+		{name: "CertificateFile with an agent key that IdentitiesOnly excludes", files: certs, want: "with a",
+			config: agent + "IdentitiesOnly yes;IdentityFile DIR/a;CertificateFile DIR/b-cert.pub"},
 		{name: "CertificateFile without its key", config: "IdentityFile DIR/a;CertificateFile DIR/b-cert.pub", files: certs, want: "with a"},
 		{name: "a certificate comes after its key", config: "IdentityFile DIR/b", files: certs, want: "with b"},
 		{name: "only certificates", config: "IdentityFile DIR/a;IdentityFile DIR/b;PubkeyAcceptedAlgorithms *-cert-*", files: certs, want: "the certificate of b"},

@@ -17,7 +17,8 @@ type Options struct {
 	Port   string // default port for nodes given without one (-p)
 	User   string
 
-	// OnlyKey forbids offering any key but Key, so that a bot whose key is refused cannot log in as the local user.
+	// OnlyKey forbids offering anything but Key and its certificates, so that a bot whose key is refused cannot log in
+	// as the local user.
 	OnlyKey bool
 
 	jumps      []string // values of -J

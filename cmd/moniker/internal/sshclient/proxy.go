@@ -34,7 +34,7 @@ type Terminal interface {
 }
 
 // dialProxy logs in to a host through its proxy. If it returns an error, the proxy process has exited.
-func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Client, error) {
+func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer) (*ssh.Client, error) {
 	limiter := d.proxyLimiters[o]
 	if err := limiter.wait(ctx); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 		return nil, lang.New("%s: %s", o.name, err)
 	}
 	conn := notifyingConn{t, func() { restore() }} // detect a changed terminal mode before stopping the proxy, because the proxy may undo the change when it exits
-	client, err := d.logIn(ctx, h, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
+	client, err := d.logIn(ctx, h, offer, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
 		t.reachedNode.Store(true)
 		stderr.mute()
 		restore()
