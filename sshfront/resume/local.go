@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
+	"moniker/sshfront/render"
 )
 
 const (
@@ -27,6 +29,7 @@ type offlineEditor struct {
 	entered []string  // entered lines and place-switching keys, shown as pending
 	unsent  []string  // entered lines, and the drafts that place-switching keys set aside
 	reason  string    // why the client is not connected to a node
+	printed []string  // the errors that printKeyErrors has printed
 }
 
 func (c *client) startOfflineEditor(reason string) {
@@ -100,6 +103,26 @@ func (e *offlineEditor) tick(now time.Time, learnedErr error) {
 	}
 	e.ed.SetStatusItems([]string{notice}, 0)
 	e.draw(nil)
+}
+
+// printKeyErrors prints each error about the user's key once. The user has to act on such an error, and the status
+// row is too short for it.
+func (c *client) printKeyErrors(err error) {
+	var all nodeErrors
+	e := c.local
+	if e == nil || time.Since(e.since) < reconnectNoticeDelay || !errors.As(err, &all) {
+		return
+	}
+	for _, err := range all {
+		if !errors.Is(err, ErrKey) {
+			continue
+		}
+		text := e.lang.Text("%s.", errors.Unwrap(err))
+		if !slices.Contains(e.printed, text) {
+			e.printed = append(e.printed, text)
+			e.draw(render.Text(nil, render.Style{Width: c.size.width, CRLF: true}, "moniker: "+text))
+		}
+	}
 }
 
 // canExit reports whether Ctrl-C on an empty line exits the program.

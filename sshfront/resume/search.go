@@ -39,7 +39,7 @@ type DisconnectError string
 
 func (e DisconnectError) Error() string { return string(e) }
 
-// ErrKey is wrapped in the error from Config.Dial if signing with the user's key fails.
+// ErrKey is wrapped in the error from Config.Dial if the user's key or certificate cannot be used.
 var ErrKey error = lang.New("your key cannot be used")
 
 // NodeError describes why one node cannot serve the terminal.

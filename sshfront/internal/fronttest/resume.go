@@ -28,7 +28,7 @@ type ChatClient struct {
 	Mu            sync.Mutex
 	Width, Height int
 	nodes         map[string]*Server
-	down          map[string]bool // nodes that accept no connection
+	down          map[string]error // why a node accepts no connection
 	conns         map[string]net.Conn
 	Links         map[string]*Link // the link of the latest connection to each node
 }
@@ -40,9 +40,18 @@ func StartChatClient(t *testing.T, user string, nodes ...*Server) *ChatClient {
 
 // StartChatClientWithLocale starts moniker chat with a locale.
 func StartChatClientWithLocale(t *testing.T, locale, user string, nodes ...*Server) *ChatClient {
+	return startChatClient(t, locale, 80, user, nodes)
+}
+
+// StartChatClientWithWidth starts moniker chat in a terminal of the given width.
+func StartChatClientWithWidth(t *testing.T, width int, user string, nodes ...*Server) *ChatClient {
+	return startChatClient(t, "", width, user, nodes)
+}
+
+func startChatClient(t *testing.T, locale string, width int, user string, nodes []*Server) *ChatClient {
 	c := &ChatClient{
-		t: t, keys: make(chan []byte, 100), Resized: make(chan struct{}, 1), ended: make(chan struct{}), Width: 80, Height: 24,
-		nodes: map[string]*Server{}, down: map[string]bool{}, conns: map[string]net.Conn{}, Links: map[string]*Link{},
+		t: t, keys: make(chan []byte, 100), Resized: make(chan struct{}, 1), ended: make(chan struct{}), Width: width, Height: 24,
+		nodes: map[string]*Server{}, down: map[string]error{}, conns: map[string]net.Conn{}, Links: map[string]*Link{},
 	}
 	var names []string
 	for _, n := range nodes {
@@ -77,8 +86,8 @@ func StartChatClientWithLocale(t *testing.T, locale, user string, nodes ...*Serv
 func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
-	if c.down[node] {
-		return nil, errors.New("does not answer")
+	if err := c.down[node]; err != nil {
+		return nil, err
 	}
 	nc, err := c.nodes[node].Connect()
 	if err != nil {
@@ -92,9 +101,14 @@ func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 // MakeNodeUnreachable closes the connection to a node and makes the node unreachable until
 // MakeNodeReachable is called.
 func (c *ChatClient) MakeNodeUnreachable(node string) {
+	c.FailDials(node, errors.New("does not answer"))
+}
+
+// FailDials closes the connection to a node, and makes each dial return err until MakeNodeReachable is called.
+func (c *ChatClient) FailDials(node string, err error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
-	c.down[node] = true
+	c.down[node] = err
 	if conn := c.conns[node]; conn != nil {
 		conn.Close()
 	}
@@ -104,7 +118,7 @@ func (c *ChatClient) MakeNodeUnreachable(node string) {
 func (c *ChatClient) MakeNodeReachable(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
-	c.down[node] = false
+	delete(c.down, node)
 }
 
 // Type sends keystrokes.
