@@ -182,7 +182,7 @@ func TestServerSelectsValidCertificateInAnyOrder(t *testing.T) {
 	bare := testkey.Signer("monday")
 	old, renewed := certify(t, bare, expiredCertificate), certify(t, bare)
 	for i, order := range [][]ssh.Signer{{bare, old, renewed}, {old, bare, renewed}, {renewed, old, bare}} {
-		if got, err := logInWithSigners(h, "SSH-2.0-OpenSSH_9.2p1", "alice", order); err != nil || got != testkey.ID("alice") {
+		if got, err := logInWithSigners(h, "SSH-2.0-OpenSSH_9.2p1", "alice", order); err != nil || got != pairKey("alice").Own() {
 			t.Errorf("order %d: the client is known as %s, %v", i, got, err)
 		}
 	}

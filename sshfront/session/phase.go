@@ -37,7 +37,7 @@ const (
 	endLinkLost                                // the connection or the channel is gone
 	endServerStopping                          // Serve's context has ended
 	endNoNick                                  // the user did not choose a free nickname in time
-	endClusterUnreachable                      // the node could not send the nickname claim to the cluster
+	endClusterUnreachable                      // the node could not send the nickname claim, or the client must log in again
 	endOutcomeUnknown                          // a request was sent, but its result did not arrive in time
 	endByCluster                               // an operator or another terminal ended the session through a committed command
 	endNodeLost                                // the node has been cut off for so long that the nickname may have expired

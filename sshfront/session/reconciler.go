@@ -84,6 +84,9 @@ func (r reconciler) endIfRemoved() (known bool) {
 		r.login.switchIdentity()
 	case end.Cause == host.Excluded:
 		r.denyAccess(end.Text)
+	case end.Cause == host.Unreachable:
+		r.screen.ShowSystem(end.Text, true)
+		r.lifecycle.finish(endClusterUnreachable)
 	default:
 		r.screen.ShowSystem(end.Text, true)
 		r.lifecycle.finish(endByCluster)

@@ -155,12 +155,15 @@ func TestClientsReconnectWithRenewedCertificate(t *testing.T) {
 	}
 	chat.waitForPrompt("#ops carol> half a li")
 
-	s.trust("new")
+	// The clients are still logged in through the authority that is removed.
+	issueAll("third", validToday)
+	s.trust("third")
 	if status := postJSON(hook.url, `{"text":"still here"}`); status != http.StatusOK {
 		t.Errorf("a post after the old authority was removed has the status %d", status)
 	}
 	irc.Out.Await(t, "still here")
 	chat.waitFor("still here", waitTimeout)
+	chat.waitForPrompt("#ops carol> half a li")
 	for text, author := range queued {
 		chat.assertMessageOnce(author, text)
 	}

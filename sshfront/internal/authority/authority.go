@@ -10,9 +10,12 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"regexp"
+	"slices"
+	"strings"
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 )
 
@@ -27,12 +30,25 @@ func Fingerprint(authority ssh.PublicKey, principal string) id.Fingerprint {
 	return id.Fingerprint("SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:]))
 }
 
-// Note returns the description of a pair that the allowlist stores.
+// Note returns the description of a pair that the allowlist stores. A long principal is shortened, so that the
+// authority fits into fsm.MaxNote.
 func Note(authority ssh.PublicKey, principal string) string {
-	return principal + " by authority " + ssh.FingerprintSHA256(authority)
+	suffix := " by authority " + ssh.FingerprintSHA256(authority)
+	if room := fsm.MaxNote - len(suffix); len(principal) > room {
+		principal = strings.ToValidUTF8(principal[:room-len("...")], "") + "..."
+	}
+	return principal + suffix
 }
 
 var notePattern = regexp.MustCompile(`^(.+) by authority (SHA256:\S+)$`)
+
+// IsListedFor reports whether a user has a pair on the allowlist. It goes by the notes, so it must not decide on access.
+func IsListedFor(st *fsm.State, who id.Identity) bool {
+	return slices.ContainsFunc(st.ListedKeysOf(who), func(key id.Fingerprint) bool {
+		entry, _ := st.Listing(key)
+		return notePattern.MatchString(entry.Note)
+	})
+}
 
 // ParseNote returns the principal and the authority's fingerprint in a result of Note. It returns false for the note of
 // an ordinary key.

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/texts"
@@ -288,7 +289,7 @@ const (
 	KeyMoved                     // the key belongs to another user
 	Ended                        // an operator ended the session, or the user has too many sessions
 	NameRefused                  // the nickname claim was refused, see End.Code
-	Unreachable                  // the node gets no answer from the other nodes
+	Unreachable                  // a new connection may succeed, for example because this node gets no answer from the others
 	Erased                       // the user was erased
 )
 
@@ -319,16 +320,20 @@ func (a *Attachment) WhyEnded() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
 	var why turn.Why
-	open, erased := false, false
+	var open, erased, replaced bool
 	c.host.View(func(st *fsm.State) {
 		v = c.checkAdmission(st)
 		why = sessionEndReason(st, c.who, holds.Session, a.name.Key)
 		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
+		replaced = v.removed && c.certified && authority.IsListedFor(st, v.who)
 	})
 	switch {
 	case erased:
 		return a.erasedError()
+	case replaced: // A session outlives its certificate, so the client probably has one from the new authority.
+		text := c.Lang().Text("The certificate of this session is no longer accepted. Connect again with a new one.")
+		return &End{Cause: Unreachable, Text: text, logReason: v.rejectionReason()}
 	case v.removed:
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
 	case v.who != c.who:

@@ -34,6 +34,7 @@ type Client struct {
 	listed atomic.Bool  // at the last admission, the key was on the allowlist or belonged to an operator
 	lang   atomic.Value // holds a lang.Lang
 
+	certified        bool             // the client has logged in through a certificate authority
 	certificateFault *authority.Fault // may be nil
 
 	// Bare is the fingerprint of the public key inside the client's certificate. It is empty if Key returns the
@@ -49,8 +50,11 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
 
-// SetCertificateFault records why the client's certificate did not admit it. Refusals and the log then name the fault.
-func SetCertificateFault(c *Client, fault *authority.Fault) { c.certificateFault = fault }
+// SetCertificate records whether the client has logged in through a certificate authority, or else why its certificate
+// did not admit it. Refusals and the log name the fault.
+func SetCertificate(c *Client, accepted bool, fault *authority.Fault) {
+	c.certified, c.certificateFault = accepted, fault
+}
 
 // Key returns the fingerprint of the key that the client authenticated with. For a guest it returns a placeholder.
 func (c *Client) Key() id.Fingerprint { return c.key }
