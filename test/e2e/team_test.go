@@ -125,11 +125,11 @@ func (s *teamScenario) offboardOperator() {
 
 func (s *teamScenario) readmitFormerMember() {
 	s.addDevices("alice-unknown")
-	s.syncTeam().Want(s.t, exitRefused, "existing account of alice", "--yes")
+	s.syncTeam().Want(s.t, exitRefused, "existing account of alice", "--confirm alice")
 	s.removeDevices("alice-unknown")
 	s.addDevices("alice-laptop", "alice-phone")
-	s.syncTeam().Want(s.t, exitRefused, "is locked out", "--yes")
-	s.syncTeam("--yes").Want(s.t, exitOK)
+	s.syncTeam().Want(s.t, exitRefused, "alice had left", "--confirm alice")
+	s.syncTeam("--confirm alice").Want(s.t, exitOK)
 	s.runSSH("alice-phone", "n3", "history @bob").Want(s.t, exitOK, "between us", "good luck")
 	s.runSSH("alice-laptop", "n3", "history team").Want(s.t, exitOK, "our plan")
 	s.runSSH("alice-laptop", "n3", "admin allow list").Want(s.t, exitRefused, "operator")
@@ -149,13 +149,11 @@ func (s *teamScenario) syncOverSSH() {
 	// `admin team sync` must run to completion even if it removes the key of the operator who runs it. A later step
 	// checks the same for a sync that revokes that operator's rights.
 	s.removeDevices("alice-laptop", "grace-laptop")
-	sync("alice-laptop", "").Want(s.t, exitRefused, "Your own", "--yes")
-	s.runSSH("grace-laptop", "n3", "who").Want(s.t, exitOK)
-	sync("alice-laptop", "--yes").Want(s.t, exitOK, "6 users with 6 keys")
+	sync("alice-laptop", "").Want(s.t, exitOK, "6 users with 6 keys")
 	s.assertAccessDenied("alice-laptop", "n3", "was removed")
 	s.assertAccessDenied("grace-laptop", "n3", notAllowlistedText)
 	s.removeDevices("alice-phone", "frank-laptop")
-	sync("alice-phone", "--yes").Want(s.t, exitOK, "4 users with 4 keys")
+	sync("alice-phone", "").Want(s.t, exitOK, "4 users with 4 keys")
 	s.assertAccessDenied("alice-phone", "n3", notAllowlistedText)
 	s.syncTeam("--json").Want(s.t, exitOK, `"changes":[]`)
 }

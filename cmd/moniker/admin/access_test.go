@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
@@ -37,7 +38,7 @@ func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"": h.checkInvariants,
 			"allow": h.randomCommandStep("allow add KEY", "allow add KEY KEY", "allow remove KEY", "allow sync -",
-				"operator add KEY", "operator remove KEY"),
+				"operator add KEY", "operator remove KEY", "ban add KEY", "ban remove KEY"),
 			"key": h.randomCommandStep("key add NAME KEY", "key remove NAME KEY"),
 			"nick": h.randomCommandStep("nick reserve NAME KEY", "nick release NAME", "nick rename NAME NAME", "nick register NAME",
 				"nick unregister NAME", "person forget NAME --yes", "person forget KEY --yes"),
@@ -90,7 +91,7 @@ func (m *accessModel) maybeInjectFailure(t *rapid.T) bool {
 
 func (m *accessModel) runAdmin(t *rapid.T, line, input string) callResult {
 	got := m.runRequest(Request{Args: strings.Fields(line), Stdin: strings.NewReader(input)})
-	m.failsFrom = 0
+	m.failsFrom, m.refusedKind = 0, 0
 	t.Logf("admin %s\n%sexit %d\n%s%s", line, input, got.exit, got.out, got.err)
 	return got
 }
@@ -192,7 +193,7 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 			file[key] = drawName(t)
 		}
 	}
-	line, input := "team sync -", ""
+	line, input := "team sync - --json", ""
 	for _, key := range rapid.Permutation(slices.Sorted(maps.Keys(file))).Draw(t, "order") {
 		input += file[key] + " " + string(key) + "\n"
 	}
@@ -200,32 +201,41 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	if yes {
 		line += " --yes"
 	}
+	confirmed := rapid.SampledFrom([]string{"nobody", drawName(t)}).Draw(t, "confirmed")
+	line += " --confirm " + confirmed
 
 	before, team := m.cloneLog(t), m.teamNickOwners()
 	fails := m.maybeInjectFailure(t)
+	if !fails && rapid.IntRange(0, 3).Draw(t, "refusal") == 3 {
+		m.refusedKind = rapid.SampledFrom([]fsm.Kind{fsm.KindJoinTeam, fsm.KindAssignKey, fsm.KindAllow}).Draw(t, "kind")
+	}
 	got := m.runAdmin(t, line, input)
 	if !yes {
-		m.checkNoAccountTakeover(t, before.State, team, file)
+		m.checkNoAccountTakeover(t, before.State, team, file, confirmed)
 	}
-	if got.exit != 0 {
-		if m.Index == before.Index {
-			return
-		}
-		if !fails {
-			t.Fatal("the sync has failed after it had proposed something")
-		}
+	if m.State.Level() < fsm.KindJoinTeam.Level() && m.Index == before.Index {
+		return
+	}
+	if fails && got.exit != 0 {
 		m.checkInvariants(t)
 		if !rapid.Bool().Draw(t, "repeat") {
 			return
 		}
-		if m.runAdmin(t, line, input).exit != 0 {
+		hadDoubts := strings.Contains(got.err, "in doubt") || strings.Contains(got.err, "was not changed")
+		before = m.cloneLog(t)
+		got = m.runAdmin(t, line, input)
+		if got.exit != 0 && !hadDoubts {
 			t.Fatal("the sync cannot be repeated after a failure")
 		}
 	}
+	m.checkLeaversAndDoubts(t, before.State, file, got)
+	if got.exit != 0 {
+		return
+	}
 	m.file = file
-	if !yes { // without --yes, a removed key is not admitted again
+	if !yes { // a removed key stays out, as checkNoAccountTakeover has checked
 		maps.DeleteFunc(m.file, func(key id.Fingerprint, _ string) bool {
-			_, valid := before.State.Keys().Who(key)
+			_, valid := m.State.Keys().Who(key)
 			return !valid
 		})
 	}
@@ -241,11 +251,57 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	}
 }
 
+// checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session,
+// except for operators outside the team. An account in doubt has gained nothing, unless a proposal was refused midway.
+func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file map[id.Fingerprint]string, got callResult) {
+	var result struct {
+		InDoubt []teamDoubtJSON `json:"in_doubt"`
+	}
+	if err := json.Unmarshal([]byte(got.out), &result); err != nil || got.exit != min(len(result.InDoubt), 1) {
+		t.Fatalf("exit %d does not match the accounts in doubt: %v", got.exit, err)
+	}
+	if m.State.Settings().Get(setting.Allowlist) != 1 {
+		t.Fatal("the allowlist is off")
+	}
+	logins := m.keysThatCanLogIn(t)
+	for _, s := range m.State.Lease().Sessions() {
+		logins[s.Print()] = s.Identity
+	}
+	for key, who := range logins {
+		_, wasMember := before.TeamName(who)
+		_, member := m.State.TeamName(who)
+		if file[key] == "" && (wasMember || member || !m.State.IsOperator(who)) {
+			t.Fatalf("%s is not in the file, and has access", key)
+		}
+	}
+	for _, d := range result.InDoubt {
+		if strings.Contains(d.Reason, "was refused") {
+			continue
+		}
+		if m.State.Lease().Row(d.Nick).Team && !before.Lease().Row(d.Nick).Team {
+			t.Fatalf("%s is in doubt, and has joined", d.Nick)
+		}
+		for key, who := range logins {
+			if was, valid := before.Keys().Who(key); file[key] == d.Nick && (was != who || !valid || before.UnlistedKey(key)) {
+				t.Fatalf("%s is in doubt, and has gained %s", d.Nick, key)
+			}
+		}
+	}
+}
+
 // checkNoAccountTakeover checks that a sync without --yes did not readmit a removed key, and did not give any key
-// access to another user's account. Both conditions must hold even if the sync failed.
-func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string) {
+// access to another user's account. Both conditions must hold even if the sync failed. Only the confirmed nickname
+// may take an account, or get a removed key back if it has no other.
+func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string, confirmed string) {
+	hasValidKey := slices.ContainsFunc(m.keys, func(key id.Fingerprint) bool {
+		_, valid := before.Keys().Who(key)
+		return valid && file[key] == confirmed
+	})
 	for _, key := range m.keys {
 		was, wasValid := before.Keys().Who(key)
+		if file[key] == confirmed && (wasValid || !hasValidKey) {
+			continue
+		}
 		now, valid := m.State.Keys().Who(key)
 		if now == was && valid && !wasValid && m.keysThatCanLogIn(t)[key] != "" {
 			t.Fatalf("the removed key %s is admitted again", key)
@@ -274,7 +330,7 @@ func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
 			continue
 		}
 		who, code := commitLoginWithKey(log, key, mustParseNick(t, name))
-		if code != fsm.OK || who != m.teamNickOwners()[name] || who != listed[key] || names[who] != "" && names[who] != name {
+		if (code == fsm.OK) == m.isBanned(who) || who != m.teamNickOwners()[name] || who != listed[key] || names[who] != "" && names[who] != name {
 			t.Fatalf("%s logs in as %s with the nickname %s: %v; the team is %v", key, who, name, code, m.teamNickOwners())
 		}
 		names[who] = name
@@ -302,6 +358,7 @@ func (m *accessModel) checkInvariants(t *rapid.T) {
 	}
 	want := m.operatorKeys()
 	maps.Copy(want, m.allowlistedKeys(t))
+	maps.DeleteFunc(want, func(_ id.Fingerprint, who id.Identity) bool { return m.isBanned(who) })
 	if got := m.keysThatCanLogIn(t); !maps.Equal(got, want) {
 		t.Fatalf("these keys log in:\n%v\nthe list and the operators have:\n%v", got, want)
 	}
@@ -342,6 +399,11 @@ func (m *accessModel) keysThatCanLogIn(t *rapid.T) map[id.Fingerprint]id.Identit
 		}
 	}
 	return users
+}
+
+func (m *accessModel) isBanned(who id.Identity) bool {
+	_, banned := m.State.Barred("", ban.Out, who)
+	return banned
 }
 
 // teamNickOwners returns the owner of each team nickname.

@@ -120,7 +120,11 @@ func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
 		words = append(words, cli.QuoteArg(safe.Line(plain.Text(a))))
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		switch value := f.Value.String(); {
+		value := f.Value.String()
+		if list, is := f.Value.(pflag.SliceValue); is {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		switch {
 		case cmd.InheritedFlags().Lookup(f.Name) != nil, f.Hidden: // an output flag, or a flag added by the local client
 		case f.NoOptDefVal == "":
 			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Text(value))))

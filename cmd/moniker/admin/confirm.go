@@ -59,7 +59,25 @@ func (c *call) requireConfirmation(ctx context.Context, warning *cli.Error, ques
 func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, recheck func() error, accepted ...string) error {
 	if c.yes {
 		return nil
-	} else if c.Ask == nil {
+	}
+	err := c.ask(ctx, warning, question, accepted...)
+	if errors.Is(err, errNoAnswer) {
+		return cli.Failf("To skip the question in a script: add --yes", "no answer within %s, so nothing was changed.", render.Ago(promptTimeout))
+	} else if err != nil {
+		return err
+	}
+	if err := c.beginChangeWithoutState(ctx); err != nil {
+		return err
+	}
+	return recheck()
+}
+
+var errNoAnswer = errors.New("the question was not answered")
+
+// ask shows a warning and a question, and returns an error unless the reply is one of the accepted answers. The error
+// is sshfront.ErrNoKeyboard without a terminal, and errNoAnswer after promptTimeout.
+func (c *call) ask(ctx context.Context, warning *cli.Error, question string, accepted ...string) error {
+	if c.Ask == nil {
 		return sshfront.ErrNoKeyboard
 	}
 	waiting, cancel := context.WithTimeout(ctx, promptTimeout)
@@ -78,17 +96,14 @@ func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, 
 	case errors.Is(err, sshfront.ErrNoKeyboard):
 		return err
 	case err != nil && errors.Is(waiting.Err(), context.DeadlineExceeded):
-		return cli.Failf("To skip the question in a script: add --yes", "no answer within %s, so nothing was changed.", render.Ago(promptTimeout))
+		return errNoAnswer
 	case err != nil || !slices.ContainsFunc(accepted, func(w string) bool { return strings.EqualFold(w, strings.TrimSpace(answer)) }):
 		return c.preferShutdownError(cli.Failf("", "nothing was changed."))
 	}
-	if err := c.beginChangeWithoutState(ctx); err != nil {
-		return err
-	}
-	return recheck()
+	return nil
 }
 
-// confirmSyncPlan asks for consent to a plan of `team sync` or `allow sync`. The state can change during the
+// confirmSyncPlan asks for consent to a plan of `allow sync`. The state can change during the
 // prompt, so it then plans again, and returns an error if the result differs.
 func (c *call) confirmSyncPlan(ctx context.Context, warning *cli.Error, plan any, planAgain func() (any, error)) error {
 	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {

@@ -123,6 +123,7 @@ var examples = map[string][]string{
 	"team sync": {
 		"moniker admin team sync --dry-run team.txt",
 		"moniker admin team sync team.txt",
+		"moniker admin team sync --confirm bob team.txt",
 		"ssh -T -p 2222 chat1 admin team sync < team.txt",
 	},
 	"token create": {

@@ -52,6 +52,8 @@ type fakeCluster struct {
 	viewCalls        atomic.Int64
 	age              atomic.Int64 // the time.Duration that Config.Age returns
 	stopping         chan struct{}
+
+	refusedKind fsm.Kind // Propose answers commands of this kind with fsm.Full
 }
 
 func (f *fakeCluster) View(fn func(*fsm.State)) {
@@ -122,6 +124,9 @@ func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, e
 	defer f.proposing.Unlock()
 	if f.failsFrom > 0 && f.Index >= f.failsFrom {
 		return fsm.Answer{}, cluster.ErrUnsent
+	}
+	if c.Kind() == f.refusedKind {
+		return fsm.Answer{Code: fsm.Full}, nil
 	}
 	return f.apply(f.self, c), nil
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
@@ -22,9 +24,16 @@ import (
 // teamSyncJSON is the output of `team sync`.
 type teamSyncJSON struct {
 	Changes []teamChangeJSON `json:"changes"`
-	Users   int              `json:"users"` // number of users in the team file
+	Users   int              `json:"users"` // number of users with a key in the team file
 	Keys    int              `json:"keys"`
 	DryRun  bool             `json:"dry_run"`
+	InDoubt []teamDoubtJSON  `json:"in_doubt"`
+}
+
+type teamDoubtJSON struct {
+	Nick        string `json:"nick"`
+	Reason      string `json:"reason"`
+	Confirmable bool   `json:"confirmable"` // --confirm resolves the doubt
 }
 
 type teamChangeJSON struct {
@@ -36,12 +45,13 @@ type teamChangeJSON struct {
 
 func (c *call) teamCommand() *cobra.Command {
 	var dry bool
+	var confirmed []string
 	sync := withOperand(Team, cli.Command("sync FILE", "admit exactly the nicknames and keys in a file", func(cmd *cobra.Command, args []string) error {
 		users, err := c.readTeamFile(cmd, args)
 		if err != nil {
 			return err
 		}
-		return c.runTeamSync(cmd.Context(), users, dry)
+		return c.runTeamSync(cmd.Context(), users, confirmed, dry)
 	}))
 	sync.Long = `Admit exactly the users in a file, with the nicknames and keys that it lists.
 
@@ -56,10 +66,13 @@ locked out at once. A user whose keys are replaced keeps their nickname, rooms
 and DMs. A user who is removed from the file loses access and operator rights,
 but their messages stay.
 
-Nothing is changed if a line is refused. The command asks before it gives an
-account from outside the team to a new key, renames a user, lets a user back in,
-or locks you out. Over SSH, give the file as < FILE.`
+The command asks before it gives an account from outside the team to a new key,
+renames a user, or lets a user back in. An account with an open question or a
+conflict gains nothing, and the exit status is 1. All other changes are made,
+including every removal. Nothing is changed if the file cannot be parsed, or if
+you answer no. Over SSH, give the file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
+	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")
 	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
 	return cli.Group("team", "manage a closed team from one file", sync)
 }
@@ -86,84 +99,148 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 	return users, err
 }
 
-func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) error {
+func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []string, dry bool) error {
 	if c.stale && !dry {
 		return c.checkCanChange(ctx) // this call fails with the error that says --stale is not allowed
 	}
-	plan, err := c.planTeamSync(ctx, users)
+	caller := team.Caller{Identity: c.Who, Key: c.Key, Yes: c.yes, Confirmed: confirmed}
+	plan, err := c.planTeamSync(ctx, users, caller, nil)
+	if err == nil && !dry {
+		plan, err = c.askTeamQuestions(ctx, users, caller, plan)
+	}
 	if err != nil {
 		return err
 	}
 	c.printWarnings(plan.Warnings)
-	if dry {
-		if len(plan.Confirmations) > 0 {
-			fmt.Fprintln(c.Stderr, "This file needs your consent:\n"+strings.Join(plan.Confirmations, "\n"))
-		}
-		return c.showTeamSyncResult(users, plan.Changes(), true)
+	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, dry: dry}
+	if dry || (len(result.changes) == 0 && len(c.findSessionsNotOnAllowlist()) == 0) {
+		return c.showTeamResult(result)
 	}
-	if len(plan.Changes()) == 0 && len(c.findSessionsNotOnAllowlist()) == 0 {
-		return c.showTeamSyncResult(users, nil, false)
-	}
-	c.audit.input = summarizeTeamChanges(plan.Changes())
-	if err := c.confirmTeamPlan(ctx, users, plan); err != nil {
-		return err
-	}
+	c.audit.input = summarizeTeamChanges(result.changes)
 	if err := c.beginChangeWithoutState(ctx); err != nil {
 		return err
 	}
 	// ignore cancellation, because the sync must finish even if it disconnects the operator who runs it
-	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan)
+	result, err = c.applyTeamPlan(context.WithoutCancel(ctx), users, caller, plan)
 	if err == nil {
-		return c.showTeamSyncResult(users, made, false)
+		return c.showTeamResult(result)
 	}
-	if len(made) > 0 {
-		_ = c.showTeamChanges(newTeamSyncJSON(users, made, false)) // an output error is ignored, because the sync's own error is more important
+	if len(result.changes) > 0 {
+		_ = c.showTeamChanges(result.toJSON()) // an output error is ignored, because the sync's own error is more important
 	}
+	cli.Print(c.Stderr, c.reportTeamDoubts(result))
 	return partialFailureError(err, "Only the changes that are shown are known to be made. Repeat the command to make the rest.")
 }
 
-func (c *call) planTeamSync(ctx context.Context, users []*team.User) (plan team.Plan, err error) {
+// planTeamSync plans a sync from the latest state. agreed holds the questions that the operator has answered with yes.
+// An answer does not count if its question has changed since.
+func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team.Caller, agreed []team.Doubt) (plan team.Plan, err error) {
 	var refused error
 	err = c.readState(ctx, func(s *fsm.State) {
 		if answer, newer := fsm.RefuseNewer(fsm.JoinTeam{}, s.Level()); newer {
 			refused = answerToError(answer, "")
 			return
 		}
-		plan, refused = team.NewPlan(s, users, team.Caller{Identity: c.Who, Key: c.Key, Yes: c.yes})
+		plan = team.NewPlan(s, users, caller)
+		if len(agreed) == 0 {
+			return
+		}
+		for _, question := range agreed {
+			if slices.Contains(plan.Doubts, question) {
+				caller.Confirmed = append(caller.Confirmed, question.Nick)
+			}
+		}
+		plan = team.NewPlan(s, users, caller)
 	})
 	return plan, cmp.Or(err, withNothingChangedHint(refused))
 }
 
-// confirmTeamPlan asks the operator to confirm the parts of a plan that need consent. It returns an error if the
-// operator declines, or if the plan became outdated during the prompt.
-func (c *call) confirmTeamPlan(ctx context.Context, users []*team.User, plan team.Plan) error {
-	if len(plan.Confirmations) == 0 || c.yes {
-		c.printWarnings(plan.Confirmations)
-		return nil
+// askTeamQuestions asks a plan's questions at a terminal, and returns the plan to apply. It returns an error if the
+// operator declines. Without an answer, the accounts stay in doubt.
+func (c *call) askTeamQuestions(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (team.Plan, error) {
+	var questions []team.Doubt
+	var lines []string
+	for _, d := range plan.Doubts {
+		if d.Question {
+			questions = append(questions, d)
+			lines = append(lines, strings.TrimSpace(d.Nick+" is in doubt, because "+d.Reason+".\n"+d.Advice))
+		}
 	}
-	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Confirmations, "\n")}
-	return c.confirmSyncPlan(ctx, warning, plan, func() (any, error) { return c.planTeamSync(ctx, users) })
+	if len(questions) == 0 {
+		return plan, nil
+	}
+	lines = append(lines, "Answer no to change nothing. After "+render.Ago(promptTimeout)+" without an answer, all other changes are made.")
+	err := c.ask(ctx, cli.Failf(strings.Join(lines, "\n"), "this file needs your consent."), "Continue? [y/N] ", "y", "yes")
+	switch {
+	case err == nil:
+		return c.planTeamSync(ctx, users, caller, questions)
+	case errors.Is(err, errNoAnswer):
+		if c.Width > 0 {
+			fmt.Fprintln(c.Stdout) // the cursor is still after the question
+		}
+		return c.planTeamSync(ctx, users, caller, nil)
+	case errors.Is(err, sshfront.ErrNoKeyboard):
+		return plan, nil
+	}
+	return plan, err
 }
 
-// applyTeamPlan applies a plan and returns the changes that succeeded. It also ends the sessions whose keys are not
-// on the allowlist. Such sessions may have begun before the allowlist was enabled.
-func (c *call) applyTeamPlan(ctx context.Context, plan team.Plan) ([]team.Change, error) {
-	made, err := proposeInBatches(ctx, func(change team.Change) error {
-		for _, command := range change.Commands {
-			if err := c.propose(ctx, command, cmp.Or(shortKey(change.Key), change.Nick)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}, plan.Names, plan.Additions, plan.Removals)
-	if err != nil {
-		return made, err
+// applyTeamPlan applies a plan's additions, and then the removals that the resulting state needs, even if additions
+// have failed. It also ends the sessions whose keys are not on the allowlist. Such sessions may have begun before the
+// allowlist was enabled.
+func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
+	r := teamResult{users: users}
+	addErr := c.proposeTeamChanges(ctx, &r, plan.Names)
+	if addErr == nil { // an account whose nickname was refused gets no keys
+		additions := slices.DeleteFunc(plan.Additions, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
+		addErr = c.proposeTeamChanges(ctx, &r, additions)
 	}
-	_, err = proposeInBatches(ctx, func(session id.Session) error {
+	r.addDoubts(plan.Doubts...)
+	if err := c.awaitReadBarrier(ctx, statusHint); err != nil {
+		return r, cmp.Or(addErr, err)
+	}
+	var removals []team.Change
+	c.node.View(func(s *fsm.State) { removals = team.Removals(s, users, caller) })
+	removeErr := c.proposeTeamChanges(ctx, &r, removals)
+	_, err := proposeInBatches(ctx, func(session id.Session) error {
 		_, err := c.submit(ctx, fsm.Kick{Session: session, By: c.Who}) // a rejection means that the session has already ended
 		return err
 	}, c.findSessionsNotOnAllowlist())
-	return made, err
+	return r, cmp.Or(addErr, removeErr, err)
+}
+
+// proposeTeamChanges proposes changes and records their outcome in r. A refusal by the state machine puts only that
+// account in doubt. An error means that the cluster takes no commands, and that changes may have been skipped.
+func (c *call) proposeTeamChanges(ctx context.Context, r *teamResult, changes []team.Change) error {
+	type proposal struct {
+		team.Change
+		refusal *cli.Error
+	}
+	var proposals []*proposal
+	for _, change := range changes {
+		proposals = append(proposals, &proposal{Change: change})
+	}
+	answered, err := proposeInBatches(ctx, func(p *proposal) error {
+		for _, command := range p.Commands {
+			answer, err := c.submit(ctx, command)
+			if err != nil || answer.Code == fsm.NotThere { // another command has already made this removal
+				return err
+			}
+			if errors.As(answerToError(answer, cmp.Or(shortKey(p.Key), p.Nick)), &p.refusal) {
+				break
+			}
+		}
+		return nil
+	}, proposals)
+	for _, p := range answered {
+		if p.refusal == nil {
+			r.changes = append(r.changes, p.Change)
+			continue
+		}
+		reason := "a change was refused: " + strings.TrimSuffix(p.refusal.What, ".")
+		r.addDoubts(team.Doubt{Nick: p.Nick, Reason: reason, Advice: strings.TrimSpace("Repeat the command. " + p.refusal.Do)})
+	}
+	return err
 }
 
 // findSessionsNotOnAllowlist returns the open sessions whose keys the allowlist does not admit.
@@ -190,35 +267,101 @@ func summarizeTeamChanges(changes []team.Change) string {
 	return render.Plural(len(changes), "change") + ": " + strings.Join(each, ", ")
 }
 
-func newTeamSyncJSON(users []*team.User, changes []team.Change, dry bool) teamSyncJSON {
-	j := teamSyncJSON{Changes: []teamChangeJSON{}, Users: len(users), DryRun: dry}
-	for _, user := range users {
-		j.Keys += len(user.Keys)
+// teamResult is the outcome of a sync or dry run.
+type teamResult struct {
+	users   []*team.User
+	changes []team.Change
+	doubts  []team.Doubt // at most one for each nickname
+	dry     bool
+}
+
+func (r *teamResult) isInDoubt(name string) bool {
+	return slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return d.Nick == name })
+}
+
+func (r *teamResult) addDoubts(doubts ...team.Doubt) {
+	for _, d := range doubts {
+		if !r.isInDoubt(d.Nick) {
+			r.doubts = append(r.doubts, d)
+		}
 	}
-	for _, change := range changes {
+}
+
+func (r *teamResult) toJSON() teamSyncJSON {
+	j := teamSyncJSON{Changes: []teamChangeJSON{}, DryRun: r.dry, InDoubt: []teamDoubtJSON{}}
+	for _, user := range r.users {
+		if len(user.Keys) > 0 {
+			j.Users++
+			j.Keys += len(user.Keys)
+		}
+	}
+	for _, change := range r.changes {
 		j.Changes = append(j.Changes, teamChangeJSON{change.Kind, nullString(change.Nick), nullString(change.Key), nullString(change.Note)})
+	}
+	for _, d := range r.doubts {
+		j.InDoubt = append(j.InDoubt, teamDoubtJSON{d.Nick, d.Reason, d.Question})
 	}
 	return j
 }
 
-// showTeamSyncResult prints the changes and the summary of a successful sync or dry run.
-func (c *call) showTeamSyncResult(users []*team.User, changes []team.Change, dry bool) error {
-	j := newTeamSyncJSON(users, changes, dry)
-	if err := c.showTeamChanges(j); err != nil || c.json {
+// showTeamResult prints the result of a sync or dry run that has run to its end. It returns an error if an account is
+// in doubt, except for the questions of a dry run.
+func (c *call) showTeamResult(r teamResult) error {
+	j := r.toJSON()
+	if err := c.showTeamChanges(j); err != nil {
 		return err
 	}
 	size := render.Plural(j.Users, "user") + " with " + render.Plural(j.Keys, "key")
 	switch {
-	case dry:
+	case c.json:
+	case r.dry:
 		fmt.Fprintf(c.Stdout, "The file has %s. This was a dry run, so nothing was changed.\n", size)
-	case slices.ContainsFunc(changes, func(change team.Change) bool { return change.Kind == team.AllowlistOn }):
+	case len(r.doubts) > 0: // the team differs from the file
+	case slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Kind == team.AllowlistOn }):
 		fmt.Fprintf(c.Stdout, "The team has %s.\nThe allowlist is on now, so only these keys and operators can log in.\n", size)
-	case len(changes) == 0:
+	case len(r.changes) == 0:
 		fmt.Fprintf(c.Stdout, "The team has %s, as before.\n", size)
 	default:
 		fmt.Fprintf(c.Stdout, "The team has %s.\n", size)
 	}
-	return nil
+	err := c.reportTeamDoubts(r)
+	if r.dry && !slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return !d.Question }) {
+		cli.Print(c.Stderr, err)
+		return nil
+	}
+	return err
+}
+
+// reportTeamDoubts returns an error that names the accounts in doubt, or nil if there are none. If there are several,
+// it first prints the reason for each.
+func (c *call) reportTeamDoubts(r teamResult) error {
+	var each []*cli.Error
+	var names, options []string
+	for _, d := range r.doubts {
+		outcome := "was not changed"
+		if r.dry || slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Nick == d.Nick }) {
+			outcome = "is in doubt"
+		}
+		each = append(each, cli.Failf(d.Advice, "%s %s, because %s.", d.Nick, outcome, d.Reason))
+		names = append(names, d.Nick)
+		if d.Question {
+			options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
+		}
+	}
+	if len(each) == 0 {
+		return nil
+	}
+	err := each[0]
+	if len(each) > 1 {
+		for _, reason := range each {
+			cli.Print(c.Stderr, reason)
+		}
+		err = cli.Failf("", "%d accounts are in doubt: %s.", len(names), strings.Join(names, ", "))
+	}
+	if len(options) > 0 { // the node cannot print the whole command, because it knows neither the file nor the client's options
+		err.Do = strings.TrimSpace(err.Do + "\nTo agree, repeat the command with: " + strings.Join(options, " "))
+	}
+	return err
 }
 
 func (c *call) showTeamChanges(j teamSyncJSON) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf16"
 
@@ -65,11 +66,11 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
 	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys and operators can log in.\n",
-		"alice is not in the file, but is an operator and can log in. --yes removes this operator.\n")
+		"alice is not in the file, but is an operator and can log in.\n")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 4 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
-	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false}`)
+	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false,"in_doubt":[]}`)
 	expectOutputContains(t, f.run(0, "nick show ann"), 0, "does not expire")
 	f.advanceTime(time.Second)
 	f.mustApply(0, fsm.Tick{})
@@ -125,22 +126,27 @@ func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
 	f.expectNoChange(teamRequest("--yes", "# nobody\n"), 2, "has no key")
 }
 
-func TestTeamSyncValidatesEntireFileBeforeApplying(t *testing.T) {
-	f := newAuditedCluster(t)
-	f.syncTeam("", "ann laptop", "ben desk")
-	f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: string(keyFingerprint("banned"))})
-	f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("root").Own()})
-	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
-	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
+func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 	for wantMessage, pairs := range map[string][]string{
 		"belongs to ben, and ann is another account": {"ann desk"},
 		"would be one account":                       {"ann phone", "anna laptop"},
-		"this key is banned":                         {"ann banned"},
+		"line 2 is banned":                           {"ann banned"},
 		"the key of an operator":                     {"ann root"},
 		"limit.keys 3":                               {"ann one", "ann two"},
 		"limit.allowed 6":                            {"cat one", "dan two", "eve three"},
 	} {
-		f.expectNoChange(teamRequest("--yes", teamFile("new first")+teamFile(pairs...)), 1, wantMessage, "Nothing was changed.")
+		f := newAuditedCluster(t)
+		f.syncTeam("", "ann laptop", "ben desk")
+		f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: string(keyFingerprint("banned"))})
+		f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("root").Own()})
+		f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
+		f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
+		file := teamFile("new first") + teamFile(pairs...)
+		f.expectNoChange(teamRequest("--dry-run", file), 1, wantMessage, "left")
+		expectOutputContains(t, f.runRequest(teamRequest("--yes", file)), 1, wantMessage, "left")
+		if f.loginIdentity("desk") != "" || f.loginIdentity("first") == "" {
+			t.Errorf("%s: the list is %v", wantMessage, f.State.ListedKeys())
+		}
 	}
 	newAuditedClusterAtLevel(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
 }
@@ -150,16 +156,17 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		pair    string
 		account id.Identity
 	}{
-		"existing account of mallory":   {"mallory new", mallory},
-		"existing account of ben":       {"ben new", keyFingerprint("desk").Own()},
-		"of ben gets the nickname cat":  {"cat desk", keyFingerprint("desk").Own()},
-		"of ann gets the nickname anna": {"anna phone", keyFingerprint("lost").Own()},
-		"on line 1 is locked out":       {"ann lost", keyFingerprint("lost").Own()},
+		"existing account of mallory":        {"mallory new", mallory},
+		"existing account of ben":            {"ben new", keyFingerprint("desk").Own()},
+		"of ben would get the nickname cat":  {"cat desk", keyFingerprint("desk").Own()},
+		"of ann would get the nickname anna": {"anna phone", keyFingerprint("lost").Own()},
+		"on line 1 is locked out":            {"ann lost", keyFingerprint("lost").Own()},
 	} {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")
 		expectOutputContains(t, f.syncTeam("", "ann phone"), 0, "left")
-		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, wantMessage, "add --yes")
+		expectOutputContains(t, f.syncTeam("", c.pair), 1, wantMessage, "--confirm "+strings.Fields(c.pair)[0])
+		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, wantMessage)
 		f.expectNoChange(teamRequest("--dry-run", teamFile(c.pair)), 0, wantMessage)
 		r := teamRequest("", teamFile(c.pair))
 		r.Ask = func(context.Context, string) (string, error) { return "y", nil }
@@ -177,15 +184,15 @@ func TestOutdatedTeamFileDoesNotReadmitLockedOutKey(t *testing.T) {
 	f, old := newAuditedCluster(t), "mallory "+string(mallory)
 	expectOutputContains(t, f.runRequest(teamRequest("", old)), 0)
 	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "left")
-	f.expectNoChange(teamRequest("", old), 1, "The key of mallory on line 1 is locked out")
-	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another user: moniker admin nick release mallory")
+	f.expectNoChange(teamRequest("", teamFile("ann laptop")+old), 1, "mallory had left")
+	f.expectNoChange(teamRequest("", teamFile("ann laptop", "mallory new")), 1, "is another user: moniker admin nick release mallory")
 }
 
 func TestReadmittingKeyNeedsConfirmationEvenIfUserHasNoRooms(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ben lost")
 	f.syncTeam("", "ann laptop")
-	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "The key of ben on line 2 is locked out")
+	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "ben had left")
 }
 
 func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
@@ -202,14 +209,14 @@ func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 }
 
 func TestTeamSyncWithYesFlagPrintsSkippedQuestions(t *testing.T) {
-	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
+	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "would get the existing account of mallory")
 }
 
 func TestTeamSyncRejectsSecondaryNickOfAnotherUser(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
 	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
-	f.expectNoChange(teamRequest("--yes", teamFile("cat new")), 1, "cat is another nickname of ben", "nick release cat")
+	f.expectNoChange(teamRequest("--confirm cat", teamFile("ben desk", "cat new")), 1, "cat is another nickname of ben", "nick release cat")
 	expectOutputContains(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
 }
 
@@ -221,17 +228,81 @@ func TestRemovedKeyInFileDoesNotBlockTeamSync(t *testing.T) {
 	if f.loginIdentity("lost") != "" || f.loginIdentity("desk") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
-	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "can log in again")
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "could log in again")
 }
 
-func TestTeamSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
+func TestTeamSyncIgnoresAnswerIfQuestionHasChanged(t *testing.T) {
 	f := newAuditedCluster(t)
+	f.run(0, "nick reserve ann "+newKey)
 	r := teamRequest("", teamFile("mallory one", "ann two"))
 	r.Ask = func(context.Context, string) (string, error) {
-		f.run(0, "nick reserve ann "+newKey)
+		f.run(0, "nick release ann")
+		f.run(0, "nick reserve ann "+string(keyFingerprint("other")))
 		return "y", nil
 	}
-	expectOutputContains(t, f.runRequest(r), 1, "have changed while the question was open")
+	expectOutputContains(t, f.runRequest(r), 1, "ann was not changed")
+	if f.loginIdentity("one") != mallory || f.loginIdentity("two") != "" {
+		t.Errorf("the list is %v", f.State.ListedKeys())
+	}
+}
+
+// newTeamAfterDepartures returns a cluster whose team is eve, after cy and dee have left.
+func newTeamAfterDepartures(t *testing.T) *fakeCluster {
+	f := newAuditedCluster(t)
+	f.syncTeam("--yes", "cy laptop", "dee phone", "eve desk")
+	f.syncTeam("", "eve desk")
+	return f
+}
+
+func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
+	for _, width := range []int{80, 40} {
+		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop"))
+		r.Width = width
+		expectExactOutput(t, f.runRequest(r), 1, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
+			"moniker: cy was not changed, because cy had left and would get the old direct messages back.\n"+
+			"  If a key was lost, replace it. If the user was erased, as by /forget, delete their lines.\n"+
+			"  To agree, repeat the command with: --confirm cy\n")
+	}
+	f := newTeamAfterDepartures(t)
+	got := f.syncTeam("--json", "cy laptop", "dee phone")
+	expectOutputContains(t, got, 1, `"in_doubt":[{"nick":"cy","reason":"cy had left`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
+	_, advised, _ := strings.Cut(got.err, "the command with: ")
+	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone"), 0, "The team has 2 users")
+	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - --confirm cy,dee < 4 changes") {
+		t.Errorf("the audit has %s", got)
+	}
+}
+
+func TestTeamSyncRemovesLeaverUnlessDeclined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop"))
+		r.Ask = func(context.Context, string) (string, error) { return "n", nil }
+		f.expectNoChange(r, 1, "nothing was changed")
+		r = teamRequest("", teamFile("cy laptop"))
+		r.Ask = func(ctx context.Context, _ string) (string, error) {
+			<-ctx.Done()
+			return "", ctx.Err()
+		}
+		expectOutputContains(t, f.runRequest(r), 1, "--confirm cy")
+		if listed := f.State.ListedKeys(); len(listed) > 0 {
+			t.Errorf("the list is %v", listed)
+		}
+	})
+}
+
+func TestTeamSyncRemovesKeysAfterRefusedProposal(t *testing.T) {
+	for kind, refusedKey := range map[fsm.Kind]string{fsm.KindJoinTeam: "first", fsm.KindAssignKey: "phone"} {
+		f := newAuditedCluster(t)
+		f.syncTeam("", "ann lost", "eve desk")
+		f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("lost").Own()})
+		f.refusedKind = kind
+		expectOutputContains(t, f.syncTeam("", "ann phone", "new first"), 1, "a change was refused")
+		if f.loginIdentity("lost")+f.loginIdentity("desk")+f.loginIdentity(refusedKey) != "" || len(f.State.ListedKeys()) != 1 {
+			t.Errorf("%v: the list is %v", kind, f.State.ListedKeys())
+		}
+		f.refusedKind = 0
+		expectOutputContains(t, f.syncTeam("", "ann phone", "new first"), 0)
+	}
 }
 
 func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
@@ -240,9 +311,9 @@ func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0, "ann is an operator, so the key on line 1 gets these rights")
 	ann := f.loginIdentity("laptop")
 	for _, pair := range []string{"ann phone", "ben desk"} {
-		r := teamRequest("", teamFile(pair))
+		r := teamRequest("--dry-run", teamFile(pair))
 		r.Who, r.Key = ann, keyFingerprint("laptop")
-		f.expectNoChange(r, 1, "Your own", "--yes")
+		f.expectNoChange(r, 0, "Your own")
 	}
 	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
 	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
-	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
@@ -20,35 +18,51 @@ type account struct {
 	identity id.Identity
 	name     lease.Nick
 	keys     []pubkey.NamedKey // the user's keys from the file, with the fingerprints under which the cluster stores them
+
+	ambiguous  []pubkey.NamedKey // principals that another nickname has too; they are not in keys
+	sharedWith string            // another nickname in the file that resolves to the same identity
 }
 
-// findAccounts resolves each user to an account and validates it. It returns an error if two nicknames resolve to the
-// same account.
-func findAccounts(s *fsm.State, users []*User) ([]account, error) {
-	var all []account
-	byIdentity := map[id.Identity]account{}
+// findAccounts resolves each user to an account. It omits users who have no key and are not in the team.
+func findAccounts(s *fsm.State, users []*User) (all []account) {
+	uses := map[id.Fingerprint]int{}
 	for _, user := range users {
-		a := findAccount(s, user)
-		if other, twice := byIdentity[a.identity]; twice {
-			return nil, sharedAccountError(s, other, a)
+		for _, k := range user.Keys {
+			uses[k.Print]++
+		}
+	}
+	for _, user := range users {
+		if a := findAccount(s, user, uses); len(user.Keys) > 0 || a.isInTeam(s) {
+			all = append(all, a)
+		}
+	}
+	byIdentity := map[id.Identity]*account{}
+	for i := range all {
+		a := &all[i]
+		if a.isOnlyAnotherNick(s) {
+			continue
+		}
+		if other := byIdentity[a.identity]; other != nil {
+			a.sharedWith, other.sharedWith = other.name.Display, a.name.Display
 		}
 		byIdentity[a.identity] = a
-		if err := a.validate(s); err != nil {
-			return nil, err
-		}
-		all = append(all, a)
 	}
-	return all, nil
+	return all
 }
 
 // findAccount returns the account that owns the user's nickname, or else the account that owns one of the user's
 // keys, or else a new account. If one of the user's keys is an operator key, a new account uses that key's identity,
-// because an operator key cannot be assigned to any other account.
-func findAccount(s *fsm.State, user *User) account {
+// because an operator key cannot be assigned to any other account. uses counts the nicknames that list each key.
+func findAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account {
 	var a account
-	var existing, operator id.Identity
+	var existing, operator, first id.Identity
 	for _, k := range user.Keys {
+		if uses[k.Print] > 1 {
+			a.ambiguous = append(a.ambiguous, k)
+			continue
+		}
 		k.Print = k.In(s)
+		first = cmp.Or(first, k.Print.Own())
 		a.keys = append(a.keys, k)
 		identity, _ := s.Keys().Who(k.Print)
 		if accountExists(s, identity) {
@@ -58,103 +72,16 @@ func findAccount(s *fsm.State, user *User) account {
 			operator = cmp.Or(operator, identity)
 		}
 	}
-	a.identity = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, a.keys[0].Print.Own())
+	a.identity = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, first)
 	a.name = chat.Comparable(s, a.identity, user.Name)
 	return a
 }
 
-// validate returns an error if the nickname or one of the keys cannot be assigned to the account.
-func (a account) validate(s *fsm.State) error {
-	teamName, ofTeam := s.TeamName(a.identity)
-	switch answer := s.MayReserve(a.identity, a.name); {
-	case a.identity.Guest():
-		return a.errorf(releaseNickHint(a.name.Display), "a guest has the nickname %s.", a.name.Display)
-	case ofTeam && !a.isInTeam(s) && !a.ownsAnyListedKey(s):
-		return a.errorf(releaseNickHint(a.name.Display), "%s is another nickname of %s.", a.name.Display, teamName.Display)
-	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
-		return a.errorf("Spell the nickname as before, or choose one that looks different.",
-			"the nickname %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
-	case answer.Code == fsm.Taken:
-		conflict := answer.Refusal.Rival.Display
-		return a.errorf(releaseNickHint(conflict), "the nickname %s looks like %s, who is another user.", a.name.Display, conflict)
-	case answer.Code != fsm.OK:
-		return a.errorf("Raise the setting limit.names or limit.all.names.",
-			"%s cannot be reserved, because the limit of %d nicknames is reached.", a.name.Display, answer.Refusal.Limit)
-	}
-	for _, k := range a.keys {
-		if err := a.validateKey(s, k); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (a account) validateKey(s *fsm.State, k pubkey.NamedKey) error {
-	owner, _ := s.Keys().Who(k.Print)
-	_, banned := s.Barred("", ban.Out, k.Print.Own())
-	switch {
-	case a.hasKey(s, k.Print):
-		return nil
-	case owner != a.identity && accountExists(s, owner):
-		return cli.Failf(a.keyConflictHint(s, owner), "line %d: this key belongs to %s, and %s is another account.", k.Line, describeUser(s, owner), a.name.Display)
-	case s.IsOperator(owner) && !s.IsOperator(a.identity):
-		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(k.Print),
-			"line %d: this is the key of an operator, and %s is not an operator.", k.Line, a.name.Display)
-	case banned:
-		return cli.Failf("To lift the ban: moniker admin ban remove "+string(k.Print), "line %d: this key is banned.", k.Line)
-	}
-	return nil
-}
-
-// keyConflictHint returns advice for the case that one of the account's listed keys belongs to another account.
-func (a account) keyConflictHint(s *fsm.State, owner id.Identity) string {
-	hint := "Correct the line, or use a new key.\n" +
-		"If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
-	if !isInAnyRoom(s, owner) {
-		return hint + "\nThat account has never logged in, or has left all its rooms."
-	}
-	return hint + a.nickOwnerHint(s)
-}
-
-// nickOwnerHint returns an extra line of advice on releasing the account's nickname, if the nickname has an owner but
-// is not a team nickname. Otherwise it returns "".
-func (a account) nickOwnerHint(s *fsm.State) string {
-	n := s.Lease().Row(a.name.Key)
-	if n.Owner == "" || n.Team {
-		return ""
-	}
-	return fmt.Sprintf("\nIf the %s who has the nickname now is another user: moniker admin nick release %[1]s", n.Display)
-}
-
-// sharedAccountError returns the error for two nicknames in the file that resolve to the same account.
-func sharedAccountError(s *fsm.State, first, second account) error {
-	hint := "A key stays with the account that it was added to, even by mistake. Another user needs a new key." +
-		first.nickOwnerHint(s) + second.nickOwnerHint(s)
-	return second.errorf(hint, "%s and %s would be one account, because their nicknames or keys belong to %s.",
-		first.name.Display, second.name.Display, describeUser(s, first.identity))
-}
-
-// changesToConfirm describes the changes to the account that the operator must confirm, because they could give one
-// user access to another user's messages.
-func (a account) changesToConfirm(s *fsm.State) (all []string) {
-	if a.isRenamed(s) {
-		all = append(all, fmt.Sprintf("The account of %s gets the nickname %s, and keeps its rooms and direct messages.", describeUser(s, a.identity), a.name.Display))
-	}
-	for _, k := range a.keys {
-		switch owner, valid := s.Keys().Who(k.Print); {
-		case !valid, owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s):
-			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it. "+
-				"If its user was erased, as by /forget, delete the line.", a.name.Display, k.Line))
-		case owner != a.identity && accountExists(s, a.identity) && !a.isInTeam(s):
-			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and direct messages.",
-				k.Line, describeUser(s, a.identity))
-			if !a.ownsAnyListedKey(s) {
-				question += a.nickOwnerHint(s)
-			}
-			all = append(all, question)
-		}
-	}
-	return all
+// isOnlyAnotherNick reports whether the file's nickname is a further nickname of a member, as after /nick, and has
+// none of that member's keys.
+func (a account) isOnlyAnotherNick(s *fsm.State) bool {
+	_, member := s.TeamName(a.identity)
+	return member && !a.isInTeam(s) && !a.ownsAnyListedKey(s)
 }
 
 // isNew reports whether the account counts as new. An account is new if it does not exist yet, or if it may be left
@@ -188,15 +115,6 @@ func (a account) ownsAnyListedKey(s *fsm.State) bool {
 		owner, _ := s.Keys().Who(k.Print)
 		return owner == a.identity
 	})
-}
-
-// errorf returns an error that cites the account's first line in the team file.
-func (a account) errorf(hint, format string, args ...any) error {
-	return cli.Failf(hint, "line %d: %s", a.keys[0].Line, fmt.Sprintf(format, args...))
-}
-
-func releaseNickHint(name string) string {
-	return "To free the nickname: moniker admin nick release " + name
 }
 
 // accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or

@@ -1,10 +1,8 @@
 package team
 
 import (
-	"cmp"
 	"fmt"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/setting"
 )
@@ -13,47 +11,79 @@ import (
 // the limit.all.people.bytes setting.
 const bytesPerRow = 2500
 
-// checkLimits returns an error if adding the accounts and their keys could exceed a limit. Planned removals are not
-// subtracted, because they are applied last.
-func checkLimits(s *fsm.State, accounts []account) error {
-	var users, names, keyRows, entries int
-	for _, a := range accounts {
-		if _, known := s.People().Get(a.identity); !known {
-			users++
-		}
-		if s.Lease().Row(a.name.Key).Owner == "" {
-			names++
-		}
-		keys := 0
-		for _, k := range a.keys {
-			if !a.hasKey(s, k.Print) {
-				keys++
-			}
-			if _, listed := s.Listing(k.Print); !listed {
-				entries++
-			}
-		}
-		if err := checkLimit(s, setting.LimitKeys, "keys of "+a.name.Display, len(s.Keys().Of(a.identity)), keys); err != nil {
-			return err
-		}
-		keyRows += 2 * keys // adding an account's second key also creates a row for its first key
-	}
-	currentNames, _ := s.Lease().Counts()
-	return cmp.Or(
-		checkLimit(s, setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries),
-		checkLimit(s, setting.LimitAllNames, "nicknames", currentNames, names),
-		// existing users without a nickname are not counted, because they can be evicted
-		checkLimit(s, setting.LimitPeople, "users", min(currentNames, s.People().Len()), users),
-		checkLimit(s, setting.LimitAllKeys, "keys", s.Keys().Len()+s.Keys().Codes(), keyRows),
-		checkLimit(s, setting.LimitPeopleBytes, "bytes of user data", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
-	)
+// demand is what an account adds to an amount that a setting limits.
+type demand struct {
+	limit          setting.Name
+	what           string
+	current, added int
 }
 
-func checkLimit(s *fsm.State, name setting.Name, what string, current, added int) error {
-	limit := s.Settings().Get(name)
-	if added == 0 || int64(current+added) <= limit {
-		return nil
+// demands returns the most that the account can add under each limit of the whole cluster.
+func (a account) demands(s *fsm.State) []demand {
+	var users, names, entries int
+	if _, known := s.People().Get(a.identity); !known {
+		users++
 	}
-	return cli.Failf(fmt.Sprintf("To allow more: moniker admin setting set %s %d", name, current+added),
-		"the cluster needs room for %d %s, old and new ones together, and the limit is %d.", current+added, what, limit)
+	if s.Lease().Row(a.name.Key).Owner == "" {
+		names++
+	}
+	for _, k := range a.keys {
+		if _, listed := s.Listing(k.Print); !listed {
+			entries++
+		}
+	}
+	keyRows := 2 * a.countNewKeys(s) // adding an account's second key also creates a row for its first key
+	currentNames, _ := s.Lease().Counts()
+	return []demand{
+		{setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries},
+		{setting.LimitAllNames, "nicknames", currentNames, names},
+		// existing users without a nickname are not counted, because they can be evicted
+		{setting.LimitPeople, "users", min(currentNames, s.People().Len()), users},
+		{setting.LimitAllKeys, "keys", s.Keys().Len() + s.Keys().Codes(), keyRows},
+		{setting.LimitPeopleBytes, "bytes of user data", s.PeopleBytes(), (names + keyRows) * bytesPerRow},
+	}
+}
+
+func (a account) countNewKeys(s *fsm.State) (n int) {
+	for _, k := range a.keys {
+		if !a.hasKey(s, k.Print) {
+			n++
+		}
+	}
+	return n
+}
+
+// budget shares the room under the cluster's limits among the accounts of a file. Planned removals make no room,
+// because they are applied last.
+type budget struct {
+	wanted   map[setting.Name]int // by all accounts, so that an advised limit suffices for the whole file
+	reserved map[setting.Name]int
+}
+
+func newBudget(s *fsm.State, accounts []account) budget {
+	b := budget{map[setting.Name]int{}, map[setting.Name]int{}}
+	for _, a := range accounts {
+		for _, d := range a.demands(s) {
+			b.wanted[d.limit] += d.added
+		}
+	}
+	return b
+}
+
+// reserve reserves room for all additions to an account, or returns a doubt and reserves nothing.
+func (b budget) reserve(s *fsm.State, a account) *Doubt {
+	keys := demand{setting.LimitKeys, "keys of this user", len(s.Keys().Of(a.identity)), a.countNewKeys(s)}
+	demands := a.demands(s)
+	for _, d := range append([]demand{keys}, demands...) {
+		limit := s.Settings().Get(d.limit)
+		if d.added > 0 && int64(d.current+b.reserved[d.limit]+d.added) > limit {
+			needed := d.current + max(d.added, b.wanted[d.limit])
+			return a.doubtf(fmt.Sprintf("To allow more: moniker admin setting set %s %d", d.limit, needed),
+				"the cluster needs room for %d %s, old and new ones together, and the limit is %d", needed, d.what, limit)
+		}
+	}
+	for _, d := range demands {
+		b.reserved[d.limit] += d.added
+	}
+	return nil
 }

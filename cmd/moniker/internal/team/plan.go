@@ -7,7 +7,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
 )
 
@@ -38,10 +40,11 @@ type Change struct {
 // Plan lists all differences between the cluster and the team file.
 type Plan struct {
 	// The three groups must be applied in this order. The changes within a group can be applied in any order.
+	// Removals is a forecast that assumes that all other changes succeed. To apply it, call the function Removals.
 	Names, Additions, Removals []Change
 
-	Confirmations []string // consequences that the operator must confirm
-	Warnings      []string // access and privileges that are not apparent from the file
+	Doubts   []Doubt  // the accounts that gain nothing, in the order of the file
+	Warnings []string // access and privileges that are not apparent from the file
 }
 
 // Changes returns all changes in the order in which they are applied.
@@ -49,71 +52,134 @@ func (p Plan) Changes() []Change { return slices.Concat(p.Names, p.Additions, p.
 
 // Caller is the operator who runs the command.
 type Caller struct {
-	Identity id.Identity    // the operator's identity; empty if the command came through the node's local socket
-	Key      id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes      bool           // the --yes flag: readmit revoked keys, and remove operators who were never in the team
+	Identity  id.Identity    // the operator's identity; empty if the command came through the node's local socket
+	Key       id.Fingerprint // the key that the operator logged in with; empty for the local socket
+	Yes       bool           // the --yes flag: confirm all, readmit revoked keys, and remove operators outside the file
+	Confirmed []string       // the nicknames whose questions the operator has answered with yes
 }
 
-// NewPlan computes the changes that sync the cluster to the users of a team file. Any error is a *cli.Error. Key
-// comments become allowlist notes, and must not be longer than fsm.MaxNote.
-func NewPlan(s *fsm.State, users []*User, caller Caller) (Plan, error) {
-	accounts, err := findAccounts(s, users)
-	if err != nil {
-		return Plan{}, err
+// NewPlan computes the changes that sync the cluster to the users of a team file. Key comments become allowlist notes,
+// and must not be longer than fsm.MaxNote.
+func NewPlan(s *fsm.State, users []*User, caller Caller) Plan {
+	p := newPlanner(s, users, caller)
+	confirmed := map[string]bool{}
+	for _, typed := range caller.Confirmed {
+		name, err := nick.Parse(typed)
+		if err != nil || !slices.ContainsFunc(users, func(u *User) bool { return u.Name.Key == name.Key }) {
+			p.warnf("%q is not a nickname in the file, so it cannot be confirmed.", typed)
+			continue
+		}
+		confirmed[name.Key] = true
 	}
-	if err := checkLimits(s, accounts); err != nil {
-		return Plan{}, err
+	room := newBudget(s, p.accounts)
+	for _, a := range p.accounts {
+		if doubt := p.admit(a, caller.Yes || confirmed[a.name.Key], room); doubt != nil {
+			p.Doubts = append(p.Doubts, *doubt)
+			p.preserveAccess(a, room)
+		}
 	}
-	p := planner{state: s, caller: caller, inFile: map[id.Fingerprint]bool{}, planned: map[id.Identity]bool{}}
-	for _, a := range accounts {
-		a.keys = p.keysToAdmit(a)
-		p.Confirmations = append(p.Confirmations, a.changesToConfirm(s)...)
-		p.planNickChanges(a)
-		p.planKeyChanges(a)
-		p.revokeKeysNotInFile(a)
-	}
-	p.removeDepartedMembers()
-	p.removeNonMembers()
-	p.enableAllowlist()
-	return p.Plan, nil
+	p.planRemovals()
+	return p.Plan
 }
 
 type planner struct {
 	Plan
-	state   *fsm.State
-	caller  Caller
-	inFile  map[id.Fingerprint]bool
-	planned map[id.Identity]bool // users who are in the file or are leaving the team
+	state    *fsm.State
+	caller   Caller
+	accounts []account
+	inFile   map[id.Fingerprint]bool // under any nickname
+
+	// These fields describe the cluster after the additions that are planned so far.
+	joining  map[id.Identity]lease.Nick // new team nicknames
+	stays    map[id.Fingerprint]bool    // keys that the file lists for the account that they log in to
+	keepsKey map[id.Identity]bool       // accounts that have such a key
 }
 
-// keysToAdmit returns the account's keys that belong on the allowlist. It skips revoked keys, unless --yes is set or
-// no key would remain. A skipped key causes a warning and needs no confirmation. Otherwise any user could block every
-// sync by revoking a key with /key remove.
-func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
-	var warnings []string
+func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
+	p := &planner{
+		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{},
+		joining: map[id.Identity]lease.Nick{}, stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{},
+	}
+	for _, a := range p.accounts {
+		for _, k := range a.ambiguous {
+			p.inFile[k.Print] = true
+		}
+		for _, k := range a.keys {
+			p.inFile[k.Print] = true
+			if a.hasKey(s, k.Print) {
+				p.stays[k.Print], p.keepsKey[a.identity] = true, true
+			}
+		}
+	}
+	return p
+}
+
+// admit plans the account's nickname and keys, or returns a doubt and plans nothing.
+func (p *planner) admit(a account, consent bool, room budget) *Doubt {
+	if doubt := a.conflict(p.state); doubt != nil {
+		return doubt
+	}
+	a.keys = p.keysToAdmit(a)
+	if len(a.keys) == 0 {
+		return a.doubtf("To rename a user, list a key that can log in.", "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
+	}
+	question := a.question(p.state)
+	if question != nil && !consent {
+		return question
+	}
+	if doubt := room.reserve(p.state, a); doubt != nil {
+		return doubt
+	}
+	if question != nil {
+		p.warnf("%s needs consent, because %s. You have agreed.", question.Nick, question.Reason)
+	}
+	p.planNickChanges(a)
+	p.planKeyChanges(a)
+	return nil
+}
+
+// preserveAccess lists the keys in the file that already log in to an account in doubt, if the sync turns the
+// allowlist on. The first sync would otherwise lock the user out for a question.
+func (p *planner) preserveAccess(a account, room budget) {
+	if p.state.Settings().Get(setting.Allowlist) == 1 || !accountExists(p.state, a.identity) {
+		return
+	}
+	a.keys = slices.DeleteFunc(slices.Clone(a.keys), func(k pubkey.NamedKey) bool { return !a.hasKey(p.state, k.Print) })
+	if room.reserve(p.state, a) == nil {
+		p.planKeyChanges(a)
+	}
+}
+
+// keysToAdmit returns the account's keys that belong on the allowlist. Without --yes it skips revoked keys with a
+// warning, so that consent to another change cannot readmit a lost key. If the file has only revoked keys for the
+// account and does not rename it, these keys are the account's question.
+func (p *planner) keysToAdmit(a account) []pubkey.NamedKey {
+	var keys, revoked []pubkey.NamedKey
 	for _, k := range a.keys {
 		if _, valid := p.state.Keys().Who(k.Print); valid {
 			keys = append(keys, k)
 		} else {
-			warnings = append(warnings, fmt.Sprintf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
-				"--yes admits it again.", k.Line, a.name.Display))
+			revoked = append(revoked, k)
 		}
 	}
-	if p.caller.Yes || len(keys) == 0 {
+	if p.caller.Yes || (len(keys) == 0 && !a.isRenamed(p.state)) {
 		return a.keys
 	}
-	p.Warnings = append(p.Warnings, warnings...)
+	for _, k := range revoked {
+		p.warnf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
+			"To admit it again: moniker admin key add %s %s", k.Line, a.name.Display, a.identity, k.Print)
+	}
 	return keys
 }
 
 func (p *planner) planNickChanges(a account) {
-	p.planned[a.identity] = true
 	if _, banned := p.state.Barred("", ban.Out, a.identity); banned {
-		p.Warnings = append(p.Warnings, a.name.Display+" is in the file, but is banned and cannot log in.")
+		p.warnf("%s is in the file, but is banned and cannot log in.", a.name.Display)
 	}
 	if a.isInTeam(p.state) {
 		return
 	}
+	p.joining[a.identity] = a.name
 	change := Change{Kind: Joined, Nick: a.name.Display}
 	if old, renamed := p.state.TeamName(a.identity); renamed {
 		change.Kind, change.Note = Renamed, "was "+old.Display
@@ -123,14 +189,14 @@ func (p *planner) planNickChanges(a account) {
 
 func (p *planner) planKeyChanges(a account) {
 	for _, k := range a.keys {
-		p.inFile[k.Print] = true
+		p.stays[k.Print], p.keepsKey[a.identity] = true, true
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
 			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}, allow))
 			if p.state.IsOperator(a.identity) {
-				p.Warnings = append(p.Warnings, fmt.Sprintf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line))
+				p.warnf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line)
 			}
 		case !listed:
 			p.Additions = append(p.Additions, change.withCommands(allow))
@@ -141,72 +207,8 @@ func (p *planner) planKeyChanges(a account) {
 	}
 }
 
-// revokeKeysNotInFile plans to revoke the account's keys that are not in the file. Removing them from the allowlist
-// would not be enough, because an operator's keys bypass the allowlist.
-func (p *planner) revokeKeysNotInFile(a account) {
-	for _, k := range p.state.Keys().Of(a.identity) {
-		if p.inFile[k.Print] {
-			continue
-		}
-		entry, _ := p.state.Listing(k.Print)
-		change := Change{Kind: KeyRemoved, Nick: a.name.Display, Key: k.Print, Note: entry.Note}
-		p.Removals = append(p.Removals, change.withCommands(fsm.RevokeKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}))
-		if k.Print == p.caller.Key {
-			p.Confirmations = append(p.Confirmations, "Your own key is not in the file, and is locked out.")
-		}
-	}
-}
-
-func (p *planner) removeDepartedMembers() {
-	for _, name := range p.state.Lease().Team() {
-		if p.planned[name.Owner] {
-			continue
-		}
-		p.planned[name.Owner] = true
-		change := Change{Kind: Left, Nick: name.Display}
-		if p.state.IsOperator(name.Owner) {
-			change.Note = "was an operator"
-		}
-		p.Removals = append(p.Removals, change.withCommands(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Identity}))
-		if name.Owner == p.caller.Identity {
-			p.Confirmations = append(p.Confirmations, "Your own nickname is not in the file, so you are locked out and are no longer an operator.")
-		}
-	}
-}
-
-// removeNonMembers plans to revoke access for users who are not in the team file and are not current team members
-// either.
-func (p *planner) removeNonMembers() {
-	for _, entry := range p.state.ListedKeys() {
-		key := entry.Who.First()
-		if who, outside := p.lookupNonMember(key); outside {
-			change := Change{Kind: KeyRemoved, Nick: lastNick(p.state, who), Key: key, Note: entry.Note}
-			p.Removals = append(p.Removals, change.withCommands(fsm.DisallowKey{Key: key, By: p.caller.Identity}))
-		}
-	}
-	for _, o := range p.state.Members().Operators() {
-		switch _, outside := p.lookupNonMember(o.ID.First()); {
-		case outside && p.caller.Yes:
-			change := Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
-			p.Removals = append(p.Removals, change.withCommands(fsm.RemoveOperator{Identity: o.ID}))
-		case outside:
-			p.Warnings = append(p.Warnings, describeUser(p.state, o.ID)+" is not in the file, but is an operator and can log in. --yes removes this operator.")
-		}
-	}
-}
-
-// lookupNonMember returns the identity that owns the key. The boolean is true if the plan does not yet handle either
-// the key or that identity.
-func (p *planner) lookupNonMember(key id.Fingerprint) (id.Identity, bool) {
-	who, _ := p.state.Keys().Who(key)
-	return who, !p.planned[who] && !p.inFile[key]
-}
-
-func (p *planner) enableAllowlist() {
-	if p.state.Settings().Get(setting.Allowlist) == 0 {
-		change := Change{Kind: AllowlistOn, Note: "other sessions end"}
-		p.Removals = append(p.Removals, change.withCommands(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Identity}))
-	}
+func (p *planner) warnf(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 // withCommands returns a copy of the change with Commands set.

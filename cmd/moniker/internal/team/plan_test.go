@@ -1,0 +1,283 @@
+package team
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/sshfront/nick"
+	"moniker/sshfront/pubkey"
+	"moniker/test/memlog"
+)
+
+// testKeys has one letter for each key of these tests. The key p stands for an authority and a principal.
+const testKeys = "abcdep"
+
+func testKey(letter rune) id.Fingerprint { return id.Fingerprint("SHA256:" + string(letter)) }
+
+// testCluster is a real state machine that runs the steps of a scenario.
+type testCluster struct {
+	*memlog.Log
+	t *testing.T
+}
+
+func newTestCluster(t *testing.T, level uint64) testCluster {
+	c := testCluster{memlog.New(time.Unix(1e9, 0)), t}
+	c.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2"})
+	c.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
+	c.Commit(0, fsm.RaiseLevel{Level: level})
+	return c
+}
+
+func (c testCluster) nick(typed string) nick.Name {
+	name, err := nick.Parse(typed)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return name
+}
+
+// step runs a command such as "ban a", or else a sync. It reports whether the state machine accepted the step.
+func (c testCluster) step(line string) bool {
+	words := strings.Fields(line)
+	if strings.Contains(line, ":") {
+		c.sync(line)
+		return true
+	}
+	key, last := testKey(rune(words[1][0])), words[len(words)-1]
+	who, _ := c.State.Keys().Who(key)
+	var command fsm.Command
+	switch words[0] {
+	case "login":
+		command = fsm.Attach{Session: id.Session{Incarnation: 1, Number: uint64(c.Index)}, Identity: who, By: key, Nick: lease.Nick(c.nick(last))}
+	case "operator":
+		command = fsm.AddOperator{Identity: who}
+	case "revoke":
+		command = fsm.RevokeKey{Who: who, Key: key}
+	case "disallow":
+		command = fsm.Disallow{Identity: who}
+	case "ban":
+		command = fsm.Ban{What: ban.Out, Subject: string(who)}
+	case "forget":
+		command = fsm.ForgetPerson{Who: who}
+	default:
+		command = fsm.SetSetting{Name: setting.Name(words[0]), Value: int64(last[0] - '0')}
+	}
+	return c.Commit(1, command).Answers[0].Code == fsm.OK
+}
+
+// parseSync parses a sync such as "ann:ab ben: +ann --yes", in which ann has two keys and is confirmed.
+func (c testCluster) parseSync(line string) (users []*User, caller Caller) {
+	for i, word := range strings.Fields(line) {
+		switch name, letters, isUser := strings.Cut(word, ":"); {
+		case isUser:
+			user := &User{Name: c.nick(name)}
+			for _, letter := range letters {
+				key := pubkey.Key{Print: testKey(letter)}
+				if letter == 'p' {
+					key.Principal = "someone@example.org"
+				}
+				user.Keys = append(user.Keys, pubkey.NamedKey{Key: key, Name: name, Line: i + 1})
+			}
+			users = append(users, user)
+		case word == "--yes":
+			caller.Yes = true
+		default:
+			caller.Confirmed = append(caller.Confirmed, word[1:])
+		}
+	}
+	return users, caller
+}
+
+func (c testCluster) apply(changes []Change) {
+	for _, change := range changes {
+		for _, command := range change.Commands {
+			if code := c.Commit(1, command).Answers[0].Code; code != fsm.OK {
+				c.t.Fatalf("%#v was refused: %v", command, code)
+			}
+		}
+	}
+}
+
+// sync applies a plan, and checks the rules that hold for every sync.
+func (c testCluster) sync(line string) Plan {
+	users, caller := c.parseSync(line)
+	before, plan := c.logins(), NewPlan(c.State, users, caller)
+	c.apply(slices.Concat(plan.Names, plan.Additions))
+	if removals := Removals(c.State, users, caller); !reflect.DeepEqual(removals, plan.Removals) {
+		c.t.Fatalf("%s: the removals are %v, and the forecast was %v", line, removals, plan.Removals)
+	}
+	c.apply(plan.Removals)
+	listedFor := map[id.Fingerprint][]string{}
+	for _, user := range users {
+		for _, k := range user.Keys {
+			listedFor[k.Print] = append(listedFor[k.Print], k.Name)
+		}
+	}
+	for letter, who := range c.logins() {
+		names := listedFor[testKey(letter)]
+		name, member := c.State.TeamName(who)
+		switch {
+		case !member && c.State.IsOperator(who):
+		case len(names) != 1:
+			c.t.Fatalf("%s: the key %c logs in", line, letter)
+		case slices.ContainsFunc(plan.Doubts, func(d Doubt) bool { return d.Nick == names[0] }):
+			if before[letter] != who {
+				c.t.Fatalf("%s: %s is in doubt, and has gained the key %c", line, names[0], letter)
+			}
+		case name.Display != names[0]:
+			c.t.Fatalf("%s: the key %c logs in as %q", line, letter, name.Display)
+		}
+	}
+	return plan
+}
+
+// logins returns the identity of each key that can log in.
+func (c testCluster) logins() map[rune]id.Identity {
+	all := map[rune]id.Identity{}
+	for _, letter := range testKeys {
+		who, valid := c.State.Keys().Who(testKey(letter))
+		if _, banned := c.State.Barred("", ban.Out, who); valid && !banned && !c.State.UnlistedKey(testKey(letter)) {
+			all[letter] = who
+		}
+	}
+	return all
+}
+
+// access describes who logs in, in the notation of a sync. Users outside the team are "-", and operators have a "*".
+func (c testCluster) access() string {
+	logins, keys := c.logins(), map[string]string{}
+	for _, letter := range slices.Sorted(maps.Keys(logins)) {
+		name, _ := c.State.TeamName(logins[letter])
+		label := cmp.Or(name.Display, "-")
+		if c.State.IsOperator(logins[letter]) {
+			label += "*"
+		}
+		keys[label] += string(letter)
+	}
+	var words []string
+	for _, label := range slices.Sorted(maps.Keys(keys)) {
+		words = append(words, label+":"+keys[label])
+	}
+	return strings.Join(words, " ")
+}
+
+// scenarios lists syncs with their past. In doubts, a question has a "?". text is part of a doubt or warning.
+var scenarios = []struct {
+	name, past, sync, access, doubts, text string
+	level                                  uint64
+}{
+	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "had left"},
+	{name: "one of two confirmed", past: "ben:b cy:c; ann:a; operator d", sync: "ben:b cy:c +CY", access: "-*:d cy:c", doubts: "ben?"},
+	{name: "mistyped consent", past: "cy:c; eve:e", sync: "cy:c +cx", doubts: "cy?", text: `"cx" is not a nickname in the file`},
+	{name: "yes", past: "ann:ab cy:c; ann:a; operator d", sync: "ann:ab cy:c --yes", access: "ann:ab cy:c"},
+	{name: "locked out", past: "ben:b eve:e; login b ben; disallow b", sync: "ben:bc", doubts: "ben?", text: "locked out"},
+	{name: "rename", past: "ben:bc eve:e; operator b", sync: "bob:bd", access: "ben*:b", doubts: "bob?", text: "would get the nickname bob"},
+	{name: "rename beside a lost key", past: "ben:bc; revoke c", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
+	{name: "key lost during a rename", past: "ben:bc; bob:b", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
+	{name: "rename by a lost key", past: "ben:bc; revoke c", sync: "bob:c +bob", doubts: "bob", text: "only keys that were removed"},
+	{name: "old file", past: "ann:a; ann:b", sync: "ann:a", doubts: "ann?"},
+	{name: "old file confirmed", past: "ann:a; ann:b; ann:a", sync: "ann:a +ann", access: "ann:a"},
+	{name: "leaver's key under a member", past: "ann:a eve:e; operator e", sync: "ann:ae --yes", access: "ann:a", doubts: "ann", text: "belongs to eve"},
+	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b", access: "ann:a ben:b", doubts: "ann"},
+	{name: "member's further nickname", past: "ann:a eve:e; login a zoe", sync: "zoe:c ann:ab", access: "ann:ab", doubts: "zoe", text: "nick release zoe"},
+	{name: "leaver's further nickname", past: "eve:e; login e zoe; operator e", sync: "zoe:c --yes", doubts: "zoe", text: "nick release zoe"},
+	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a --yes", access: "ann:a", doubts: "ann anna", text: "one account"},
+	{name: "look-alike", past: "bill:b", sync: "bi1l:c", doubts: "bi1l", text: "looks like"},
+	{name: "banned key", past: "ann:a; ban b", sync: "ann:b", doubts: "ann", text: "ban remove"},
+	{name: "operator's key", past: "ann:a; operator b", sync: "ann:ab --yes", access: "-*:b ann:a", doubts: "ann", text: "key of an operator"},
+	{name: "operator's last key", past: "ann:a; operator a; limit.keys 1", sync: "ann:b", doubts: "ann", text: "limit.keys 2"},
+	{name: "full allowlist", past: "limit.allowed 2", sync: "ann:a ben:bc dan:d", access: "ann:a dan:d", doubts: "ben", text: "limit.allowed 4"},
+	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "-:a", doubts: "ann? ben?"},
+	{name: "first sync confirmed", past: "login a ann; ann:ac", sync: "ann:ac +ann", access: "ann:ac"},
+	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a"},
+	{name: "member without a key", past: "ben:bc; operator b", sync: "ben: --yes", doubts: "ben", text: "no usable key"},
+	{name: "keys are back", past: "ben:bc; login b ben; ben:", sync: "ben:bc +ben", access: "ben:bc"},
+	{name: "authority too early", level: 4, past: "ann:a eve:e", sync: "ann:ap", access: "ann:a", doubts: "ann", text: "admin upgrade"},
+	{name: "new user too early", level: 4, past: "login e eve", sync: "ann:pa", doubts: "ann"},
+	{name: "principal twice", past: "ann:ap", sync: "ann:ap ben:p --yes", access: "ann:a", doubts: "ann ben", text: "principal"},
+	{name: "operator's principal twice", past: "ann:ap; operator a", sync: "ann:ap ben:p", access: "ann*:a", doubts: "ann ben"},
+	{name: "principal corrected", past: "ann:ap; login a ann; ann:ap ben:p", sync: "ann:ap ben:b +ann", access: "ann:ap ben:b"},
+	{name: "only principal corrected", past: "ann:p; login p ann; ann:p ben:p", sync: "ann:p +ann", access: "ann:p"},
+}
+
+func TestDoubtHoldsUpOnlyItsAccount(t *testing.T) {
+	for _, s := range scenarios {
+		t.Run(s.name, func(t *testing.T) {
+			c := newTestCluster(t, cmp.Or(s.level, fsm.Newest))
+			for step := range strings.SplitSeq(s.past, "; ") {
+				if !c.step(step) {
+					t.Fatalf("%q was refused", step)
+				}
+			}
+			for run := 1; run <= 3; run++ { // a job repeats the sync
+				plan := c.sync(s.sync)
+				var names []string
+				for _, d := range plan.Doubts {
+					if d.Question {
+						d.Nick += "?"
+					}
+					names = append(names, d.Nick)
+				}
+				text := fmt.Sprint(plan.Doubts, plan.Warnings)
+				if c.access() != s.access || strings.Join(names, " ") != s.doubts || !strings.Contains(text, s.text) {
+					t.Fatalf("after run %d the access is %q, with %s", run, c.access(), text)
+				}
+				if run > 1 && len(plan.Changes()) > 0 {
+					t.Fatalf("run %d has changes: %v", run, plan.Changes())
+				}
+			}
+		})
+	}
+}
+
+// FuzzPlan runs arbitrary steps under the checks of testCluster.sync. A step is one byte for its kind, and one byte
+// for each key. For a sync, these bytes select the nickname of each key.
+func FuzzPlan(f *testing.F) {
+	f.Add([]byte("0001123" + "8000000" + "9100000" + "1102345" + "2660011" + "3001123" + "4012301"))
+	names := []string{"ann", "ben", "bill", "bi1l"}
+	commands := []string{"login", "operator", "revoke", "disallow", "ban", "forget", "limit.keys", "limit.allowed", "limit.names", "allowlist"}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		const size = 1 + len(testKeys)
+		c := newTestCluster(t, fsm.Newest)
+		for b := range slices.Chunk(data[:min(len(data)/size, 30)*size], size) {
+			kind, name := b[0]%16, names[b[0]/16%4]
+			var line string
+			switch {
+			case kind >= 12:
+				line = fmt.Sprint(commands[kind-6], " ", b[1]%5)
+			case kind >= 6:
+				line = fmt.Sprintf("%s %c %s", commands[kind-6], testKeys[b[1]%6], name)
+			default:
+				keys := map[string]string{name: ""}
+				for i, letter := range testKeys {
+					if n := int(b[1+i] % 8); n < len(names) {
+						keys[names[n]] += string(letter)
+					}
+				}
+				if kind == 5 && !strings.Contains(keys[name], "p") {
+					keys[name] += "p"
+				}
+				if _, listed := keys["bill"]; listed {
+					delete(keys, "bi1l") // Parse refuses look-alikes within a file
+				}
+				for _, user := range slices.Sorted(maps.Keys(keys)) {
+					line += user + ":" + keys[user] + " "
+				}
+				line += []string{"", "--yes", "+" + name}[kind%3]
+			}
+			t.Log(line)
+			c.step(line)
+		}
+	})
+}
