@@ -70,6 +70,7 @@ func sampleCommands() []Command {
 		ForgetPerson{"SHA256:b", "SHA256:a"}, ForgetSelf{s, 71}, DeleteRoom{"#r", true, "SHA256:a"},
 		DeleteMessage{s, 71, "#r", id.Event{Index: 9, Sub: 2}, 5, "SHA256:a", "alice", "SHA256:b", "bob"},
 		DisallowKey{"SHA256:k", "SHA256:a"}, JoinTeam{n, "SHA256:a", "SHA256:b"}, LeaveTeam{"SHA256:a", "SHA256:b"},
+		SetDefaultRoom{"#r", [2]string{"r", "s"}, true, "SHA256:a"},
 	}
 }
 
@@ -168,15 +169,22 @@ func newLevel3SampleHarness(t testing.TB) *harness {
 	return st
 }
 
-// newestSampleState returns a state of the newest level with a row in every table.
-func newestSampleState(t testing.TB) *State {
+func newLevel4SampleHarness(t testing.TB) *harness {
 	st := newLevel3SampleHarness(t)
-	st.mustApply(0, RaiseLevel{Level: Newest})
+	st.mustApply(0, RaiseLevel{Level: 4})
 	st.mustApply(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
 	s := sessionID(78, 8)
 	token := st.attach(s, "SHA256:carol", nick("carol")).Token
 	st.mustApply(78, Post{Session: s, Token: token, Room: "#lobby", Text: "@here", Form: Here})
 	st.mustApply(78, Detach{Session: s})
+	return st
+}
+
+// newestSampleState returns a state at the newest feature level, with a row in each section.
+func newestSampleState(t testing.TB) *State {
+	st := newLevel4SampleHarness(t)
+	st.mustApply(0, RaiseLevel{Level: Newest})
+	st.mustApply(78, defaultRoomCommand("#announce", true))
 	return st.s
 }
 
@@ -289,7 +297,7 @@ func TestSnapshotBytesAreStable(t *testing.T) {
 		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	lines = append(lines, [2]string{"whole", hex.EncodeToString(s.Image().Encode())})
-	for _, s := range []*State{newLevel2SampleHarness(t).s, newLevel3SampleHarness(t).s, newestSampleState(t)} {
+	for _, s := range []*State{newLevel2SampleHarness(t).s, newLevel3SampleHarness(t).s, newLevel4SampleHarness(t).s, newestSampleState(t)} {
 		for _, sec := range s.Image().sections {
 			if sec.number.Level() < s.Level() {
 				continue
@@ -312,10 +320,10 @@ func TestWireEnumValuesAreStable(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 83)
+	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 84)
 	pin("codes", int(OK), int(NoForget), 48)
-	pin("sections", int(table.Meta), int(table.MembersLastHere), 49)
-	pin("event kinds", int(turn.LeaderStarted), int(turn.ClosedDeleted), 62)
+	pin("sections", int(table.Meta), int(table.DefaultRooms), 50)
+	pin("event kinds", int(turn.LeaderStarted), int(turn.DefaultCleared), 64)
 	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)
 	pin("roles", int(member.Voter), int(member.Removed), 3)

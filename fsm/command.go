@@ -93,6 +93,7 @@ const (
 	KindDisallowKey
 	KindJoinTeam
 	KindLeaveTeam
+	KindSetDefaultRoom
 	kindEnd // the number of kinds plus one; keep it last
 )
 
@@ -193,6 +194,7 @@ var commandSpecs = [...]struct {
 	KindDisallowKey:    {DisallowKey{}, 4},
 	KindJoinTeam:       {JoinTeam{}, 4},
 	KindLeaveTeam:      {LeaveTeam{}, 4},
+	KindSetDefaultRoom: {SetDefaultRoom{}, 5},
 }
 
 // spec returns an empty command of kind k and its feature level, or nil if this version does not know k.

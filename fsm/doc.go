@@ -28,7 +28,8 @@
 //     can always lift them.
 //   - A room that has members has a room operator, unless all members were muted when the last operator left. In that
 //     case the room has no operator until the last operator rejoins or a cluster operator appoints a new operator.
-//     Cluster operators are operators of all rooms, and they are the only operators of the lobby.
+//     Cluster operators are operators of all rooms, and they are the only operators of the lobby. A room that is
+//     or was a default room may have no other operator either.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
 //     an answer like any other.
 //

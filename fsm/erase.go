@@ -146,9 +146,12 @@ func (c DeleteRoom) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// closeRoom removes all members from a room. It removes the room operators last, so that no other member is promoted
-// to operator.
+// closeRoom deletes a room, even a default room. It removes the room operators last, so that no other member is
+// promoted to operator.
 func (t *tx) closeRoom(name string, by room.Actor) {
+	if r, _ := t.rooms.Room(name); r.Default {
+		t.clearDefaultRoom(r, by)
+	}
 	operators := t.rooms.Operators(name)
 	others := slices.DeleteFunc(t.rooms.Members(name), func(who id.Identity) bool { return slices.Contains(operators, who) })
 	for _, who := range append(others, operators...) {

@@ -83,6 +83,7 @@ import (
 //
 //   - certificate authorities in the team file. The state stores them as ordinary keys, and the level ensures that
 //     every node accepts their certificates
+//   - default rooms (defaultrooms.go): SetDefaultRoom and room.Room.Default
 const Newest = 5
 
 // TooNew is the error that a replica returns when it encounters a feature level that it does not support.

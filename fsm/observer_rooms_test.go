@@ -25,6 +25,7 @@ type roomRecords struct {
 	memberCount   map[string]int
 	lastPost      map[room.Participant]id.Time
 
+	permanent    map[string]bool // the lobby and the default rooms
 	keepsNothing map[string]bool
 	members      map[room.Participant]bool
 }
@@ -32,7 +33,7 @@ type roomRecords struct {
 func newRoomRecords(s *State) roomRecords {
 	r := roomRecords{
 		bans: map[ban.Key]id.Time{}, operators: map[id.Identity]bool{}, private: map[string]bool{}, readOnly: map[string]bool{},
-		slow: map[string]id.Duration{}, keepsNothing: map[string]bool{}, members: map[room.Participant]bool{},
+		slow: map[string]id.Duration{}, keepsNothing: map[string]bool{}, members: map[room.Participant]bool{}, permanent: map[string]bool{},
 		roomOperators: map[room.Participant]bool{}, invited: map[room.Participant]bool{}, memberCount: map[string]int{}, lastPost: map[room.Participant]id.Time{},
 	}
 	for _, o := range s.Members().Operators() {
@@ -41,6 +42,7 @@ func newRoomRecords(s *State) roomRecords {
 	for _, x := range s.Rooms().Rooms() {
 		r.private[x.Name], r.slow[x.Name], r.memberCount[x.Name] = x.Private, x.Slow, s.Rooms().Size(x.Name)
 		r.readOnly[x.Name], r.keepsNothing[x.Name] = x.ReadOnly, x.Keeps == room.KeepsNothing
+		r.permanent[x.Name] = x.Name == room.Lobby || x.Default
 		for _, who := range s.Rooms().Members(x.Name) {
 			r.members[participant(x.Name, who)] = true
 		}
@@ -87,9 +89,10 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 		delete(r.lastPost, seat)
 		delete(r.members, seat)
 		r.memberCount[e.Place]--
-		if r.memberCount[e.Place] == 0 && e.Place != room.Lobby {
-			o.deleteRoomRecords(e.Place)
-		}
+		o.deleteAbandonedRoom(e.Place)
+	case turn.DefaultSet, turn.DefaultCleared:
+		r.permanent[e.Place] = e.Kind == turn.DefaultSet
+		o.deleteAbandonedRoom(e.Place)
 	case turn.RoomHidden, turn.RoomOpened:
 		r.private[e.Place] = e.Kind == turn.RoomHidden
 		o.checkActorIsRoomOperator(e)
@@ -110,6 +113,9 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 		})
 		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.isBannedOrMuted(e.Place, ban.Mute, e.Identity) && !raisesFeatureLevel(t) && !rejoined {
 			o.recordViolation(fenced, "%s, who is muted, inherits %s", e.Identity, e.Place)
+		}
+		if e.By == "" && r.permanent[e.Place] && !rejoined {
+			o.recordViolation(fenced, "%s inherits the default room %s", e.Identity, e.Place)
 		}
 		r.roomOperators[seat] = e.Kind == turn.RoomGiven
 		if !r.roomOperators[seat] {
@@ -171,7 +177,7 @@ func (o *observer) runsRoom(place string, who id.Identity) bool {
 	if r.operators[who] || r.roomOperators[seat] {
 		return true
 	}
-	if o.previous.level < KeyListLevel || !r.members[seat] || o.isLockedOut(who) || r.isBannedOrMuted(place, ban.Mute, who) {
+	if o.previous.level < KeyListLevel || r.permanent[place] || !r.members[seat] || o.isLockedOut(who) || r.isBannedOrMuted(place, ban.Mute, who) {
 		return false
 	}
 	hasOperator := false
@@ -204,14 +210,14 @@ func (o *observer) checkRoomJoin(seat room.Participant) {
 	}
 	for other, people := range r.memberCount {
 		a, b := roomSkeletons(other), roomSkeletons(seat.Place)
-		if other != seat.Place && people > 0 && (a[0] == b[0] || a[1] == b[1]) {
+		if other != seat.Place && (people > 0 || r.permanent[other]) && (a[0] == b[0] || a[1] == b[1]) {
 			o.recordViolation(oneOwner, "%s is made while %s, which looks like it, is there", seat.Place, other)
 		}
 	}
 	delete(r.invited, seat)
 	r.members[seat] = true
 	r.memberCount[seat.Place]++
-	if r.memberCount[seat.Place] == 1 && seat.Place != room.Lobby {
+	if r.memberCount[seat.Place] == 1 && !r.permanent[seat.Place] {
 		r.roomOperators[seat] = true
 	}
 	if r.slow[seat.Place] > 0 {
@@ -219,8 +225,11 @@ func (o *observer) checkRoomJoin(seat room.Participant) {
 	}
 }
 
-func (o *observer) deleteRoomRecords(name string) {
+func (o *observer) deleteAbandonedRoom(name string) {
 	r := &o.rooms
+	if r.memberCount[name] > 0 || r.permanent[name] {
+		return
+	}
 	delete(o.messages, name) // a new room of this name has no messages
 	delete(r.private, name)
 	delete(r.readOnly, name)

@@ -126,7 +126,7 @@ func (c Attach) recordLogin(t *tx) {
 	if c.Address != "" && t.meta.level >= 2 {
 		t.origins.Note(t.Turn, c.Identity, origin.Login{Session: c.Session, Address: c.Address}, t.hasSession)
 	}
-	t.ensureInRoom(c.Identity, c.Nick.Display)
+	t.enterFirstRooms(c.Identity, c.Nick.Display)
 }
 
 // Kind implements Command.

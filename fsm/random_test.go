@@ -277,6 +277,9 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	if g.s.Level() >= 4 && (g.oneIn(16) || g.mix == mixLimits && g.oneIn(8)) {
 		return g.randomLevel4Command()
 	}
+	if g.s.Level() >= 5 && (g.mix == mixAll || g.mix == mixModeration) && g.oneIn(12) {
+		return defaultRoomCommand(g.randomRoom(), !g.oneIn(3))
+	}
 	if g.mix == mixModeration && !g.oneIn(8) {
 		return g.randomOnlineUserCommand(from)
 	}

@@ -37,11 +37,13 @@ func (s *State) RoomOperators(name string) []id.Identity {
 
 // actingOperator returns the member who acts as room operator while the allowlist locks out all of the room's
 // operators. It selects the longest-standing eligible member, and prefers humans to bots. The selection is not
-// stored, so an operator regains the room as soon as they are allowlisted again.
+// stored, so an operator regains the room as soon as they are allowlisted again. A permanent room has no acting
+// operator.
 func (s *State) actingOperator(name string) (id.Identity, bool) {
 	operators := s.rooms.Operators(name)
 	hasAccess := func(who id.Identity) bool { return !s.Unlisted(who) }
-	if !s.hasPerKeyAllowlist() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
+	r, _ := s.rooms.Room(name)
+	if !s.hasPerKeyAllowlist() || r.Permanent() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
 		return "", false
 	}
 	eligible := s.eligibleOperatorFilter(name)
@@ -307,7 +309,7 @@ func (t *tx) ensureInRoom(who id.Identity, nick string) {
 
 // PartDeletes returns the number of in-memory messages that would be deleted if a user left a room.
 func (s *State) PartDeletes(name string, who id.Identity) int {
-	if name == room.Lobby || s.rooms.Size(name) > 1 || !s.rooms.In(name, who) {
+	if r, _ := s.rooms.Room(name); r.Permanent() || s.rooms.Size(name) > 1 || !s.rooms.In(name, who) {
 		return 0
 	}
 	return len(s.history.After(name, id.Event{}))

@@ -24,7 +24,7 @@ type Join struct {
 }
 
 // Part removes the session's user from a room. When the last member leaves, the room and its messages are deleted.
-// The lobby is never deleted.
+// The lobby and default rooms remain.
 type Part struct {
 	Session id.Session
 	Token   id.Token
@@ -67,7 +67,7 @@ func (c Join) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	if !room.Valid(c.Room) || c.Skeletons[0] == "" || c.Skeletons[1] == "" {
+	if !isValidRoomName(c.Room, c.Skeletons) {
 		return refuse(BadName)
 	}
 	if t.rooms.In(c.Room, s.Identity) {
@@ -79,18 +79,31 @@ func (c Join) run(t *tx) Answer {
 	if a, ok := t.checkRoomAccess(c.Room, s.Identity); !ok {
 		return a
 	}
-	if _, exists := t.rooms.Room(c.Room); !exists {
-		if other, alike := t.rooms.Alike(c.Skeletons); alike {
-			return t.refuseLookAlikeRoom(other, s.Identity)
+	if a, ok := t.checkSpaceForRoom(c.Room, c.Skeletons, s.Identity); !ok {
+		return a
+	}
+	return okWithEvent(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Row(s.Nick).Display))
+}
+
+func isValidRoomName(name string, skeletons [2]string) bool {
+	return room.Valid(name) && skeletons[0] != "" && skeletons[1] != ""
+}
+
+// checkSpaceForRoom reports whether a room exists or can be created, and the user data limit allows more rows. It
+// returns the refusal if not.
+func (t *tx) checkSpaceForRoom(name string, skeletons [2]string, who id.Identity) (Answer, bool) {
+	if _, exists := t.rooms.Room(name); !exists {
+		if other, alike := t.rooms.Alike(skeletons); alike {
+			return t.refuseLookAlikeRoom(other, who), false
 		}
 		if limit := t.setting.Get(setting.LimitAllRooms); int64(t.rooms.Len()) >= limit {
-			return refuseTooMany(limit)
+			return refuseTooMany(limit), false
 		}
 	}
 	if t.isUserDataFull() {
-		return refuse(Full)
+		return refuse(Full), false
 	}
-	return okWithEvent(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Row(s.Nick).Display))
+	return Answer{}, true
 }
 
 // refuseLookAlikeRoom returns the refusal for a room name that looks like an existing one. The refusal names the
@@ -153,21 +166,26 @@ func (c PartSafely) run(t *tx) Answer {
 	return Part(c).run(t)
 }
 
-// leaveRoom removes a user from a room. If the departure deletes the room, leaveRoom also deletes the room's bans and
-// in-memory messages. The archives normally retain the messages. They erase them if the room had its own retention
-// period, because that period cannot be enforced once the room is gone.
+// leaveRoom removes a user from a room, which may delete the room.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
 	r, _ := t.rooms.Room(d.Place)
 	at, deleted := t.rooms.PartTo(t.Turn, d, t.eligibleSuccessorFilter(d.Participant))
 	t.profiles.SetNotify(t.Turn, d.Who, d.Place, profile.NotifyAll)
 	if deleted {
-		t.history.Drop(t.Turn, d.Place)
-		t.bans.Drop(t.Turn, d.Place)
-		if r.Keeps > 0 {
-			t.emitExpiry(Floor{Place: d.Place, Made: r.Made, Through: at})
-		}
+		t.deleteRoomData(r, at)
 	}
 	return at
+}
+
+// deleteRoomData deletes the bans and in-memory messages of a room that was deleted at the given event. The archives
+// normally retain the messages. They erase them if the room had its own retention period, because that period cannot be
+// enforced once the room is gone.
+func (t *tx) deleteRoomData(r room.Room, at id.Event) {
+	t.history.Drop(t.Turn, r.Name)
+	t.bans.Drop(t.Turn, r.Name)
+	if r.Keeps > 0 {
+		t.emitExpiry(Floor{Place: r.Name, Made: r.Made, Through: at})
+	}
 }
 
 // SetTopic sets the topic of a room on behalf of one of its operators. An empty text
@@ -214,7 +232,7 @@ func (c SetTopic) run(t *tx) Answer {
 }
 
 // SetPrivate makes a room private or public on behalf of a room operator. A private room is hidden from ordinary
-// users unless they are members or invited. The lobby is always public.
+// users unless they are members or invited. The lobby and default rooms are always public.
 type SetPrivate struct {
 	Session id.Session
 	Token   id.Token
@@ -243,10 +261,11 @@ func (c SetPrivate) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	if c.Room == room.Lobby {
+	r, _ := t.rooms.Room(c.Room)
+	if c.Room == room.Lobby || (r.Default && c.On) {
 		return refuse(BadName)
 	}
-	if r, _ := t.rooms.Room(c.Room); r.Private == c.On {
+	if r.Private == c.On {
 		return Answer{Code: OK}
 	}
 	return okWithEvent(t.rooms.SetPrivate(t.Turn, c.Room, c.On, by))
@@ -431,7 +450,7 @@ func (c Invite) run(t *tx) Answer {
 
 // RoomOperator grants or revokes a member's room operator status, on behalf of a room operator. It refuses a
 // revocation that would leave the room with no operator, or only with operators who are muted or locked out by the
-// allowlist. The lobby has no room operators of its own.
+// allowlist. The lobby has no room operators of its own, and a default room needs none.
 type RoomOperator struct {
 	Session id.Session
 	Token   id.Token
@@ -465,6 +484,7 @@ func (c RoomOperator) run(t *tx) Answer {
 	seat := room.Participant{Place: c.Room, Who: c.Who}
 	operators, eligible := t.rooms.Operators(c.Room), t.eligibleOperatorFilter(c.Room)
 	otherIsEligible := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && eligible(who) })
+	r, _ := t.rooms.Room(c.Room)
 	newCount := len(operators) + 1
 	// an acting operator who appoints another member is promoted too, because the appointment ends the acting role
 	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who)
@@ -482,7 +502,7 @@ func (c RoomOperator) run(t *tx) Answer {
 		return Answer{Code: OK}
 	case c.On && int64(newCount) > limit:
 		return refuseTooMany(limit)
-	case !c.On && (len(operators) == 1 || (eligible(c.Who) && !otherIsEligible)):
+	case !c.On && !r.Permanent() && (len(operators) == 1 || (eligible(c.Who) && !otherIsEligible)):
 		return refuse(LastOperator)
 	}
 	if promoteActing {

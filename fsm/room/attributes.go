@@ -147,7 +147,7 @@ func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 }
 
 // Operators returns the operators of a room, in byte order. All of them are members of the room. The lobby has no
-// operators, and neither does a room for which PartTo found no successor.
+// operators, and neither does a room for which PartTo found no successor. A default room may have none.
 func (t *Table) Operators(name string) []id.Identity { return t.operators[name] }
 
 // Runs reports whether an identity is an operator of a room.

@@ -1,6 +1,9 @@
 package room
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
@@ -35,7 +38,11 @@ func (t *Table) Check() error {
 		switch {
 		case r.Name == Lobby && (r.Private || len(t.operators[Lobby]) > 0):
 			return fmt.Errorf("room: %s is private: %v, and is run by %v", Lobby, r.Private, t.operators[Lobby])
-		case r.Name != Lobby && t.Size(r.Name) == 0:
+		case r.Default && (r.Private || r.Name == Lobby):
+			return fmt.Errorf("room: %s is a default room, and is private or the lobby", r.Name)
+		case r.Default != slices.Contains(t.defaults, r.Name):
+			return fmt.Errorf("room: the index of default rooms is wrong about %s", r.Name)
+		case !r.Permanent() && t.Size(r.Name) == 0:
 			return fmt.Errorf("room: nobody is in %s", r.Name)
 		case r.Awaits != "" && (len(t.operators[r.Name]) > 0 || t.In(r.Name, r.Awaits)):
 			return fmt.Errorf("room: %s awaits %s, and has them or an operator", r.Name, r.Awaits)

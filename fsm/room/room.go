@@ -99,6 +99,8 @@ type Room struct {
 	LastHere id.Index
 	// Keeps is the room's retention period, or KeepsNothing. If it is zero, only the cluster's retention applies.
 	Keeps id.Duration
+	// Default is set if new users join the room. It requires feature level 5, and is never set for the lobby.
+	Default bool
 }
 
 // KeepsNothing is the value of Room.Keeps for a room whose messages are delivered but not stored.
@@ -220,6 +222,7 @@ type Table struct {
 	inviteesByRoom    map[string][]id.Identity // room -> invited identities, in byte order
 	invitationsByUser map[id.Identity][]string // identity -> rooms that it is invited to, in byte order
 	bySkeleton        map[string]string        // skeleton -> room
+	defaults          []string                 // the default rooms, in byte order
 }
 
 type (
@@ -322,9 +325,7 @@ func (t *Table) Of(who id.Identity) []string { return t.roomsByUser[who] }
 func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) id.Event {
 	r, exists := t.rooms.Get(m.Place)
 	if !exists {
-		r = Room{Name: m.Place, By: m.Who, Wall: tn.Wall, Skeletons: skeletons}
-		t.addRoom(r)
-		r.Code(tn.Journal.Put(table.Rooms))
+		t.createRoom(tn, m.Place, skeletons, m.Who)
 	}
 	t.uninvite(tn, m.Participant)
 	at := tn.Emit(turn.Event{Kind: turn.RoomJoined, Place: m.Place, Identity: m.Who, Nick: nick})
@@ -357,8 +358,10 @@ type Departure struct {
 	Reason string
 }
 
-// PartTo removes an identity and its read position from a room. It deletes the room if the room becomes empty and is
-// not the lobby. When the last eligible operator leaves, the longest-standing eligible member becomes operator. If no
+// PartTo removes an identity and its read position from a room. In a permanent room it does nothing else. Any other
+// room is deleted if it becomes empty.
+//
+// When the last eligible operator leaves, the longest-standing eligible member becomes operator. If no
 // member is eligible, the room has no operator, and Room.Awaits records the departing operator. If that operator is a
 // guest, Room.Awaits stays empty, because a guest cannot return with the same identity.
 func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bool) (at id.Event, deleted bool) {
@@ -377,7 +380,7 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bo
 		Kind: turn.RoomParted, Why: d.Why, Place: s.Place, Identity: s.Who, Nick: d.Nick, By: d.By, ByNick: d.ByNick, Text: d.Reason,
 	})
 	if t.Size(s.Place) > 0 {
-		if wasOperator {
+		if r, _ := t.rooms.Get(s.Place); wasOperator && !r.Permanent() {
 			t.appointSuccessor(tn, s.Place, eligible)
 			if len(t.operators[s.Place]) == 0 && !s.Who.Guest() {
 				t.recordDepartedOperator(tn, s.Place, s.Who)
@@ -387,14 +390,7 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bo
 	}
 	delete(t.byRoom, s.Place)
 	delete(t.operators, s.Place)
-	if s.Place == Lobby {
-		return at, false
-	}
-	for _, who := range t.inviteesByRoom[s.Place] {
-		t.uninvite(tn, Participant{s.Place, who})
-	}
-	t.removeRoom(tn, s.Place)
-	return at, true
+	return at, t.removeIfAbandoned(tn, s.Place)
 }
 
 // ReadAt returns how far an identity has read a place. It is zero if there is no read
@@ -459,6 +455,12 @@ func (t *Table) deleteReadPosition(tn *turn.Turn, s Participant) {
 	}
 }
 
+func (t *Table) createRoom(tn *turn.Turn, name string, skeletons [2]string, by id.Identity) {
+	r := Room{Name: name, By: by, Wall: tn.Wall, Skeletons: skeletons}
+	t.addRoom(r)
+	r.Code(tn.Journal.Put(table.Rooms))
+}
+
 func (t *Table) addRoom(r Room) {
 	t.rooms.Put(r)
 	for _, sk := range r.Skeletons {
@@ -466,14 +468,22 @@ func (t *Table) addRoom(r Room) {
 	}
 }
 
-func (t *Table) removeRoom(tn *turn.Turn, name string) {
+// removeIfAbandoned deletes a room that has no members and is not permanent. It reports whether it deleted the room.
+func (t *Table) removeIfAbandoned(tn *turn.Turn, name string) bool {
 	r, _ := t.rooms.Get(name)
+	if r.Permanent() || t.Size(name) > 0 {
+		return false
+	}
+	for _, who := range t.inviteesByRoom[name] {
+		t.uninvite(tn, Participant{name, who})
+	}
 	for _, sk := range r.Skeletons {
 		delete(t.bySkeleton, sk)
 	}
 	t.rooms.Delete(name)
 	tn.Journal.Delete(table.Rooms, name)
 	t.clearRegisteredOnly(tn, name)
+	return true
 }
 
 func (t *Table) indexMember(m Member) {

@@ -20,5 +20,6 @@ func (t *Table) Parts() []table.Part {
 		table.ColumnPart(table.RoomAges, t.rooms, (*Room).serializeRetention, nil),
 		table.ColumnPart(table.RoomsLastHere, t.rooms, (*Room).serializeLastHereMention, nil),
 		table.ColumnPart(table.MembersLastHere, t.members, (*Member).serializeLastHereMention, nil),
+		table.ColumnPart(table.DefaultRooms, t.rooms, (*Room).serializeDefault, t.indexDefault),
 	}
 }

@@ -56,6 +56,7 @@ const (
 	TeamNames // first section of feature level 4
 	RoomsLastHere
 	MembersLastHere
+	DefaultRooms // first section of feature level 5
 )
 
 // Level returns the lowest feature level whose snapshots include the section.
@@ -67,8 +68,10 @@ func (s Section) Level() uint64 {
 		return 2
 	case s <= Forgotten:
 		return 3
+	case s <= MembersLastHere:
+		return 4
 	}
-	return 4
+	return 5
 }
 
 // Journal collects the row changes made by one log entry, which are added to the rolling hash. Hashing the changes

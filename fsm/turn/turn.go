@@ -106,6 +106,8 @@ const (
 	Forgotten                         // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
 	RoomDeleted                       // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
 	ClosedDeleted                     // operator e.By erased the messages of the closed rooms named e.Place
+	DefaultSet                        // operator e.By made e.Place a default room, and created it if it did not exist
+	DefaultCleared                    // operator e.By made e.Place an ordinary room, which deleted it if it had no members
 
 	endOfKinds // one more than the last kind
 )
