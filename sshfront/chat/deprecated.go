@@ -183,13 +183,6 @@ func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) { return c.actor().
 // Deprecated: This function exists only for programs that were written against earlier releases.
 func JoinRoom(name string) fsm.Join { return ops.JoinCommand(name) }
 
-// JoinOrMake returns the command to join a room, creating the room if it does not exist.
-//
-// Deprecated: This function exists only for programs that were written against earlier releases.
-func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
-	return ops.JoinOrCreateCommand(view, name)
-}
-
 // OneLine collapses line breaks and runs of spaces in text to single spaces.
 //
 // Deprecated: This function exists only for programs that were written against earlier releases.

@@ -20,6 +20,11 @@ import (
 // Room parses a room name, with or without the leading #, and returns its canonical form.
 func Room(typed string) (string, error) { return ops.ParseRoom(typed) }
 
+// JoinOrMake returns the command that joins a room that may not exist yet. The name must come from Room.
+func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
+	return ops.JoinOrCreateCommand(view, name)
+}
+
 // RoomReaders returns the members of a room and the users who may enter it while it is private. It checks no
 // permissions, and calls view several times.
 func RoomReaders(view func(func(*fsm.State)), room string) []record.Reader {

@@ -44,7 +44,7 @@ func roomCommands() []Command {
 		{
 			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true, discardsText: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a DM, go back to the previous room. A room that all have " +
-				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
+				"left is closed, except #lobby and default rooms, and no user can read its messages again. The last member is asked first",
 			Run:      runSlashPart,
 			Complete: completeOwnRoom,
 			Also:     []string{"leave"},

@@ -114,6 +114,7 @@ type Room struct {
 	Connected int    `json:"connected"` // number of connected members; set by the caller
 	Private   bool   `json:"private,omitempty"`
 	ReadOnly  bool   `json:"read_only,omitempty"` // only room operators may post
+	Default   bool   `json:"default,omitempty"`   // new users join the room
 	Keeps     *int64 `json:"keeps_ms,omitempty"`  // retention period, see KeepsOf
 	Joined    bool   `json:"joined"`              // the reader is a member
 	Unread    int    `json:"unread,omitempty"`    // number of unread messages; set by the caller
@@ -130,7 +131,7 @@ func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	}
 	return Room{
 		Room: name, Topic: r.Topic.Text, Members: st.Rooms().Size(name), Private: r.Private, ReadOnly: r.ReadOnly,
-		Keeps: KeepsOf(r), Joined: st.Rooms().In(name, reader),
+		Default: r.Default, Keeps: KeepsOf(r), Joined: st.Rooms().In(name, reader),
 	}, true
 }
 

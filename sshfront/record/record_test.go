@@ -144,7 +144,7 @@ func TestEveryEventKindIsExposedOrExplicitlyExcluded(t *testing.T) {
 		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
 		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
 		turn.Expired,
-		turn.ClosedDeleted,
+		turn.ClosedDeleted, turn.DefaultSet, turn.DefaultCleared,
 	}
 	schema, err := os.ReadFile("../bot/schema.json")
 	if err != nil {

@@ -21,10 +21,11 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // events for operators
 		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted,
 		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // not shown, because the response to the command already confirms the change
-		turn.Banned,        // the user's departure is shown instead
-		turn.Unreacted,     // not shown; the line that showed the reaction stays on the screen
-		turn.BotCalled,     // not shown, because only the bot receives this event
-		turn.Forgotten,     // the user's departure is shown instead
+		turn.Banned,    // the user's departure is shown instead
+		turn.Unreacted, // not shown; the line that showed the reaction stays on the screen
+		turn.BotCalled, // not shown, because only the bot receives this event
+		turn.Forgotten, // the user's departure is shown instead
+		turn.DefaultSet, turn.DefaultCleared,
 		turn.ClosedDeleted, // not shown, because no user could read the deleted messages
 		turn.Expired,       // expired messages stay on the screen
 	}

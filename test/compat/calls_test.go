@@ -400,6 +400,8 @@ func (c *callRecorder) recordModerationCalls() {
 	c.callSSHAdmin("room delete", "#zoo --closed --yes")
 	c.callSSHAdmin("room delete", "#zoo --yes")
 	c.callSSHAdmin("person forget", "zoe --yes")
+	c.callSSHAdmin("room default", "#announce")
+	c.callSSHAdmin("room default", "#announce --off")
 }
 
 // recordTeamSyncCalls records `admin team sync`. The command enables the allowlist, so only alice and two new users

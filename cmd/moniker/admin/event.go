@@ -105,6 +105,9 @@ func lookupEventKind(k turn.Kind) eventKindInfo {
 		turn.NameRefused:   {"refused", categoryModeration},
 		turn.NamePermitted: {"permitted", categoryModeration},
 
+		turn.DefaultSet:     {"default on", categoryModeration},
+		turn.DefaultCleared: {"default off", categoryModeration},
+
 		turn.NodeUp:        {"up", categoryCluster},
 		turn.NodeDown:      {"down", categoryCluster},
 		turn.LeaderStarted: {"leads", categoryCluster},

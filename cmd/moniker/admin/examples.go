@@ -96,6 +96,10 @@ var examples = map[string][]string{
 	"operator remove": {"moniker admin operator remove alice.pub"},
 	"person export":   {"moniker admin person export alice > alice.jsonl"},
 	"person forget":   {"moniker admin person forget mallory"},
+	"room default": {
+		"moniker admin room default '#announce'",
+		"moniker admin room default '#announce' --off",
+	},
 	"room delete": {
 		"moniker admin room delete '#ops'",
 		"moniker admin room delete '#ops' --closed",

@@ -209,7 +209,7 @@ func TestRoomListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
 	expectExactOutput(t, f.run(80, "room list --json"), 0,
-		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
+		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
 }
 
 func TestSettingListOutput(t *testing.T) {
@@ -263,7 +263,7 @@ func TestRoomDetailsOutput(t *testing.T) {
 		"mods      alice\n"+
 		"online    alice\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
+		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"invited":[],"bans":[],"mutes":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
 	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
@@ -331,7 +331,7 @@ func TestRoomDetailsIncludeModerationState(t *testing.T) {
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
+		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
 			`"invited":[],"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")

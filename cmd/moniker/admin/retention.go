@@ -63,7 +63,7 @@ func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	fmt.Fprintf(c.Stderr, "%s %s. That %s.\n", name, describeRoomRetention(period), impact)
-	if period > 0 && name != room.Lobby {
+	if period > 0 && !r.Permanent() {
 		fmt.Fprintln(c.Stderr, "All of them are erased when its last member leaves.")
 	}
 	return nil

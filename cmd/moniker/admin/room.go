@@ -36,6 +36,7 @@ type roomJSON struct {
 	ReadOnly       bool       `json:"read_only"` // only room operators can post
 	SlowModeMillis *int64     `json:"slow_ms"`   // minimum interval between a user's messages; null if unlimited
 	Topic          nullString `json:"topic"`
+	Default        bool       `json:"default"` // new users join the room; false for the lobby
 
 	RetentionMillis *int64 `json:"keeps_ms"` // retention period; 0 retains no messages, and null means that the cluster's period applies
 	Closed          bool   `json:"closed"`   // the room exists only in the archive
@@ -72,17 +73,19 @@ func (c *call) archiveUsageByRoom(ctx context.Context) (map[string]archival.Usag
 	return rooms, nil
 }
 
+const roomListHint = "To list all rooms: moniker admin room list"
+
 func noSuchRoomError(name string) error {
-	return cli.Failf("To list all rooms: moniker admin room list", "there is no room %s.", name)
+	return cli.Failf(roomListHint, "there is no room %s.", name)
 }
 
 func (c *call) roomCommand() *cobra.Command {
 	closed := false
 	list := queryCommand("list", "list all rooms", func(cmd *cobra.Command, _ []string) error { return c.runRoomList(cmd, closed) })
 	list.Flags().BoolVar(&closed, "closed", false, "list the closed rooms, whose messages only the archive has")
-	return cli.Group("room", "inspect, export and delete rooms, and set their retention",
+	return cli.Group("room", "inspect, configure, export and delete rooms",
 		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.runRoomShow),
-		c.roomRetentionCommand(), c.roomExportCommand(), c.roomDeleteCommand())
+		c.roomDefaultCommand(), c.roomRetentionCommand(), c.roomExportCommand(), c.roomDeleteCommand())
 }
 
 func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {
@@ -113,10 +116,11 @@ func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {
 			rooms[i].setArchiveUsage(archived[name])
 		}
 	}
-	return showList(c, rooms, roomColumns(closed, err == nil))
+	hasDefault := slices.ContainsFunc(rooms, func(r roomJSON) bool { return r.Default })
+	return showList(c, rooms, roomColumns(closed, err == nil, hasDefault))
 }
 
-func roomColumns(closed, archived bool) []column[roomJSON] {
+func roomColumns(closed, archived, hasDefault bool) []column[roomJSON] {
 	return []column[roomJSON]{
 		{title: "ROOM", cell: func(r roomJSON) string { return r.Room }},
 		{title: "MEMBERS", right: true, hidden: closed, cell: func(r roomJSON) string { return render.Thousands(int64(r.Members)) }},
@@ -130,6 +134,7 @@ func roomColumns(closed, archived bool) []column[roomJSON] {
 		}},
 		{title: "ARCHIVED", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.Archived) }},
 		{title: "BYTES", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.ArchivedBytes) }},
+		{title: "DEFAULT", hidden: !hasDefault, cell: func(r roomJSON) string { return yesNo(r.Default) }},
 		{title: "TOPIC", cut: true, hidden: closed, cell: func(r roomJSON) string { return r.Topic.orDash() }},
 	}
 }
@@ -137,7 +142,7 @@ func roomColumns(closed, archived bool) []column[roomJSON] {
 func roomToJSON(s *fsm.State, r room.Room) roomJSON {
 	r.Keeps = min(r.Keeps, s.Retention().Longest())
 	j := roomJSON{
-		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)),
+		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)), Default: r.Default,
 		Since: timestamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: nullString(r.Topic.Text), RetentionMillis: record.KeepsOf(r),
 	}
 	if r.Slow > 0 {
@@ -246,6 +251,9 @@ func describeRoom(r roomDetailsJSON, now timestamp, width int) string {
 	out := padLabel(r.Room) + fmt.Sprintf("%s, %s connected", render.Plural(r.Members, "member"), render.Thousands(int64(r.Connected)))
 	if r.Private {
 		out += "; private"
+	}
+	if r.Default {
+		out += "; default room"
 	}
 	if r.ReadOnly {
 		out += "; read-only"

@@ -92,7 +92,7 @@ func (o *operatorPromoter) promoteOldestMember(ctx context.Context, p client.Pla
 	if p.Private && p.Members == 1 {
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
 	}
-	if p.Members == 1 && p.Room != room.Lobby {
+	if p.Members == 1 && p.Room != room.Lobby && !p.Default {
 		return fmt.Sprintf("%s is open to every user, and the bot is its only member. The first user who joins becomes its moderator.", p.Room)
 	}
 	if p.Heir == "" {

@@ -151,6 +151,7 @@ type Place struct {
 	Connected  int       `json:"connected"`
 	Private    bool      `json:"private"`
 	ReadOnly   bool      `json:"read_only"`
+	Default    bool      `json:"default"` // new users join the room
 	Registered bool      `json:"registered"`
 	SlowMS     int64     `json:"slow_ms"`
 	KeepsMS    *int64    `json:"keeps_ms"`

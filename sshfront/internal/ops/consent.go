@@ -10,7 +10,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/texts"
@@ -33,7 +32,8 @@ func confirmationError(question, format string, args ...any) error {
 
 // closesIfUserLeaves reports whether a room closes if a user leaves it.
 func closesIfUserLeaves(st *fsm.State, name string, who id.Identity) bool {
-	return name != room.Lobby && st.Rooms().Size(name) == 1 && st.Rooms().In(name, who)
+	r, _ := st.Rooms().Room(name)
+	return !r.Permanent() && st.Rooms().Size(name) == 1 && st.Rooms().In(name, who)
 }
 
 // roomCloseEffect describes what happens to a room's messages if a member leaves it.

@@ -130,11 +130,13 @@ func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
 
 // SuggestSecondOperator suggests a second operator for a room in which the given user is the only operator who can log
 // in. The candidate is the longest-standing other member who has a key, can log in, and is neither muted nor a bot.
-// The result is empty if there is no such member, or if the user is not the room's only operator.
+// The result is empty if there is no such member, if the user is not the room's only operator, or if the room needs no
+// operator.
 func SuggestSecondOperator(st *fsm.State, name string, operator id.Identity) id.Identity {
 	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
 	operators := st.Rooms().Operators(name)
-	if !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
+	r, _ := st.Rooms().Room(name)
+	if r.Permanent() || !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
 		return ""
 	}
 	heir, _ := st.Rooms().Longest(name, func(who id.Identity) bool {

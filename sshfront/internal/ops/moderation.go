@@ -110,6 +110,7 @@ func (a Actor) SetOperator(who User, on bool) (Change, error) {
 			"moderator first: /op NAME", who.Name, a.Place)
 	case !on && !is:
 		change.NoOpReason = lang.New("%s is not a moderator of %s.", who.Name, a.Place)
+	case a.RoomProperties().Permanent(): // the room needs no operator
 	case !on && len(operators) == 1:
 		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only moderator of %s. Add another one first: /op NAME", who.Name, a.Place)
 	case !on && actsAsOperator && !otherHasAccess:

@@ -34,6 +34,8 @@ func (a Actor) SetPrivate(on bool) (Change, error) {
 	switch is := a.RoomProperties().Private; {
 	case a.Place == room.Lobby:
 		return change, newRefusal(fsm.NotAllowed, "%s is open to everybody and cannot be private.", a.Place)
+	case on && a.RoomProperties().Default:
+		return change, newRefusal(fsm.NotAllowed, "%s is a default room, which new users join, so it cannot be private.", a.Place)
 	case on && is:
 		change.NoOpReason = lang.New("%s is already private.", a.Place)
 	case !on && !is:

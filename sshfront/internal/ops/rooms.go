@@ -310,7 +310,7 @@ func (a Actor) DescribeOperators() string {
 		}
 	})
 	switch {
-	case a.Place == room.Lobby:
+	case len(operators) == 0 && a.RoomProperties().Permanent():
 		return a.Lang.Text("%s is moderated by the operators of the cluster.", a.Place)
 	case awaited != "":
 		return a.Lang.Text("%s has no moderator until %s comes back, or an operator of the cluster appoints one.", a.Place, awaited)

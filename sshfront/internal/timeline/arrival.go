@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
@@ -52,6 +53,7 @@ type arrivalInfo struct {
 	about           string   // description of the room, including its topic; may be ""
 	motd            setting.Motd
 	notices         []string // invitations, and what happened to the user while they were away
+	unvisited       []string // the default rooms that the user is in and has never read
 	others          []otherTerminal
 	singleNode      bool        // the cluster has only one node
 	registrationTTL id.Duration // how long the nickname's registration lasts; zero if it is not registered
@@ -81,6 +83,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		switch kind {
 		case arrivalLogin:
 			a.notices = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
+			a.unvisited = unvisitedDefaultRooms(st, who, place)
 		case arrivalAfterAbsence:
 			a.notices = chat.InvitationsIn(l, st, who)
 		}
@@ -115,6 +118,18 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 	})
 	a.backlog.extendFromArchive(t.user.Client().Past(), a.at.Event)
 	return a
+}
+
+// unvisitedDefaultRooms returns the default rooms, other than the current place, that a user has not read since
+// joining them. The user may have joined at an earlier login without a terminal.
+func unvisitedDefaultRooms(st *fsm.State, who id.Identity, current string) (names []string) {
+	for _, name := range st.Rooms().Defaults() {
+		m, in := st.Rooms().Member(room.Participant{Place: name, Who: who})
+		if in && name != current && st.Rooms().ReadAt(m.Participant) == m.Since {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // prepareArrival loads the current place and its recap after a nickname claim is granted, and moves the feed reader
@@ -155,6 +170,9 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
 	t.screen.ShowResponse(t.greeting(&a, before))
+	if len(a.unvisited) > 0 && t.screen.HasViewer() {
+		t.screen.ShowResponse(t.screen.Text("You are also in %s. To switch: /join %s", texts.JoinWithAnd(t.screen.Prefs.Lang, a.unvisited), a.unvisited[0]))
+	}
 	if a.motd.Text != "" {
 		t.screen.ShowResponse(texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}

@@ -129,7 +129,7 @@ func (s *session) checkNeedsConfirmation(r client.Request) error {
 	case r.Room == "":
 	case name == "leave" && r.Room != room.Lobby:
 		found, err := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: r.Room})
-		if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 {
+		if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 && !found.Places[0].Default {
 			return newPromptError("") // showPrompt supplies the text
 		}
 		return err

@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"moniker/fsm"
+)
+
+func TestDefaultRoomIsListedAuditedAndWatched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := newClusterWithUsers(t, 5)
+		watch := f.startWatch(f.commands(), Request{}, "")
+		const joins = "New users join #news. Existing users can type: /join #news\n"
+		expectExactOutput(t, f.run(0, "room default News"), 0, "", "#news is a new room, open to all. Operators moderate it.\n"+joins)
+		expectExactOutput(t, f.run(0, "room default #news"), 0, "", joins)
+		for line, want := range map[string]string{
+			"room list": "yes      -\n", "room list --json": `"default":true`, "room show news": "; default room", "audit": "room default News",
+		} {
+			expectOutputContains(t, f.run(0, line), 0, want)
+		}
+		expectExactOutput(t, f.run(0, "room default news --off"), 0, "", "#news had no members, so it is closed.\n")
+		synctest.Wait()
+		events := watch.stop()
+		for _, want := range []string{"default on", "default off", "in #news"} {
+			expectOutputContains(t, events, 0, want)
+		}
+	})
+}
+
+func TestDefaultRoomOffAsksOnlyBeforeClosingHistory(t *testing.T) {
+	f, u := newClusterWithUsers(t, 5)
+	f.run(0, "room default news")
+	u[0].join("#news")
+	u[0].post("#news", "hello")
+	expectExactOutput(t, f.run(0, "room default news --off"), 0, "", "New users do not join #news. Its members stay.\n")
+	f.run(0, "room default news")
+	u[0].apply(fsm.Part{Room: "#news"}.By)
+	expectOutputContains(t, f.run(0, "room default news --off"), 1, "closes it, with 1 message.")
+	expectExactOutput(t, f.run(0, "room keep news 1y"), 0, "", "#news keeps messages for 365 d. That erases 0 messages now.\n")
+	expectOutputContains(t, f.run(0, "room default news --off"), 1, "The messages are erased")
+	expectOutputContains(t, f.run(0, "room default news --off --yes"), 0, "it is closed")
+}
+
+func TestDefaultRoomRefusalsNameTheirCause(t *testing.T) {
+	f, u := newClusterWithUsers(t, 4)
+	expectOutputContains(t, f.run(0, "room default news"), 1, "needs feature level 5: run 'moniker admin upgrade'")
+	f.mustApply(0, fsm.RaiseLevel{Level: 5})
+	u[0].join("#hr")
+	u[0].apply(fsm.SetPrivate{Room: "#hr", On: true}.By)
+	f.run(0, "setting set limit.all.rooms 2")
+	for args, want := range map[string]string{
+		"hr": "#hr is private", "lobby": "every new user joins #lobby", "lobby --off": "cannot be changed",
+		"l0bby": "looks like #lobby", "news --off": "there is no room #news", "news": "limit.all.rooms",
+	} {
+		expectOutputContains(t, f.run(0, "room default "+args), 1, want)
+	}
+}
