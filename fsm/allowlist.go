@@ -19,6 +19,18 @@ const KeyListLevel = 4
 
 func (s *State) hasPerKeyAllowlist() bool { return s.meta.level >= KeyListLevel }
 
+// convertAllowlistToKeys replaces the entry of each user with entries for their keys, in an upgrade to the given
+// level. From level 5, it marks the keys of a user who has or had several keys as inherited. That includes the first
+// key, because the user's entry does not record which key the operator listed.
+func (t *tx) convertAllowlistToKeys(level uint64) {
+	entries := t.ListedKeys()
+	for i, a := range entries {
+		_, oneOfSeveral := t.keys.Key(a.Who.First())
+		entries[i].Inherited = level >= 5 && oneOfSeveral
+	}
+	t.bans.ReplaceAllowances(t.Turn, entries)
+}
+
 // Listing returns the entry of the allowlist that admits a key, and false if none does.
 func (s *State) Listing(key id.Fingerprint) (ban.Allowance, bool) {
 	if s.hasPerKeyAllowlist() {
@@ -79,7 +91,8 @@ func (s *State) isSubjectToAllowlist(who id.Identity) bool {
 }
 
 // Allow adds a key to the allowlist, or updates the note of a key that is already listed. Below KeyListLevel it adds
-// the user who owns the key. The allowlist is enforced while the "allowlist" setting is 1.
+// the user who owns the key. The allowlist is enforced while the "allowlist" setting is 1. Allow clears
+// ban.Allowance.Inherited.
 type Allow struct {
 	Identity id.Identity // the fingerprint of the key
 	Note     string
@@ -112,7 +125,7 @@ func (c Allow) run(t *tx) Answer {
 		entry.Who = c.Identity
 	}
 	existing, listed := t.bans.Allowance(entry.Who)
-	if listed && existing.Note == c.Note {
+	if listed && existing.Note == c.Note && !existing.Inherited {
 		return Answer{Code: OK}
 	}
 	if limit := t.setting.Get(setting.LimitAllowed); !listed && int64(t.bans.AllowedLen()) >= limit {

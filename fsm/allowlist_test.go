@@ -182,3 +182,37 @@ func TestLevel4CommandsAreRefusedAtLevel3(t *testing.T) {
 	}
 	st.wantRefused(upgradedIncA, SetSetting{setting.Forget, 0, ""}, BadValue)
 }
+
+func (st *harness) wantInheritedKeys(want ...id.Fingerprint) {
+	st.t.Helper()
+	var got []id.Fingerprint
+	for _, a := range st.s.ListedKeys() {
+		if a.Inherited {
+			got = append(got, a.Who.First())
+		}
+	}
+	if !slices.Equal(got, want) {
+		st.t.Fatalf("%v are inherited, want %v", got, want)
+	}
+}
+
+func TestKeysAreInheritedUntilTheyAreListed(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 3)
+	st.mustApply(upgradedIncA, Allow{Identity: bob})
+	st.mustApply(0, RaiseLevel{Level: 5})
+	st.mustApply(upgradedIncA, AssignKey{Who: alice, Key: tablet})
+	st.reloadFromSnapshot()
+	st.wantInheritedKeys(alice.First(), phone)
+	st.mustApply(upgradedIncA, Allow{Identity: alice})
+	st.wantInheritedKeys(phone)
+	st.beginEpoch(0xC300000000000003)
+	st.wantInheritedKeys(phone)
+}
+
+func TestUpgradeThroughLevel4InheritsNoKeys(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 3)
+	for _, level := range []uint64{4, 5} {
+		st.mustApply(0, RaiseLevel{Level: level})
+		st.wantInheritedKeys()
+	}
+}

@@ -169,9 +169,9 @@ func newLevel3SampleHarness(t testing.TB) *harness {
 	return st
 }
 
-func newLevel4SampleHarness(t testing.TB) *harness {
-	st := newLevel3SampleHarness(t)
-	st.mustApply(0, RaiseLevel{Level: 4})
+// raiseSampleFromLevel3 raises a sample of level 3 to the given level, and adds a row to every table of level 4.
+func raiseSampleFromLevel3(st *harness, level uint64) *harness {
+	st.mustApply(0, RaiseLevel{Level: level})
 	st.mustApply(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
 	s := sessionID(78, 8)
 	token := st.attach(s, "SHA256:carol", nick("carol")).Token
@@ -180,10 +180,12 @@ func newLevel4SampleHarness(t testing.TB) *harness {
 	return st
 }
 
-// newestSampleState returns a state at the newest feature level, with a row in each section.
+// newestSampleState returns a state of the newest level with a row in every table. It skips level 4, so that it has
+// inherited keys.
 func newestSampleState(t testing.TB) *State {
-	st := newLevel4SampleHarness(t)
-	st.mustApply(0, RaiseLevel{Level: Newest})
+	st := newLevel3SampleHarness(t)
+	st.mustApply(78, Allow{Identity: alice})
+	raiseSampleFromLevel3(st, Newest)
 	st.mustApply(78, defaultRoomCommand("#announce", true))
 	return st.s
 }
@@ -297,7 +299,8 @@ func TestSnapshotBytesAreStable(t *testing.T) {
 		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	lines = append(lines, [2]string{"whole", hex.EncodeToString(s.Image().Encode())})
-	for _, s := range []*State{newLevel2SampleHarness(t).s, newLevel3SampleHarness(t).s, newLevel4SampleHarness(t).s, newestSampleState(t)} {
+	level4 := raiseSampleFromLevel3(newLevel3SampleHarness(t), 4).s
+	for _, s := range []*State{newLevel2SampleHarness(t).s, newLevel3SampleHarness(t).s, level4, newestSampleState(t)} {
 		for _, sec := range s.Image().sections {
 			if sec.number.Level() < s.Level() {
 				continue
@@ -322,7 +325,7 @@ func TestWireEnumValuesAreStable(t *testing.T) {
 	}
 	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 84)
 	pin("codes", int(OK), int(NoForget), 48)
-	pin("sections", int(table.Meta), int(table.DefaultRooms), 50)
+	pin("sections", int(table.Meta), int(table.InheritedKeys), 51)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.DefaultCleared), 64)
 	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

@@ -84,6 +84,7 @@ import (
 //   - certificate authorities in the team file. The state stores them as ordinary keys, and the level ensures that
 //     every node accepts their certificates
 //   - default rooms (defaultrooms.go): SetDefaultRoom and room.Room.Default
+//   - inherited keys, after an upgrade that skips level 4 (allowlist.go): ban.Allowance.Inherited
 const Newest = 5
 
 // TooNew is the error that a replica returns when it encounters a feature level that it does not support.
@@ -130,7 +131,7 @@ func (c RaiseLevel) run(t *tx) Answer {
 func (t *tx) raiseLevel(level uint64, by id.Identity) id.Event {
 	before := t.meta.level
 	if before < KeyListLevel && level >= KeyListLevel {
-		t.bans.ReplaceAllowances(t.Turn, t.ListedKeys()) // convert per-user entries to per-key entries that admit the same keys
+		t.convertAllowlistToKeys(level)
 	}
 	t.meta.level = level
 	t.setting.Raise(level)

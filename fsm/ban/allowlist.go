@@ -19,6 +19,10 @@ type Allowance struct {
 	Note string // describes the user, for display
 	By   id.Identity
 	Wall id.Wall
+
+	// Inherited is set if an upgrade derived the entry from the entry of its user, and the key has not been listed
+	// since. It is false below feature level 5.
+	Inherited bool
 }
 
 // Key returns the identity.
@@ -31,6 +35,8 @@ func (a *Allowance) Code(x *wire.Coder) {
 	wire.String(x, &a.By, maxName)
 	wire.Int(x, &a.Wall)
 }
+
+func (a *Allowance) serializeInherited(x *wire.Coder) { x.Bool(&a.Inherited) }
 
 // Allowance returns the allowlist entry of an identity.
 func (t *Table) Allowance(who id.Identity) (Allowance, bool) { return t.allowed.Get(who) }
@@ -73,6 +79,9 @@ func (t *Table) ReplaceAllowances(tn *turn.Turn, all []Allowance) {
 	for _, a := range all {
 		t.allowed.Put(a)
 		a.Code(tn.Journal.Put(table.Allowances))
+		if a.Inherited {
+			a.serializeInherited(tn.Journal.Put(table.InheritedKeys))
+		}
 	}
 }
 

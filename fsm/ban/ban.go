@@ -302,6 +302,7 @@ func (t *Table) Parts() []table.Part {
 			},
 		},
 		table.RowsPart(table.Allowances, t.allowed, nil),
+		table.ColumnPart(table.InheritedKeys, t.allowed, (*Allowance).serializeInherited, nil),
 	}
 }
 

@@ -57,6 +57,7 @@ const (
 	RoomsLastHere
 	MembersLastHere
 	DefaultRooms // first section of feature level 5
+	InheritedKeys
 )
 
 // Level returns the lowest feature level whose snapshots include the section.

@@ -14,7 +14,7 @@ import (
 
 // TestUpgradePreservesAllowlistedKeys upgrades a 0.3.0 cluster that has an allowlist. In 0.3.0 the allowlist contains
 // users, but at the new feature level it contains keys. Each node must admit the same keys at every step, including
-// after a rollback and after restoring a backup.
+// after a rollback and after restoring a backup. An unchanged `allow sync` job must not lock out any of them.
 func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -68,12 +68,19 @@ func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 		t.Fatalf("the level is %d", level)
 	}
 	want.check(t, nodes...)
+	jobFile := filepath.Join(base, "authorized_keys")
+	must(t, os.WriteFile(jobFile, []byte(os.Expand("$bob2\n$carol\n$erin\n$newcomer\n$late\n", fingerprint)), 0o600))
+	n1.RetryAdmin(t, "allow", "sync", jobFile)
+	want.check(t, nodes...)
 	r.sendLines("erin", "after the upgrade")
 	open.awaitOutput("after the upgrade")
 	restart(program)
 	file := filepath.Join(base, "backup")
 	r.writeBackup(file)
-	want.check(t, restoreCluster(t, program, file))
+	restored := restoreCluster(t, program, file)
+	want.check(t, restored)
+	restored.RetryAdmin(t, "allow", "sync", jobFile)
+	want.check(t, restored)
 }
 
 // expectedAccess groups the keys of the test users by whether they should be able to log in.

@@ -55,6 +55,15 @@ func (c *call) allowCommand() *cobra.Command {
 
 func isAllowlistPerKey(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
+// isInherited reports whether a key is on the allowlist only because its user was listed before an upgrade. A team
+// member has no inherited keys, because the team file lists them all.
+func isInherited(s *fsm.State, key id.Fingerprint) bool {
+	entry, _ := s.Listing(key)
+	who, _ := s.Keys().Who(key)
+	_, ofTeam := s.TeamName(who)
+	return entry.Inherited && !ofTeam
+}
+
 // allowlistChangeWarnings returns the warnings that `allow add` or `allow remove` prints. givenKeys holds the keys
 // passed to the command, and s is the state before the changes.
 func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {

@@ -3,6 +3,7 @@ package admin
 import (
 	"testing"
 
+	"moniker/cluster"
 	"moniker/fsm"
 )
 
@@ -72,4 +73,61 @@ func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
 	f.runArgs("allow", "add", string(carol))
 	expectExactOutput(t, f.runArgs("allow", "remove", string(carol)), 0, "", allowlistOffHint+"\n")
 	expectOutputContains(t, f.runArgs("allow", "remove", string(carol)), 1, allowlistOffHint, "there is no")
+}
+
+// newClusterWithInheritedKeys returns a cluster in which both keys of mallory are inherited, and the second key.
+func newClusterWithInheritedKeys(t *testing.T) (f *fakeCluster, second string) {
+	f = newClusterWithTwoKeyUser(t, 3)
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	return f, generateKey("lost").fingerprint
+}
+
+func TestAllowlistSyncKeepsInheritedKeyWhileItsUserIsInFile(t *testing.T) {
+	first, second := string(mallory), generateKey("lost").fingerprint
+	for name, c := range map[string]struct{ file, kept, revoked string }{
+		"first key":          {file: first, kept: second},
+		"second key":         {file: second, kept: first},
+		"replaced first key": {file: first, kept: second, revoked: first},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newClusterWithTwoKeyUser(t, 3)
+			if c.revoked != "" {
+				expectOutputContains(t, f.runArgs("key", "remove", "mallory", c.revoked), 0)
+			}
+			f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+			warning := c.kept + " is not in the file, but can log in as a key of mallory"
+			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed")
+			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed, 0 changed")
+			expectOutputContains(t, f.runWithStdin("allow sync", string(carol)), 0, "removed  "+c.kept)
+			if !f.State.Unlisted(mallory) {
+				t.Errorf("mallory has left the file, and the list is %v", f.State.ListedKeys())
+			}
+		})
+	}
+}
+
+func TestInheritedKeyLeavesWithItsLineOnceItWasListed(t *testing.T) {
+	for command, prefix := range map[string]string{"allow sync": "", "allow add -": "", "team sync --yes": "mallory "} {
+		f, second := newClusterWithInheritedKeys(t)
+		expectOutputContains(t, f.runWithStdin(command, prefix+string(mallory)+"\n"+prefix+second), 0)
+		f.mustApply(f.self, fsm.AddOperator{Identity: alice}) // `team sync --yes` removes the caller
+		expectOutputContains(t, f.runWithStdin("allow sync --yes", string(mallory)), 0, "removed  "+second, "0 changed")
+	}
+}
+
+func TestTeamSyncRemovesInheritedKey(t *testing.T) {
+	f, _ := newClusterWithInheritedKeys(t)
+	expectOutputContains(t, f.runWithStdin("team sync --yes", "mallory "+string(mallory)), 0)
+	if f.loginIdentity("lost") != "" {
+		t.Error("a key outside the team file logs in")
+	}
+}
+
+func TestUpgradeSaysWhichKeysAllowlistFileNeeds(t *testing.T) {
+	for level, want := range map[uint64]string{4: "needs every key of a user.", 5: "needs every key added from now on."} {
+		f := newClusterWithTwoKeyUser(t, 3)
+		f.mustApply(0, fsm.RaiseLevel{Level: level})
+		f.status = cluster.Status{Quorum: true, Level: 3, Nodes: []cluster.NodeStatus{{Reachable: true, Knows: level}}}
+		expectOutputContains(t, f.run(0, "upgrade"), 0, "has the 2 keys", want)
+	}
 }

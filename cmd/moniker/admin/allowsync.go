@@ -117,16 +117,18 @@ func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubk
 	return c.confirmSyncPlan(ctx, warning, plan, func() (any, error) { return c.planAllowSync(ctx, l, keys) })
 }
 
-// diffAllowlist returns the changes that make the allowlist contain exactly the given keys, with removals first. It
-// also returns a warning for each given key that will still be blocked, and for each other key that will still be
-// admitted.
+// diffAllowlist returns the changes that make the allowlist contain exactly the given keys and their users' inherited
+// keys, with removals first. It also returns a warning for each given key that will still be blocked, and for each
+// other key that will still be admitted.
 func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
+	usersInFile := map[id.Identity]bool{}
 	for _, k := range keys {
 		k.Print, inFile[k.Certificate] = k.In(s), true
 		inFile[k.Print] = true
 		who, admitted := s.Keys().Who(k.Print)
+		usersInFile[who] = true
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
 			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a user's entry is stored under the user's first key, even if that key was removed
@@ -147,6 +149,11 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 			continue
 		}
 		ch := l.newChange(s, changeRemoved, a.Who.First(), a.Who, a.Note)
+		if usersInFile[ch.Identity] && isInherited(s, ch.Key) {
+			plan.Unchanged++
+			warnings = append(warnings, notInFileWarning(s, ch.Key, ch.Identity))
+			continue
+		}
 		plan.Changes = append(plan.Changes, ch)
 		warnings = append(warnings, teamFileReminder(s, ch.Identity)...)
 		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
@@ -162,11 +169,15 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 			plan.Changes = append(plan.Changes, ch)
 		}
 		for _, key := range implicitlyAllowedKeys(s, ch.Identity, inFile) {
-			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, userLabel(s, ch.Identity)))
+			warnings = append(warnings, notInFileWarning(s, key, ch.Identity))
 		}
 	}
 	slices.Sort(warnings)
 	return plan, slices.Compact(warnings)
+}
+
+func notInFileWarning(s *fsm.State, key id.Fingerprint, who id.Identity) string {
+	return fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, userLabel(s, who))
 }
 
 func (j allowSyncJSON) summary() string {

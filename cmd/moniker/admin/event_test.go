@@ -16,7 +16,7 @@ func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.restartNode1()
 		all, one := f.startWatch(f.commands(), Request{}, ""), f.startWatch(f.commands(), Request{}, "alice")
-		f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest, By: alice})
+		f.mustApply(0, fsm.RaiseLevel{Level: 4, By: alice})
 		f.mustApply(inc3, fsm.AssignKey{Who: alice, Key: "SHA256:phone"})
 		f.mustApply(inc3, fsm.RevokeKey{Who: alice, Key: "SHA256:phone"})
 		synctest.Wait()

@@ -46,7 +46,7 @@ func (l keyList) entryForKey(s *fsm.State, key id.Fingerprint) id.Identity {
 const (
 	changeAdded   = "added"
 	changeRemoved = "removed"
-	changeUpdated = "changed" // the entry's note was changed
+	changeUpdated = "changed" // the entry's note was changed, or its key is no longer inherited
 	changeNone    = "unchanged"
 )
 
@@ -83,7 +83,7 @@ func (l keyList) planUpsert(s *fsm.State, key id.Fingerprint, note string) chang
 	switch was, listed := l.note(s, entry); {
 	case !listed:
 		return l.newChange(s, changeAdded, key, entry, note)
-	case was != note:
+	case was != note, l.isPerKey(s) && isInherited(s, key):
 		return l.newChange(s, changeUpdated, key, entry, note)
 	}
 	return l.newChange(s, changeNone, key, entry, note)

@@ -88,15 +88,18 @@ func (c *call) archiveEnabledNotice(oldLevel uint64) string {
 // warnIfAllowlistMigrated prints a warning if the upgrade from oldLevel converted the allowlist from per-user entries
 // to per-key entries.
 func (c *call) warnIfAllowlistMigrated(oldLevel uint64) {
-	keys := 0
+	keys, needed := 0, "every key of a user"
 	c.node.View(func(s *fsm.State) {
 		if oldLevel < fsm.KeyListLevel && isAllowlistPerKey(s) {
 			keys = s.Bans().AllowedLen()
 		}
+		if s.Level() > fsm.KeyListLevel { // the existing keys are inherited
+			needed = "every key added from now on"
+		}
 	})
 	if keys > 0 {
 		fmt.Fprintf(c.Stderr, "The allowlist holds keys now, and has the %s that it admitted before. A file for\n"+
-			"`allow sync` needs every key of a user. To compare: moniker admin allow sync --dry-run FILE\n", render.Plural(keys, "key"))
+			"`allow sync` needs %s. To compare: moniker admin allow sync --dry-run FILE\n", render.Plural(keys, "key"), needed)
 	}
 }
 
