@@ -38,6 +38,10 @@ var (
 		allowlistOn.apply(s)
 		kicked.apply(s)
 	}}
+	delistedAndKicked = restriction{logged: delisted.logged, reason: delisted.reason, prepare: delisted.prepare, apply: func(s *fronttest.Fixture) {
+		delisted.apply(s)
+		kicked.apply(s)
+	}}
 	listedKeyRemoved = restriction{logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: allowlistTwoKeys, apply: keyRemoved.apply}
 )
 

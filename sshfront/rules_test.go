@@ -71,6 +71,7 @@ var rules = []rule{
 	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkRunningClientIsStopped},
 	{"end/removed key", withAbilities(fronttest.StaysOpen), keyRemoved.checkRunningClientIsStopped},
 	{"end/taken off the allowlist", withAbilities(fronttest.StaysOpen), delisted.checkRunningClientIsStopped},
+	{"end/taken off the allowlist and kicked", withAbilities(fronttest.StaysOpen | fronttest.HasSession), delistedAndKicked.viaSnapshot().checkRunningClientIsStopped},
 	{"end/key of another user", withoutAbilities(fronttest.FollowsKey, fronttest.StaysOpen), keyMoved.checkRunningClientIsStopped},
 	{"end/kick", withAbilities(fronttest.StaysOpen | fronttest.HasSession), kicked.checkRunningClientIsStopped},
 	{"end/name released", withAbilities(fronttest.StaysOpen | fronttest.HasSession), nameFreed.checkRunningClientIsStopped},

@@ -277,7 +277,7 @@ func toExitError(err error) error {
 		return exitError{codeUnreachable, end.Text, 3}
 	case end.Cause == host.Erased:
 		return exitError{codeErased, end.Text, 1}
-	case end.ByNode:
+	case end.Denied:
 		return exitError{codeNotAllowed, end.Text, 1}
 	}
 	return exitError{codeSessionEnded, end.Text, 1}

@@ -252,7 +252,7 @@ func (c *call) printWarnings(warnings []string) {
 }
 
 // applyListChanges proposes the changes, removals first, and returns the changes that succeeded. It stops after a
-// failure.
+// failure. In either case it ends the sessions that the removals have locked out.
 func (c *call) applyListChanges(ctx context.Context, l keyList, changes []changeJSON) ([]changeJSON, error) {
 	ofKinds := func(kinds ...string) []changeJSON {
 		return slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
@@ -261,9 +261,10 @@ func (c *call) applyListChanges(ctx context.Context, l keyList, changes []change
 		return c.propose(ctx, ch.command, fmt.Sprintf(l.entryFormat, shortKey(ch.Key)))
 	}
 	made, err := proposeInBatches(ctx, propose, ofKinds(changeRemoved), ofKinds(changeAdded, changeUpdated))
+	endErr := c.endSessions(ctx, c.findSessionsLockedOutBy(ofKinds(changeRemoved)))
 	switch {
 	case err == nil:
-		return changes, nil
+		return changes, partialFailureError(endErr, "The list was changed, but sessions may still be open. To see them: moniker admin session list")
 	case len(made) == 0:
 		return nil, err
 	}

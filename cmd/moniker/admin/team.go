@@ -15,7 +15,6 @@ import (
 	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/sshfront"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
@@ -202,10 +201,7 @@ func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller tea
 	var removals []team.Change
 	c.node.View(func(s *fsm.State) { removals = team.Removals(s, users, caller) })
 	removeErr := c.proposeTeamChanges(ctx, &r, removals)
-	_, err := proposeInBatches(ctx, func(session id.Session) error {
-		_, err := c.submit(ctx, fsm.Kick{Session: session, By: c.Who}) // a rejection means that the session has already ended
-		return err
-	}, c.findSessionsNotOnAllowlist())
+	err := c.endSessions(ctx, c.findSessionsNotOnAllowlist())
 	return r, cmp.Or(addErr, removeErr, err)
 }
 
@@ -241,20 +237,6 @@ func (c *call) proposeTeamChanges(ctx context.Context, r *teamResult, changes []
 		r.addDoubts(team.Doubt{Nick: p.Nick, Reason: reason, Advice: strings.TrimSpace("Repeat the command. " + p.refusal.Do)})
 	}
 	return err
-}
-
-// findSessionsNotOnAllowlist returns the open sessions whose keys the allowlist does not admit.
-func (c *call) findSessionsNotOnAllowlist() (all []id.Session) {
-	for group := range lease.Groups {
-		c.node.View(func(s *fsm.State) {
-			for _, session := range s.Lease().SessionsIn(group) {
-				if s.UnlistedKey(session.Print()) {
-					all = append(all, session.ID)
-				}
-			}
-		})
-	}
-	return all
 }
 
 // summarizeTeamChanges formats changes as one line for the audit log.

@@ -328,3 +328,18 @@ func TestBotSurvivesLossOfNodeLease(t *testing.T) {
 		t.Errorf("%+v", l)
 	}
 }
+
+// `admin allow remove` also kicks the session. The code must not depend on whether the node ends the session first.
+func TestBotTakenOffAllowlistAndKickedIsNotAllowed(t *testing.T) {
+	w := fakecluster.NewLagging(t)
+	w.MustApply(w.N2.Inc, fsm.Allow{Identity: testkey.ID("echo")})
+	w.MustApply(w.N2.Inc, fronttest.SettingCommand(setting.Allowlist, 1))
+	b := fronttest.StartServer(t, w.N1, nil).LogInBot("echo", "")
+	w.FallBehind()
+	w.MustApply(w.N2.Inc, fsm.Disallow{Identity: testkey.ID("echo")})
+	w.MustApply(w.N2.Inc, fsm.Kick{Session: w.Seats()[0].Holds().Session})
+	w.CatchUp(fakecluster.CatchUpWithAllEvents)
+	if l := b.WaitForEvent("bye"); l.Error != "not allowed" || !strings.Contains(l.Text, "allowlist") {
+		t.Errorf("%+v", l)
+	}
+}

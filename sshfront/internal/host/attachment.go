@@ -299,7 +299,9 @@ type End struct {
 	Text  string // explanation for the user
 	Code  fsm.Code
 
-	ByNode bool // this node ends the session, although it still exists in the state
+	// Denied is set if the key was taken off the allowlist, or if this node ends a session that still exists in the
+	// state. Bots then get the code "not allowed".
+	Denied bool
 
 	logReason string // reason to write to the log; set by WhyEnded
 }
@@ -339,7 +341,7 @@ func (a *Attachment) WhyEnded() *End {
 	case v.who != c.who:
 		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
 	case !v.canStayConnected():
-		return &End{Cause: Excluded, Text: c.accessRevokedText(v), ByNode: open, logReason: v.rejectionReason()}
+		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.delisted, logReason: v.rejectionReason()}
 	case why == turn.ByOperator && v.unlisted: // the user cannot connect again
 		return &End{Cause: Excluded, Text: c.loginDeniedText(v), logReason: v.rejectionReason()}
 	}

@@ -1,0 +1,77 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+// newClusterWithSessions returns a cluster whose allowlist was turned on while five keys had sessions. The keys laptop
+// and phone belong to one user. They and ben are listed. The operator op and stranger are not listed.
+func newClusterWithSessions(t *testing.T, level uint64) *fakeCluster {
+	f := newEmptyCluster(t)
+	f.mustApply(0, fsm.RaiseLevel{Level: level})
+	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
+	for _, name := range []string{"laptop", "ben", "op", "stranger"} {
+		commitLoginWithKey(f.Log, keyFingerprint(name), testNick(name))
+	}
+	f.mustApply(inc1, fsm.AssignKey{Who: keyFingerprint("laptop").Own(), Key: keyFingerprint("phone")})
+	commitLoginWithKey(f.Log, keyFingerprint("phone"), testNick("laptop"))
+	f.runWithStdin("allow add -", fingerprintLines("laptop phone ben"))
+	f.runWithStdin("operator add -", fingerprintLines("op"))
+	f.run(0, "setting set allowlist 1")
+	return f
+}
+
+func fingerprintLines(names string) (lines string) {
+	for name := range strings.FieldsSeq(names) {
+		lines += string(keyFingerprint(name)) + "\n"
+	}
+	return lines
+}
+
+// keysWithoutSession returns the keys of newClusterWithSessions whose sessions have ended.
+func (f *fakeCluster) keysWithoutSession() string {
+	open := map[id.Fingerprint]bool{}
+	for _, s := range f.State.Lease().Sessions() {
+		open[s.Print()] = true
+	}
+	all := []string{"laptop", "phone", "ben", "op", "stranger"}
+	return strings.Join(slices.DeleteFunc(all, func(name string) bool { return open[keyFingerprint(name)] }), " ")
+}
+
+func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
+	for _, c := range []struct {
+		level                        uint64
+		before, command, keys, ended string
+	}{
+		{3, "", "allow remove -", "phone", "laptop phone"},
+		{4, "", "allow remove -", "phone", "laptop phone"},
+		{fsm.Newest, "", "allow remove -", "phone", "laptop phone"},
+		{3, "", "allow sync", "laptop", "ben"},
+		{fsm.Newest, "", "allow sync", "laptop", "phone ben"},
+		{fsm.Newest, "", "allow sync --dry-run", "laptop", ""},
+		{fsm.Newest, "", "operator remove -", "op", "op"},
+		{fsm.Newest, "allow add -", "operator remove -", "op", ""},
+		{fsm.Newest, "allow add -", "allow remove -", "op", ""},
+		{fsm.Newest, "setting set allowlist 0", "allow remove -", "ben", ""},
+	} {
+		f := newClusterWithSessions(t, c.level)
+		if c.before != "" {
+			expectOutputContains(t, f.runWithStdin(c.before, fingerprintLines(c.keys)), 0)
+		}
+		expectOutputContains(t, f.runWithStdin(c.command, fingerprintLines(c.keys)), 0)
+		if got := f.keysWithoutSession(); got != c.ended {
+			t.Errorf("%+v has ended the sessions of %q", c, got)
+		}
+	}
+}
+
+func TestRemovalFailsIfSessionsCannotBeEnded(t *testing.T) {
+	f := newClusterWithSessions(t, fsm.Newest)
+	f.failsFrom = f.Index + 2 // after the audit entry and the removal
+	expectOutputContains(t, f.runWithStdin("allow remove -", fingerprintLines("ben")), 1, "The list was changed, but sessions may still be open.")
+}
