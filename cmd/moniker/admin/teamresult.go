@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/team"
+	"moniker/sshfront/render"
+)
+
+// teamSyncJSON is the output of `team sync`.
+type teamSyncJSON struct {
+	Changes []teamChangeJSON `json:"changes"`
+	Users   int              `json:"users"` // number of users with a key in the team file
+	Keys    int              `json:"keys"`
+	DryRun  bool             `json:"dry_run"`
+	InDoubt []teamDoubtJSON  `json:"in_doubt"`
+}
+
+type teamDoubtJSON struct {
+	Nick        string `json:"nick"`
+	Reason      string `json:"reason"`
+	Confirmable bool   `json:"confirmable"` // --confirm resolves the doubt
+}
+
+type teamChangeJSON struct {
+	Change team.Kind  `json:"change"`
+	Nick   nullString `json:"nick"`
+	Key    nullString `json:"key"`
+	Note   nullString `json:"note"`
+}
+
+// teamResult is the outcome of a sync or dry run.
+type teamResult struct {
+	users   []*team.User
+	changes []team.Change
+	doubts  []team.Doubt // at most one for each nickname
+	dry     bool
+}
+
+func (r *teamResult) isInDoubt(name string) bool {
+	return slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return d.Nick == name })
+}
+
+func (r *teamResult) addDoubts(doubts ...team.Doubt) {
+	for _, d := range doubts {
+		if !r.isInDoubt(d.Nick) {
+			r.doubts = append(r.doubts, d)
+		}
+	}
+}
+
+func (r *teamResult) toJSON() teamSyncJSON {
+	j := teamSyncJSON{Changes: []teamChangeJSON{}, DryRun: r.dry, InDoubt: []teamDoubtJSON{}}
+	for _, user := range r.users {
+		if len(user.Keys) > 0 {
+			j.Users++
+			j.Keys += len(user.Keys)
+		}
+	}
+	for _, change := range r.changes {
+		j.Changes = append(j.Changes, teamChangeJSON{change.Kind, nullString(change.Nick), nullString(change.Key), nullString(change.Note)})
+	}
+	for _, d := range r.doubts {
+		j.InDoubt = append(j.InDoubt, teamDoubtJSON{d.Nick, d.Reason, d.Question})
+	}
+	return j
+}
+
+// showTeamResult prints the result of a sync or dry run that has run to its end. It returns an error if an account is
+// in doubt, except for the questions of a dry run.
+func (c *call) showTeamResult(r teamResult) error {
+	j := r.toJSON()
+	if err := c.showTeamChanges(j); err != nil {
+		return err
+	}
+	size := render.Plural(j.Users, "user") + " with " + render.Plural(j.Keys, "key")
+	switch {
+	case c.json:
+	case r.dry:
+		fmt.Fprintf(c.Stdout, "The file has %s. This was a dry run, so nothing was changed.\n", size)
+	case len(r.doubts) > 0: // the team differs from the file
+	case slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Kind == team.AllowlistOn }):
+		fmt.Fprintf(c.Stdout, "The team has %s.\nThe allowlist is on now, so only these keys and operators can log in.\n", size)
+	case len(r.changes) == 0:
+		fmt.Fprintf(c.Stdout, "The team has %s, as before.\n", size)
+	default:
+		fmt.Fprintf(c.Stdout, "The team has %s.\n", size)
+	}
+	err := c.reportTeamDoubts(r)
+	if r.dry && !slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return !d.Question }) {
+		cli.Print(c.Stderr, err)
+		return nil
+	}
+	return err
+}
+
+// reportTeamDoubts returns an error that names the accounts in doubt, or nil if there are none. If there are several,
+// it first prints the reason for each.
+func (c *call) reportTeamDoubts(r teamResult) error {
+	var each []*cli.Error
+	var names, options []string
+	for _, d := range r.doubts {
+		outcome := "was not changed"
+		if r.dry || slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Nick == d.Nick }) {
+			outcome = "is in doubt"
+		}
+		each = append(each, cli.Failf(d.Advice, "%s %s, because %s.", d.Nick, outcome, d.Reason))
+		names = append(names, d.Nick)
+		if d.Question {
+			options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
+		}
+	}
+	if len(each) == 0 {
+		return nil
+	}
+	err := each[0]
+	if len(each) > 1 {
+		for _, reason := range each {
+			cli.Print(c.Stderr, reason)
+		}
+		err = cli.Failf("", "%d accounts are in doubt: %s.", len(names), strings.Join(names, ", "))
+	}
+	if len(options) > 0 { // the node cannot print the whole command, because it knows neither the file nor the client's options
+		err.Do = strings.TrimSpace(err.Do + "\nTo agree, repeat the command with: " + strings.Join(options, " "))
+	}
+	return err
+}
+
+func (c *call) showTeamChanges(j teamSyncJSON) error {
+	if len(j.Changes) == 0 && !c.json {
+		return nil
+	}
+	return showTable(c, j, j.Changes, []column[teamChangeJSON]{
+		{title: "CHANGE", cell: func(ch teamChangeJSON) string { return string(ch.Change) }},
+		{title: "NAME", cell: func(ch teamChangeJSON) string { return ch.Nick.orDash() }},
+		{title: "KEY", cell: func(ch teamChangeJSON) string { return nullString(shortKey(ch.Key)).orDash() }},
+		{title: "NOTE", cut: true, cell: func(ch teamChangeJSON) string { return ch.Note.orDash() }},
+	})
+}
