@@ -44,7 +44,9 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 			}
 			warnOfRepeatedClientOptions(rawArgs, s)
 			if dir == "" {
-				dir = defaultTargetDir(s.Err)
+				if dir, err = defaultTargetDir(s.Err); err != nil {
+					return err
+				}
 			}
 			s, question := s, newPrompter(s)
 			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
@@ -74,7 +76,7 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			if dir == "" {
-				dir = defaultTargetDir(io.Discard)
+				dir, _ = defaultTargetDir(io.Discard) // commands are completed without a node too
 			}
 			return append(admin.Complete(args, prefix), fetchCompletions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},

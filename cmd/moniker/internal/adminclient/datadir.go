@@ -17,22 +17,25 @@ const serviceDataDir = "/var/lib/moniker"
 
 // defaultTargetDir returns the data directory to use when an admin command does not specify one. It writes notices to
 // w.
-func defaultTargetDir(w io.Writer) string {
+func defaultTargetDir(w io.Writer) (string, error) {
 	return selectDataDir(w, config.DemoDir, serviceDataDir, config.DefaultDir())
 }
 
 // selectDataDir returns the first directory that has a running node. It falls back to the first directory that
-// exists, and then to dirs[0]. If several directories exist, it reports its choice to w.
-func selectDataDir(w io.Writer, dirs ...string) string {
+// exists, and fails if none does. If several directories exist, it reports its choice to w.
+func selectDataDir(w io.Writer, dirs ...string) (string, error) {
 	existing := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
 		info, err := os.Stat(dir)
 		return err != nil || !info.IsDir()
 	})
 	switch len(existing) {
 	case 0:
-		return dirs[0]
+		return "", &cli.Error{
+			Exit: cli.NoLeader, What: "found no running node.",
+			Do: "Nothing was changed. If a node runs, give its data directory: --dir DIR\nTo start a node: moniker demo, or moniker serve --dir DIR",
+		}
 	case 1:
-		return existing[0]
+		return existing[0], nil
 	}
 	chosen := existing[max(0, slices.IndexFunc(existing, hasRunningNode))]
 	var others []string
@@ -42,7 +45,7 @@ func selectDataDir(w io.Writer, dirs ...string) string {
 		}
 	}
 	fmt.Fprintf(w, "Using %s. For another data directory: %s\n", chosen, strings.Join(others, " or "))
-	return chosen
+	return chosen, nil
 }
 
 func hasRunningNode(dir string) bool {

@@ -1,12 +1,14 @@
 package adminclient
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/cmdtest"
 )
 
@@ -21,16 +23,23 @@ func TestAdminSelectsFirstDirWithRunningNode(t *testing.T) {
 	cmdtest.StartFakeNode(t, "demo", "n1", nil)
 	cmdtest.StartFakeNode(t, ".", "server", nil)
 	for dirs, want := range map[string][2]string{
-		"none,":              {"none", ""},
 		"none,stopped,":      {"stopped", ""},
 		"none,stopped,old":   {"stopped", "Using stopped. For another data directory: --dir old\n"},
 		"stopped,old,server": {"server", "Using server. For another data directory: --dir stopped or --dir old\n"},
 		"demo,none,server":   {"demo", "Using demo. For another data directory: --dir server\n"},
 	} {
 		var notice strings.Builder
-		if got := selectDataDir(&notice, strings.Split(dirs, ",")...); got != want[0] || notice.String() != want[1] {
+		if got, err := selectDataDir(&notice, strings.Split(dirs, ",")...); err != nil || got != want[0] || notice.String() != want[1] {
 			t.Errorf("of %s it takes %s, and says %q", dirs, got, &notice)
 		}
+	}
+}
+
+func TestAdminAsksForDirIfNoDefaultExists(t *testing.T) {
+	_, err := selectDataDir(io.Discard, filepath.Join(t.TempDir(), "none"), "")
+	var e *cli.Error
+	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "found no running node." || !strings.Contains(e.Do, "--dir DIR") {
+		t.Errorf("got %#v", err)
 	}
 }
 
@@ -44,7 +53,7 @@ func TestDefaultDataDirIsNotUsedIfDirEnvVarIsEmpty(t *testing.T) {
 	cmdtest.StartFakeNode(t, filepath.Dir(dir), "node", nil)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)
-		if defaultTargetDir(io.Discard) == dir {
+		if got, _ := defaultTargetDir(io.Discard); got == dir {
 			t.Errorf("with MONIKER_DIR=%q, admin asks the user's server", empty)
 		}
 	}
