@@ -4,8 +4,12 @@
 #   docker compose up --build
 #   ssh -p 2201 alice@localhost
 #
-# The status page is http://localhost:7211. Only this machine reaches the ports. For other users, take
-# 127.0.0.1 out of the ports 2201 to 2203, and put the machine's name into MONIKER_ADVERTISE_SSH.
+# The status page is http://localhost:7211. Only this machine reaches the ports, and any SSH key may
+# log in. Before you open the chat to other machines, restrict it to your team:
+#
+#   docker compose exec -T n1 moniker admin team sync < team
+#
+# Then take 127.0.0.1 out of the ports 2201 to 2203, and put the machine's name into MONIKER_ADVERTISE_SSH.
 name: moniker
 
 x-node: &node
@@ -22,6 +26,7 @@ x-environment: &environment
   MONIKER_PEERS: n1:7201,n2:7201,n3:7201
   MONIKER_SECRET: ${MONIKER_SECRET:?the top of compose.yaml shows how to create it}
   MONIKER_METRICS: ":7202"
+  MONIKER_BACKUP_DIR: /backups
 
 services:
   n1:
@@ -30,18 +35,18 @@ services:
     hostname: n1
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2201"}
     ports: ["127.0.0.1:2201:2222", "127.0.0.1:7211:7202"]
-    volumes: ["n1:/data"]
+    volumes: ["n1:/data", "backups:/backups"]
   n2:
     <<: *node
     hostname: n2
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2202"}
     ports: ["127.0.0.1:2202:2222", "127.0.0.1:7212:7202"]
-    volumes: ["n2:/data"]
+    volumes: ["n2:/data", "backups:/backups"]
   n3:
     <<: *node
     hostname: n3
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2203"}
     ports: ["127.0.0.1:2203:2222", "127.0.0.1:7213:7202"]
-    volumes: ["n3:/data"]
+    volumes: ["n3:/data", "backups:/backups"]
 
-volumes: {n1: {}, n2: {}, n3: {}}
+volumes: {n1: {}, n2: {}, n3: {}, backups: {}}

@@ -1,9 +1,15 @@
-# Three nodes in Kubernetes. Set image and MONIKER_ADVERTISE_SSH below, create the cluster's secret once, and apply:
+# Three nodes in Kubernetes. Set image, MONIKER_ADVERTISE_SSH and the sizes of the volumes below, create the cluster's
+# secret once, and apply:
 #
 #   head -c 32 /dev/urandom | base64 | kubectl create secret generic moniker --from-file=secret=/dev/stdin
 #   kubectl apply -f kubernetes.yaml
-#   kubectl exec moniker-0 -- moniker admin status
+#   kubectl rollout status statefulset moniker
 #   kubectl port-forward moniker-0 7202    # for the status page
+#
+# The chat has no address outside Kubernetes yet. Restrict it to your team, and then open it:
+#
+#   kubectl exec -i moniker-0 -- moniker admin team sync < team
+#   kubectl apply -f kubernetes-service.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,6 +19,8 @@ spec:
   serviceName: moniker-nodes
   # No node is ready without the others, so none may wait for another one to be ready.
   podManagementPolicy: Parallel
+  # A rollout stops the next node only after DNS caches have the new address of the previous one.
+  minReadySeconds: 30
   selector:
     matchLabels: {app.kubernetes.io/name: moniker}
   template:
@@ -26,6 +34,7 @@ spec:
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
+            # With three zones, use topology.kubernetes.io/zone, so that the chat survives the loss of a zone.
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app.kubernetes.io/name: moniker}
@@ -42,6 +51,7 @@ spec:
           env:
             # The top directory of a volume belongs to root, so the node creates a private data directory in it.
             - {name: MONIKER_DIR, value: /data/node}
+            - {name: MONIKER_BACKUP_DIR, value: /backups}
             - {name: MONIKER_PEERS, value: "moniker-0.moniker-nodes:7201,moniker-1.moniker-nodes:7201,moniker-2.moniker-nodes:7201"}
             - {name: MONIKER_SECRET, value: "@/etc/moniker/secret"}
             - {name: MONIKER_METRICS, value: ":7202"}
@@ -74,17 +84,26 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: backups, mountPath: /backups}
             - {name: secret, mountPath: /etc/moniker, readOnly: true}
       volumes:
         - name: secret
           secret: {secretName: moniker, defaultMode: 0440}
+  # Kubernetes refuses later changes to these templates. With several zones, the storage class needs
+  # volumeBindingMode: WaitForFirstConsumer, so that both volumes of a pod are in the same zone.
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 5Gi} # the archive grows with the messages
+          requests: {storage: 20Gi} # 5 GB and the archive, which grows with the messages
+    - metadata:
+        name: backups
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi} # must hold eight full backups
 ---
 # The names by which the nodes find each other.
 apiVersion: v1
@@ -99,19 +118,6 @@ spec:
   ports:
     - {name: peer, port: 7201, targetPort: peer}
     - {name: metrics, port: 7202, targetPort: metrics}
----
-# The address for users. It may be public, and by default any SSH key may log in.
-apiVersion: v1
-kind: Service
-metadata:
-  name: moniker
-spec:
-  type: LoadBalancer
-  # Kubernetes then keeps the client's address, which bans and limits need.
-  externalTrafficPolicy: Local
-  selector: {app.kubernetes.io/name: moniker}
-  ports:
-    - {name: ssh, port: 2222, targetPort: ssh}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
