@@ -87,16 +87,33 @@ func checkExpiredCertificateIsRefused(s *fronttest.Fixture) {
 		logged: allowlistOn.logged, reason: "certificate expired at 1970-01-02 00:00:00 UTC",
 		prepare: useCertificate(expiredCertificate), apply: adminAction(),
 	}.checkNewClientIsRefused(s)
-	s.AssertLogged(`turned away: .*certificate expired.* serial=42`)
+	s.AssertLogged(`certificate refused: .*certificate expired.* serial=42`)
 }
 
-func TestSessionOutlivesItsCertificate(t *testing.T) {
+func TestOnlyRunningSessionOutlivesItsCertificate(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		useCertificate(func(c *ssh.Certificate) { c.ValidBefore = uint64(time.Now().Unix()) + 30 })(s)
-		v := s.TryOpen("ops")
+		shared := s.MustDial()
+		v := s.Open(s.Interface, shared, "ops")
 		s.Wait(time.Minute)
+		if _, err := shared.NewSession(); err == nil || !strings.Contains(err.Error(), "expired") {
+			t.Errorf("another session on the same connection: %v", err)
+		}
 		assertCommandOutput(v, "/key", `certificates for alice@example.org from SHA256:`)
 		s.RunCommand("who").AssertExited(1, "expired")
+	})
+}
+
+func TestNodeThatWasCutOffDoesNotRefuseNewlyListedAuthority(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(teamSetupCommands("alice")...)
+		s.Signer = certify(s, testkey.Signer("monday"))
+		s.SetQuorum(false)
+		v := s.RunCommand("who")
+		s.SetQuorum(true)
+		s.ApplyAdmin(fsm.AssignKey{Who: testkey.ID("alice"), Key: pairKey("alice")})
+		s.WaitIdle()
+		v.AssertExited(3, "Connect again")
 	})
 }
 

@@ -186,7 +186,7 @@ func (c *conn) handleGlobalRequest(ctx context.Context, wg *sync.WaitGroup, r *s
 	case allowed && r.Type == resume.NodesRequest:
 		c.handleNodesRequest(r)
 	case allowed && r.Type == resume.AccountRequest:
-		_ = r.Reply(c.cert != nil, []byte(c.pair.Owner))
+		c.handleAccountRequest(r)
 	case allowed && r.Type == proveHostKeys:
 		c.hostKeys.handleProofRequest(ctx, wg, r)
 	default:
@@ -229,6 +229,9 @@ func (l *requestLimit) exhausted() bool { return l.refused.Load() >= maxRefusedR
 // are accepted, up to maxSessions at a time.
 func (c *conn) acceptChannel(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, numOpen int) bool {
 	allowed, refusal := c.allowRequest(), c.refusal.Load()
+	if refusal == nil && c.cert != nil { // otherwise a connection could wait for the end of a ban
+		refusal = authority.CheckExpiry(c.cert, time.Now())
+	}
 	switch {
 	case nc.ChannelType() != "session":
 		_ = nc.Reject(ssh.UnknownChannelType, "moniker serves sessions only")

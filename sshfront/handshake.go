@@ -152,11 +152,19 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 		c.drain()
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
 	}
-	if c.cert != nil {
-		fields := []any{"from", nc.RemoteAddr(), "key", c.key, "principal", c.pair.Principal}
-		s.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
-	}
+	c.logCertificate()
 	return c, nil
+}
+
+// logCertificate logs a login through an authority, or the certificate of a client that is not admitted.
+func (c *conn) logCertificate() {
+	fields := []any{"from", c.net.RemoteAddr(), "key", c.key}
+	if c.cert != nil {
+		fields = append(fields, "principal", c.pair.Principal)
+		c.srv.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
+	} else if f := c.certificateFault; f != nil {
+		c.srv.LogSeldom(hclog.Info, "certificate refused", f.Cause.Error(), append(fields, f.Fields...)...)
+	}
 }
 
 // isHangUp reports whether an error of the SSH library means that the client has closed the connection. The

@@ -20,6 +20,18 @@ func (c *conn) handleReadyRequest(r *ssh.Request) {
 	}
 }
 
+// handleAccountRequest replies with the account of a login through an authority, or else with the certificate's fault.
+func (c *conn) handleAccountRequest(r *ssh.Request) {
+	switch {
+	case c.cert != nil:
+		_ = r.Reply(true, []byte(c.pair.Owner))
+	case c.certificateFault != nil:
+		_ = r.Reply(false, []byte(c.certificateFault.Cause.Error()))
+	default:
+		reply(r, false)
+	}
+}
+
 // handleNodesRequest replies with the addresses of all nodes, if the client is admitted to the chat.
 func (c *conn) handleNodesRequest(r *ssh.Request) {
 	if !r.WantReply || c.newClient().NotAdmitted() != "" {

@@ -31,6 +31,7 @@ func ParseNamed(text string) ([]NamedKey, error) {
 		}
 		for _, k := range keys {
 			k.acceptAuthority()
+			k.parsedCert = nil // only a cert-authority line keeps a pair listed
 			all = append(all, NamedKey{Key: k, Name: name, Line: at + 1})
 		}
 		at += used

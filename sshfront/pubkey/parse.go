@@ -250,6 +250,7 @@ func parseAuthorizedKey(lines []string) ([]Key, int, *Error) {
 	}
 	k := Of(pub)
 	k.Comment = comment
+	k.parsedCert, _ = pub.(*ssh.Certificate)
 	for _, option := range options {
 		name, _, _ := strings.Cut(strings.ToLower(option), "=")
 		if !slices.Contains(harmlessOptions, name) && !slices.Contains(restrictingOptions, name) {

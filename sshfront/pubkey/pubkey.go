@@ -15,6 +15,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/authority"
 )
 
 const minRSABits = 2048
@@ -26,8 +27,9 @@ type Key struct {
 	Comment     string
 	Principal   string // set for a cert-authority line; Print and Comment then describe the pair of authority and principal
 
-	weakReason string   // why the key is too weak to log in; empty if it is acceptable
-	options    []string // lower-case names of the key's authorized_keys options
+	weakReason string           // why the key is too weak to log in; empty if it is acceptable
+	options    []string         // lower-case names of the key's authorized_keys options
+	parsedCert *ssh.Certificate // set only by Parse, because In does not verify it
 }
 
 // Error describes why key input was rejected.
@@ -114,10 +116,16 @@ func (k Key) Check() error {
 
 // In returns the fingerprint under which the cluster state st identifies a user who logs in with this key. The result
 // is normally the key's fingerprint, k.Print. The result is k.Certificate if the state knows the fingerprint of the
-// whole certificate but not the fingerprint of the key inside it.
+// whole certificate but not the fingerprint of the key inside it. A certificate from Parse stands for its pair of
+// authority and principal if that pair is listed, so that an operator's command cannot admit the key inside for good.
 func (k Key) In(st *fsm.State) id.Fingerprint {
 	if k.Certificate == "" {
 		return k.Print
+	}
+	if k.parsedCert != nil {
+		if pair, listed := authority.Names(st, k.parsedCert, k.Print); listed {
+			return pair
+		}
 	}
 	known := func(key id.Fingerprint) bool {
 		_, isUser := st.People().Get(key.Own())

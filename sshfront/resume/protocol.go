@@ -18,7 +18,8 @@ const (
 )
 
 // AccountRequest is a global request that succeeds if the client has logged in through a certificate authority. The
-// reply is the identity of the account, which stays the same when the certificate and its key are renewed.
+// reply is the identity of the account, which stays the same when the certificate and its key are renewed. A
+// negative reply may have an English text that says why the certificate was refused.
 const AccountRequest = "account@moniker"
 
 const (

@@ -104,6 +104,16 @@ func TestColleagueKeepsAccountWithDailyKeysAndNewAuthority(t *testing.T) {
 	workOneDay("new", "n2")
 	s.trust("new")
 	workOneDay("new", "n3")
+
+	// For an operator's command, the certificate stands for the account and not for the key of the day.
+	s.issue("carol", "new", validToday)
+	certificate := s.d.keyPath(t, "carol") + "-cert.pub"
+	s.d.mustAdmin(t, "operator", "add", certificate)
+	s.assertBareKeyRefused("carol")
+	s.issue("carol", "new", validToday)
+	s.runSSH("carol", "n1", "admin allow list").Want(t, exitOK, "carol@example.org")
+	s.d.mustAdmin(t, "operator", "remove", certificate)
+
 	s.issue("carol", "old", validToday)
 	s.runSSH("carol", "n1", "who").Want(t, exitRefused)
 }
@@ -147,6 +157,9 @@ func TestClientsReconnectWithRenewedCertificate(t *testing.T) {
 	if status := postJSON(hook.url, `{"text":"from the webhook"}`); status != http.StatusServiceUnavailable {
 		t.Errorf("a post without a valid certificate has the status %d", status)
 	}
+
+	s.issue("alerts", "new", "+1d:+2d")
+	hook.Err.Await(t, "Your certificate is not valid before")
 
 	issueAll("new", validToday)
 	queued := map[string]string{"from the terminal": "carol", "from IRC": "carol", "from the webhook": "alerts"}

@@ -11,6 +11,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/team"
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
@@ -143,8 +144,12 @@ func (c *call) warnOfSkippedLine(line string, reason *pubkey.Error) {
 }
 
 func (c *call) warnOfCertificates(keys []pubkey.Key) {
-	if slices.ContainsFunc(keys, func(k pubkey.Key) bool { return k.Certificate != "" }) {
-		fmt.Fprintln(c.Stderr, "A certificate counts as the key in it. Its issuer, principals and dates are ignored.")
+	countsAsItsKey := func(k pubkey.Key) bool {
+		return k.Certificate != "" && slices.Contains([]id.Fingerprint{k.Print, k.Certificate}, fsm.Query(c.node.View, k.In))
+	}
+	if slices.ContainsFunc(keys, countsAsItsKey) {
+		fmt.Fprintln(c.Stderr, "A certificate counts as the key in it. Its issuer, principals and dates are ignored.\n"+
+			"  To have them checked, use a cert-authority line instead: moniker help admin team sync")
 	}
 }
 

@@ -118,6 +118,9 @@ func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJS
 		// release 0.2.0 stored the fingerprint of the certificate rather than of its key
 		found := slices.Concat(l.planUserRemoval(s, k.Print), l.planUserRemoval(s, k.Certificate))
 		if len(found) == 0 {
+			found = l.planUserRemoval(s, k.In(s))
+		}
+		if len(found) == 0 {
 			return nil, answerToError(fsm.Answer{Code: fsm.NotThere}, fmt.Sprintf(l.entryFormat, shortKey(k.Print)))
 		}
 		for _, ch := range found {

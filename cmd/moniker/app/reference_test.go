@@ -75,7 +75,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	}
 	referencePage().Want(t, "metrics", "metric | type | meaning", rows)
 
-	volumes := []string{"moniker_n2", "moniker_tokens"} // Docker Compose volume names that look like metrics
+	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3", "moniker_tokens"} // Docker Compose volume names that look like metrics
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	for _, page := range pages {
 		text, err := os.ReadFile(page)

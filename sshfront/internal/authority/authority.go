@@ -2,8 +2,8 @@
 //
 // The team file lists pairs of a certificate authority and a principal. Each pair has a fingerprint, and the state
 // stores it as one more key of the user. Ownership, removal, bans and the audit log therefore need no rules for
-// certificates. Resolve checks a certificate and finds its pair. It follows sshd(8), and refuses the restrictions that
-// sshd would enforce.
+// certificates. Resolve checks a certificate and finds its pair. It follows sshd(8), but refuses all critical
+// options instead of enforcing them.
 package authority
 
 import (

@@ -68,10 +68,24 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 	if i := slices.IndexFunc(pairs, func(p Pair) bool { return p.Owner == requested }); i >= 0 {
 		return pairs[i], nil
 	}
-	if slices.ContainsFunc(pairs, func(p Pair) bool { return p.Owner != pairs[0].Owner }) {
+	if !haveOneOwner(pairs) {
 		return refuse(lang.New("Your certificate fits several users. Log in with the nickname of one: ssh NICKNAME@HOST"))
 	}
 	return pairs[0], nil
+}
+
+// Names returns the listed pair that an operator means by a certificate, whether or not the certificate is valid. It
+// returns false if the inner key is an admitted user's, or unless the certificate's pairs belong to exactly one user.
+func Names(st *fsm.State, cert *ssh.Certificate, inner id.Fingerprint) (id.Fingerprint, bool) {
+	pairs := keepListed(st, pairsOf(cert))
+	if wins, _ := judgeInnerKey(st, inner); wins || !haveOneOwner(pairs) {
+		return "", false
+	}
+	return pairs[0].Key, true
+}
+
+func haveOneOwner(pairs []Pair) bool {
+	return len(pairs) > 0 && !slices.ContainsFunc(pairs, func(p Pair) bool { return p.Owner != pairs[0].Owner })
 }
 
 func pairsOf(cert *ssh.Certificate) (pairs []Pair) {
@@ -121,25 +135,37 @@ func checkForm(cert *ssh.Certificate) *lang.Phrase {
 // options and dates too, but its errors cannot be told apart.
 func checkValidity(cert *ssh.Certificate, now time.Time) *lang.Phrase {
 	checker := ssh.CertChecker{Clock: func() time.Time { return now }}
-	switch seconds := uint64(now.Unix()); {
+	expired := CheckExpiry(cert, now)
+	switch {
 	case len(cert.CriticalOptions) > 0:
 		return lang.New("Your certificate has the critical option %s, which moniker does not enforce.",
 			display(slices.Sorted(maps.Keys(cert.CriticalOptions))...))
 	case cert.Signature.Format == ssh.KeyAlgoRSA:
 		return lang.New("Your certificate is signed with ssh-rsa (SHA-1). Its authority must use rsa-sha2-512.")
-	case seconds < cert.ValidAfter:
-		return lang.New("Your certificate is not valid before %s. The server's time is %s.", formatTime(cert.ValidAfter), formatTime(seconds))
-	case seconds >= cert.ValidBefore:
-		return lang.New("Your certificate expired at %s. Renew it, and connect again.", formatTime(cert.ValidBefore))
+	case uint64(now.Unix()) < cert.ValidAfter:
+		return lang.New("Your certificate is not valid before %s.", formatTime(cert.ValidAfter))
+	case expired != nil:
+		return expired
 	case checker.CheckCert(cert.ValidPrincipals[0], cert) != nil:
 		return lang.New("The signature of your certificate is not valid.")
 	}
 	return nil
 }
 
+// CheckExpiry returns the refusal of a certificate that has expired, and nil otherwise.
+func CheckExpiry(cert *ssh.Certificate, now time.Time) *lang.Phrase {
+	if uint64(now.Unix()) < cert.ValidBefore {
+		return nil
+	}
+	return lang.New("Your certificate expired at %s. Renew it, and connect again.", formatTime(cert.ValidBefore))
+}
+
 // LogFields returns the names and values that identify a certificate in the log.
 func LogFields(cert *ssh.Certificate) []any {
-	return []any{"id", display(cert.KeyId), "serial", cert.Serial, "authority", ssh.FingerprintSHA256(cert.SignatureKey)}
+	return []any{
+		"id", display(cert.KeyId), "serial", cert.Serial,
+		"authority", ssh.FingerprintSHA256(cert.SignatureKey), "inner_key", ssh.FingerprintSHA256(cert.Key),
+	}
 }
 
 // display joins texts from a certificate into a line of bounded length that is safe to show.

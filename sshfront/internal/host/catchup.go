@@ -15,12 +15,13 @@ const catchUpPoll = 50 * time.Millisecond
 // before NotAdmitted, because programs take a refusal as final. It gives up after Limits.Commit, or when the context
 // of the client or the server ends. Any error is an *End with the cause Unreachable.
 func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
+	judgedByOldState := c.certificateFault != nil && c.isStateTooOld()
 	for began := time.Now(); c.isStateTooOld(); {
 		if time.Since(began) >= c.host.Limits.Commit || server.Err() != nil || !sleepOrWake(ctx, catchUpPoll, nil) {
 			return c.notCaughtUpError()
 		}
 	}
-	if c.MustReconnect() {
+	if judgedByOldState || c.MustReconnect() {
 		return c.wasBehindError()
 	}
 	return nil

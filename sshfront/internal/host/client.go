@@ -51,7 +51,7 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 }
 
 // SetCertificate records whether the client has logged in through a certificate authority, or else why its certificate
-// did not admit it. Refusals and the log name the fault.
+// did not admit it. Refusals name the fault.
 func SetCertificate(c *Client, accepted bool, fault *authority.Fault) {
 	c.certified, c.certificateFault = accepted, fault
 }
@@ -267,12 +267,7 @@ func (c *Client) LogTurnedAway() {
 
 // Log writes a rate-limited log line about a refusal that the client can trigger at will.
 func (c *Client) Log(what, reason string) {
-	fields := []any{"from", c.addr, "key", c.key}
-	if f := c.certificateFault; f != nil {
-		fields = append(fields, "certificate", f.Cause.Error())
-		fields = append(fields, f.Fields...)
-	}
-	c.host.LogSeldom(hclog.Info, what, reason, fields...)
+	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
 }
 
 // LoginName returns the nickname to claim when the client logs in with the requested name. A team member who does not

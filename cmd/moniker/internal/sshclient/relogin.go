@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
+	"moniker/sshfront/safe"
 )
 
 // refusalPause is how long a certificate is not offered to a node that has refused it. Without the pause, a client
@@ -79,12 +81,12 @@ func (k *keyring) recordLogin(next login) bool {
 // confirmLogin asks the node which account has logged in, and records the login. It returns an error if the
 // connection must not be used.
 func (k *keyring) confirmLogin(conn ssh.Conn, o *keyOffer, admitted bool) error {
-	next := login{host: o.host}
+	next, refusal := login{host: o.host}, errOtherAccount
 	if n := len(o.used); n > 0 {
 		next.key = o.used[n-1].public
 	}
 	if certs := filter(o.keys, identity.isCertificate); len(certs) > 0 {
-		listed, account, err := conn.SendRequest(resume.AccountRequest, true, nil)
+		listed, answer, err := conn.SendRequest(resume.AccountRequest, true, nil)
 		if err != nil {
 			return simplifyNetError(err)
 		}
@@ -92,14 +94,16 @@ func (k *keyring) confirmLogin(conn ssh.Conn, o *keyOffer, admitted bool) error 
 			if _, is := next.key.(*ssh.Certificate); !is {
 				next.key = certs[0].public // a later key has signed too, but only a certificate can name an account
 			}
-			next.account = string(account)
+			next.account = string(answer)
+		} else if len(answer) > 0 {
+			refusal = lang.New("%s. %s", errOtherAccount, strings.TrimSuffix(safe.Line(string(answer)), "."))
 		}
 		next.provisional = !listed && (!admitted || nodeTrouble(conn) != nil)
 	}
 	if k.recordLogin(next) {
 		return nil
 	}
-	return cmp.Or(nodeTrouble(conn), errOtherAccount)
+	return cmp.Or(nodeTrouble(conn), refusal)
 }
 
 // nodeTrouble returns an error if a node is not ready. Such a node may not know the team's authorities yet.
@@ -123,8 +127,8 @@ func (d *Dialer) redialAccount(ctx context.Context, h *host, last login) (*ssh.C
 	for _, id := range last.rankCertificates(d.keys.candidates(last.host, inAgent)) {
 		try := attempt{h.label, string(id.public.Marshal())}
 		err := d.keys.checkCertificate(last.host, id, time.Now())
-		if err == nil && d.refused.has(try, time.Now()) {
-			err = errOtherAccount
+		if err == nil {
+			err = d.refused.find(try, time.Now())
 		}
 		if err == nil {
 			var client *ssh.Client
@@ -133,7 +137,7 @@ func (d *Dialer) redialAccount(ctx context.Context, h *host, last login) (*ssh.C
 				return client, err
 			}
 			if errors.Is(err, errOtherAccount) {
-				d.refused.add(try, time.Now())
+				d.refused.add(try, err, time.Now())
 			}
 		}
 		cause = cmp.Or(cause, err)
@@ -176,22 +180,31 @@ type attempt struct{ node, certificate string }
 
 // recentRefusals holds the attempts that were refused within refusalPause. Its methods are safe for concurrent use.
 type recentRefusals struct {
-	mu    sync.Mutex
-	until map[attempt]time.Time
+	mu  sync.Mutex
+	all map[attempt]recentRefusal
 }
 
-func (r *recentRefusals) add(a attempt, now time.Time) {
+type recentRefusal struct {
+	cause error
+	until time.Time
+}
+
+func (r *recentRefusals) add(a attempt, cause error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.until == nil {
-		r.until = map[attempt]time.Time{}
+	if r.all == nil {
+		r.all = map[attempt]recentRefusal{}
 	}
-	maps.DeleteFunc(r.until, func(_ attempt, until time.Time) bool { return now.After(until) })
-	r.until[a] = now.Add(refusalPause)
+	maps.DeleteFunc(r.all, func(_ attempt, old recentRefusal) bool { return now.After(old.until) })
+	r.all[a] = recentRefusal{cause, now.Add(refusalPause)}
 }
 
-func (r *recentRefusals) has(a attempt, now time.Time) bool {
+// find returns the cause of an attempt's recent refusal, or nil.
+func (r *recentRefusals) find(a attempt, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return now.Before(r.until[a])
+	if refusal := r.all[a]; now.Before(refusal.until) {
+		return refusal.cause
+	}
+	return nil
 }
