@@ -133,7 +133,7 @@ func TestCertificateChoosesAccount(t *testing.T) {
 		{"an admitted inner key", "alice", "bob", unchanged, "bob", ""},
 		{"an admitted inner key, expired", "bob", "bob", expiredCertificate, "bob", ""},
 		{"the inner key of an unlisted user", "alice", "carol", unchanged, "alice", ""},
-		{"a removed inner key", "alice", "phone", unchanged, "", "was removed.*certificate for a new key"},
+		{"a removed inner key", "alice", "phone", unchanged, "", "certificate for a new key.*was removed"},
 		{"a banned inner key", "alice", "stolen", unchanged, "", "You are banned"},
 		{"the second of expiry", "alice", "monday", func(c *ssh.Certificate) { c.ValidBefore = uint64(time.Now().Unix()) }, "", "expired"},
 		{"the first valid second", "alice", "monday", func(c *ssh.Certificate) { c.ValidAfter = uint64(time.Now().Unix()) }, "alice", ""},

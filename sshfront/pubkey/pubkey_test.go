@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -215,7 +214,7 @@ func TestCheckRejectsWeakKeysAndUnenforcedOptions(t *testing.T) {
 func TestCertificateHasSameFingerprintsWhetherParsedOrUsedAtLogin(t *testing.T) {
 	cert := newEd25519TestKey(1).certificate()
 	keys, err := Parse(cert.line)
-	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) ||
+	if want := Of(cert.pub); err != nil || len(keys) != 1 || keys[0].Print != want.Print || keys[0].Certificate != want.Certificate ||
 		string(want.Print) != newEd25519TestKey(1).print || string(want.Certificate) != cert.print {
 		t.Errorf("the line is %+v, %v, and the login %+v", keys, err, want)
 	}

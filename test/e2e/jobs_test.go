@@ -103,15 +103,15 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 		}
 	}
 
-	const staying = "# the team\r\nalerts\r\n\r\nalice a\r\nbob b # on call\ncarol c"
+	const staying = "# the team\r\n\r\nalice a\r\nbob b # on call\ncarol c"
 	job.writeFile("colleagues", staying+"\ndave d\nerin e\nfrank f")
-	job.writeFile("alerts.pub", key("alerts"))
+	job.writeFile("others", "alerts "+key("alerts"))
 	forge.publish("a", key("alice-1"), key("alice-2"))
-	forge.publish("b", "ssh-ed25519 AAAAdamaged", key("bob-1"), key("alerts"))
+	forge.publish("b", "ssh-ed25519 AAAAdamaged", key("bob-1"))
 	for _, device := range []string{"carol-1", "dave-1", "erin-1", "frank-1"} {
 		forge.publish(device[:1], key(device))
 	}
-	check("a damaged and a repeated key", 0, "alerts alice-1 alice-2 bob-1 carol-1 dave-1 erin-1 frank-1", "mallory")
+	check("a damaged key", 0, "alerts alice-1 alice-2 bob-1 carol-1 dave-1 erin-1 frank-1", "mallory")
 
 	job.writeFile("colleagues", staying+"\ndave d\nerin e\ngrace unknown")
 	forge.answer("a", forgeAnswer{status: http.StatusOK, body: key("alice-1"), truncated: true})
@@ -121,20 +121,21 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 
 	job.writeFile("colleagues", staying+"\ndave d")
 	forge.answers.Clear()
-	check("the forge answers only 404", 1, "alice-2 bob-1 carol-1 dave-1", "erin-1")
+	check("the forge answers only 404", 1, "alice-2 bob-1 carol-1 dave-1", "")
 
 	forge.publish("a", key("alice-1"))
 	forge.publish("c")
 	forge.publish("d", key("dave-1"))
-	check("a key, an account and a last key are deleted", 1, "alice-1 dave-1", "alice-2 bob-1 carol-1")
+	check("a key, an account and a last key are deleted", 0, "alice-1 dave-1", "alice-2 bob-1 carol-1 erin-1")
 
 	job.writeFile("colleagues", "alice a\nbob b\ndave d")
 	forge.publish("b", key("bob-stranger"))
-	check("a user name has a new owner", 1, "alice-1 dave-1", "bob-stranger")
+	forge.publish("d", key("dave-1"), key("alice-1"))
+	check("a user name has a new owner, and a key is copied", 1, "alice-1 dave-1", "bob-stranger")
 
 	job.writeFile("colleagues", "alice a")
 	server.Close()
-	check("the forge is down", 1, "alice-1", "dave-1 alerts")
+	check("the forge is down", 1, "alice-1 alerts", "dave-1")
 }
 
 func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {

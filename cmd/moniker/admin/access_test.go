@@ -291,15 +291,11 @@ func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file 
 
 // checkNoAccountTakeover checks that a sync without --yes did not readmit a removed key, and did not give any key
 // access to another user's account. Both conditions must hold even if the sync failed. Only the confirmed nickname
-// may take an account, or get a removed key back if it has no other.
+// may take an account.
 func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string, confirmed string) {
-	hasValidKey := slices.ContainsFunc(m.keys, func(key id.Fingerprint) bool {
-		_, valid := before.Keys().Who(key)
-		return valid && file[key] == confirmed
-	})
 	for _, key := range m.keys {
 		was, wasValid := before.Keys().Who(key)
-		if file[key] == confirmed && (wasValid || !hasValidKey) {
+		if file[key] == confirmed && wasValid {
 			continue
 		}
 		now, valid := m.State.Keys().Who(key)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -114,7 +115,14 @@ func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubk
 		Exit: cli.Failed, What: "this cluster has a team, and the file differs from its keys.",
 		Do: "It may readmit users who have left. To change the team: moniker admin team sync FILE",
 	}
-	return c.confirmSyncPlan(ctx, warning, plan, func() (any, error) { return c.planAllowSync(ctx, l, keys) })
+	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {
+		return err
+	}
+	now, err := c.planAllowSync(ctx, l, keys)
+	if err == nil && !reflect.DeepEqual(now, plan) {
+		return cli.Failf("Nothing was changed. Repeat the command.", "users or keys have changed while the question was open.")
+	}
+	return err
 }
 
 // diffAllowlist returns the changes that make the allowlist contain exactly the given keys and their users' inherited

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -101,17 +100,4 @@ func (c *call) ask(ctx context.Context, warning *cli.Error, question string, acc
 		return c.preferShutdownError(cli.Failf("", "nothing was changed."))
 	}
 	return nil
-}
-
-// confirmSyncPlan asks for consent to a plan of `allow sync`. The state can change during the
-// prompt, so it then plans again, and returns an error if the result differs.
-func (c *call) confirmSyncPlan(ctx context.Context, warning *cli.Error, plan any, planAgain func() (any, error)) error {
-	if err := c.requireConfirmation(ctx, warning, "Continue? [y/N] ", "y", "yes"); err != nil {
-		return err
-	}
-	now, err := planAgain()
-	if err == nil && !reflect.DeepEqual(now, plan) {
-		return cli.Failf("Nothing was changed. Repeat the command.", "users or keys have changed while the question was open.")
-	}
-	return err
 }

@@ -40,6 +40,8 @@ func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {
 	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+line)), 0, note)
 	expectOutputContains(t, f.run(0, "allow list"), 0, note)
 	expectOutputContains(t, f.run(0, "key list ann"), 0, note)
+	f.runArgs("operator", "add", string(f.State.Lease().Row("ann").Owner))
+	expectOutputContains(t, f.run(0, "operator list"), 0, note)
 	if f.loginIdentity("ca") != "" {
 		t.Error("the authority's own key logs in")
 	}

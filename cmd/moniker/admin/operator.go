@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -8,7 +9,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
 )
 
@@ -18,8 +18,6 @@ type operatorJSON struct {
 	Note     nullString  `json:"note"`
 	By       nullString  `json:"by"`
 	Since    timestamp   `json:"since"`
-
-	keys []keyring.Key // current login keys; the key that Identity is derived from may have been removed
 }
 
 func (c *call) operatorCommand() *cobra.Command {
@@ -58,30 +56,32 @@ func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes [
 }
 
 func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
+	// The table has a row for each key that logs in. The key that Identity is derived from may have been removed.
+	type row struct {
+		operatorJSON
+		key     id.Fingerprint
+		keyNote nullString // from the allowlist
+	}
 	operators := []operatorJSON{}
+	var rows []row
 	var now timestamp
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		now = timestamp(s.Clock())
 		for _, o := range s.Members().Operators() {
-			operators = append(operators, operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall), keys: s.Keys().Of(o.ID)})
+			j := operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall)}
+			operators = append(operators, j)
+			for _, k := range s.Keys().Of(o.ID) {
+				entry, _ := s.Listing(k.Print)
+				rows = append(rows, row{j, k.Print, nullString(entry.Note)})
+			}
 		}
 	})
 	if err != nil {
 		return err
 	}
-	type row struct {
-		operatorJSON
-		key keyring.Key
-	}
-	var rows []row
-	for _, o := range operators {
-		for _, k := range o.keys {
-			rows = append(rows, row{o, k})
-		}
-	}
 	return showTable(c, operators, rows, []column[row]{
-		{title: "KEY", cell: func(r row) string { return string(r.key.Print) }},
-		{title: "NOTE", cell: func(r row) string { return r.Note.orDash() }},
+		{title: "KEY", cell: func(r row) string { return string(r.key) }},
+		{title: "NOTE", cell: func(r row) string { return cmp.Or(r.Note, r.keyNote).orDash() }},
 		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.format(now) }},
 		{title: "BY", cell: func(r row) string { return formatActor(r.By) }},
 	})

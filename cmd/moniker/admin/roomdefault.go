@@ -58,6 +58,8 @@ func (c *call) runRoomDefault(ctx context.Context, arg string, on bool) error {
 	case on:
 		if !existed {
 			fmt.Fprintf(c.Stderr, "%s is a new room, open to all. Operators moderate it.\n", name)
+		} else if !before.Default {
+			fmt.Fprintf(c.Stderr, "%s keeps its moderators. To see them: moniker admin room show %s\n", name, cli.QuoteArg(name))
 		}
 		fmt.Fprintf(c.Stderr, "New users join %s. Existing users can type: /join %[1]s\n", name)
 	case exists:

@@ -45,7 +45,8 @@ that can admit nobody, such as a DSA key, is skipped with a warning.
 The command turns the allowlist on. A key that is removed from the file is
 locked out at once. A user whose keys are replaced keeps their nickname, rooms
 and DMs. A user who is removed from the file loses access and operator rights,
-but their messages stay.
+but their messages stay. A user who is named without a usable key is not
+changed.
 
 The command asks before it gives an account from outside the team to a new key,
 renames a user, or lets a user back in. An account with an open question or a
@@ -149,6 +150,11 @@ func (c *call) askTeamQuestions(ctx context.Context, users []*team.User, caller 
 	}
 	if len(questions) == 0 {
 		return plan, nil
+	}
+	for _, change := range plan.Removals {
+		if change.Kind == team.Left {
+			lines = append(lines, "The file also removes "+change.Nick+".")
+		}
 	}
 	lines = append(lines, "Answer no to change nothing. After "+render.Ago(promptTimeout)+" without an answer, all other changes are made.")
 	err := c.ask(ctx, cli.Failf(strings.Join(lines, "\n"), "this file needs your consent."), "Continue? [y/N] ", "y", "yes")

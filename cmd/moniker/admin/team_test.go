@@ -119,7 +119,6 @@ func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
 		"ben! " + key.line:                        "not a valid nickname",
 		"bi1l " + key.line:                        "looks like bill",
 		"ben " + key.line + " " + newKey:          "has another key",
-		teamFile("ben laptop"):                    "a key that bill has too",
 	} {
 		f.expectNoChange(teamRequest("--yes", teamFile("bill laptop")+line), 2, "line 2: ", wantMessage)
 	}
@@ -151,6 +150,21 @@ func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 	newAuditedClusterAtLevel(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
 }
 
+func TestQuestionNamesLeaversThatNoWouldKeep(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop", "ben desk")
+	r := teamRequest("", teamFile("anna laptop"))
+	var shown string
+	r.Ask = func(_ context.Context, question string) (string, error) {
+		shown = question
+		return "n", nil
+	}
+	f.expectNoChange(r, 1, "nothing was changed")
+	if !strings.Contains(shown, "also removes ben.") {
+		t.Errorf("the question is %q", shown)
+	}
+}
+
 func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 	for wantMessage, c := range map[string]struct {
 		pair    string
@@ -160,7 +174,6 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		"existing account of ben":            {"ben new", keyFingerprint("desk").Own()},
 		"of ben would get the nickname cat":  {"cat desk", keyFingerprint("desk").Own()},
 		"of ann would get the nickname anna": {"anna phone", keyFingerprint("lost").Own()},
-		"on line 1 is locked out":            {"ann lost", keyFingerprint("lost").Own()},
 	} {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")

@@ -141,18 +141,21 @@ func (u User) NotListed() string {
 		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To create one: %s", MakeKey)
 	}
 	text := u.WithCertificateFault(u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)))
-	if u.CertificateFault != nil && u.CertificateFault.Listed {
-		return text // the user needs a valid certificate, and not a listed key
+	switch fault := u.CertificateFault; {
+	case fault == nil:
+		text += "\n" + u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+	case !fault.Listed:
+		text += "\n" + u.Lang.Text("To get in, send your nickname and this message to an operator of this server.")
 	}
-	return text + "\n" + u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+	return text
 }
 
-// WithCertificateFault appends the fault of the user's certificate, if there is one, to the refusal of a login.
+// WithCertificateFault puts the fault of the user's certificate, if there is one, before the refusal of a login.
 func (u User) WithCertificateFault(refusal string) string {
 	if u.CertificateFault == nil {
 		return refusal
 	}
-	return refusal + "\n" + u.CertificateFault.Cause.In(u.Lang)
+	return u.CertificateFault.Cause.In(u.Lang) + "\n" + refusal
 }
 
 // NotRegistered explains that only registered users may log in.

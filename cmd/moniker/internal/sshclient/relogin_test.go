@@ -229,9 +229,9 @@ func TestLaggingNodeDoesNotCountAsRefusalOfCertificate(t *testing.T) {
 func TestRefusedCertificateIsOfferedAgainAfterPause(t *testing.T) {
 	var r recentRefusals
 	now, refused := time.Now(), attempt{"n1", "a"}
-	r.add(refused, now)
-	if !r.has(refused, now) || r.has(refused, now.Add(refusalPause)) || r.has(attempt{"n2", "a"}, now) {
-		t.Errorf("refusals: %v", r.until)
+	r.add(refused, errOtherAccount, now)
+	if r.find(refused, now) == nil || r.find(refused, now.Add(refusalPause)) != nil || r.find(attempt{"n2", "a"}, now) != nil {
+		t.Errorf("refusals: %v", r.all)
 	}
 }
 

@@ -19,7 +19,7 @@ type account struct {
 	name     lease.Nick
 	keys     []pubkey.NamedKey // the user's keys from the file, with the fingerprints under which the cluster stores them
 
-	ambiguous  []pubkey.NamedKey // principals that another nickname has too; they are not in keys
+	ambiguous  []pubkey.NamedKey // keys that another nickname has too; they are not in keys
 	sharedWith string            // another nickname in the file that resolves to the same identity
 }
 
@@ -57,7 +57,9 @@ func findAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account 
 	var a account
 	var existing, operator, first id.Identity
 	for _, k := range user.Keys {
-		if uses[k.Print] > 1 {
+		// A copy of a member's key must not lock the member out. A principal may have passed to the other user.
+		owner, _ := s.Keys().Who(k.Print)
+		if uses[k.Print] > 1 && (k.Principal != "" || owner != s.Lease().Row(user.Name.Key).Owner) {
 			a.ambiguous = append(a.ambiguous, k)
 			continue
 		}
@@ -75,6 +77,16 @@ func findAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account 
 	a.identity = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, first)
 	a.name = chat.Comparable(s, a.identity, user.Name)
 	return a
+}
+
+// hasNoUsableLine reports whether the file names the account without any key that the cluster can use. The likely
+// cause is a failed download or a mistake in the file, so such lines do not say that the account's keys have left.
+func (a account) hasNoUsableLine(s *fsm.State) bool {
+	return len(a.ambiguous) == 0 && !slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return !needsUpgrade(s, k) })
+}
+
+func needsUpgrade(s *fsm.State, k pubkey.NamedKey) bool {
+	return k.Principal != "" && s.Level() < authorityLevel
 }
 
 // isOnlyAnotherNick reports whether the file's nickname is a further nickname of a member, as after /nick, and has

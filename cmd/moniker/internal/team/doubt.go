@@ -31,9 +31,9 @@ func (a account) doubtf(advice, format string, args ...any) *Doubt {
 func (a account) conflict(s *fsm.State) *Doubt {
 	switch answer := s.MayReserve(a.identity, a.name); {
 	case len(a.ambiguous) > 0:
-		return a.doubtf("It admits neither user. List it under one nickname.", "another nickname also has the principal on line %d", a.ambiguous[0].Line)
+		return a.doubtf("List it under one nickname.", "another nickname also has the key or principal on line %d", a.ambiguous[0].Line)
 	case len(a.keys) == 0:
-		return a.doubtf("Add a key, or delete the user's lines.", "the file has no usable key for this user")
+		return a.doubtf("The user's old keys still log in. Add a key, or delete the user's lines.", "the file has no usable key for this user")
 	case a.identity.Guest():
 		return a.doubtf(releaseNickHint(a.name.Display), "a guest has the nickname")
 	case a.isOnlyAnotherNick(s):
@@ -58,7 +58,7 @@ func (a account) keyConflict(s *fsm.State) *Doubt {
 		owner, _ := s.Keys().Who(k.Print)
 		_, banned := s.Barred("", ban.Out, k.Print.Own())
 		switch {
-		case k.Principal != "" && s.Level() < authorityLevel:
+		case needsUpgrade(s, k):
 			return a.doubtf("When all nodes run this release: moniker admin upgrade",
 				"the certificate authority on line %d needs feature level %d", k.Line, authorityLevel)
 		case a.hasKey(s, k.Print):
@@ -87,7 +87,7 @@ func (a account) question(s *fsm.State) *Doubt {
 		}
 	}
 	if a.isRenamed(s) {
-		add("", "the account of %s would get the nickname %s, and keep its rooms and direct messages", describeUser(s, a.identity), a.name.Display)
+		add("Until you agree, the account's keys in the file log in under the old nickname.", "the account of %s would get the nickname %s, and keep its rooms and direct messages", describeUser(s, a.identity), a.name.Display)
 	}
 	_, member := s.TeamName(a.identity)
 	for _, k := range a.keys {

@@ -3,7 +3,6 @@ package team
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/nick"
@@ -24,14 +23,14 @@ func Parse(text string) ([]*User, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := fileParser{byName: map[string]*User{}, bySkeleton: map[string]*User{}, byKey: map[id.Fingerprint][]*User{}}
+	f := fileParser{byName: map[string]*User{}, bySkeleton: map[string]*User{}, listed: map[listedKey]bool{}}
 	for _, k := range keys {
 		if err := f.addKey(k); err != nil {
 			err.Line = k.Line
 			return nil, err
 		}
 	}
-	if len(f.users) > 0 && len(f.byKey) == 0 {
+	if len(f.users) > 0 && len(f.listed) == 0 {
 		return nil, f.users[0].Skipped[0]
 	}
 	return f.users, nil
@@ -42,7 +41,12 @@ type fileParser struct {
 	users      []*User
 	byName     map[string]*User
 	bySkeleton map[string]*User
-	byKey      map[id.Fingerprint][]*User
+	listed     map[listedKey]bool
+}
+
+type listedKey struct {
+	user *User
+	key  id.Fingerprint
 }
 
 func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
@@ -51,15 +55,12 @@ func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
 		return err
 	}
 	var unusable *pubkey.Error
-	switch others := f.byKey[k.Print]; {
+	switch entry := (listedKey{user, k.Print}); {
 	case errors.As(k.Check(), &unusable):
 		unusable.Line = k.Line
 		user.Skipped = append(user.Skipped, unusable)
-	case slices.Contains(others, user):
-	case len(others) > 0 && k.Principal == "": // the plan handles a principal under two nicknames
-		return &pubkey.Error{What: fmt.Sprintf("%s has a key that %s has too", user.Name.Display, others[0].Name.Display), Do: "A key belongs to one nickname."}
-	default:
-		f.byKey[k.Print] = append(others, user)
+	case !f.listed[entry]:
+		f.listed[entry] = true
 		user.Keys = append(user.Keys, k)
 	}
 	return nil

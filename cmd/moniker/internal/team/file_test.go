@@ -41,7 +41,7 @@ var secondLines = map[string]string{
 
 	`bob cert-authority,principals="bob" KEY2 cy KEY1`: `refused: line 2: the comment`,
 	`cert-authority,principals="bob" KEY2`:             `refused: line 2: this line does not begin with a nickname`,
-	`bob KEY1`:                                         `refused: line 2: bob has a key that ann has too`,
+	`bob KEY1`:                                         `bob keys [""]`,
 	`bob Not Found`:                                    `refused: line 2: this is not a key`,
 	`bob,KEY2,laptop`:                                  `Each line has a nickname`,
 	`bob = KEY2`:                                       `Each line has a nickname`,
@@ -95,14 +95,14 @@ func FuzzParseTeamFile(f *testing.F) {
 		if err != nil && (users != nil || !errors.As(err, &refusal)) {
 			t.Fatalf("%d users and the error %v", len(users), err)
 		}
-		seen := map[id.Fingerprint]bool{}
 		for _, user := range users {
+			seen := map[id.Fingerprint]bool{}
 			if len(user.Keys)+len(user.Skipped) == 0 {
 				t.Errorf("%s has no line", user.Name.Display)
 			}
 			for _, k := range user.Keys {
-				if k.Check() != nil || (seen[k.Print] && k.Principal == "") {
-					t.Errorf("line %d has an unusable or shared key", k.Line)
+				if k.Check() != nil || seen[k.Print] {
+					t.Errorf("line %d has an unusable or repeated key", k.Line)
 				}
 				seen[k.Print] = true
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -91,7 +92,7 @@ type planner struct {
 
 	// These fields describe the cluster after the additions that are planned so far.
 	joining  map[id.Identity]lease.Nick // new team nicknames
-	stays    map[id.Fingerprint]bool    // keys that the file lists for the account that they log in to
+	stays    map[id.Fingerprint]bool    // keys that are not removed
 	keepsKey map[id.Identity]bool       // accounts that have such a key
 }
 
@@ -101,6 +102,11 @@ func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 		joining: map[id.Identity]lease.Nick{}, stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{},
 	}
 	for _, a := range p.accounts {
+		if a.isInTeam(s) && a.hasNoUsableLine(s) {
+			for _, k := range s.Keys().Of(a.identity) {
+				p.stays[k.Print], p.keepsKey[a.identity] = true, true
+			}
+		}
 		for _, k := range a.ambiguous {
 			p.inFile[k.Print] = true
 		}
@@ -121,7 +127,7 @@ func (p *planner) admit(a account, consent bool, room budget) *Doubt {
 	}
 	a.keys = p.keysToAdmit(a)
 	if len(a.keys) == 0 {
-		return a.doubtf("To rename a user, list a key that can log in.", "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
+		return a.doubtf("List another key, or delete the user's lines.", "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
 	}
 	question := a.question(p.state)
 	if question != nil && !consent {
@@ -151,8 +157,7 @@ func (p *planner) preserveAccess(a account, room budget) {
 }
 
 // keysToAdmit returns the account's keys that belong on the allowlist. Without --yes it skips revoked keys with a
-// warning, so that consent to another change cannot readmit a lost key. If the file has only revoked keys for the
-// account and does not rename it, these keys are the account's question.
+// warning, so that consent cannot readmit a lost key.
 func (p *planner) keysToAdmit(a account) []pubkey.NamedKey {
 	var keys, revoked []pubkey.NamedKey
 	for _, k := range a.keys {
@@ -162,12 +167,16 @@ func (p *planner) keysToAdmit(a account) []pubkey.NamedKey {
 			revoked = append(revoked, k)
 		}
 	}
-	if p.caller.Yes || (len(keys) == 0 && !a.isRenamed(p.state)) {
+	if p.caller.Yes {
 		return a.keys
+	}
+	owner := string(a.identity)
+	if a.isInTeam(p.state) {
+		owner = cli.QuoteArg(a.name.Display)
 	}
 	for _, k := range revoked {
 		p.warnf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
-			"To admit it again: moniker admin key add %s %s", k.Line, a.name.Display, a.identity, k.Print)
+			"To admit it again: moniker admin key add %s %s", k.Line, a.name.Display, owner, k.Print)
 	}
 	return keys
 }

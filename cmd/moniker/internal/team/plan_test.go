@@ -119,7 +119,9 @@ func (c testCluster) sync(line string) Plan {
 	}
 	c.apply(plan.Removals)
 	listedFor := map[id.Fingerprint][]string{}
+	keyless := map[string]bool{}
 	for _, user := range users {
+		keyless[user.Name.Display] = !slices.ContainsFunc(user.Keys, func(k pubkey.NamedKey) bool { return k.Principal == "" || c.State.Level() >= 5 })
 		for _, k := range user.Keys {
 			listedFor[k.Print] = append(listedFor[k.Print], k.Name)
 		}
@@ -129,6 +131,8 @@ func (c testCluster) sync(line string) Plan {
 		name, member := c.State.TeamName(who)
 		switch {
 		case !member && c.State.IsOperator(who):
+		case before[letter] == who && keyless[name.Display]:
+		case before[letter] == who && letter != 'p' && slices.Contains(names, name.Display):
 		case len(names) != 1:
 			c.t.Fatalf("%s: the key %c logs in", line, letter)
 		case slices.ContainsFunc(plan.Doubts, func(d Doubt) bool { return d.Nick == names[0] }):
@@ -186,8 +190,9 @@ var scenarios = []struct {
 	{name: "rename beside a lost key", past: "ben:bc; revoke c", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
 	{name: "key lost during a rename", past: "ben:bc; bob:b", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
 	{name: "rename by a lost key", past: "ben:bc; revoke c", sync: "bob:c +bob", doubts: "bob", text: "only keys that were removed"},
-	{name: "old file", past: "ann:a; ann:b", sync: "ann:a", doubts: "ann?"},
-	{name: "old file confirmed", past: "ann:a; ann:b; ann:a", sync: "ann:a +ann", access: "ann:a"},
+	{name: "old file", past: "ann:a; ann:b", sync: "ann:a", doubts: "ann", text: "admin key add"},
+	{name: "old file confirmed", past: "ann:a; ann:b; ann:a", sync: "ann:a +ann", doubts: "ann"},
+	{name: "old file corrected", past: "ann:a; login a ann; ann:b; ann:a", sync: "ann:b +ann", access: "ann:b"},
 	{name: "leaver's key under a member", past: "ann:a eve:e; operator e", sync: "ann:ae --yes", access: "ann:a", doubts: "ann", text: "belongs to eve"},
 	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b", access: "ann:a ben:b", doubts: "ann"},
 	{name: "member's further nickname", past: "ann:a eve:e; login a zoe", sync: "zoe:c ann:ab", access: "ann:ab", doubts: "zoe", text: "nick release zoe"},
@@ -201,8 +206,12 @@ var scenarios = []struct {
 	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "-:a", doubts: "ann? ben?"},
 	{name: "first sync confirmed", past: "login a ann; ann:ac", sync: "ann:ac +ann", access: "ann:ac"},
 	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a"},
-	{name: "member without a key", past: "ben:bc; operator b", sync: "ben: --yes", doubts: "ben", text: "no usable key"},
-	{name: "keys are back", past: "ben:bc; login b ben; ben:", sync: "ben:bc +ben", access: "ben:bc"},
+	{name: "member without a key", past: "ben:bc eve:e; operator b", sync: "ben: --yes", access: "ben*:bc", doubts: "ben", text: "no usable key"},
+	{name: "keys are back", past: "ben:bc; login b ben; ben:", sync: "ben:b", access: "ben:b"},
+	{name: "member's key copied", past: "ann:a ben:b eve:e", sync: "ben:ba ann:a", access: "ann:a ben:b", doubts: "ben", text: "another nickname"},
+	{name: "new key twice", past: "ann:a eve:e", sync: "ann:ac cy:c --yes", access: "ann:a", doubts: "ann cy"},
+	{name: "operator in doubt", past: "login e erin; operator e", sync: "erin:d", access: "-*:e", doubts: "erin?", text: "can log in with every key"},
+	{name: "only authority too early", level: 4, past: "ann:a eve:e; operator a", sync: "ann:p", access: "ann*:a", doubts: "ann", text: "admin upgrade"},
 	{name: "authority too early", level: 4, past: "ann:a eve:e", sync: "ann:ap", access: "ann:a", doubts: "ann", text: "admin upgrade"},
 	{name: "new user too early", level: 4, past: "login e eve", sync: "ann:pa", doubts: "ann"},
 	{name: "principal twice", past: "ann:ap", sync: "ann:ap ben:p --yes", access: "ann:a", doubts: "ann ben", text: "principal"},

@@ -43,7 +43,9 @@ func (p *planner) planRemovals() {
 	}
 	for _, o := range p.state.Members().Operators() {
 		switch {
-		case done[o.ID], p.mentions(o.ID):
+		case done[o.ID]:
+		case p.mentions(o.ID):
+			p.warnf("%s is not in the team, but is an operator and can log in with every key.", describeUser(p.state, o.ID))
 		case p.caller.Yes:
 			p.remove(Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}, fsm.RemoveOperator{Identity: o.ID})
 		default:
