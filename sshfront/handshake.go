@@ -138,6 +138,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
 	}
 	chosen := credentialOf(sc.Permissions)
+	sc.Permissions = nil // its maps would stay in memory for as long as the connection
 	c := &conn{
 		srv: s, net: nc, ssh: sc, credential: chosen, certificateFault: keys.faultFor(chosen.key), chans: chans,
 		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
