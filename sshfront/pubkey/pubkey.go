@@ -117,13 +117,13 @@ func (k Key) Check() error {
 // In returns the fingerprint under which the cluster state st identifies a user who logs in with this key. The result
 // is normally the key's fingerprint, k.Print. The result is k.Certificate if the state knows the fingerprint of the
 // whole certificate but not the fingerprint of the key inside it. A certificate from Parse stands for its pair of
-// authority and principal if that pair is listed, so that an operator's command cannot admit the key inside for good.
+// authority and principal if a user has that pair, so that an operator's command cannot admit the key inside for good.
 func (k Key) In(st *fsm.State) id.Fingerprint {
 	if k.Certificate == "" {
 		return k.Print
 	}
 	if k.parsedCert != nil {
-		if pair, listed := authority.Names(st, k.parsedCert, k.Print); listed {
+		if pair, ok := authority.Names(st, k.parsedCert, k.Print); ok {
 			return pair
 		}
 	}

@@ -121,12 +121,13 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 
 	job.writeFile("colleagues", staying+"\ndave d")
 	forge.answers.Clear()
-	check("the forge answers only 404", 1, "alice-2 bob-1 carol-1 dave-1", "")
+	forge.answer("c", forgeAnswer{status: http.StatusServiceUnavailable})
+	check("the forge answers only 404 and 503", 1, "alice-2 bob-1 carol-1 dave-1", "erin-1")
 
 	forge.publish("a", key("alice-1"))
 	forge.publish("c")
 	forge.publish("d", key("dave-1"))
-	check("a key, an account and a last key are deleted", 0, "alice-1 dave-1", "alice-2 bob-1 carol-1 erin-1")
+	check("a key, an account and a last key are deleted", 0, "alice-1 dave-1", "alice-2 bob-1 carol-1")
 
 	job.writeFile("colleagues", "alice a\nbob b\ndave d")
 	forge.publish("b", key("bob-stranger"))

@@ -74,10 +74,13 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 	return pairs[0], nil
 }
 
-// Names returns the listed pair that an operator means by a certificate, whether or not the certificate is valid. It
-// returns false if the inner key is an admitted user's, or unless the certificate's pairs belong to exactly one user.
+// Names returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair is no
+// longer listed. It returns false if the inner key is an admitted user's, or if the pairs do not have exactly one owner.
 func Names(st *fsm.State, cert *ssh.Certificate, inner id.Fingerprint) (id.Fingerprint, bool) {
 	pairs := keepListed(st, pairsOf(cert))
+	if len(pairs) == 0 {
+		pairs = keepOwned(st, pairsOf(cert))
+	}
 	if wins, _ := judgeInnerKey(st, inner); wins || !haveOneOwner(pairs) {
 		return "", false
 	}
@@ -105,6 +108,17 @@ func keepListed(st *fsm.State, pairs []Pair) (listed []Pair) {
 		}
 	}
 	return listed
+}
+
+// keepOwned returns the pairs that are or were a user's keys, with their owners.
+func keepOwned(st *fsm.State, pairs []Pair) (owned []Pair) {
+	for _, p := range pairs {
+		p.Owner, _ = st.Keys().Who(p.Key)
+		if _, ok := st.People().Get(p.Owner); ok {
+			owned = append(owned, p)
+		}
+	}
+	return owned
 }
 
 // judgeInnerKey reports whether a key is an admitted user's, and whether it was removed or banned.

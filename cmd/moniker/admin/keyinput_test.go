@@ -1,8 +1,14 @@
 package admin
 
 import (
+	"crypto/rand"
 	"strings"
 	"testing"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/fake"
+	"moniker/sshfront/pubkey"
 )
 
 func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
@@ -44,5 +50,34 @@ func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {
 	expectOutputContains(t, f.run(0, "operator list"), 0, note)
 	if f.loginIdentity("ca") != "" {
 		t.Error("the authority's own key logs in")
+	}
+}
+
+func TestCertificateFileNamesItsAccount(t *testing.T) {
+	f, ca := newAuditedCluster(t), fake.Key("ca")
+	cert := &ssh.Certificate{Key: fake.Key("monday").PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{"staff", "ann"}}
+	if err := cert.SignCert(rand.Reader, ca); err != nil {
+		t.Fatal(err)
+	}
+	f.runRequest(teamRequest("", `ann cert-authority,principals="ann" `+authorizedKeyLine(ca.PublicKey())))
+	ann := f.State.Lease().Row("ann").Owner
+	for _, step := range []struct {
+		list, verb       string
+		operator, listed bool
+	}{
+		{"operator", "add", true, true},
+		{"allow", "remove", true, false},
+		{"operator", "remove", false, false},
+		{"allow", "add", false, true},
+	} {
+		expectOutputContains(t, f.runArgs(step.list, step.verb, authorizedKeyLine(cert)), 0)
+		_, listed := f.State.Listing(ann.First())
+		if f.State.IsOperator(ann) != step.operator || listed != step.listed || !f.State.UnlistedKey(pubkey.Of(cert).Print) {
+			t.Errorf("%s %s has not acted on ann alone", step.list, step.verb)
+		}
+	}
+	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+authorizedKeyLine(cert))), 0, "counts as the key in it")
+	if !f.State.UnlistedKey(ann.First()) {
+		t.Error("the authority has left the team file, and is still listed")
 	}
 }
