@@ -33,6 +33,26 @@ func (j jobDir) writeFile(name, text string) {
 	}
 }
 
+func forgeScript(t *testing.T) string {
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/access.md"), "\n## Keys from a forge\n")
+	script, _ := cutFirstExample(section)
+	return script
+}
+
+func offSiteScripts(t *testing.T) (createKey, job, verify string) {
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/backup.md"), "\n### Off site\n")
+	createKey, section = cutFirstExample(section)
+	job, section = cutFirstExample(section)
+	verify, _ = cutFirstExample(section)
+	return createKey, job, verify
+}
+
+// withoutJobScripts removes the scripts that the tests in this file run from the text of the manual.
+func withoutJobScripts(t *testing.T, manual string) string {
+	createKey, job, verify := offSiteScripts(t)
+	return strings.NewReplacer(forgeScript(t), "", createKey, "", job, "", verify, "").Replace(manual)
+}
+
 // replaceInScript replaces a placeholder. It fails the test if the script lacks it, because the script could then
 // reach a real host.
 func replaceInScript(t *testing.T, script, placeholder, value string) string {
@@ -81,9 +101,7 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 	var forge fakeForge
 	server := httptest.NewServer(&forge)
 	defer server.Close()
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/access.md"), "\n## Keys from a forge\n")
-	script, _ := cutFirstExample(section)
-	script = replaceInScript(t, script, "https://FORGE", server.URL)
+	script := replaceInScript(t, forgeScript(t), "https://FORGE", server.URL)
 	key := func(device string) string {
 		text, err := os.ReadFile(job.d.keyPath(t, device) + ".pub")
 		if err != nil {
@@ -142,10 +160,7 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {
 	rig.RequireTools(t, "age", "age-keygen", "scp")
 	job := jobDir{t, startDemo(t), t.TempDir()}
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/backup.md"), "\n### Off site\n")
-	createKey, section := cutFirstExample(section)
-	script, section := cutFirstExample(section)
-	verify, _ := cutFirstExample(section)
+	createKey, script, verify := offSiteScripts(t)
 	script = replaceInScript(t, script, "/var/backups/moniker", "backups")
 	script = replaceInScript(t, script, "vault:", "vault/")
 

@@ -19,7 +19,7 @@ import (
 func TestReadmeCommandsWork(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	text := readDocs(t)
-	lines := shellLines(text)
+	lines := shellLines(withoutJobScripts(t, text))
 	if len(lines) < 2 {
 		t.Fatalf("only %d commands found in README.md", len(lines))
 	}
