@@ -182,10 +182,12 @@ func (t *tx) disallowUserKeys(who, by id.Identity) Answer {
 }
 
 // removeFromAllowlist removes the allowlist entry of a key. It also cancels the owner's pending one-time code for
-// adding another key. The removed key may have been stolen, and the thief may have created the code.
+// adding another key, and revokes their push topic. The removed key may have been stolen, and the thief may know both.
 func (t *tx) removeFromAllowlist(key id.Fingerprint, owner, by id.Identity) id.Event {
 	t.keys.Close(t.Turn, owner)
-	return t.bans.DisallowKey(t.Turn, key, owner, by)
+	at := t.bans.DisallowKey(t.Turn, key, owner, by)
+	t.revokePushTopic(owner)
+	return at
 }
 
 // DisallowKey removes one key from the allowlist. If the allowlist is enabled, the nodes end the sessions that use

@@ -94,6 +94,7 @@ const (
 	KindJoinTeam
 	KindLeaveTeam
 	KindSetDefaultRoom
+	KindSetPush
 	kindEnd // the number of kinds plus one; keep it last
 )
 
@@ -195,6 +196,7 @@ var commandSpecs = [...]struct {
 	KindJoinTeam:       {JoinTeam{}, 4},
 	KindLeaveTeam:      {LeaveTeam{}, 4},
 	KindSetDefaultRoom: {SetDefaultRoom{}, 5},
+	KindSetPush:        {SetPush{}, 5},
 }
 
 // spec returns an empty command of kind k and its feature level, or nil if this version does not know k.

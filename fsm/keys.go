@@ -203,7 +203,7 @@ func (c RemoveKey) run(t *tx) Answer {
 // removeKey removes a key from an identity, and ends the sessions that authenticated with it. It refuses if the
 // identity does not have the key or has no other key. From level 3 it also cancels the identity's pending code for
 // adding a key, because the code may have been created with a stolen key. From level 4 it also removes the key from
-// the allowlist.
+// the allowlist, and from level 5 it revokes the push topic.
 func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
 	if owner, admitted := t.keys.Who(key); !admitted || owner != who {
 		return refuse(NotThere)
@@ -220,6 +220,7 @@ func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) A
 	if t.hasPerKeyAllowlist() && t.isAllowlisted(key) {
 		t.removeFromAllowlist(key, who, by.By)
 	}
+	t.revokePushTopic(who)
 	return okWithEvent(at)
 }
 

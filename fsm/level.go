@@ -85,6 +85,7 @@ import (
 //     every node accepts their certificates
 //   - default rooms (defaultrooms.go): SetDefaultRoom and room.Room.Default
 //   - inherited keys, after an upgrade that skips level 4 (allowlist.go): ban.Allowance.Inherited
+//   - push (push.go): SetPush, the "push" preference and profile.Row.PushTopic
 const Newest = 5
 
 // TooNew is the error that a replica returns when it encounters a feature level that it does not support.

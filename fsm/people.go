@@ -13,7 +13,8 @@ import (
 )
 
 // SetOwn sets one of the user's preferences, for all their terminals. An empty value restores the default. The
-// proposer must check that the text is printable, and that a time zone value names an existing zone.
+// proposer must check that the text is printable, and that a time zone value names an existing zone. The "push"
+// preference needs SetPush.
 type SetOwn struct {
 	Session id.Session
 	Token   id.Token
@@ -44,7 +45,7 @@ func (c SetOwn) run(t *tx) Answer {
 	}
 	d, known := profile.Define(c.Name)
 	switch {
-	case !known || d.Level > t.meta.level:
+	case !known || d.Level > t.meta.level || c.Name == profile.Push:
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: "nothing of this name can be set"}}
 	case !d.Fits(c.Value):
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: d.Most}}

@@ -15,6 +15,7 @@ const (
 	Desktop  Name = "desktop"  // desktop notifications sent through the terminal
 	Preview  Name = "preview"  // whether notifications may include private text
 	Title    Name = "title"    // whether the window title shows a message count
+	Push     Name = "push"     // whether unread mentions are sent to the user's phone
 	Joins    Name = "joins"
 	Clock    Name = "clock"
 	Zone     Name = "zone"
@@ -34,6 +35,7 @@ const (
 	Off      = "off"
 	Mentions = "mentions" // a value for the "bell" preference
 	Seconds  = "seconds"  // a value for the "clock" preference
+	Text     = "text"     // a value for the "push" preference
 
 	OSC9   = "osc9" // the three OSC values are for the "desktop" preference
 	OSC99  = "osc99"
@@ -74,6 +76,7 @@ var definitions = []Definition{
 	{Name: Desktop, Default: Off, Words: []string{On, Off, OSC9, OSC99, OSC777}, Level: 3},
 	{Name: Preview, Default: Off, Words: []string{On, Off}, Level: 3},
 	{Name: Title, Default: Off, Words: []string{On, Off}, Level: 3},
+	{Name: Push, Default: Off, Words: []string{On, Text, Off}, Level: 5},
 	{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
 	{Name: Pronouns, Most: 30},
 	{Name: Bio, Most: 200},

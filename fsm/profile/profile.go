@@ -31,13 +31,17 @@ type Row struct {
 	Values  []Value       // sorted by name; no value is empty
 	Ignores []id.Identity // the ignored users, in byte order
 	Quiet   []Quiet       // non-default notification levels, sorted by room; requires feature level 3
+
+	// PushTopic is the secret ntfy topic of a user who has push on. It is not among the Values, so that no list or export
+	// of preferences shows it. It requires feature level 5.
+	PushTopic string
 }
 
 // Key returns the identity.
 func (r Row) Key() id.Identity { return r.ID }
 
 func (r Row) cost() int {
-	n := 250
+	n := 250 + len(r.PushTopic)
 	for _, v := range r.Values {
 		n += 40 + len(v.Text)
 	}
@@ -221,11 +225,15 @@ func (t *Table) put(tn *turn.Turn, r Row) {
 
 // Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.Profiles, t.rows, func(r Row) {
-		for _, other := range r.Ignores {
-			t.updateGuestIgnoreIndex(r.ID, other, true)
-		}
-	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).serializeQuietRooms, nil)}
+	return []table.Part{
+		table.RowsPart(table.Profiles, t.rows, func(r Row) {
+			for _, other := range r.Ignores {
+				t.updateGuestIgnoreIndex(r.ID, other, true)
+			}
+		}),
+		table.ColumnPart(table.QuietRooms, t.rows, (*Row).serializeQuietRooms, nil),
+		table.ColumnPart(table.PushTopics, t.rows, (*Row).serializePushTopic, nil),
+	}
 }
 
 // Check returns an error for the first violated invariant, or nil.
@@ -242,6 +250,9 @@ func (t *Table) Check() error {
 			if i > 0 && r.Values[i-1].Name >= v.Name {
 				return fmt.Errorf("profile: %s has %q before %q", r.ID, r.Values[i-1].Name, v.Name)
 			}
+		}
+		if r.PushTopic != "" && r.Get(Push) == Off {
+			return fmt.Errorf("profile: %s has a topic and push off", r.ID)
 		}
 		for i, q := range r.Quiet {
 			if q.Level == NotifyAll || q.Level > NotifyNothing || (i > 0 && r.Quiet[i-1].Room >= q.Room) {

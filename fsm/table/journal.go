@@ -58,6 +58,7 @@ const (
 	MembersLastHere
 	DefaultRooms // first section of feature level 5
 	InheritedKeys
+	PushTopics
 )
 
 // Level returns the lowest feature level whose snapshots include the section.
