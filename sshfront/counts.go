@@ -1,6 +1,10 @@
 package sshfront
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"moniker/sshfront/internal/host"
+)
 
 // Counts holds the metrics of a Server. Connections, Unproven and ClientBytes are gauges. All other fields are
 // counters.
@@ -34,6 +38,10 @@ type Counts struct {
 
 	ClientBytes int64 // bytes that currently count against Config.ClientMemory
 	OverBudget  int64 // times that a connection held too much memory, and lost channels or was dropped
+
+	PushesSent    int64 // requests that the ntfy server accepted
+	PushesFailed  int64 // requests that the ntfy server refused or did not answer
+	PushesDropped int64 // unread messages that were given up, once for each recipient
 }
 
 // counters holds the connection-level counters that Server.Counts reports. The session-level counters are in package
@@ -49,7 +57,7 @@ type counters struct {
 func (s *Server) Counts() Counts {
 	open, unproven := s.gate.Count()
 	c, in := &s.counts, s.Host.Counts()
-	return Counts{
+	all := Counts{
 		Connections: int64(open), Unproven: int64(unproven),
 		Accepted: c.accepted.Load(), RefusedConnections: c.refused.Load(),
 		HandshakesFailed: c.failed.Load(), HandshakesLate: c.timedOut.Load(), HandshakesGaveWay: c.handshakesEvicted.Load(),
@@ -61,4 +69,8 @@ func (s *Server) Counts() Counts {
 		EvictedIdle: c.idle.Load(), EvictedRekeys: c.rekeys.Load(), EvictedFloods: c.floods.Load(),
 		ClientBytes: s.memory.Used(), OverBudget: c.overBudget.Load(),
 	}
+	if pusher := host.PusherOf(s.Host.Host); pusher != nil {
+		all.PushesSent, all.PushesFailed, all.PushesDropped = pusher.Counts()
+	}
+	return all
 }

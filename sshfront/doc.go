@@ -63,6 +63,7 @@
 //	internal/online  lists the users who are connected
 //	internal/search  finds old messages, for /search and `ssh host search`
 //	internal/chathistory  reads history from memory and the archive; internal/mention: finds mentions
+//	internal/push    sends unread mentions to an ntfy server
 //	internal/lookup  finds the owner of a nickname
 //	internal/reconnect  the order in which a client tries nodes
 //	lang             translations; fsmtime: converts the state's times; internal/zone: time zones

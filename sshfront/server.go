@@ -18,6 +18,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/proxy"
 	"moniker/sshfront/session"
 )
@@ -91,6 +92,9 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
 	wg.Go(func() { s.watchHostKeys(ctx) })
+	if pusher := host.PusherOf(s.Host.Host); pusher != nil {
+		wg.Go(func() { pusher.Run(ctx) })
+	}
 	for pause := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {

@@ -9,7 +9,7 @@ import (
 // CallOf returns a Call initialized from an actor. The caller fills in the fields about the terminal and the node.
 func CallOf(a ops.Actor) Call {
 	return Call{
-		View: a.View, Archive: a.Archive, Self: a.Node, Who: a.Who, Key: a.Key, Nick: a.Nick, Lang: a.Lang,
+		View: a.View, Archive: a.Archive, Self: a.Node, pushURL: a.PushURL, Who: a.Who, Key: a.Key, Nick: a.Nick, Lang: a.Lang,
 		Place: a.Place, Room: a.Room, With: a.PartnerNick, Person: a.IsHuman, Warned: a.PendingConfirmation,
 	}
 }

@@ -73,6 +73,7 @@ type Call struct {
 
 	HostKeys HostKeys // host keys of the user's connection
 
+	pushURL string   // the node's ntfy server; may be empty
 	command Command  // command being run
 	words   []string // the arguments split into words; unset if the command takes free text
 }
@@ -108,7 +109,7 @@ type Outcome struct {
 	Bookmark *Bookmark // cursor for the page that follows the listed messages
 
 	ListUnread bool // also list the unread mentions that are not in the Shown field
-	TryDesktop bool // send a test desktop notification in every supported format
+	TryDesktop bool // send a test desktop notification in every supported format, and a test push if push is on
 
 	// These fields are passed through to ops.Change.
 	audit            func() string

@@ -27,8 +27,8 @@ func notifyCommand() Command {
 		},
 		Reads: hasNoArgs,
 		Help: "choose which messages of this room, or of ROOM, are counted as unread and ring the bell, on all your terminals. " +
-			"LEVEL is all, mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop. " +
-			"See also /set keywords, /set desktop and /set title",
+			"LEVEL is all, mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop and the phone. " +
+			"See also /set keywords, /set desktop, /set push and /set title",
 		Run:      runNotify,
 		Complete: completeNotify,
 		Synonyms: []string{"notifications", "highlight", "hilight", "keywords"},
@@ -194,6 +194,12 @@ func describeNotificationSetting(c Call, name profile.Name, value string) string
 		return c.Lang.Text("notifications have no text of DMs and private rooms")
 	case "preview on":
 		return c.Lang.Text("notifications include the text of DMs and private rooms")
+	case "push off":
+		return c.Lang.Text("nothing is sent to your phone")
+	case "push on":
+		return c.Lang.Text("your phone shows who wrote, if a mention or direct message stays unread")
+	case "push text":
+		return c.Lang.Text("your phone shows the text of mentions and direct messages that stay unread")
 	case "title off":
 		return c.Lang.Text("the title of your window stays as it is")
 	case "title on":

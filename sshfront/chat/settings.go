@@ -35,12 +35,17 @@ func runSlashSet(c Call) Outcome {
 	switch {
 	case !ok:
 		return c.refusef("There is no preference %s. The preferences are %s.", texts.Shorten(typed), texts.JoinWithAnd(c.Lang, settingNames()))
+	case value == "" && d.Name == profile.Push:
+		return answer(strings.TrimSpace(explainSetting(c, d) + "\n" + describeSubscription(c)))
 	case value == "":
 		return answer(explainSetting(c, d))
 	}
 	v, errText := parseSettingValue(c, d, value)
 	if errText != "" {
 		return refuse(errText)
+	}
+	if d.Name == profile.Push {
+		return setPush(c, d, v)
 	}
 	return Outcome{
 		Propose: fsm.SetOwn{Name: d.Name, Value: v}.By,

@@ -216,7 +216,7 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 		r.selector.selectMessage(out.Pick)
 	}
 	if out.TryDesktop {
-		r.screen.SendTestNotifications()
+		r.testNotifications(l)
 	}
 	r.timeline.ShowResults(out)
 	switch {

@@ -76,7 +76,10 @@ func (c *Client) Identity() id.Identity { return c.who }
 
 // Actor returns an ops.Actor for the client's user, with no nickname or place set.
 func (c *Client) Actor() ops.Actor {
-	return ops.Actor{View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName, Who: c.who, Key: c.key, Lang: c.Lang()}
+	return ops.Actor{
+		View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName, PushURL: c.host.PushURL,
+		Who: c.who, Key: c.key, Lang: c.Lang(),
+	}
 }
 
 // Past returns a reader for the message history that the user may see.

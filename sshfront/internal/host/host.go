@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/push"
 	"moniker/sshfront/internal/scheduler"
 )
 
@@ -24,6 +26,10 @@ type Config struct {
 	Logger   hclog.Logger                     // if nil, nothing is logged
 	Now      func() time.Time                 // wall clock for times shown to users; defaults to time.Now
 	Limits   Limits
+
+	PushURL       string            // the ntfy server, without a path or a final slash; if empty, the node makes no requests
+	PushToken     string            // access token for the ntfy server; may be empty
+	PushTransport http.RoundTripper // defaults to http.DefaultTransport
 }
 
 // Limits holds the timeouts that bound how long clients can make the server wait. Zero means the default. Limits on
@@ -105,6 +111,7 @@ type Host struct {
 	logLimiter   logLimiter
 	fanout       fanout
 	archiveLocks archiveLocks
+	pusher       *push.Pusher // nil without PushURL
 }
 
 // New returns a new Host. The Config must be valid.
@@ -116,6 +123,7 @@ func New(c Config) *Host {
 	h.fanout.groups = map[subscriberGroup]*subscriberSet{}
 	h.fanout.routes.view = h.View
 	h.archiveLocks.byUser = map[id.Identity]*archiveLock{}
+	h.pusher = newPusher(h.Config)
 	return h
 }
 

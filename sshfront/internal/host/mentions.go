@@ -58,15 +58,6 @@ func (c *MentionClassifier) IsForUser(place string, m *history.Message) bool {
 
 // IsEventForUser reports whether the new or edited message in e is addressed to the user.
 func (c *MentionClassifier) IsEventForUser(e *turn.Event) bool {
-	at := e.ID
-	if e.Kind == turn.Amended {
-		at = e.Of
-	}
-	var m history.Message
-	found := false
-	c.Client.host.View(func(st *fsm.State) { m, found = st.History().Find(e.Place, at) })
-	if !found {
-		m = history.Message{ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
-	}
+	m := mention.MessageOf(c.Client.host.View, e)
 	return c.IsForUser(e.Place, &m)
 }

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/fsm/turn"
 	"moniker/sshfront/internal/chathistory"
 )
 
@@ -190,6 +191,21 @@ func (r *Rule) UnreadQuery(places []Place) chathistory.Query {
 		q.CaughtUp = q.CaughtUp.Max(p.Read)
 	}
 	return q
+}
+
+// MessageOf returns the message that an event posts or edits. If the message is not in memory, the result has only the
+// fields that a Rule needs.
+func MessageOf(view func(func(*fsm.State)), e *turn.Event) history.Message {
+	at := e.ID
+	if e.Kind == turn.Amended {
+		at = e.Of
+	}
+	return fsm.Query(view, func(st *fsm.State) history.Message {
+		if m, found := st.History().Find(e.Place, at); found {
+			return m
+		}
+		return history.Message{ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
+	})
 }
 
 // Hit is a message that is addressed to a user.

@@ -19,6 +19,7 @@ type Actor struct {
 	View    func(func(*fsm.State)) // calls a function with the state under a read lock
 	Archive chathistory.Archive    // may be nil
 	Node    string                 // the name of this node
+	PushURL string                 // the node's ntfy server; may be empty
 	Stale   bool                   // the node is cut off, so the state may be out of date
 
 	Who   id.Identity

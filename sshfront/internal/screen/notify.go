@@ -63,10 +63,13 @@ func (s *Screen) notifySuppressedCount(now time.Time) {
 	}
 }
 
+// CanNotify reports whether the terminal may be sent desktop notifications.
+func (s *Screen) CanNotify() bool { return s.term.toleratesOSC() }
+
 // SendTestNotifications sends a notification in each protocol, regardless of the user's settings, and explains how to
 // select one.
 func (s *Screen) SendTestNotifications() {
-	if !s.term.toleratesOSC() {
+	if !s.CanNotify() {
 		s.ShowRefusal(s.Text("This terminal cannot show notifications on the desktop."))
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/internal/texts"
 )
 
 const maxAlerted = 16
@@ -56,18 +57,7 @@ func (a *alerter) alert(p *displayMessage, forUser, counted bool) {
 // the names of private rooms are omitted unless the user has enabled previews.
 func (a *alerter) notificationText(p *displayMessage) string {
 	preview := a.screen.Prefs.Row.Get(profile.Preview) == profile.On
-	public, place := false, p.place // The closure must not capture p, which would cause a heap allocation per message and reader.
-	a.host.View(func(st *fsm.State) {
-		r, exists := st.Rooms().Room(place)
-		public = exists && !r.Private
-	})
-	switch {
-	case p.To != "" && !preview:
-		return a.screen.Text("%s has sent you a direct message.", p.Nick)
-	case p.To != "":
-		return "[" + p.Nick + "] " + p.Text
-	case !public && !preview:
-		return a.screen.Text("%s has mentioned you in a private room.", p.Nick)
-	}
-	return p.place + " " + p.Nick + ": " + p.Text
+	place := p.place // The closure must not capture p, which would cause a heap allocation per message and reader.
+	isOpen := fsm.Query(a.host.View, func(st *fsm.State) bool { return texts.IsOpenRoom(st, place) })
+	return texts.Notification(a.screen.Prefs.Lang, place, &p.Message, isOpen, isOpen || preview)
 }

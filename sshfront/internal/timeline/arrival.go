@@ -139,6 +139,9 @@ func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, 
 	t.Stop()
 	a := t.loadArrivalInfo(t.Place, kind)
 	t.reader.Seek(a.at)
+	if notice := texts.PushStopped(t.screen.Prefs.Lang, t.screen.Prefs.Row); notice != "" {
+		a.notices = append(a.notices, notice)
+	}
 	if kind == arrivalAfterAbsence && a.motd.Text != "" && a.motd.Wall > left {
 		a.notices = append(a.notices, texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}

@@ -147,6 +147,9 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 	case e.Kind == turn.KeyAdded || e.Kind == turn.KeyRemoved:
 		t.screen.ShowSystem(t.user.Texts().KeyNotice(e, session), true)
 		return
+	case e.Kind == turn.ProfileChanged && mine && e.Key == string(profile.Push):
+		t.screen.ShowSystem(texts.PushStopped(t.screen.Prefs.Lang, t.screen.Prefs.Row), true)
+		return
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
 		t.Printed.setTopic(e.Text)
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:

@@ -1,0 +1,47 @@
+package chat
+
+import (
+	"crypto/rand"
+	"slices"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/profile"
+	"moniker/sshfront/internal/texts"
+)
+
+// setPush implements /set push VALUE.
+func setPush(c Call, d profile.Definition, value string) Outcome {
+	if value == "" || value == profile.Off {
+		return Outcome{Propose: fsm.SetPush{}.By, Done: func() string { return strings.TrimSpace(settingRow(c, d)) }}
+	}
+	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool {
+		return slices.ContainsFunc(st.Lease().Owned(c.Who), func(key string) bool { return st.Lease().Row(key).Registered })
+	})
+	switch {
+	case c.pushURL == "":
+		return refuse(texts.NoPush(c.Lang, c.Self))
+	case !isRegistered:
+		return c.refusef("Push needs a registered nickname, which stays yours while you are away: /register")
+	}
+	return Outcome{
+		Propose: fsm.SetPush{Value: value, Topic: strings.ToLower(rand.Text())}.By,
+		Done:    func() string { return describeSubscription(c) },
+	}
+}
+
+// describeSubscription shows the address of the user's pushes, or why there is none. It returns "" if push is off.
+func describeSubscription(c Call) string {
+	prefs := fsm.Query(c.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(c.Who) })
+	switch {
+	case c.pushURL == "":
+		return texts.NoPush(c.Lang, c.Self)
+	case prefs.PushTopic == "":
+		return texts.PushStopped(c.Lang, prefs)
+	}
+	effect := c.Lang.Text("It shows who wrote to you. /set push text adds the message. /notify test tries it.")
+	if prefs.Get(profile.Push) == profile.Text {
+		effect = c.Lang.Text("It shows the message, so the ntfy server can read it. /notify test tries it.")
+	}
+	return c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic + "\n" + effect
+}

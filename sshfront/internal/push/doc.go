@@ -1,0 +1,21 @@
+// Package push sends unread mentions and direct messages to users' phones, through one ntfy server.
+//
+//  1. A message that package mention addresses to a user is pushed if it is still unread after 30 s.
+//  2. The message and the user's rights are read again just before the request.
+//  3. One push covers all messages that are due. A user causes at most one request a minute, whether it succeeds or
+//     not. The interval doubles with each further push, up to 8 minutes, while the user reads nothing.
+//  4. A message is given up 15 minutes after it was posted.
+//
+// Only the leader sends, and only while it has a majority. It stores nothing. A new leader starts from the messages of
+// the last 15 minutes that are in memory, so a failover may repeat a push.
+//
+// One goroutine polls the feed and makes the requests. It holds the state's lock only for lookups, and nothing waits
+// for it, so a slow ntfy server delays only pushes.
+//
+//	pusher.go   the loop, and the test that a user asks for
+//	scan.go     finds new messages and the users to whom they are addressed
+//	mailbox.go  one user's waiting messages, and when they are due: rules 1, 3 and 4
+//	compose.go  what a push says: rule 2
+//	ntfy.go     the request
+//	limiter.go  pauses all requests when the server fails or limits the rate
+package push

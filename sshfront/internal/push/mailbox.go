@@ -1,0 +1,145 @@
+package push
+
+import (
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront/internal/chathistory"
+)
+
+const (
+	unreadDelay = 30 * time.Second
+	minDelay    = 5 * time.Second // lets read positions that an election has held up reach the new leader
+	maxAge      = 15 * time.Minute
+
+	minInterval = time.Minute
+	maxInterval = 8 * time.Minute
+
+	maxEntries = 100 // for one user and place
+)
+
+// entry is a message that waits for a push. It holds no text, because the message may be edited or deleted.
+type entry struct {
+	id           id.Event
+	due, expires time.Time
+}
+
+// newEntry returns the entry for a message of the given age.
+func newEntry(message id.Event, age time.Duration, now time.Time) entry {
+	return entry{id: message, due: now.Add(max(unreadDelay-age, minDelay)), expires: now.Add(maxAge - age)}
+}
+
+// mailbox holds the messages that wait for a push to one user.
+type mailbox struct {
+	who     id.Identity
+	waiting map[string][]entry  // by place, oldest first
+	pushed  map[string]id.Event // the newest pushed message of each place, so that an edit repeats no push
+
+	attempted time.Time           // the last attempt to push
+	succeeded time.Time           // the last attempt that the server accepted
+	interval  time.Duration       // the time from the last push to the next, if the user reads nothing
+	positions map[string]id.Event // the user's read positions at the last push
+}
+
+func newMailbox(who id.Identity) *mailbox {
+	return &mailbox{who: who, waiting: map[string][]entry{}, pushed: map[string]id.Event{}}
+}
+
+// add inserts a message unless it is known. A full place drops a message from the middle, because the oldest messages
+// are due first and the newest stay unread longest.
+func (b *mailbox) add(place string, e entry) {
+	all := b.waiting[place]
+	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
+	if known || !e.id.After(b.pushed[place]) {
+		return
+	}
+	all = slices.Insert(all, i, e)
+	if len(all) > maxEntries {
+		all = slices.Delete(all, maxEntries/2, maxEntries/2+1)
+	}
+	b.waiting[place] = all
+}
+
+// prune removes the messages that were read or have expired, and returns how many have expired.
+func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
+	for place, all := range b.waiting {
+		read := readPosition(st, b.who, place)
+		for len(all) > 0 && !all[0].id.After(read) {
+			all = all[1:]
+		}
+		for len(all) > 0 && now.After(all[0].expires) {
+			all = all[1:]
+			expired++
+		}
+		b.waiting[place] = all
+		if len(all) == 0 {
+			delete(b.waiting, place)
+		}
+	}
+	return expired
+}
+
+// isDue reports whether a message is due and the user may get another push.
+func (b *mailbox) isDue(st *fsm.State, now time.Time) bool {
+	if now.Sub(b.attempted) < minInterval {
+		return false
+	}
+	for _, all := range b.waiting {
+		if slices.ContainsFunc(all, func(e entry) bool { return !now.Before(e.due) }) {
+			return now.Sub(b.succeeded) >= b.interval || b.hasReadSincePush(st)
+		}
+	}
+	return false
+}
+
+func (b *mailbox) hasReadSincePush(st *fsm.State) bool {
+	for place, at := range b.positions {
+		if readPosition(st, b.who, place).After(at) {
+			return true
+		}
+	}
+	return false
+}
+
+// isUnused reports whether the mailbox can be forgotten. The user's next push then starts with the shortest interval.
+func (b *mailbox) isUnused(now time.Time) bool {
+	return len(b.waiting) == 0 && now.Sub(b.attempted) > maxAge
+}
+
+// due returns the messages that have stayed unread long enough.
+func (b *mailbox) due(now time.Time) (refs []chathistory.Ref) {
+	for place, all := range b.waiting {
+		for _, e := range all {
+			if !now.Before(e.due) {
+				refs = append(refs, chathistory.Ref{Place: place, ID: e.id})
+			}
+		}
+	}
+	return refs
+}
+
+func (b *mailbox) remove(refs []chathistory.Ref) {
+	for _, ref := range refs {
+		b.waiting[ref.Place] = slices.DeleteFunc(b.waiting[ref.Place], func(e entry) bool { return e.id == ref.ID })
+	}
+}
+
+// recordPush removes the messages that the last attempt has covered, and sets the interval to the next push.
+func (b *mailbox) recordPush(st *fsm.State, covered []chathistory.Ref) {
+	b.remove(covered)
+	for _, ref := range covered {
+		b.pushed[ref.Place] = b.pushed[ref.Place].Max(ref.ID)
+	}
+	b.succeeded = b.attempted
+	if b.interval == 0 || b.hasReadSincePush(st) {
+		b.interval = minInterval
+	} else {
+		b.interval = min(2*b.interval, maxInterval)
+	}
+	b.positions = map[string]id.Event{}
+	for _, place := range st.Rooms().Reads(b.who) {
+		b.positions[place] = readPosition(st, b.who, place)
+	}
+}

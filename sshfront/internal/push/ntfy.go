@@ -1,0 +1,133 @@
+package push
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
+
+	"moniker/sshfront/lang"
+)
+
+const (
+	requestTimeout = 10 * time.Second
+	maxAnswerBytes = 64 << 10
+
+	title = "moniker" // without a title, ntfy's apps show the topic
+)
+
+type notification struct{ topic, text string }
+
+// ntfyClient publishes to one ntfy server, as https://docs.ntfy.sh/publish/#publish-as-json describes. The topic is in
+// the body, so it appears neither in errors nor in the logs of proxies. Users' text is only in the field "message",
+// because ntfy turns the other fields into headers.
+type ntfyClient struct {
+	url, token string
+	http       http.Client
+	limiter    limiter
+
+	logger       hclog.Logger
+	warnings     rate.Sometimes
+	sent, failed atomic.Int64
+}
+
+func newNtfyClient(c Config) *ntfyClient {
+	return &ntfyClient{
+		url: c.URL, token: c.Token, logger: c.Logger, warnings: rate.Sometimes{Interval: time.Minute},
+		http: http.Client{
+			Transport:     c.Transport,
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+	}
+}
+
+// answer is the result of a request. It has no text of the server, which might quote the topic.
+type answer struct {
+	accepted   bool
+	status     int // zero if the server did not answer
+	code       int // ntfy's own code, such as 42908 for the daily limit
+	retryAfter time.Duration
+}
+
+// explain returns why the push was not accepted.
+func (a answer) explain() *lang.Phrase {
+	switch {
+	case a.status == 0:
+		return lang.New("the ntfy server cannot be reached")
+	case a.status == http.StatusUnauthorized, a.status == http.StatusForbidden:
+		return lang.New("the ntfy server denies access (HTTP %d). An operator must check --push-token", a.status)
+	case a.status == http.StatusTooManyRequests:
+		return lang.New("the limit of the ntfy server is reached")
+	case a.status < http.StatusBadRequest, a.status == http.StatusNotFound, a.status == http.StatusMethodNotAllowed:
+		return lang.New("the answer is not from an ntfy server (HTTP %d). An operator must check --push", a.status)
+	}
+	return lang.New("the ntfy server has answered with HTTP %d", a.status)
+}
+
+// publish makes one request, and records its result in the limiter, the counters and the log.
+func (c *ntfyClient) publish(ctx context.Context, n notification) error {
+	a, err := c.post(ctx, n)
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	c.limiter.record(a, time.Now())
+	if a.accepted {
+		c.sent.Add(1)
+		return nil
+	}
+	c.failed.Add(1)
+	detail := []any{"code", a.code}
+	if err != nil {
+		detail = []any{"error", err}
+	}
+	c.warnings.Do(func() { c.logger.Warn("cannot push: "+a.explain().Error(), detail...) })
+	return a.explain()
+}
+
+func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var body bytes.Buffer
+	encoder := json.NewEncoder(&body)
+	encoder.SetEscapeHTML(false) // an escaped < has six bytes, and ntfy reads only 8 KiB of JSON
+	if err := encoder.Encode(map[string]string{"topic": n.topic, "title": title, "message": n.text}); err != nil {
+		return answer{}, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+"/", &body)
+	if err != nil {
+		return answer{}, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	response, err := c.http.Do(request)
+	if err != nil {
+		return answer{}, err
+	}
+	defer response.Body.Close()
+	return readAnswer(response), nil
+}
+
+// readAnswer interprets a response. A web page with status 200, such as a proxy's login form, is a failure.
+func readAnswer(response *http.Response) answer {
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes)) // the status is the answer, even if the body is cut
+	var fault struct{ Code int }
+	_ = json.Unmarshal(body, &fault) // a proxy's answer has no code
+	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
+	isPage := bytes.HasPrefix(bytes.TrimSpace(body), []byte("<"))
+	return answer{
+		accepted:   response.StatusCode == http.StatusOK && !isPage,
+		status:     response.StatusCode,
+		code:       fault.Code,
+		retryAfter: time.Duration(seconds) * time.Second,
+	}
+}

@@ -1,0 +1,133 @@
+package push
+
+import (
+	"runtime"
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/fsm/turn"
+	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/mention"
+)
+
+const (
+	eventsPerRead  = 1024
+	membersPerLock = 100
+)
+
+// Feed provides the applied events. See host.Feed.
+type Feed interface {
+	Head() uint64
+	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
+}
+
+// scanner sorts the messages that a leader applies into the mailboxes of their recipients.
+type scanner struct {
+	view      func(func(*fsm.State))
+	feed      Feed
+	cursor    uint64
+	last      id.Event // the event at the cursor
+	mailboxes map[id.Identity]*mailbox
+}
+
+// newScanner returns a scanner that has scanned the recent messages in memory.
+func newScanner(view func(func(*fsm.State)), feed Feed) *scanner {
+	s := &scanner{view: view, feed: feed, mailboxes: map[id.Identity]*mailbox{}}
+	s.scanHistory()
+	return s
+}
+
+// scan handles the messages that were posted or edited since the last call.
+func (s *scanner) scan() {
+	for head := s.feed.Head(); s.cursor < head; {
+		events, next, skipped := s.feed.Next(s.cursor, eventsPerRead)
+		if skipped > 0 || len(events) == 0 {
+			s.scanHistory()
+			return
+		}
+		s.cursor = next
+		s.last = events[len(events)-1].ID
+		byPlace := map[string][]history.Message{}
+		for i := range events {
+			if e := &events[i]; e.Kind == turn.Said || e.Kind == turn.Amended {
+				byPlace[e.Place] = append(byPlace[e.Place], mention.MessageOf(s.view, e))
+			}
+		}
+		for place, messages := range byPlace {
+			s.distribute(place, messages)
+		}
+	}
+}
+
+// scanHistory handles the messages in memory that follow the last scanned event, and moves the cursor to the head of
+// the feed. The feed may then repeat a message, which a mailbox ignores.
+func (s *scanner) scanHistory() {
+	after := s.last
+	var places []string
+	s.view(func(st *fsm.State) {
+		places = st.History().Keys()
+		s.cursor = s.feed.Head()
+		s.last = archival.End(st.Applied())
+	})
+	for _, place := range places {
+		messages := fsm.Query(s.view, func(st *fsm.State) []history.Message { return st.History().After(place, after) })
+		s.distribute(place, slices.Clone(messages))
+	}
+}
+
+// distribute adds the recent messages of a place to the mailboxes of the users to whom they are addressed. It
+// overwrites the slice.
+func (s *scanner) distribute(place string, messages []history.Message) {
+	now := time.Now()
+	clock := fsmtime.ToTime(fsm.Query(s.view, (*fsm.State).Clock))
+	age := func(m *history.Message) time.Duration { return max(0, clock.Sub(fsmtime.ToTime(m.Wall))) }
+	messages = slices.DeleteFunc(messages, func(m history.Message) bool { return age(&m) > maxAge })
+	if len(messages) == 0 {
+		return
+	}
+	for _, who := range s.subscribers(place) {
+		var rule mention.Rule
+		var read id.Event
+		s.view(func(st *fsm.State) {
+			rule = ruleOf(s.view, st, who)
+			read = readPosition(st, who, place)
+		})
+		for i := range messages {
+			if m := &messages[i]; m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
+				s.mailboxOf(who).add(place, newEntry(m.ID, age(m), now))
+			}
+		}
+		runtime.Gosched() // Sessions must not wait for the scan of a large room.
+	}
+}
+
+// subscribers returns the users in a place who get pushes.
+func (s *scanner) subscribers(place string) (all []id.Identity) {
+	one, other, direct := room.Partners(place)
+	members := []id.Identity{one, other}
+	if !direct {
+		s.view(func(st *fsm.State) { members = st.Rooms().Crowd(place) })
+	}
+	for some := range slices.Chunk(members, membersPerLock) {
+		s.view(func(st *fsm.State) {
+			for _, who := range some {
+				if topicOf(st, who) != "" {
+					all = append(all, who)
+				}
+			}
+		})
+	}
+	return all
+}
+
+func (s *scanner) mailboxOf(who id.Identity) *mailbox {
+	if s.mailboxes[who] == nil {
+		s.mailboxes[who] = newMailbox(who)
+	}
+	return s.mailboxes[who]
+}

@@ -1,0 +1,44 @@
+package texts
+
+import (
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/profile"
+	"moniker/sshfront/lang"
+)
+
+// IsOpenRoom reports whether a place is a room that is not private.
+func IsOpenRoom(st *fsm.State, place string) bool {
+	r, exists := st.Rooms().Room(place)
+	return exists && !r.Private
+}
+
+// Notification describes a mention or direct message on a desktop or phone. Without the text, it names the author, and
+// the room only if it is open.
+func Notification(l lang.Lang, place string, m *history.Message, isOpen, withText bool) string {
+	switch {
+	case withText && m.To != "":
+		return "[" + m.Nick + "] " + m.Text
+	case withText:
+		return place + " " + m.Nick + ": " + m.Text
+	case m.To != "":
+		return l.Text("%s has sent you a direct message.", m.Nick)
+	case isOpen:
+		return l.Text("%s has mentioned you in %s.", m.Nick, place)
+	}
+	return l.Text("%s has mentioned you in a private room.", m.Nick)
+}
+
+// PushStopped returns the notice for a user whose push topic was revoked, or "" for other users.
+func PushStopped(l lang.Lang, prefs profile.Row) string {
+	value, wanted := prefs.Own(profile.Push)
+	if !wanted || prefs.PushTopic != "" {
+		return ""
+	}
+	return l.Text("Push has stopped, because a key of yours was removed. For a new address: /set push %s", value)
+}
+
+// NoPush explains that a node was started without an ntfy server.
+func NoPush(l lang.Lang, node string) string {
+	return l.Text("Push is not set up on %s. An operator can start it with --push URL.", node)
+}
