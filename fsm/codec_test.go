@@ -70,7 +70,7 @@ func sampleCommands() []Command {
 		ForgetPerson{"SHA256:b", "SHA256:a"}, ForgetSelf{s, 71}, DeleteRoom{"#r", true, "SHA256:a"},
 		DeleteMessage{s, 71, "#r", id.Event{Index: 9, Sub: 2}, 5, "SHA256:a", "alice", "SHA256:b", "bob"},
 		DisallowKey{"SHA256:k", "SHA256:a"}, JoinTeam{n, "SHA256:a", "SHA256:b"}, LeaveTeam{"SHA256:a", "SHA256:b"},
-		SetDefaultRoom{"#r", [2]string{"r", "s"}, true, "SHA256:a"},
+		SetDefaultRoom{"#r", [2]string{"r", "s"}, true, "SHA256:a"}, SetPush{s, 9, "on", "topic"},
 	}
 }
 
@@ -187,6 +187,8 @@ func newestSampleState(t testing.TB) *State {
 	st.mustApply(78, Allow{Identity: alice})
 	raiseSampleFromLevel3(st, Newest)
 	st.mustApply(78, defaultRoomCommand("#announce", true))
+	s := sessionID(78, 9)
+	st.mustApply(78, SetPush{s, st.attach(s, "SHA256:carol", nick("carol")).Token, profile.On, "topic"})
 	return st.s
 }
 
@@ -323,9 +325,9 @@ func TestWireEnumValuesAreStable(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 84)
+	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 85)
 	pin("codes", int(OK), int(NoForget), 48)
-	pin("sections", int(table.Meta), int(table.InheritedKeys), 51)
+	pin("sections", int(table.Meta), int(table.PushTopics), 52)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.DefaultCleared), 64)
 	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

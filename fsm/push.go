@@ -44,6 +44,7 @@ func (c SetPush) run(t *tx) Answer {
 	case !ok:
 		return a
 	case c.Value == "" || c.Value == profile.Off:
+		c.Value = ""
 		t.profiles.SetPush(t.Turn, s.Identity, "", "")
 	case !d.Allows(c.Value) || c.Topic == "":
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: "push cannot be this"}}

@@ -490,6 +490,8 @@ func (g *logGenerator) randomBotCommand(s id.Session) Command {
 // randomProfileCommand returns a random command that changes a user's profile or presence.
 func (g *logGenerator) randomProfileCommand(s id.Session, k int) Command {
 	switch {
+	case k < 49 && g.s.Level() >= 5 && g.oneIn(3):
+		return SetPush{s, g.randomToken(s), []string{profile.On, profile.Text, profile.Off}[g.intN(3, "value")], s.Short()}
 	case k < 49 && g.s.Level() >= 3 && g.oneIn(3):
 		return SetOwn{s, g.randomToken(s), profile.Private, []string{"", profile.Registered, profile.Known}[g.intN(3, "value")]}
 	case k < 49:
