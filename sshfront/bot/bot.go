@@ -100,6 +100,7 @@ func Run(ctx context.Context, node *session.Host, client *session.Client, ch Cha
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b.state.slash.hostKeys = ch.HostKeys
+	b.state.slash.server = ch.Server
 	b.in = b.readRequests(ctx.Done())
 	err := b.serve(ctx)
 	var end exitError

@@ -2,6 +2,7 @@ package bot
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
 )
@@ -27,6 +29,7 @@ func (j *requestJob) changeName() (requestPlan, error) {
 // slashCommandState carries state from one slash command to the next, as a terminal does.
 type slashCommandState struct {
 	hostKeys      func() chat.HostKeys // may be nil
+	server        context.Context      // canceled when the server is stopping
 	searchCursor  *search.Recall
 	historyCursor *chat.Bookmark
 }
@@ -88,6 +91,8 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		return requestPlan{}, refusal{eventRefused, out.Answer}
 	case out.Code != "":
 		return requestPlan{}, refusal{eventRefused, "Type a code at a terminal, because it changes who you are."}
+	case out.TryDesktop:
+		return j.testPush()
 	case out.Raw != nil:
 		out.Shown = []chathistory.Said{{Place: c.Place, Message: *out.Raw}}
 		if row, found := j.user.Client().Past().Find("", out.Raw.ID); found { // An ID may name a message of another place.
@@ -95,6 +100,20 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		}
 	}
 	return j.planFromOutcome(line, out), nil
+}
+
+// testPush implements /notify test, which does nothing if the user has push off.
+func (j *requestJob) testPush() (requestPlan, error) {
+	client := j.user.Client()
+	test := host.PushTest(client, client.Lang())
+	if test == nil {
+		return requestPlan{}, nil
+	}
+	text, ok := test(j.state.slash.server)
+	if !ok {
+		return requestPlan{}, refusal{eventRefused, text}
+	}
+	return requestPlan{doneText: func() string { return text }}, nil
 }
 
 // planFromOutcome converts the outcome of an accepted slash command to a requestPlan.

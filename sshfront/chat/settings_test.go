@@ -85,7 +85,7 @@ func TestSlashSetRefusesInvalidValues(t *testing.T) {
 		"/set zone Atlantis":               "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 		"/set bio " + chineseText(201):     "bio can have at most 200 characters. Yours has 201.",
 		"/set pronouns " + chineseText(31): "pronouns can have at most 30 characters. Yours has 31.",
-		"/set volume 11":                   "There is no preference volume. The preferences are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
+		"/set volume 11":                   "There is no preference volume. The preferences are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, push, private, pronouns and bio.",
 		"/set zone ../../../etc/passwd":    "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
 		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
@@ -159,7 +159,7 @@ func TestCompletionOffersSettingNamesAndValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, c := range []struct{ before, word, want string }{
-		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji keywords desktop preview title private pronouns bio"},
+		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji keywords desktop preview title push private pronouns bio"},
 		{"/set ", "C", "clock colour"},
 		{"/set bell ", "", "on mentions off"},
 		{"/set theme ", "d", "dark"},

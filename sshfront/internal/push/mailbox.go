@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/chathistory"
 )
@@ -23,12 +24,13 @@ const (
 // entry is a message that waits for a push. It holds no text, because the message may be edited or deleted.
 type entry struct {
 	id           id.Event
+	author       id.Identity
 	due, expires time.Time
 }
 
 // newEntry returns the entry for a message of the given age.
-func newEntry(message id.Event, age time.Duration, now time.Time) entry {
-	return entry{id: message, due: now.Add(max(unreadDelay-age, minDelay)), expires: now.Add(maxAge - age)}
+func newEntry(m *history.Message, age time.Duration, now time.Time) entry {
+	return entry{id: m.ID, author: m.From, due: now.Add(max(unreadDelay-age, minDelay)), expires: now.Add(maxAge - age)}
 }
 
 // mailbox holds the messages that wait for a push to one user.
@@ -47,8 +49,8 @@ func newMailbox(who id.Identity) *mailbox {
 	return &mailbox{who: who, waiting: map[string][]entry{}, pushed: map[string]id.Event{}}
 }
 
-// add inserts a message unless it is known. A full place drops a message from the middle, because the oldest messages
-// are due first and the newest stay unread longest.
+// add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
+// which stay unread longest. It drops one from the middle, and prefers one by the author who is filling the place.
 func (b *mailbox) add(place string, e entry) {
 	all := b.waiting[place]
 	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
@@ -57,7 +59,9 @@ func (b *mailbox) add(place string, e entry) {
 	}
 	all = slices.Insert(all, i, e)
 	if len(all) > maxEntries {
-		all = slices.Delete(all, maxEntries/2, maxEntries/2+1)
+		drop := maxEntries / 2
+		drop += max(0, slices.IndexFunc(all[drop:maxEntries], func(other entry) bool { return other.author == e.author }))
+		all = slices.Delete(all, drop, drop+1)
 	}
 	b.waiting[place] = all
 }

@@ -99,7 +99,7 @@ func (s *scanner) distribute(place string, messages []history.Message) {
 		})
 		for i := range messages {
 			if m := &messages[i]; m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
-				s.mailboxOf(who).add(place, newEntry(m.ID, age(m), now))
+				s.mailboxOf(who).add(place, newEntry(m, age(m), now))
 			}
 		}
 		runtime.Gosched() // Sessions must not wait for the scan of a large room.

@@ -1,0 +1,179 @@
+package push_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/session"
+)
+
+const more = "\nMore messages wait for you."
+
+func TestUnreadMentionIsPushedOnceAfterDelay(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.Post("bob", "ops", "for nobody")
+		at := f.Post("bob", "ops", "alice: db2 is dwon")
+		f.expectWithin(30 * time.Second)
+		f.expectWithin(2*time.Second, "#ops bob: alice: db2 is dwon")
+		f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "alice: db2 is down"})
+		f.expectWithin(20 * time.Minute)
+		f.AssertEqual("sent", f.server.Srv.Counts().PushesSent, int64(1))
+	})
+}
+
+func TestEditThatAddsMentionIsPushed(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		at := f.Post("bob", "ops", "alcie: look")
+		f.expectWithin(time.Minute)
+		f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "alice: look"})
+		f.expectWithin(time.Minute, "#ops bob: alice: look")
+	})
+}
+
+func TestPushHasPrivateDetailsOnlyOnRequest(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#spare", On: true})
+		post := func() {
+			f.Post("bob", "ops", "alice: one")
+			f.Post("bob", "spare", "alice: two")
+			f.ApplyAsUser("carol", fsm.Post{To: "alice", Text: "three\n[bob] four"})
+		}
+		post()
+		f.expectWithin(time.Minute, "[carol] three [bob] four\n#spare bob: alice: two\n#ops bob: alice: one")
+		post()
+		f.WaitIdle()
+		f.subscribe("alice", "on")
+		f.expectWithin(time.Minute, "carol has sent you a direct message.\nbob has mentioned you in a private room.\nbob has mentioned you in #ops.")
+		f.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Lang, Value: "zh"})
+		f.Post("bob", "ops", "alice: one")
+		f.expectWithin(2*time.Minute, "bob 在 #ops 提到了你。")
+	})
+}
+
+func TestMessageAndRightsAreCheckedBeforeEachPush(t *testing.T) {
+	alice := testkey.ID("alice")
+	for name, change := range map[string]func(*fixture, id.Event){
+		"read":     func(f *fixture, at id.Event) { f.markRead("#ops", at) },
+		"deleted":  func(f *fixture, at id.Event) { f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at}) },
+		"edited":   func(f *fixture, at id.Event) { f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "done"}) },
+		"erased":   func(f *fixture, _ id.Event) { f.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("bob")}) },
+		"kicked":   func(f *fixture, _ id.Event) { f.ApplyAsUser("bob", fsm.RoomKick{Room: "#ops", Who: alice}) },
+		"banned":   func(f *fixture, _ id.Event) { f.ApplyAdmin(fsm.Ban{What: ban.Out, Subject: string(alice)}) },
+		"unlisted": func(f *fixture, _ id.Event) { f.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1)) },
+		"ignored":  func(f *fixture, _ id.Event) { f.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("bob"), On: true}) },
+		"off":      func(f *fixture, _ id.Event) { f.subscribe("alice", "off") },
+		"silenced": func(f *fixture, _ id.Event) {
+			f.ApplyAsUser("alice", fsm.SetNotify{Room: "#ops", Level: profile.NotifyNothing})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.answerWith(refuseWith(503))
+				at := f.Post("bob", "ops", "alice: look")
+				f.expectWithin(time.Minute, "#ops bob: alice: look")
+				change(f, at)
+				f.expectWithin(16 * time.Minute)
+				f.AssertEqual("dropped", f.server.Srv.Counts().PushesDropped, int64(0))
+			})
+		})
+	}
+}
+
+func TestStormOf500AlertsMakesFewPushes(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Keywords, Value: "firing"})
+		for i := range 500 {
+			f.Post("bob", "ops", fmt.Sprint("FIRING ", i))
+			if i == 250 {
+				f.Post("carol", "ops", "alice: call me")
+			}
+			f.Wait(100 * time.Millisecond)
+		}
+		f.expectWithin(20*time.Minute, "#ops bob: FIRING 9"+more, "#ops bob: FIRING 499\n#ops carol: alice: call me"+more)
+	})
+}
+
+func TestPushesSlowDownUntilUserReads(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		mentionFor := func(minutes int) []request {
+			for range minutes {
+				f.Post("bob", "ops", "alice: again")
+				f.Wait(time.Minute)
+			}
+			return f.requestsWithin(0)
+		}
+		first := mentionFor(24)
+		f.AssertEqual("intervals", intervals(first), "[1m0s 2m0s 4m0s 8m0s 8m0s]")
+		f.markRead("#spare", f.Post("bob", "spare", "another room"))
+		f.AssertEqual("after reading", intervals(append(first[len(first)-1:], mentionFor(4)...)), "[1m0s 1m0s 2m0s]")
+		f.Wait(16 * time.Minute)
+		f.AssertEqual("after a quiet period", intervals(mentionFor(2)), "[1m0s]")
+	})
+}
+
+func TestMentionThatLeftMemoryIsPushed(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.Post("carol", "ops", "alice: look")
+		f.PostNumberedLines(30)
+		f.expectWithin(time.Minute, "#ops carol: alice: look")
+	})
+}
+
+func TestMentionThatFeedLostIsPushed(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.Cluster.FallBehind()
+		f.Post("carol", "ops", "alice: look")
+		f.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
+		f.expectWithin(time.Minute, "#ops carol: alice: look")
+	})
+}
+
+func TestOnlyLeaderWithMajorityPushesAndLooksBack(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.setHealth("n2", session.Serving)
+		f.Post("bob", "ops", "alice: too old")
+		f.Cluster.AdvanceAndRenew(2 * id.Minute)
+		f.Post("carol", "ops", "alice: recent")
+		f.Cluster.AdvanceAndRenew(14 * id.Minute)
+		f.expectWithin(time.Minute)
+		f.setHealth("n1", session.Waiting)
+		f.expectWithin(time.Minute)
+		f.setHealth("n1", session.Serving)
+		f.expectWithin(7*time.Second, "#ops carol: alice: recent")
+
+		f.setHealth("", session.Waiting)
+		f.Wait(5 * time.Second)
+		f.setHealth("n1", session.Serving)
+		f.expectWithin(5 * time.Minute)
+	})
+}
+
+func TestSetPushShowsAddressOnlyToItsUser(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		alice, bob := f.server.LogIn("alice"), f.server.LogIn("bob")
+		bob.Type("/register\r/set push on\r")
+		bob.WaitForText("https://ntfy.example.org/")
+		alice.Type("/whois bob\r/msg bob hello\r")
+		pushes := f.requestsWithin(time.Minute)
+		if len(pushes) != 1 || len(pushes[0].fields["topic"]) < 26 {
+			f.Fatalf("want one push to a long topic, got %v", pushes)
+		}
+		topic := pushes[0].fields["topic"]
+		bob.WaitForText(topic)
+		alice.AssertNotShown(topic)
+		_, export, _ := f.server.Exec("bob", "export")
+		if !strings.Contains(export, `"push":"on"`) || strings.Contains(export+f.log.String(), topic) {
+			f.Errorf("the export must have the preference, and neither it nor the log the topic:\n%s%s", export, f.log.String())
+		}
+	})
+}
