@@ -160,7 +160,7 @@ func serveWithFlags(ctx context.Context, c config.Config, s Streams, token strin
 		return err
 	}
 	if fd == 0 {
-		c.ReadSecretFromEnv()
+		c.ReadSecretsFromEnv()
 	} else {
 		c.Stderr = nil // the demo that started this node reads the log file instead
 		var stop func()

@@ -41,6 +41,7 @@ type nodeDeps struct {
 	clock           cluster.Clock
 	ssh             net.Listener        // SSH listener; if nil, it is opened once the node admits users
 	secret          config.SharedSecret // the cluster's shared secret; may be zero
+	pushToken       string              // access token for the server of --push; may be empty
 	metrics         *metrics.Exporter
 	metricsListener net.Listener // nil unless --metrics is set
 	out             *nodelog.Reporter
@@ -106,6 +107,10 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	if err != nil {
 		return err
 	}
+	pushToken, err := c.LoadPushToken(r, out.Log)
+	if err != nil {
+		return err
+	}
 	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
@@ -126,7 +131,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	defer network.Close()
 	p := nodeDeps{
 		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
-		out: out, log: out.Log,
+		pushToken: pushToken, out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
 	if err != nil {

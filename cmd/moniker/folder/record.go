@@ -74,6 +74,9 @@ type Further struct {
 	Secret    string `json:"secret,omitempty"`    // location of the shared secret in the form @FILE; never the secret itself
 	LogLevel  string `json:"log_level,omitempty"` // minimum log level; empty means "info"
 	ProxyFrom string `json:"proxy_from,omitempty"`
+
+	Push      string `json:"push,omitempty"`       // URL of the ntfy server, without a final slash; empty disables pushes
+	PushToken string `json:"push_token,omitempty"` // location of the access token in the form @FILE; never the token itself
 }
 
 // formatVersion returns the data directory format that the record's feature level requires.

@@ -33,6 +33,9 @@ type Config struct {
 	Peers         string        // comma-separated addresses of all voters; "off" clears the list. If set, saved options other than Name are ignored
 	Secret        string        // @FILE that contains the cluster's shared secret; "off" clears it
 	SecretText    string        // the shared secret as text instead of a file; never saved
+	Push          string        // URL of the ntfy server for pushes; "off" disables them
+	PushToken     string        // @FILE that contains the access token for the ntfy server; "off" clears it
+	PushTokenText string        // the access token as text instead of a file; never saved
 	Init          bool          // bootstrap a cluster if the data directory is new
 	InitWait      time.Duration // how long to listen for an existing cluster before bootstrapping; zero skips the check
 	Join          string        // comma-separated addresses of nodes in the cluster to join; an existing member uses them to find its peers

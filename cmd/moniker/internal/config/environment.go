@@ -19,7 +19,9 @@ import (
 
 // Getenv returns the value of an environment variable, trimmed of the whitespace and quotes that an environment file
 // may leave around it.
-func Getenv(name string) string { return strings.Trim(os.Getenv(name), " \t\r\n\"'") }
+func Getenv(name string) string { return trimValue(os.Getenv(name)) }
+
+func trimValue(value string) string { return strings.Trim(value, " \t\r\n\"'") }
 
 // envVarName returns the name of an option's environment variable.
 func envVarName(flag string) string {
@@ -27,10 +29,10 @@ func envVarName(flag string) string {
 }
 
 // ReadEnvironment sets flags from their environment variables if they are absent or empty on the command line. It
-// ignores the flags in skipFlags. It also ignores --token and --secret, because their variables may hold the secret
+// ignores the flags in skipFlags. It also ignores the flags of secrets, because their variables may hold the secret
 // itself, which the flags do not accept.
 func ReadEnvironment(flags *pflag.FlagSet, skipFlags ...string) (err error) {
-	skipFlags = append(skipFlags, "help", "token", "secret")
+	skipFlags = slices.Concat(skipFlags, secretFlags(), []string{"help"})
 	flags.VisitAll(func(f *pflag.Flag) {
 		value := Getenv(envVarName(f.Name))
 		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(skipFlags, f.Name) {
@@ -98,8 +100,8 @@ func UnknownEnvWarnings(flags *pflag.FlagSet, environment []string) (warnings []
 
 // unknownEnvHint suggests a replacement for an unknown environment variable.
 func unknownEnvHint(name string, known []string) string {
-	for _, secret := range []string{"MONIKER_SECRET", "MONIKER_TOKEN"} {
-		if strings.HasPrefix(name, secret+"_") {
+	for _, flag := range secretFlags() {
+		if secret := envVarName(flag); strings.HasPrefix(name, secret+"_") {
 			return "To name a file: " + secret + "=@FILE"
 		}
 	}

@@ -24,6 +24,7 @@ type persistentOption struct {
 	flag     string
 	given    *string // points to the option's field in Config; if that field is empty, the saved value is used
 	saved    *string // points to the field in the saved record
+	literal  *string // for a secret, points to the field in Config that holds the secret itself; otherwise nil
 	usage    string
 	check    func(flag, value string) error // validates the value; if nil, any value is accepted
 	optional bool                           // the value "off" clears the option
@@ -31,6 +32,10 @@ type persistentOption struct {
 	list     bool                           // the option is repeatable and takes comma-separated values
 	hidden   bool
 }
+
+func (o persistentOption) isSecret() bool { return o.literal != nil }
+
+func (o persistentOption) hasLiteral() bool { return o.isSecret() && *o.literal != "" }
 
 // persistentOptions returns all options that are saved in the data directory, bound to the fields of c and r. A new
 // option needs a field in Config, a field in folder.Further and a row here.
@@ -48,12 +53,16 @@ func persistentOptions(c *Config, r *folder.Record) []persistentOption {
 			usage: "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; \"off\" clears it"},
 		{flag: "peers", given: &c.Peers, saved: &r.Peers, check: checkPeers, optional: true, list: true,
 			usage: "HOST:PORT of all voters, including this node, separated by commas; the node joins their cluster or bootstraps it with them; \"off\" clears it"},
-		{flag: "secret", given: &c.Secret, saved: &r.Secret, check: checkSecretOption, optional: true,
+		{flag: "secret", given: &c.Secret, saved: &r.Secret, literal: &c.SecretText, check: clusterSecret.check, optional: true,
 			usage: "@FILE with the secret that the nodes of --peers share, or put the secret itself in MONIKER_SECRET; \"off\" clears it"},
 		{flag: "proxy-from", given: &c.ProxyFrom, saved: &r.ProxyFrom, check: checkProxyNetworks, optional: true, list: true,
 			usage: "addresses or networks of load balancers, which must send a PROXY header (v1 or v2); \"off\" clears it"},
 		{flag: "metrics", given: &c.Metrics, saved: &r.Metrics, check: checkAddress, optional: true,
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; \"off\" clears it"},
+		{flag: "push", given: &c.Push, saved: &r.Push, check: checkPushURL, optional: true,
+			usage: "URL of the ntfy server that pushes unread mentions to users' phones, the same on all nodes; \"off\" clears it"},
+		{flag: "push-token", given: &c.PushToken, saved: &r.PushToken, literal: &c.PushTokenText, check: pushToken.check, optional: true,
+			usage: "@FILE with an access token for the server of --push, or put the token itself in MONIKER_PUSH_TOKEN; \"off\" clears it"},
 		{flag: "log-format", given: &c.LogFormat, saved: &r.LogFormat, check: checkLogFormat,
 			usage: "format of the log: text or json"},
 		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
@@ -108,7 +117,7 @@ func CheckPlaceholders(prev, r folder.Record) (warnings []string, err error) {
 	before := persistentOptions(new(Config), &prev)
 	for i, o := range persistentOptions(new(Config), &r) {
 		switch err := cli.CheckPlaceholder("--"+o.flag, *o.saved); {
-		case err == nil || o.flag == "secret": // skip --secret, because a placeholder in its path already causes an error when the file is read at startup
+		case err == nil || o.isSecret(): // skip a secret, because a placeholder in its path already causes an error when the file is read at startup
 		case *o.saved == *before[i].saved:
 			warnings = append(warnings, err.Error())
 		default:
@@ -120,8 +129,10 @@ func CheckPlaceholders(prev, r folder.Record) (warnings []string, err error) {
 
 // ApplyOptions returns a copy of r, overridden by the options that are set in c.
 func (c Config) ApplyOptions(r folder.Record) folder.Record {
-	c.Secret = c.savedSecretOption()
 	for _, o := range persistentOptions(&c, &r) {
+		if o.isSecret() {
+			*o.given = secretToSave(*o.given, *o.literal)
+		}
 		*o.saved = cmp.Or(*o.given, *o.saved)
 		if o.optional && *o.saved == offValue {
 			*o.saved = ""
@@ -130,6 +141,7 @@ func (c Config) ApplyOptions(r folder.Record) folder.Record {
 			*o.saved = abs
 		}
 	}
+	r.Push = strings.TrimRight(r.Push, "/")
 	if r.LogFormat == "text" {
 		r.LogFormat = ""
 	}
@@ -150,8 +162,10 @@ func CommandLine(dir string, r folder.Record) string {
 // RedactedArgs returns command-line arguments that are equivalent to c. A secret or token is replaced with @FILE.
 func (c Config) RedactedArgs() string {
 	r := c.ApplyOptions(folder.Record{})
-	if c.SecretText != "" {
-		r.Secret = "@FILE"
+	for _, o := range persistentOptions(&c, &r) {
+		if o.hasLiteral() {
+			*o.saved = "@FILE"
+		}
 	}
 	line := strings.TrimPrefix(CommandLine(c.Dir, r), "moniker ")
 	if c.Init {

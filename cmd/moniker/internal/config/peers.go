@@ -78,7 +78,7 @@ func (c Config) DroppedOptions(prev, r folder.Record) (all []string) {
 	}
 	current := persistentOptions(&c, &r)
 	for i, o := range persistentOptions(new(Config), &prev) {
-		if c.HasPeers() && *o.saved != "" && *current[i].given == "" && *current[i].saved != *o.saved && o.flag != "advertise-peer" && o.flag != "secret" {
+		if c.HasPeers() && *o.saved != "" && *current[i].given == "" && *current[i].saved != *o.saved && o.flag != "advertise-peer" && !current[i].hasLiteral() {
 			all = append(all, "--"+o.flag+" "+cli.QuoteArg(*o.saved))
 		}
 	}

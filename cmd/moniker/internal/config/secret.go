@@ -1,9 +1,7 @@
 package config
 
 import (
-	"errors"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -13,63 +11,16 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
-	"moniker/sshfront/plain"
 	"moniker/transport"
 )
 
 const (
-	minSecretLen      = 32 // minimum length of the shared secret, in characters
-	maxSecretFileSize = 4 << 10
+	minSecretLen = 32 // minimum length of the shared secret, in characters
 
 	generateSecretHint = "To create one, once for all nodes: head -c 32 /dev/urandom | base64"
 )
 
-// checkSecretOption checks that the value of --secret has the form @FILE. Its errors never include the value, which
-// may be the secret itself.
-func checkSecretOption(flag, value string) error {
-	if !strings.HasPrefix(value, "@") || value == "@" {
-		return clierror.Usage(flag+" requires a file: "+flag+" @FILE.",
-			"Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
-	}
-	if _, err := os.Stat(cli.ExpandPath(value[1:])); err != nil && mayBeSecret(value) {
-		return clierror.Usage("the secret begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", generateSecretHint)
-	}
-	return nil
-}
-
-// mayBeSecret reports whether the name of an unreadable file might really be a secret that was passed by mistake, in
-// which case errors must not show it. A name whose parent directory exists is assumed to be a path.
-func mayBeSecret(name string) bool {
-	dir := filepath.Dir(cli.ExpandPath(strings.TrimPrefix(name, "@")))
-	if _, err := os.Stat(dir); err == nil && dir != filepath.Dir(dir) { // ignore "." and "/", which always exist
-		return false
-	}
-	return len(name) >= minSecretLen && !cli.LooksLikePath(name)
-}
-
-// ReadSecretFromEnv sets the secret from MONIKER_SECRET, unless c.Secret is already set.
-func (c *Config) ReadSecretFromEnv() {
-	switch value := Getenv("MONIKER_SECRET"); {
-	case c.Secret != "":
-	case value == offValue || strings.HasPrefix(value, "@"):
-		c.Secret = value
-	default:
-		c.SecretText = value
-	}
-}
-
-// savedSecretOption returns the value of --secret to save in the data directory. A file path is made absolute. A
-// literal secret yields "off", because it is never saved.
-func (c Config) savedSecretOption() string {
-	if c.SecretText != "" {
-		return offValue
-	}
-	path, isFile := strings.CutPrefix(c.Secret, "@")
-	if path, err := filepath.Abs(cli.ExpandPath(path)); isFile && err == nil {
-		return "@" + path
-	}
-	return c.Secret
-}
+var clusterSecret = secretKind{noun: "secret", variable: "MONIKER_SECRET", hint: generateSecretHint}
 
 // SharedSecret is the secret that the nodes share.
 type SharedSecret struct {
@@ -106,26 +57,11 @@ func (c Config) LoadSecret(r folder.Record, log hclog.Logger) (SharedSecret, err
 
 // readSecret reads the secret. It returns the zero value if there is none.
 func (c Config) readSecret(r folder.Record) (SharedSecret, error) {
-	path, isFile := strings.CutPrefix(r.Secret, "@")
-	switch {
-	case c.SecretText != "":
-		return parseSecret(c.SecretText, "MONIKER_SECRET")
-	case !isFile:
-		return SharedSecret{}, nil
+	text, source, err := clusterSecret.read(c.SecretText, r.Secret)
+	if err != nil || source == "" {
+		return SharedSecret{}, err
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return SharedSecret{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
-	}
-	defer file.Close()
-	text, err := plain.Read(file, maxSecretFileSize)
-	if errors.As(err, new(plain.UnreadableError)) { // replace the error, because it quotes a line of the secret
-		err = errors.New("it is neither UTF-8 nor UTF-16 text")
-	}
-	if err != nil {
-		return SharedSecret{}, clierror.Usage(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+generateSecretHint)
-	}
-	return parseSecret(text, cli.Path(path))
+	return parseSecret(text, source)
 }
 
 var (
