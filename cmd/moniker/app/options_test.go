@@ -199,7 +199,7 @@ func TestEveryServeOptionHasEnvVar(t *testing.T) {
 	serve, _, _ := Tree().Find([]string{"serve"})
 	want := map[string]string{}
 	serve.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Hidden || f.Name == "token" || f.Name == "secret" {
+		if f.Hidden || f.Name == "token" || f.Name == "secret" || f.Name == "push-token" {
 			return
 		}
 		want[f.Name] = map[string]string{"string": "x", "list": "x", "bool": "true"}[f.Value.Type()]

@@ -78,12 +78,14 @@ func TestErrorsNeverRevealSecrets(t *testing.T) {
 	token, err := transport.NewJoinToken(rand.Reader)
 	must(t, err)
 	node := "serve --dir n1 --name n1 --ssh " + ports.FreeAddr(t) + " --peer " + ports.FreeAddr(t) + " --join " + ports.FreeAddr(t) + " --token @none "
-	for _, secret := range []string{token.Text(), cmdtest.Secret, "Ab/" + cmdtest.Secret[3:], strings.Repeat("5f1c0e7a", 4)} {
+	for _, secret := range []string{token.Text(), cmdtest.Secret, "Ab/" + cmdtest.Secret[3:], strings.Repeat("5f1c0e7a", 4), "tk_0123456789abcdefghijklmnopqrs"} {
 		must(t, os.WriteFile("latin1", []byte(secret+"\xa7\n"), 0o600))
 		for _, words := range []string{
 			"VALUE", "MONIKER_SECRET=VALUE", "--secret VALUE", "--secret @VALUE", "--secret:VALUE",
 			"--secret @latin1", "--token VALUE", "--token @VALUE", "--token @latin1",
 			"--join VALUE", "--peers VALUE", "--init=VALUE", "--proxy-from VALUE", "--secret VALUE --secret @none",
+			"--push VALUE", "--push-token VALUE", "--push-token @VALUE", "MONIKER_PUSH_TOKEN=VALUE",
+			"--push http://127.0.0.1:1?auth=VALUE",
 		} {
 			for _, format := range []string{"text", "json"} {
 				line := node + strings.ReplaceAll(words, "VALUE", secret) + " --log-format " + format

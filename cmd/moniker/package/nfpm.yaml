@@ -14,7 +14,7 @@ license: MIT
 overrides:
   deb: {depends: [passwd]} # for useradd
   rpm: {depends: [/usr/sbin/useradd]}
-recommends: [openssh-client]
+recommends: [openssh-client, ca-certificates] # the certificates are for --push
 scripts:
   postinstall: linux/after-install
   preremove: linux/before-remove
