@@ -42,7 +42,10 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		},
 	})
 	if err == nil {
-		p.metrics.Add(func() []metrics.Metric { return monitor.SSHMetrics(server.Counts()) })
+		p.metrics.Add(func() []metrics.Metric {
+			counts := server.Counts()
+			return append(monitor.SSHMetrics(counts), monitor.PushMetrics(counts, p.record.Push != "")...)
+		})
 	}
 	return server, err
 }

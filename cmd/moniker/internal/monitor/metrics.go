@@ -136,6 +136,20 @@ func SSHMetrics(c sshfront.Counts) []metrics.Metric {
 	}
 }
 
+// PushMetrics returns the metrics of a node's pushes. enabled reports whether the node has --push.
+func PushMetrics(c sshfront.Counts, enabled bool) []metrics.Metric {
+	var on int64
+	if enabled {
+		on = 1
+	}
+	return []metrics.Metric{
+		gauge("moniker_push_enabled", "1 if this node has --push", on),
+		counter("moniker_push_sent_total", "pushes that the ntfy server accepted, including users' tests", c.PushesSent),
+		counter("moniker_push_failures_total", "requests to the ntfy server that failed or were refused", c.PushesFailed),
+		counter("moniker_push_dropped_total", "unread messages that could not be pushed within 15 minutes, counted for each recipient", c.PushesDropped),
+	}
+}
+
 // BackupMetrics returns the metrics of a node's backups, given the Unix time of the last successful backup and the
 // number of failures.
 func BackupMetrics(last, failures int64) []metrics.Metric {

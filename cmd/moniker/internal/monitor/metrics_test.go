@@ -23,7 +23,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 	for _, c := range []struct {
 		counts any
 		shown  []metrics.Metric
-	}{{node, nodeMetrics(node)}, {front, SSHMetrics(front)}} {
+	}{{node, nodeMetrics(node)}, {front, append(SSHMetrics(front), PushMetrics(front, false)...)}} {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
 		for _, m := range c.shown {
