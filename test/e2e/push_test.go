@@ -1,0 +1,115 @@
+package e2e
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/test/long"
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+const (
+	madeUpPushToken  = "tk_0123456789abcdefghijklmnopqrs"
+	testPushAccepted = "has accepted a test push"
+)
+
+// pipeLines pipes lines into a user's chat session without OpenSSH, and returns all output. It fails the test unless
+// the output contains want.
+func pipeLines(t *testing.T, n *rig.Node, user, lines, want string) string {
+	t.Helper()
+	client, err := rig.Dial(n.SSH, user, waitTimeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	defer time.AfterFunc(waitTimeout, func() { client.Close() }).Stop()
+	session, err := client.NewSession()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out rig.Output
+	session.Stdin, session.Stdout, session.Stderr = strings.NewReader(lines+"\n"), &out, &out
+	if err := session.Shell(); err != nil {
+		t.Fatal(err)
+	}
+	if err := session.Wait(); !out.Has(want) {
+		t.Fatalf("%s on %s: want %q after %q: %v\n%s", user, n.Name, want, lines, err, &out)
+	}
+	return out.String()
+}
+
+// findTopic returns the topic in the answer to /set push.
+func findTopic(t *testing.T, server, answer string) string {
+	t.Helper()
+	match := regexp.MustCompile(regexp.QuoteMeta(server) + `/(\w+)`).FindStringSubmatch(answer)
+	if match == nil {
+		t.Fatalf("no address at %s in:\n%s", server, answer)
+	}
+	return match[1]
+}
+
+// getPage returns the body of a page, and fails the test unless it contains all the texts.
+func getPage(t *testing.T, url string, texts ...string) string {
+	t.Helper()
+	response, err := (&http.Client{Timeout: waitTimeout}).Get(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %s, %v", url, response.Status, err)
+	}
+	for _, text := range texts {
+		if !strings.Contains(string(body), text) {
+			t.Errorf("%s lacks %q", url, text)
+		}
+	}
+	return string(body)
+}
+
+func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
+	long.SkipIfShort(t, "it starts a node")
+	acquireDemoSlot(t)
+	var requests rig.Output
+	standIn := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var push struct{ Topic string }
+		json.NewDecoder(r.Body).Decode(&push)
+		io.WriteString(&requests, r.Method+" "+r.RequestURI+" "+r.Header.Get("Authorization")+" "+push.Topic+"\n")
+	}))
+	defer standIn.Close()
+	d := newDemoWithCleanup(t)
+	d.port = ports.Free(t)
+	n, metrics := d.node("n1"), ports.FreeAddr(t)
+	n.Flags = []string{"--metrics", metrics}
+	n.Env = append(slices.Clone(d.env), "MONIKER_PUSH="+standIn.URL+"/", "MONIKER_PUSH_TOKEN="+madeUpPushToken)
+	n.Start(t, "--init")
+
+	topic := findTopic(t, standIn.URL, pipeLines(t, n, "alice", "/register\n/set push on\n/notify test", testPushAccepted))
+	getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 1\n", "\nmoniker_push_sent_total 1\n", "\nmoniker_push_failures_total 0\n")
+
+	if long.Enabled() {
+		backup := filepath.Join(d.base, "backup")
+		n.RetryAdmin(t, "backup", "--to", backup)
+		n.Stop(t, os.Interrupt)
+		n.Wipe(t)
+		runMoniker(t, n.Env, "restore", "--dir", n.Dir, "--from", backup, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer).Want(t, exitOK)
+		n.Env = d.env
+		n.Start(t)
+		pipeLines(t, n, "alice", "/notify test", "Push is not set up")
+		getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 0\n")
+	}
+	if want := "POST / Bearer " + madeUpPushToken + " " + topic + "\n"; requests.String() != want {
+		t.Errorf("the requests are:\n%swant only:\n%s", &requests, want)
+	}
+}
