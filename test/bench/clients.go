@@ -25,20 +25,21 @@ const (
 // terminal and post the messages.
 type clientPool struct {
 	startedAt time.Time
-	padTo     int // size in bytes to which messages are padded for the bare server; zero for moniker
+	padTo     int  // size in bytes to which messages are padded for the bare server; zero for moniker
+	mentions  bool // each message mentions the next listener
 	readers   sync.WaitGroup
 
 	deliveryTimeout time.Duration                                        // how long awaitDeliveries waits
 	onLogin         func(name string, in io.Writer, out io.Reader) error // runs for each user after the welcome screen; may be nil
 
-	mu           sync.Mutex
-	clients      []*ssh.Client
-	keyboards    []io.Writer // standard input of each listener
-	speakers     []io.Writer
-	speakerIndex int             // round-robin position in speakers
-	delays       []time.Duration // latency of each delivery since the last call to awaitDeliveries
-	wanted       int
-	reached      chan struct{} // signaled when len(delays) reaches the wanted count
+	mu        sync.Mutex
+	clients   []*ssh.Client
+	keyboards []io.Writer // standard input of each listener
+	speakers  []io.Writer
+	posted    int             // number of messages so far
+	delays    []time.Duration // latency of each delivery since the last call to awaitDeliveries
+	wanted    int
+	reached   chan struct{} // signaled when len(delays) reaches the wanted count
 }
 
 func newClientPool() *clientPool {
@@ -223,8 +224,12 @@ func (c *clientPool) timestampedMessage() string {
 
 // postMessage posts one message from the next speaker.
 func (c *clientPool) postMessage() error {
-	c.speakerIndex = (c.speakerIndex + 1) % len(c.speakers)
-	_, err := fmt.Fprintf(c.speakers[c.speakerIndex], "%*s", c.padTo, c.timestampedMessage()+"\n")
+	c.posted++
+	text := c.timestampedMessage()
+	if c.mentions {
+		text = userName(c.posted%len(c.keyboards)) + ": " + text
+	}
+	_, err := fmt.Fprintf(c.speakers[c.posted%len(c.speakers)], "%*s", c.padTo, text+"\n")
 	return err
 }
 

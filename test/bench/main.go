@@ -1,7 +1,7 @@
 // Command bench measures moniker's performance on this machine. It prints each result next to a baseline from the
 // same run: the raw disk, raw Raft, a bare SSH server or plain SQLite doing the same work.
 //
-//	go run ./test/bench                        run all scenarios
+//	go run ./test/bench                        run all scenarios except "push"
 //	go run ./test/bench -only crowd,room       run selected scenarios
 //	go run ./test/bench -runs 5 -o json        print the medians of five runs as JSON
 //	go run ./test/bench -only room -profile D  write a CPU profile of each process to directory D
@@ -32,6 +32,17 @@
 // Very short words can be slower: a word of three letters has only one hash in the index, which a frequent word may
 // share, and a single character has none. The time of a repair excludes rebuilding the search index.
 //
+// # Push
+//
+// The scenario "push" runs the large room of "room" on five new clusters. Three have no --push. Their median is the
+// baseline, and their spread is the noise. Between them, two clusters push to a stand-in for ntfy in this process, and
+// all listeners have typed "/set push text". The stand-in uses HTTP without TLS, and answers either at once or never.
+//
+// In all five, each message mentions the next listener, and stays unread because listeners press no more keys. The
+// measurement starts after 30 s of traffic, when the first push is due, and lasts 15 times -seconds. With the defaults,
+// about one push is due for each message. A hanging server gets few requests, because the leader waits for each to time
+// out and then pauses. The scenario fails if the stand-in receives no request during the measurement.
+//
 // # Extrapolation
 //
 // docs/benchmarks.md estimates the CPU for 100,000 users on nine nodes as the sum of four costs:
@@ -60,6 +71,7 @@
 //	commands.go    nickname claims, posts and failover, on nodes without SSH (node.go)
 //	users.go       logins and messages, on full servers (servers.go, clients.go)
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
+//	push.go        the large room with push off, and with an ntfy server that answers or hangs
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
 //	unread.go      users who return to many unread messages
@@ -116,7 +128,7 @@ func scenarios() []scenario {
 		{"crowd", measureLargeRoom}, {"elsewhere", measureOutsideLargeRoom},
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
-		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair},
+		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
 	}
 }
 
@@ -136,7 +148,8 @@ func run(args []string, out io.Writer) error {
 		names = append(names, p.name)
 	}
 	b, flags := &bench{}, flag.NewFlagSet("bench", flag.ExitOnError)
-	only := flags.String("only", strings.Join(names, ","), "the parts to measure")
+	defaults := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "push" })
+	only := flags.String("only", strings.Join(defaults, ","), "the parts to measure; push runs only if named, because it takes minutes at any size")
 	runs := flags.Int("runs", 1, "how often to measure; the medians are printed")
 	format := flags.String("o", "table", "table or json")
 	seconds := flags.Float64("seconds", 2, "duration of each load")

@@ -22,8 +22,8 @@ import (
 const maxVoters = 3
 
 // startMoniker starts a cluster of full moniker servers. If backup is not empty, the cluster is restored from that
-// file.
-func startMoniker(g *processGroup, nodes int, backup string) error {
+// file. The options are passed to each `moniker serve`.
+func startMoniker(g *processGroup, nodes int, backup string, options ...string) error {
 	for i := range nodes {
 		args := []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
 		switch {
@@ -48,7 +48,7 @@ func startMoniker(g *processGroup, nodes int, backup string) error {
 		if i == 0 {
 			args = append(args, "--metrics", g.metricsAddr())
 		}
-		if err := g.start("moniker", args...); err != nil {
+		if err := g.start("moniker", append(args, options...)...); err != nil {
 			return err
 		}
 		if err := retry(g.checkAllJoined); err != nil {
