@@ -29,6 +29,11 @@ jobs:
           fetch-depth: 0 # test/compat builds the earlier releases
           persist-credentials: false
       - run: chown root . # git refuses a checkout that belongs to another user
+      - name: Install ntfy from its makers, because the image has no micromamba
+        if: inputs.full
+        run: |
+          curl -fsSL https://github.com/binwiederhier/ntfy/releases/download/v2.21.0/ntfy_2.21.0_linux_amd64.tar.gz |
+            tar -xz -C /usr/local/bin --strip-components 1 ntfy_2.21.0_linux_amd64/ntfy
       - run: .ci/run ${{ inputs.full && 'full' || '' }}
       - if: failure()
         uses: actions/upload-artifact@v6

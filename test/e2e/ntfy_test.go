@@ -22,34 +22,23 @@ import (
 
 var useNtfy = flag.Bool("ntfy", false, "run the test with a real ntfy server, which takes two minutes")
 
-// ntfyConfig and ntfySetup let only moniker publish. A user needs only their topic to subscribe.
-const (
-	ntfyConfig = `base-url: http://%[1]s
-listen-http: %[1]s
-cache-file: %[2]s/cache.db
-auth-file: %[2]s/user.db
-auth-default-access: deny-all
-visitor-request-limit-exempt-hosts: 127.0.0.1
-`
-	ntfySetup = `ntfy user add moniker
-ntfy access moniker '*' write-only
-ntfy access everyone '*' read-only
-ntfy token add moniker | grep -o 'tk_[a-z0-9]*'
-`
-)
-
-// startNtfy starts an ntfy server, and returns its URL and a token that may publish.
+// startNtfy starts an ntfy server as the manual says, and returns its URL and a token that may publish.
 func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
 	t.Helper()
 	addr, file := ports.FreeAddr(t), filepath.Join(d.base, "server.yml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, ntfyConfig, addr, d.base), 0o600); err != nil {
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Push\n")
+	setup, _ := cutFirstExample(section)
+	_, config, _ := strings.Cut(section, "```yaml\n")
+	config, _, _ = strings.Cut(config, "```")
+	config = strings.NewReplacer("/var/cache/ntfy", d.base, "/var/lib/ntfy", d.base, "192.0.2.", "127.0.0.").Replace(config)
+	if err := os.WriteFile(file, []byte("listen-http: "+addr+"\n"+config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d.launch(t, "ntfy", "serve", "--config", file)
 	url = "http://" + addr
 	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return postJSON(url, "") != 0 })
 	env := append(slices.Clone(d.env), "NTFY_CONFIG_FILE="+file, "NTFY_PASSWORD=unused")
-	words := strings.Fields(run(t, env, "", "sh", "-ec", ntfySetup).Want(t, exitOK, "tk_").Out)
+	words := strings.Fields(run(t, env, "", "sh", "-ec", "cd \"$0\"\n"+setup+"cat token", d.base).Want(t, exitOK, "tk_").Out)
 	if status := postJSON(url, `{"topic":"any"}`); status != http.StatusForbidden {
 		t.Fatalf("a push without a token has the status %d", status)
 	}
