@@ -16,12 +16,13 @@ import (
 const alertSeeds = 12 // enough seeds for every alertCase to occur
 
 // TestNoAlertIsLost posts to two rooms through the webhook while nodes die, replies are lost and commits stall. It
-// compares each room's messages with the HTTP requests for that room, counting a retry as a new request:
+// compares each room's messages with the HTTP requests for that room:
 //
 //   - The room contains only complete posts, in request order, and each at most once.
-//   - A post that gets 200 was committed between its request and the response.
-//   - A post that does not get 200 is committed later, unless the room's queue is full. A notice in the room reports
-//     the number of refused posts.
+//   - A post that gets 200 was committed between its request and the response. If it directly follows equal posts
+//     that did not get 200, it may be their retry, and the first of these requests counts.
+//   - A post that does not get 200 is committed later, unless a later equal post replaces it or the room's queue is
+//     full. A notice in the room reports the number of refused posts.
 //   - Each response is 200, or 503 with Retry-After.
 func TestNoAlertIsLost(t *testing.T) {
 	seeds, cases := 0, map[alertCase]int{}
@@ -87,21 +88,29 @@ func checkAlerts(posts []*alertPost, messages []string) error {
 		words = append(words, strings.Fields(refusalNotice.ReplaceAllString(m, ""))...)
 		offsets = append(offsets, len(words))
 	}
-	type reading struct{ words, unsaid int }
+	type reading struct{ words, unsaid, repeated int } // repeated counts the missing posts that a later post may have replaced
 	readings := map[reading]bool{{}: true}
-	for _, p := range posts {
-		text := strings.Fields(p.text)
+	for i, p := range posts {
+		text, first := strings.Fields(p.text), i
+		for first > 0 && posts[first-1].text == p.text && posts[first-1].status != http.StatusOK {
+			first--
+		}
+		isRepeated := slices.ContainsFunc(posts[i+1:], func(later *alertPost) bool { return later.text == p.text })
 		next, limit := map[reading]bool{}, len(words)
 		if p.status == http.StatusOK {
 			limit = offsets[p.after]
 		}
 		for r := range readings {
 			end := r.words + len(text)
-			if r.words >= offsets[p.before] && end <= limit && slices.Equal(words[r.words:end], text) {
-				next[reading{end, r.unsaid}] = true
+			if r.words >= offsets[posts[first].before] && end <= limit && slices.Equal(words[r.words:end], text) {
+				next[reading{end, r.unsaid, r.repeated}] = true
 			}
-			if p.status != http.StatusOK {
-				next[reading{r.words, r.unsaid + 1}] = true
+			switch {
+			case p.status == http.StatusOK:
+			case isRepeated:
+				next[reading{r.words, r.unsaid, r.repeated + 1}] = true
+			default:
+				next[reading{r.words, r.unsaid + 1, r.repeated}] = true
 			}
 		}
 		if len(next) == 0 {
@@ -109,16 +118,18 @@ func checkAlerts(posts []*alertPost, messages []string) error {
 		}
 		readings = next
 	}
+	reported := countRefusedPosts(messages)
+	err := fmt.Errorf("a post is doubled, incomplete or out of order: %.60q", messages)
 	for r := range readings {
 		if r.words < len(words) {
 			continue
 		}
-		if reported := countRefusedPosts(messages); reported != r.unsaid {
-			return fmt.Errorf("%d posts are never said, and the room is told of %d", r.unsaid, reported)
+		if r.unsaid <= reported && reported <= r.unsaid+r.repeated {
+			return nil
 		}
-		return nil
+		err = fmt.Errorf("%d posts are never said, and the room is told of %d", r.unsaid, reported)
 	}
-	return fmt.Errorf("a post is doubled, incomplete or out of order: %.60q", messages)
+	return err
 }
 
 // countRefusedPosts returns the total number of posts reported by the refusal notices in messages.

@@ -7,8 +7,7 @@
 //   - The posts for a room are sent in arrival order. Queued posts are combined into one message if they fit.
 //   - A post stays queued until the cluster accepts it or refuses it permanently, even if its sender disconnects or
 //     gets a 503. Only a shutdown of the webhook can drop it.
-//   - Every request counts as a new post, because a retry cannot be distinguished from an alert that fires again. A
-//     retry can therefore cause a duplicate.
+//   - Each 200 has its own copy of the text in the room, after the posts of all earlier requests.
 //   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
 //     posts.
 //   - Only <!here>, <!channel> and <!everyone> notify all members of a room.
@@ -25,9 +24,15 @@
 //
 // # Queue
 //
-// A post counts against the size of the queue with its text plus 100 bytes. During a long outage, each retry adds a
-// copy, and the copies can fill the queue. After the first signal, the webhook refuses new posts and sends the queued
-// ones. A second signal drops them at once.
+// A post counts against the size of the queue with its text plus 100 bytes. After the first signal, the webhook
+// refuses new posts and sends the queued ones. A second signal drops them at once.
+//
+// # Retries
+//
+// After a 503 or a sender's timeout, the next request with the same text reuses the post. A retry cannot be
+// distinguished from an alert that fires again, and DOWN, UP, DOWN must end with DOWN. The post therefore moves to the
+// end of the queue. A post that is in flight or delivered cannot move, so it is reused only if no other post has
+// followed it. Otherwise the retry adds a copy.
 //
 // # Files
 //

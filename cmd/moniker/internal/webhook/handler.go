@@ -150,13 +150,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // enqueueAndRespond queues a post, waits for its result, and writes the HTTP response.
 func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, text string) {
-	p, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
+	p, isRetry, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
 	if err != nil {
 		status, reason := statusForError(err)
 		h.refuse(w, r, status, s.room+": "+reason)
 		return
 	}
-	if err := s.await(r.Context(), p); err != nil { // not logged here, because the worker logs failures of queued posts
+	if err := s.await(r.Context(), p, isRetry); err != nil { // not logged here, because the worker logs failures of queued posts
 		status, reason := statusForError(err)
 		writeError(w, status, reason)
 		return

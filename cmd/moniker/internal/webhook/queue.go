@@ -16,6 +16,13 @@ const (
 	postOverhead   = 100     // bytes charged per post in addition to its text, so that the number of posts is bounded too
 
 	stallTimeout = 10 * time.Second // an HTTP request fails if the queue makes no progress for this long; the value is below Grafana's 30 s timeout
+
+	// retryStallTimeout replaces stallTimeout for a retry. Senders pause longer after each failure, and a post that
+	// is delivered during a pause may be duplicated by the next retry.
+	retryStallTimeout = time.Minute
+
+	retryWindow      = time.Minute            // how long after its delivery the newest post can answer a retry
+	minSenderTimeout = 500 * time.Millisecond // a sender that disconnects sooner ignores the response, so it does not retry
 )
 
 var (
@@ -36,13 +43,17 @@ func (d delayedError) Error() string {
 	return d.cause.Error()
 }
 
-// post is the queued text of one HTTP request.
+// post is the queued text of one HTTP request and its retries.
 type post struct {
+	text   string
 	unsent string
 	bytes  int  // size charged against maxQueuedBytes
 	alone  bool // the post must not be combined with others
 	done   chan struct{}
 	err    error // the result, set before done is closed
+
+	expectsRetry bool      // the last request ended without the result
+	finished     time.Time // when the post left the queue
 }
 
 // message is a chat message built from the head of a queue. It contains one or more complete posts, or a part of one
@@ -60,6 +71,8 @@ type queue struct {
 
 	mu           sync.Mutex
 	posts        []*post
+	inFlight     int   // number of posts at the head of the queue that the worker is sending
+	newest       *post // the post of the latest request, even if it has left the queue
 	bytes        int
 	lastProgress time.Time // when a message last left the queue
 	delay        delayedError
@@ -72,20 +85,50 @@ type queue struct {
 
 func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
 
-// add queues a text, or returns errFull or errStopped.
-func (q *queue) add(text string) (*post, error) {
+// add queues a text, or returns errFull or errStopped. For a retry, it returns the existing post.
+func (q *queue) add(text string) (_ *post, isRetry bool, _ error) {
 	defer q.wake()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch {
-	case q.closed:
+	if q.closed {
 		q.unreported++
-		return nil, errStopped
-	case q.bytes >= maxQueuedBytes: // the new text's size is not counted, because otherwise a stream of small posts could keep a large post from ever fitting
-		q.unreported++
-		return nil, errFull
+		return nil, false, errStopped
 	}
-	return q.insertLocked(len(q.posts), text), nil
+	if p := q.reuseLocked(text); p != nil {
+		p.expectsRetry = false
+		q.newest = p
+		return p, true, nil
+	}
+	if q.bytes >= maxQueuedBytes { // the new text's size is not counted, because otherwise a stream of small posts could keep a large post from ever fitting
+		q.unreported++
+		return nil, false, errFull
+	}
+	q.newest = q.insertLocked(len(q.posts), text)
+	return q.newest, false, nil
+}
+
+// reuseLocked returns a post with this text that expects a retry, or nil. The request may also be an alert that fires
+// again, so the post must come after all others. It is therefore either the newest post, or an unsent post, which
+// reuseLocked moves to the end of the queue.
+func (q *queue) reuseLocked(text string) *post {
+	matches := func(p *post) bool { return p != nil && p.expectsRetry && p.text == text }
+	if p := q.newest; matches(p) && p.err == nil && (p.finished.IsZero() || time.Since(p.finished) < retryWindow) {
+		return p
+	}
+	for i, p := range q.posts {
+		if i >= q.inFlight && matches(p) && p.unsent == text {
+			q.posts = append(slices.Delete(q.posts, i, i+1), p)
+			return p
+		}
+	}
+	return nil
+}
+
+// expectRetry lets the next request with the same text reuse p.
+func (q *queue) expectRetry(p *post) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p.expectsRetry = true
 }
 
 func (q *queue) wake() {
@@ -96,17 +139,17 @@ func (q *queue) wake() {
 }
 
 func (q *queue) insertLocked(at int, text string) *post {
-	p := &post{unsent: text, bytes: len(text) + postOverhead, done: make(chan struct{})}
+	p := &post{text: text, unsent: text, bytes: len(text) + postOverhead, done: make(chan struct{})}
 	q.posts = slices.Insert(q.posts, at, p)
 	q.bytes += p.bytes
 	return p
 }
 
 // await waits for the result of p. It returns ctx.Err() if ctx is done first, and a delayedError if the queue makes
-// no progress for stallTimeout. As long as the queue makes progress, await keeps waiting. An error would make the
+// no progress for maxStall. As long as the queue makes progress, await keeps waiting. An error would make the
 // HTTP sender retry, which would only lengthen the queue.
-func (q *queue) await(ctx context.Context, p *post) error {
-	for timeout := stallTimeout; ; {
+func (q *queue) await(ctx context.Context, p *post, maxStall time.Duration) error {
+	for timeout := maxStall; ; {
 		select {
 		case <-p.done:
 			return p.err
@@ -117,7 +160,7 @@ func (q *queue) await(ctx context.Context, p *post) error {
 		q.mu.Lock()
 		lastProgress, delay := q.lastProgress, q.delay
 		q.mu.Unlock()
-		timeout = time.Until(lastProgress.Add(stallTimeout))
+		timeout = time.Until(lastProgress.Add(maxStall))
 		if timeout <= 0 {
 			return delay
 		}
@@ -143,6 +186,7 @@ func (q *queue) peekMessage(l limits) (message, bool) {
 		return message{}, false
 	}
 	m := message{posts: 1}
+	q.inFlight = 1
 	m.text, m.rest = l.cutMessage(q.posts[0].unsent)
 	if m.rest != "" || q.posts[0].alone {
 		return m, true
@@ -154,6 +198,7 @@ func (q *queue) peekMessage(l limits) (message, bool) {
 		}
 		m.text = joined
 		m.posts++
+		q.inFlight++
 	}
 	return m, true
 }
@@ -212,6 +257,7 @@ func (q *queue) markPostponed(cause *client.Error) bool {
 	defer q.mu.Unlock()
 	first := q.delay.cause == nil
 	q.delay.cause = cause
+	q.inFlight = 0
 	return first
 }
 
@@ -244,9 +290,11 @@ func (q *queue) removeLocked(n int, err error) (failed int) {
 		}
 		q.bytes -= p.bytes
 		p.err = err
+		p.finished = time.Now()
 		close(p.done)
 	}
 	q.posts = slices.Delete(q.posts, 0, n)
+	q.inFlight = 0
 	q.unreported += failed
 	q.lastProgress = time.Now()
 	q.delay = delayedError{}

@@ -95,15 +95,22 @@ func (w *roomWorker) backOff(ctx context.Context, refusal *client.Error) {
 }
 
 // await blocks an HTTP request until its post p has a result. While the room's slow mode delays the post, await keeps
-// waiting instead of returning an error. An error would make senders retry, and the retries would fill the queue
-// faster than slow mode lets it drain.
-func (w *roomWorker) await(ctx context.Context, p *post) error {
+// waiting instead of returning an error, because the post will be delivered without a retry.
+func (w *roomWorker) await(ctx context.Context, p *post, isRetry bool) error {
+	began, maxStall := time.Now(), stallTimeout
+	if isRetry {
+		maxStall = retryStallTimeout
+	}
 	for {
-		err := w.queue.await(ctx, p)
+		err := w.queue.await(ctx, p, maxStall)
 		var d delayedError
-		if !errors.As(err, &d) || d.cause == nil || d.cause.Code != "slow mode" {
-			return err
+		if errors.As(err, &d) && d.cause != nil && d.cause.Code == "slow mode" {
+			continue
 		}
+		if err != nil && time.Since(began) >= minSenderTimeout {
+			w.queue.expectRetry(p)
+		}
+		return err
 	}
 }
 
@@ -113,12 +120,12 @@ func (w *roomWorker) drain() {
 	w.queue.close()
 	if n, last := w.queue.lengthAndLastPost(); n > 0 {
 		w.log.Printf("%s: sending %s before the webhook stops. A second signal drops the rest.", w.room, formatPostCount(n))
-		if errors.As(w.queue.await(context.Background(), last), new(delayedError)) {
+		if errors.As(w.queue.await(context.Background(), last, stallTimeout), new(delayedError)) {
 			return
 		}
 	}
 	w.queue.addRefusalNotice()
 	if _, notice := w.queue.lengthAndLastPost(); notice != nil {
-		_ = w.queue.await(context.Background(), notice) // best effort, because every refusal is already logged
+		_ = w.queue.await(context.Background(), notice, stallTimeout) // best effort, because every refusal is already logged
 	}
 }
