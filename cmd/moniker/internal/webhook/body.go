@@ -46,11 +46,7 @@ func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel, text
 	if err != nil {
 		return "", "", err
 	}
-	channel, text, err = renderSlackMessage(p.json)
-	if err == nil && p.charsetGuessed {
-		text += charsetWarning
-	}
-	return channel, text, err
+	return renderSlackMessage(p)
 }
 
 // readWithNewDeadline resets the read deadline and reads the rest of a large body. The reset ensures that time spent

@@ -10,17 +10,20 @@
 //   - Each 200 has its own copy of the text in the room, after the posts of all earlier requests.
 //   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
 //     posts.
-//   - Only <!here>, <!channel> and <!everyone> notify all members of a room.
+//   - Only <!here>, <!channel> and <!everyone> notify all members of a room. With link_names, their @ forms do too.
 //
 // # Input
 //
 // A body is JSON with at most 200,000 values, or a URL-encoded or multipart form that contains it. Line breaks and tabs
 // in strings need no escapes. Text is UTF-8, UTF-16, or in the charset that Content-Type names. Other bytes are read as
-// Windows-1252, and the message then ends with a warning.
+// Windows-1252, and a warning then follows the main text.
 //
-// As in Slack, blocks replace the text field. The username and icons are ignored. An emoji code is replaced only if it
-// is a separate word outside code, so that job:up:sum stays intact. An unknown channel selects the first room, because
-// many senders fill in a default such as #general. A channel that contains @ or is a Slack user ID is refused.
+// The main text is the blocks, or else the text field, and then the attachments. All else follows it, because users
+// anchor filters on the main text.
+//
+// An emoji code is replaced only if it is a separate word outside code, so that job:up:sum stays intact. An unknown
+// channel selects the first room, because many senders fill in a default such as #general. A channel that
+// contains @ or is a Slack user ID is refused.
 //
 // # Queue
 //
@@ -36,13 +39,14 @@
 //
 // # Files
 //
-//	handler.go  HTTP handling: the secret path, room selection and shutdown
-//	status.go   maps the result of a post to an HTTP status and a reason
-//	queue.go    the per-room queue of posts
-//	worker.go   sends messages from a queue to the cluster
-//	body.go     reads request bodies within size and time limits
-//	payload.go  extracts the JSON from a body: forms, charsets and missing escapes
-//	colour.go   converts colours to names
-//	slack.go    converts Slack's JSON to text
-//	split.go    splits a long text into several messages
+//	handler.go     HTTP handling: the secret path, room selection and shutdown
+//	status.go      maps the result of a post to an HTTP status and a reason
+//	queue.go       the per-room queue of posts
+//	worker.go      sends messages from a queue to the cluster
+//	body.go        reads request bodies within size and time limits
+//	payload.go     extracts the JSON from a body: forms, charsets and missing escapes
+//	colour.go      converts colours to names
+//	slack.go       converts Slack's JSON to text
+//	supplement.go  collects what follows the main text
+//	split.go       splits a long text into several messages
 package webhook

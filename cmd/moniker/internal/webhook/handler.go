@@ -150,7 +150,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // enqueueAndRespond queues a post, waits for its result, and writes the HTTP response.
 func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, text string) {
-	p, isRetry, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
+	p, isRetry, err := s.queue.add(s.limits.Load().truncate(text))
 	if err != nil {
 		status, reason := statusForError(err)
 		h.refuse(w, r, status, s.room+": "+reason)

@@ -234,8 +234,8 @@ func TestSplittingTextDoesNotCreateAtHereMention(t *testing.T) {
 }
 
 func TestSlackTablesAndFallbackTextsAreRendered(t *testing.T) {
-	_, text, err := renderSlackMessage([]byte(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
-		"attachments":[{"fallback":"c","footer":"d"}]}`))
+	text, err := readBody(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
+		"attachments":[{"fallback":"c","footer":"d"}]}`, "")
 	if text != "a | b\nc\nd" {
 		t.Errorf("%q, %v", text, err)
 	}

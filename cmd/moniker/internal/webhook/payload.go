@@ -26,8 +26,13 @@ const maxJSONValues = 200_000 // max number of JSON values per post, because eac
 var (
 	errNoPayload = errors.New(`the body must be a JSON object such as {"text":"hello"}, or a form with one as payload`)
 
-	// completeEscape matches any JSON escape sequence except an unpaired surrogate.
+	// completeEscape matches any JSON escape sequence except an unpaired surrogate, which would decode as U+FFFD.
 	completeEscape = regexp.MustCompile(`(?i)^\\(?:[^u]|u[^d]|ud[0-7]|ud[89ab]..\\ud[c-f])`)
+
+	// lenientEscapes match the escapes that remain in a body that is not valid JSON, in the order in which they are
+	// tried. A sender that writes C:\ does not escape backslashes, so its C:\new has no line break either. The second
+	// pattern lets a string end with a backslash.
+	lenientEscapes = []*regexp.Regexp{regexp.MustCompile(`^\\(?:"|u[[:xdigit:]]{4})`), regexp.MustCompile(`^\\u[[:xdigit:]]{4}`)}
 )
 
 // payload is the JSON object of a post.
@@ -39,21 +44,34 @@ type payload struct {
 // extractPayload returns the JSON object in a request body. The body is either JSON or a form with JSON in its
 // "payload" field. The media type is ignored, because curl labels both as form data.
 func extractPayload(body []byte, contentType string) (payload, error) {
+	p, err := extractWithEscapes(body, contentType, completeEscape)
+	if errors.As(err, new(*json.SyntaxError)) {
+		for _, escapes := range lenientEscapes {
+			if p, err := extractWithEscapes(body, contentType, escapes); err == nil {
+				return p, nil
+			}
+		}
+	}
+	return p, err
+}
+
+// extractWithEscapes returns the JSON object in a request body. A backslash is text unless escapes matches there.
+func extractWithEscapes(body []byte, contentType string, escapes *regexp.Regexp) (payload, error) {
 	_, params, _ := mime.ParseMediaType(contentType)
 	if params["boundary"] != "" {
-		p, err := multipartPayload(multipart.NewReader(bytes.NewReader(body), params["boundary"]), params["charset"])
+		p, err := multipartPayload(multipart.NewReader(bytes.NewReader(body), params["boundary"]), params["charset"], escapes)
 		if err != errNoPayload {
 			return p, err
 		}
 	}
 	text := decodeAndTrim(body)
-	p, err := newPayload(bytes.TrimPrefix(text, []byte("payload=")), params["charset"]) // curl -d does not URL-encode its data
+	p, err := newPayload(bytes.TrimPrefix(text, []byte("payload=")), params["charset"], escapes) // curl -d does not URL-encode its data
 	if err == nil || bytes.HasPrefix(text, []byte("{")) {
 		return p, err
 	}
 	form, _ := url.ParseQuery(strings.ReplaceAll(string(text), ";", "%3B")) // ParseQuery would drop a field that contains a semicolon
 	for _, value := range form["payload"] {
-		p, err = newPayload(decodeAndTrim([]byte(value)), params["charset"])
+		p, err = newPayload(decodeAndTrim([]byte(value)), params["charset"], escapes)
 		if err == nil {
 			break
 		}
@@ -63,7 +81,7 @@ func extractPayload(body []byte, contentType string) (payload, error) {
 
 // multipartPayload reads the form field or file named "payload". It uses charsetName unless the part declares its own
 // charset.
-func multipartPayload(form *multipart.Reader, charsetName string) (payload, error) {
+func multipartPayload(form *multipart.Reader, charsetName string, escapes *regexp.Regexp) (payload, error) {
 	for {
 		part, err := form.NextPart()
 		if err != nil {
@@ -77,7 +95,7 @@ func multipartPayload(form *multipart.Reader, charsetName string) (payload, erro
 			return payload{}, fmt.Errorf("its form is incomplete: %w", err)
 		}
 		_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))
-		return newPayload(decodeAndTrim(value), cmp.Or(params["charset"], charsetName))
+		return newPayload(decodeAndTrim(value), cmp.Or(params["charset"], charsetName), escapes)
 	}
 }
 
@@ -90,18 +108,18 @@ func decodeAndTrim(raw []byte) []byte {
 
 // newPayload converts raw to UTF-8 and validates it as a JSON object. The input must have passed through
 // decodeAndTrim. charsetName may be empty.
-func newPayload(raw []byte, charsetName string) (payload, error) {
+func newPayload(raw []byte, charsetName string, escapes *regexp.Regexp) (payload, error) {
 	if !bytes.HasPrefix(raw, []byte("{")) {
 		return payload{}, errNoPayload
 	}
 	text, guessed := toUTF8(raw, charsetName)
-	text, values := escapeStrings(text)
+	text, values := escapeStrings(text, escapes)
 	if values > maxJSONValues {
 		return payload{}, fmt.Errorf("its JSON has more than %d values", maxJSONValues)
 	}
 	if err := json.Unmarshal(text, new(struct{})); err != nil {
 		if charsetName != "" { // retry without the charset, because a wrong one can consume a backslash as part of a multi-byte character
-			return newPayload(raw, "")
+			return newPayload(raw, "", escapes)
 		}
 		return payload{}, fmt.Errorf("its JSON is invalid: %w", err)
 	}
@@ -138,10 +156,9 @@ func toUTF8(text []byte, charsetName string) (converted []byte, guessed bool) {
 	return converted, guessed
 }
 
-// escapeStrings escapes the raw control characters that scripts leave in JSON strings. It also escapes unpaired
-// surrogates, which would otherwise decode as U+FFFD. The second result is an upper bound on the number of values in
-// the object.
-func escapeStrings(text []byte) (escaped []byte, values int) {
+// escapeStrings escapes the raw control characters that scripts leave in JSON strings. It also escapes each backslash
+// at which escapes does not match. The second result is an upper bound on the number of values in the object.
+func escapeStrings(text []byte, escapes *regexp.Regexp) (escaped []byte, values int) {
 	const hex = "0123456789abcdef"
 	escaped = make([]byte, 0, len(text))
 	inString := false
@@ -158,7 +175,7 @@ func escapeStrings(text []byte) (escaped []byte, values int) {
 			escaped = append(escaped, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 			continue
 		case c == '\\':
-			if escape := completeEscape.Find(text[i:min(len(text), i+len(`\ud83d\ude00`))]); escape != nil {
+			if escape := escapes.Find(text[i:min(len(text), i+len(`\ud83d\ude00`))]); escape != nil {
 				escaped = append(escaped, escape...)
 				i += len(escape) - 1
 				continue

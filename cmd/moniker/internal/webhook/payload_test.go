@@ -24,6 +24,10 @@ func TestAllBodyEncodingsYieldSameText(t *testing.T) {
 		{"", `\"a` + "\n" + `\\`, "\"a\n\\"},
 		{"", "1+1; 100% &payload=x", "1+1; 100% &payload=x"},
 		{"", `\ud83d\uDD25 \udd25 \ud55c \ud83d`, `🔥 \udd25 한 \ud83d`},
+		{"", `C:\new and C:\temp on C:\ and \\srv\backup`, `C:\new and C:\temp on C:\ and \\srv\backup`},
+		{"", `\"C:\users\ren\u00e9\"`, `"C:\users\rené"`},
+		{"", `C:\temp\`, `C:\temp\`},
+		{"", `C:\\ is full:\nnow`, "C:\\ is full:\nnow"},
 		{"ISO-8859-1", "Gr\xf6\xdfe \x80", "Größe €"},
 		{"iso-8859-1", "Größe", "Größe"},
 		{"utf-16", "Größe", "Größe"},
@@ -62,7 +66,6 @@ func TestMalformedBodiesAreRefusedWithReason(t *testing.T) {
 		{"--b--\r\n", multipartType, "JSON object"},
 		{strings.TrimSuffix(multipartBody("", `{"text":"a"}`), "--b--\r\n"), multipartType, "incomplete"},
 		{`payload={"text":"100% "full""}`, "", "invalid character 'f'"},
-		{`{"text":"C:\Windows"}`, "", "escape"},
 		{`{"text":"a\`, "", "invalid"},
 		{`{"text":"a","blocks":[` + strings.Repeat("{},", maxJSONValues/2) + "{}]}", "", "values"},
 	} {
@@ -84,7 +87,7 @@ func FuzzPayload(f *testing.F) {
 		if json.Unmarshal([]byte(body), &want) != nil {
 			return
 		}
-		escaped, _ := escapeStrings([]byte(body))
+		escaped, _ := escapeStrings([]byte(body), completeEscape)
 		again, _ := json.Marshal(want)
 		if json.Unmarshal(escaped, &got) != nil || !reflect.DeepEqual(got, want) && !strings.ContainsRune(string(again), utf8.RuneError) {
 			t.Errorf("valid JSON has become %q", escaped)

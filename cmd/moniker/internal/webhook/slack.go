@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	maxDepth     = 8      // max nesting depth of blocks; Slack uses four levels
+	maxDepth     = 8      // deeper blocks follow the main text; Slack uses four levels
 	hereMarker   = "\x00" // placeholder for an intentional @here; sanitized text never contains this byte
 	mentionDelim = "\x01" // surrounds each mention until separateMentions removes it
 )
@@ -26,7 +26,7 @@ const (
 var (
 	// referencePattern matches only Slack's known <...> forms. Other text in angle brackets is preserved, because
 	// senders such as Alertmanager do not escape < and >.
-	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:mailto:|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
+	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:(?:mailto|tel|sms|sips?|callto|facetime|skype|xmpp|matrix|geo):|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
 	entities         = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
 	atHere           = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
 
@@ -40,21 +40,32 @@ var (
 
 // renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and that text. It returns
 // an error if there is nothing to show.
-func renderSlackMessage(message []byte) (channel, text string, _ error) {
+func renderSlackMessage(p payload) (channel, text string, _ error) {
 	var m object
-	d := json.NewDecoder(bytes.NewReader(message))
+	d := json.NewDecoder(bytes.NewReader(p.json))
 	d.UseNumber()
 	if err := d.Decode(&m); err != nil {
 		return "", "", err
 	}
-	parts := []string{cmp.Or(renderBlocks(m["blocks"], "\n", 0), renderMrkdwn(m["text"]))}
-	for _, a := range toObjects(m["attachments"]) {
-		parts = append(parts, renderAttachment(a))
+	var r renderer
+	blocks, summary := r.renderBlocks(m["blocks"], "\n", 0), r.renderValue("", m["text"])
+	if blocks != "" {
+		r.add(summary)
+	}
+	parts := []string{cmp.Or(blocks, summary)}
+	for _, a := range r.objects(m["attachments"]) {
+		parts = append(parts, r.renderAttachment(a))
 	}
 	text = strings.Trim(joinNonBlank("\n", parts...), "\n")
-	if text == "" {
+	r.addTopLevelAttachment(m, text)
+	extra := r.renderSupplement(m, text)
+	if text == "" && extra == "" {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
 	}
+	if p.charsetGuessed {
+		text += charsetWarning
+	}
+	text = strings.TrimLeft(text+extra, "\n")
 	channel = scalarText(m["channel"])
 	if list, is := m["channel"].([]any); is { // a list of channels selects no room, but is checked so that a post addressed to a user is refused
 		channel = fmt.Sprint(list)
@@ -65,20 +76,6 @@ func renderSlackMessage(message []byte) (channel, text string, _ error) {
 // object is a decoded JSON object. It is a map rather than a struct, because senders often use the wrong types for
 // fields.
 type object = map[string]any
-
-// toObjects returns the JSON objects in v, which may be an array or a single object.
-func toObjects(v any) (all []object) {
-	list, is := v.([]any)
-	if !is {
-		list = []any{v}
-	}
-	for _, item := range list {
-		if o, is := item.(object); is {
-			all = append(all, o)
-		}
-	}
-	return all
-}
 
 // scalarText formats a JSON string, number or boolean, and returns "" for other values. It sanitizes the text as the
 // cluster would, so that splitting and @here detection work on the text that will be stored.
@@ -175,13 +172,15 @@ func joinNonBlank(separator string, parts ...string) string {
 	return strings.Join(parts, separator)
 }
 
-func renderAttachment(a object) string {
+func (r *renderer) renderAttachment(a object) string {
 	lines := []string{renderMrkdwn(a["pretext"]), renderMrkdwn(a["author_name"]),
-		formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), renderMrkdwn(a["text"])}
-	for _, f := range toObjects(a["fields"]) {
-		lines = append(lines, joinNonBlank(": ", renderMrkdwn(f["title"]), renderMrkdwn(f["value"])))
+		formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), r.renderValue("", a["text"])}
+	r.add(scalarText(a["author_link"]))
+	for _, f := range r.objects(a["fields"]) {
+		title := renderMrkdwn(f["title"])
+		lines = append(lines, joinNonBlank(": ", title, r.renderValue(title, f["value"])))
 	}
-	lines = append(lines, renderBlocks(a["blocks"], "\n", 0), renderBlocks(a["actions"], "\n", 0), scalarText(a["image_url"]))
+	lines = append(lines, r.renderBlocks(a["blocks"], "\n", 0), r.renderBlocks(a["actions"], "\n", 0), scalarText(a["image_url"]))
 	text := joinNonBlank("\n", cmp.Or(joinNonBlank("\n", lines...), renderMrkdwn(a["fallback"])), renderMrkdwn(a["footer"]))
 	if colour := colourName(scalarText(a["color"])); colour != "" { // the colour is often all that distinguishes a firing alert from a resolved one
 		return joinNonBlank(" ", "["+colour+"]", text)
@@ -191,13 +190,14 @@ func renderAttachment(a object) string {
 
 // renderBlocks renders a list of blocks or block elements, joined by separator. With an empty separator, elements
 // that contain only white space are preserved.
-func renderBlocks(v any, separator string, depth int) string {
+func (r *renderer) renderBlocks(v any, separator string, depth int) string {
 	if depth > maxDepth {
+		r.addValue(v)
 		return ""
 	}
 	var parts []string
-	for _, b := range toObjects(v) {
-		parts = append(parts, renderBlock(b, depth+1))
+	for _, b := range r.objects(v) {
+		parts = append(parts, r.renderBlock(b, depth+1))
 	}
 	if separator == "" {
 		return strings.Join(parts, "")
@@ -205,7 +205,7 @@ func renderBlocks(v any, separator string, depth int) string {
 	return joinNonBlank(separator, parts...)
 }
 
-func renderBlock(b object, depth int) string {
+func (r *renderer) renderBlock(b object, depth int) string {
 	switch scalarText(b["type"]) {
 	case "mrkdwn", "plain_text":
 		return renderMrkdwn(b)
@@ -221,6 +221,7 @@ func renderBlock(b object, depth int) string {
 		}
 		return formatLink(renderMrkdwn(b["text"]), scalarText(b["url"]))
 	case "image":
+		r.addValue(b["slack_file"])
 		return formatLink(cmp.Or(renderMrkdwn(b["title"]), scalarText(b["alt_text"])), scalarText(b["image_url"]))
 	case "emoji":
 		return markup.Emojize(":" + scalarText(b["name"]) + ":")
@@ -236,20 +237,22 @@ func renderBlock(b object, depth int) string {
 		rows, _ := b["rows"].([]any)
 		var lines []string
 		for _, cells := range rows {
-			lines = append(lines, renderBlocks(cells, " | ", depth))
+			lines = append(lines, r.renderBlocks(cells, " | ", depth))
 		}
 		return joinNonBlank("\n", lines...)
 	case "context":
-		return renderBlocks(b["elements"], " ", depth)
+		return r.renderBlocks(b["elements"], " ", depth)
 	case "rich_text_section", "rich_text_quote", "rich_text_preformatted":
-		return renderBlocks(b["elements"], "", depth)
+		return r.renderBlocks(b["elements"], "", depth)
 	case "rich_text_list":
-		return "- " + renderBlocks(b["elements"], "\n- ", depth)
+		return "- " + r.renderBlocks(b["elements"], "\n- ", depth)
 	}
 	// This default handles header, section, actions and rich_text blocks, and shows the text of any block types that
 	// Slack adds later.
-	return joinNonBlank("\n", renderMrkdwn(b["text"]), renderBlocks(b["fields"], "\n", depth),
-		renderBlocks(b["elements"], "\n", depth), renderBlocks(b["accessory"], "\n", depth))
+	text := joinNonBlank("\n", r.renderValue("", b["text"]), r.renderBlocks(b["fields"], "\n", depth),
+		r.renderBlocks(b["elements"], "\n", depth), r.renderBlocks(b["accessory"], "\n", depth))
+	r.addBlockDetails(b, text)
+	return text
 }
 
 // escapeHereMentions rewrites "@here" as "@ here" in every line that would otherwise notify the room.

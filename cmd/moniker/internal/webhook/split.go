@@ -30,6 +30,15 @@ func (l limits) split(text string) (messages []string) {
 	return messages
 }
 
+// truncate returns the part of text that split keeps. It also keeps a final hereLine, so that the room is alerted.
+func (l limits) truncate(text string) string {
+	kept := strings.Join(l.split(text), "\n")
+	if strings.HasSuffix(text, hereLine) && !strings.HasSuffix(kept, hereLine) {
+		return kept + hereLine
+	}
+	return kept
+}
+
 // fits reports whether a text fits into one message.
 func (l limits) fits(text string) bool {
 	return utf8.RuneCountInString(text) <= l.text && strings.Count(text, "\n") < l.lines
