@@ -76,6 +76,7 @@ type queue struct {
 	bytes        int
 	lastProgress time.Time // when a message last left the queue
 	delay        delayedError
+	answered     bool // the cluster has answered since the queue was last empty
 	closed       bool
 
 	unreported  int   // number of refused posts not yet reported to the room
@@ -178,7 +179,8 @@ func (q *queue) lengthAndLastPost() (int, *post) {
 }
 
 // peekMessage builds the next message from as many posts as fit, without removing them. It reports false if the queue
-// is empty.
+// is empty. The first post after a pause is sent alone, because the cluster may be down, and retries can duplicate
+// every post that is in flight.
 func (q *queue) peekMessage(l limits) (message, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -188,7 +190,7 @@ func (q *queue) peekMessage(l limits) (message, bool) {
 	m := message{posts: 1}
 	q.inFlight = 1
 	m.text, m.rest = l.cutMessage(q.posts[0].unsent)
-	if m.rest != "" || q.posts[0].alone {
+	if m.rest != "" || q.posts[0].alone || !q.answered {
 		return m, true
 	}
 	for _, p := range q.posts[1:] {
@@ -257,6 +259,7 @@ func (q *queue) markPostponed(cause *client.Error) bool {
 	defer q.mu.Unlock()
 	first := q.delay.cause == nil
 	q.delay.cause = cause
+	q.answered = true
 	q.inFlight = 0
 	return first
 }
@@ -295,6 +298,7 @@ func (q *queue) removeLocked(n int, err error) (failed int) {
 	}
 	q.posts = slices.Delete(q.posts, 0, n)
 	q.inFlight = 0
+	q.answered = len(q.posts) > 0
 	q.unreported += failed
 	q.lastProgress = time.Now()
 	q.delay = delayedError{}

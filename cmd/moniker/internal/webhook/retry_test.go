@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/sshfront/bot/client"
@@ -65,6 +66,22 @@ func TestOutageDuplicatesOnlyThePostInFlight(t *testing.T) {
 			f.Errorf("the room has %q", got)
 		}
 	})
+}
+
+func TestFirstPostOfBurstIsSentAlone(t *testing.T) {
+	q := newQueue()
+	for range 2 {
+		for _, text := range []string{"a", "b", "c"} {
+			q.add(text)
+		}
+		for _, want := range []string{"a", "b\nc"} {
+			m, _ := q.peekMessage(limits{100, 10})
+			if m.text != want {
+				t.Fatalf("got %q, want %q", m.text, want)
+			}
+			q.markAccepted(m)
+		}
+	}
 }
 
 func TestEqualPostIsNewAfterRetryWindow(t *testing.T) {
@@ -220,6 +237,7 @@ func TestRandomRetriesAreNeitherLostNorMultiplied(t *testing.T) {
 			}
 			senders.Wait()
 			time.Sleep(10 * time.Minute)
+			synctest.Wait()
 			s.check()
 			if f.Failed() {
 				f.Logf("seed %d", seed)
