@@ -98,13 +98,21 @@ func (b *mailbox) isDue(st *fsm.State, now time.Time) bool {
 	return false
 }
 
+// hasReadSincePush reports whether a read position has changed since the last push, or the user has read the first
+// message of a new place. Leaving a room counts, because it deletes the position.
 func (b *mailbox) hasReadSincePush(st *fsm.State) bool {
 	for place, at := range b.positions {
-		if readPosition(st, b.who, place).After(at) {
+		if readPosition(st, b.who, place) != at {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(st.Rooms().Reads(b.who), func(place string) bool {
+		if _, known := b.positions[place]; known {
+			return false
+		}
+		messages := st.History().After(place, id.Event{})
+		return len(messages) > 0 && !messages[0].ID.After(readPosition(st, b.who, place))
+	})
 }
 
 // isUnused reports whether the mailbox can be forgotten. The user's next push then starts with the shortest interval.
