@@ -26,7 +26,7 @@ func newPusher(c Config) *push.Pusher {
 	}
 	return push.New(push.Config{
 		URL: c.PushURL, Token: c.PushToken, Transport: c.PushTransport,
-		View: c.Cluster.View, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: role, Logger: c.Logger.Named("push"),
+		View: c.Cluster.View, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: role, Now: c.Now, Logger: c.Logger.Named("push"),
 	})
 }
 

@@ -40,6 +40,7 @@ type Config struct {
 	Feed    Feed
 	Archive chathistory.Archive // may be nil
 	Role    func() Role
+	Now     func() time.Time // the wall clock with which this node stamps messages as leader
 	Logger  hclog.Logger
 }
 
@@ -79,7 +80,7 @@ func (p *Pusher) Run(ctx context.Context) {
 			found = nil
 		case Leader:
 			if found == nil {
-				found = newScanner(p.config.View, p.config.Feed)
+				found = newScanner(p.config.View, p.config.Feed, p.config.Now)
 			}
 			found.scan()
 			p.sendAll(ctx, p.selectDue(found.mailboxes))

@@ -30,14 +30,15 @@ type Feed interface {
 type scanner struct {
 	view      func(func(*fsm.State))
 	feed      Feed
+	wall      func() time.Time
 	cursor    uint64
 	last      id.Event // the event at the cursor
 	mailboxes map[id.Identity]*mailbox
 }
 
 // newScanner returns a scanner that has scanned the recent messages in memory.
-func newScanner(view func(func(*fsm.State)), feed Feed) *scanner {
-	s := &scanner{view: view, feed: feed, mailboxes: map[id.Identity]*mailbox{}}
+func newScanner(view func(func(*fsm.State)), feed Feed, wall func() time.Time) *scanner {
+	s := &scanner{view: view, feed: feed, wall: wall, mailboxes: map[id.Identity]*mailbox{}}
 	s.scanHistory()
 	return s
 }
@@ -84,7 +85,7 @@ func (s *scanner) scanHistory() {
 // overwrites the slice.
 func (s *scanner) distribute(place string, messages []history.Message) {
 	now := time.Now()
-	clock := fsmtime.ToTime(fsm.Query(s.view, (*fsm.State).Clock))
+	clock := s.wall()
 	age := func(m *history.Message) time.Duration { return max(0, clock.Sub(fsmtime.ToTime(m.Wall))) }
 	messages = slices.DeleteFunc(messages, func(m history.Message) bool { return age(&m) > maxAge })
 	if len(messages) == 0 {
