@@ -1,0 +1,84 @@
+package push
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"moniker/fsm/id"
+)
+
+const privateRoom = "#secret"
+
+type user struct {
+	nick           string
+	push, topic    string // the topic is empty while push is off or revoked
+	banned, listed bool
+	in, silenced   map[string]bool // by room
+	ignores        map[*user]bool
+	readTo         map[string]id.Event  // by place
+	joined         map[string]time.Time // by room
+	reads          []reading
+	touches        timeline[int] // changes with each command by or about the user, except posts
+}
+
+// reading records when a user read a mention, and since when they had been in its room.
+type reading struct{ at, joined time.Time }
+
+// hasRead reports whether the user read a mention between two times. Rooms that they joined in that period do not
+// count, because the state has no trace of the reading once they leave again.
+func (u *user) hasRead(from, to time.Time) bool {
+	return slices.ContainsFunc(u.reads, func(r reading) bool { return r.joined.Before(from) && r.at.After(from) && r.at.Before(to) })
+}
+
+func (u *user) identity() id.Identity { return id.Identity("SHA256:" + u.nick) }
+func (u *user) keyword() string       { return "db" + u.nick }
+
+// mention is a message that was addressed to one user when it was posted. It may be a direct message.
+type mention struct {
+	id          id.Event
+	from, to    *user
+	place, text string
+	byText      bool // it is neither a reply nor a direct message
+	withdrawn   bool // it was deleted, or its text no longer addresses the user
+	posted      time.Time
+	evicted     timeline[bool]
+	allowed     timeline[entry]
+}
+
+// entry is a line that may be pushed to a topic. The zero value allows nothing.
+type entry struct{ topic, line string }
+
+func (m *mention) isDirect() bool { return m.place[0] != '#' }
+
+func (m *mention) String() string {
+	return fmt.Sprintf("%q from %s to %s in %s at %s", m.text, m.from.nick, m.to.nick, m.place, stamp(m.posted))
+}
+
+// model is what the users have done, according to the answers to their commands.
+type model struct {
+	allowlist bool
+	mentions  []*mention
+	owners    map[string]*user // by topic, including former topics
+}
+
+func (mo *model) admits(u *user) bool { return !u.banned && (u.listed || !mo.allowlist) }
+
+// entryOf returns what a push may say about m now.
+func (mo *model) entryOf(m *mention) entry {
+	u := m.to
+	switch {
+	case u.topic == "", !mo.admits(u), u.ignores[m.from], u.silenced[m.place],
+		m.withdrawn, !m.id.After(u.readTo[m.place]), !m.isDirect() && !u.in[m.place]:
+		return entry{}
+	case u.push == "text" && m.isDirect():
+		return entry{u.topic, "[" + m.from.nick + "] " + m.text}
+	case u.push == "text":
+		return entry{u.topic, m.place + " " + m.from.nick + ": " + m.text}
+	case m.isDirect():
+		return entry{u.topic, m.from.nick + " has sent you a direct message."}
+	case m.place == privateRoom:
+		return entry{u.topic, m.from.nick + " has mentioned you in a private room."}
+	}
+	return entry{u.topic, m.from.nick + " has mentioned you in " + m.place + "."}
+}

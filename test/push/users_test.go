@@ -1,0 +1,323 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+	"moniker/test/sim"
+)
+
+const messagesInMemory = 20 // for each place
+
+var rooms = []string{"#ops", "#dev", privateRoom}
+
+// chat issues the users' commands, and updates the model.
+type chat struct {
+	*run
+	model
+	nodes     *nodes
+	moderator *user    // is in every room, and is never mentioned
+	users     []*user  // the first one never reads and changes nothing
+	undo      []func() // restores what users have lost or turned off, oldest first
+	serial    int
+}
+
+func newChat(r *run, ns *nodes) *chat {
+	c := &chat{run: r, nodes: ns, model: model{owners: map[string]*user{}}}
+	c.admin(fsm.SetSetting{Name: setting.RegistrationAuto, Value: 1})
+	c.admin(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: messagesInMemory})
+	c.admin(fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(time.Minute / time.Microsecond)}) // renewals take CPU time
+	c.moderator = c.newUser("mod")
+	for _, nick := range []string{"alice", "bob", "carol", "dave", "erin", "frank"} {
+		c.users = append(c.users, c.newUser(nick))
+	}
+	c.do(c.moderator, fsm.SetPrivate{Room: privateRoom, On: true})
+	return c
+}
+
+func (c *chat) newUser(nick string) *user {
+	u := &user{
+		nick: nick, joined: map[string]time.Time{}, in: map[string]bool{}, silenced: map[string]bool{},
+		ignores: map[*user]bool{}, readTo: map[string]id.Event{},
+	}
+	c.allow(u)
+	for _, name := range rooms {
+		c.join(u, name)
+	}
+	c.do(u, fsm.SetOwn{Name: profile.Keywords, Value: u.keyword()})
+	c.turnPushOn(u)
+	return u
+}
+
+func (c *chat) next() int {
+	c.serial++
+	return c.serial
+}
+
+func (c *chat) admin(command fsm.Command) {
+	c.record("admin: %T%v", command, command)
+	c.must(c.nodes.awaitLeader().Do(command))
+}
+
+// visit logs a user in for the duration of f.
+func (c *chat) visit(u *user, f func(*cluster.Seat)) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	seat := c.nodes.awaitLeader().Open(u.identity(), "", func() {})
+	c.mustSucceed(seat.Take(ctx, sim.Nick(u.nick)))
+	f(seat)
+	c.mustSucceed(seat.Leave(ctx, fsm.LinkLost))
+}
+
+func (c *chat) mustSucceed(a fsm.Answer, err error) {
+	c.Helper()
+	if err != nil || a.Code != fsm.OK {
+		c.Fatalf("a command failed: code %v, error %v", a.Code, err)
+	}
+}
+
+type userCommand interface {
+	By(id.Session, id.Token) fsm.Command
+}
+
+func (c *chat) do(u *user, command userCommand) (event id.Event) {
+	c.record("%s: %T%v", u.nick, command, command)
+	c.visit(u, func(seat *cluster.Seat) { event = c.propose(seat, command) })
+	return event
+}
+
+func (c *chat) propose(seat *cluster.Seat, command userCommand) id.Event {
+	var answer fsm.Answer
+	done := make(chan error, 1)
+	seat.Do(command.By, func(a fsm.Answer, err error) {
+		answer = a
+		done <- err
+	})
+	err := <-done
+	c.mustSucceed(answer, err)
+	return answer.Event
+}
+
+// act performs one random action. Most changes concern a recent mention, because its push may still be waiting.
+func (c *chat) act() {
+	switch {
+	case c.rng.IntN(20) < len(c.undo):
+		undo := c.undo[0]
+		c.undo = c.undo[1:]
+		undo()
+	case len(c.mentions) == 0 || !c.oneIn(3):
+		c.post(pick(c.dice, c.users), pick(c.dice, c.users), pick(c.dice, rooms))
+	default:
+		m := pick(c.dice, c.mentions[max(0, len(c.mentions)-6):])
+		if m.to != c.users[0] && c.canAct(m.to, m) && c.canAct(m.from, m) {
+			m.to.touches.set(c.next())
+			pick(c.dice, []func(*mention){
+				c.read, c.read, c.read, c.read, c.read, c.delete, c.delete, c.edit, c.edit, c.burst,
+				c.leave, c.ban, c.unlist, c.removeKey, c.ignore, c.silence, c.changePush,
+			})(m)
+		}
+	}
+	c.nodes.awaitLeader().View(func(s *fsm.State) {
+		for _, m := range c.mentions {
+			kept := s.History().Last(m.place, 2*messagesInMemory)
+			m.evicted.set(len(kept) == 0 || kept[0].ID.After(m.id))
+			m.allowed.set(c.entryOf(m))
+		}
+	})
+}
+
+func (c *chat) canAct(u *user, m *mention) bool {
+	return c.admits(u) && (m.isDirect() || u.in[m.place])
+}
+
+// later schedules an action for a time at which the user may log in.
+func (c *chat) later(u *user, f func()) {
+	c.undo = append(c.undo, func() {
+		if !c.admits(u) {
+			c.later(u, f)
+			return
+		}
+		u.touches.set(c.next())
+		f()
+	})
+}
+
+func (c *chat) post(from, to *user, place string) {
+	m := &mention{from: from, to: to, place: place, text: fmt.Sprint("text", c.next())}
+	if from == to || !c.canAct(from, m) {
+		from, m.from = c.moderator, c.moderator
+	}
+	post := fsm.Post{Room: place}
+	switch kind := c.rng.IntN(4); {
+	case kind == 0 && !to.ignores[from] && c.admits(to):
+		post = fsm.Post{To: to.nick}
+		m.place = room.Conversation(from.identity(), to.identity())
+	case kind == 1 && c.canAct(to, m):
+		post.ReplyTo = c.do(to, fsm.Post{Room: place, Text: "a question by " + to.nick})
+	default:
+		m.byText = true
+		m.text += " for " + pick(c.dice, []string{to.nick, "@" + to.nick, to.keyword()})
+	}
+	post.Text = m.text
+	m.posted = time.Now()
+	m.id = c.do(from, post)
+	c.mentions = append(c.mentions, m)
+}
+
+func (c *chat) read(m *mention) {
+	if m.id.After(m.to.readTo[m.place]) {
+		c.record("%s reads %v", m.to.nick, m)
+		c.visit(m.to, func(seat *cluster.Seat) { seat.Read(m.place, m.id) })
+		m.to.readTo[m.place] = m.id
+		m.to.reads = append(m.to.reads, reading{time.Now(), m.to.joined[m.place]})
+	}
+}
+
+func (c *chat) delete(m *mention) {
+	if m.withdrawn {
+		return
+	}
+	command := fsm.DeleteMessage{Place: m.place, Of: m.id, Wall: id.Wall(m.posted.UnixMicro()), From: m.from.identity(), Nick: m.from.nick}
+	if m.isDirect() {
+		command.To, command.ToNick = m.to.identity(), m.to.nick
+	}
+	c.do(m.from, command)
+	m.withdrawn = true
+}
+
+func (c *chat) edit(m *mention) {
+	if !m.withdrawn && !m.evicted.at(time.Now()).value {
+		m.text = fmt.Sprint("edited", c.next())
+		m.withdrawn = m.byText
+		c.do(m.from, fsm.Amend{Place: m.place, Of: m.id, Text: m.text})
+	}
+}
+
+// burst evicts a room's messages from memory, including a mention that the sender has had no time to see.
+func (c *chat) burst(m *mention) {
+	if m.isDirect() {
+		return
+	}
+	c.post(m.from, m.to, m.place)
+	c.record("burst in %s", m.place)
+	c.visit(c.moderator, func(seat *cluster.Seat) {
+		for range messagesInMemory {
+			c.propose(seat, fsm.Post{Room: m.place, Text: "noise"})
+		}
+	})
+}
+
+func (c *chat) join(u *user, name string) {
+	u.readTo[name] = c.do(u, fsm.Join{Room: name, Skeletons: [2]string{name, name}})
+	u.in[name], u.joined[name] = true, time.Now()
+}
+
+func (c *chat) leave(m *mention) {
+	u := m.to
+	switch {
+	case m.isDirect():
+		return
+	case c.oneIn(2):
+		c.do(u, fsm.Part{Room: m.place})
+	default:
+		c.do(c.moderator, fsm.RoomKick{Room: m.place, Who: u.identity()})
+	}
+	u.in[m.place], u.silenced[m.place] = false, false
+	c.later(u, func() {
+		c.do(c.moderator, fsm.Invite{Room: m.place, Who: u.identity()})
+		c.join(u, m.place)
+	})
+}
+
+func (c *chat) ban(m *mention) {
+	c.admin(fsm.Ban{What: ban.Out, Subject: string(m.to.identity())})
+	m.to.banned = true
+	c.undo = append(c.undo, func() {
+		c.admin(fsm.Unban{What: ban.Out, Subject: string(m.to.identity())})
+		m.to.banned = false
+	})
+}
+
+func (c *chat) allow(u *user) {
+	c.admin(fsm.Allow{Identity: u.identity()})
+	u.listed = true
+}
+
+// unlist removes a user from the allowlist, which revokes their topic. Some users get a new topic before the allowlist
+// is enforced, so that only the sender's own check stops their pushes.
+func (c *chat) unlist(m *mention) {
+	u := m.to
+	c.admin(fsm.Disallow{Identity: u.identity()})
+	u.listed, u.topic = false, ""
+	if !c.allowlist && !c.oneIn(3) {
+		c.turnPushOn(u)
+	}
+	c.admin(fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+	c.allowlist = true
+	c.undo = append(c.undo, func() {
+		c.allow(u)
+		c.turnPushOn(u)
+		if !slices.ContainsFunc(c.users, func(u *user) bool { return !u.listed }) {
+			c.admin(fsm.SetSetting{Name: setting.Allowlist})
+			c.allowlist = false
+		}
+	})
+}
+
+func (c *chat) removeKey(m *mention) {
+	key := id.Fingerprint(fmt.Sprint("SHA256:key", c.next()))
+	c.admin(fsm.AssignKey{Who: m.to.identity(), Key: key})
+	c.do(m.to, fsm.RemoveKey{Key: key})
+	m.to.topic = ""
+	c.later(m.to, func() { c.turnPushOn(m.to) })
+}
+
+func (c *chat) ignore(m *mention) {
+	set := func(on bool) {
+		c.do(m.to, fsm.SetIgnored{Who: m.from.identity(), On: on})
+		m.to.ignores[m.from] = on
+	}
+	if m.from != c.moderator && !m.to.ignores[m.from] {
+		set(true)
+		c.later(m.to, func() { set(false) })
+	}
+}
+
+func (c *chat) silence(m *mention) {
+	set := func(level profile.Notify) {
+		if m.to.in[m.place] {
+			c.do(m.to, fsm.SetNotify{Room: m.place, Level: level})
+			m.to.silenced[m.place] = level == profile.NotifyNothing
+		}
+	}
+	set(profile.NotifyNothing)
+	c.later(m.to, func() { set(pick(c.dice, []profile.Notify{profile.NotifyAll, profile.NotifyMentions})) })
+}
+
+func (c *chat) changePush(m *mention) {
+	if !c.oneIn(3) {
+		c.turnPushOn(m.to)
+		return
+	}
+	c.do(m.to, fsm.SetPush{Value: "off"})
+	m.to.topic = ""
+	c.later(m.to, func() { c.turnPushOn(m.to) })
+}
+
+func (c *chat) turnPushOn(u *user) {
+	topic := fmt.Sprint(u.nick, "-", c.next())
+	u.push = pick(c.dice, []string{"on", "text"})
+	c.do(u, fsm.SetPush{Value: u.push, Topic: topic})
+	u.topic = cmp.Or(u.topic, topic)
+	c.owners[u.topic] = u
+}
