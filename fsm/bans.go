@@ -259,6 +259,7 @@ func (c Ban) run(t *tx) Answer {
 	_, a, ok := t.putBan(b, c.For, setting.LimitBans)
 	if ok && c.What == ban.Out && !network {
 		t.endBannedSessions(who, c.By)
+		t.revokePushTopic(who)
 	}
 	return a
 }

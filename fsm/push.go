@@ -60,8 +60,8 @@ func (c SetPush) run(t *tx) Answer {
 	}))
 }
 
-// revokePushTopic deletes the topic of a user who has lost a key, because the key's holder may know the topic. The
-// preference stays, so that the user can be told that push has stopped.
+// revokePushTopic deletes the topic of a user who has lost a key or is banned, because the thief of a key or
+// certificate may know the topic. The preference stays, so that the user can be told that push has stopped.
 func (t *tx) revokePushTopic(who id.Identity) {
 	prefs := t.profiles.Of(who)
 	if prefs.PushTopic == "" { // always true below level 5

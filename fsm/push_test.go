@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/fsm/ban"
 	"moniker/fsm/profile"
 )
 
@@ -46,6 +47,7 @@ func TestEveryLossOfKeyRevokesPushTopic(t *testing.T) {
 	}{
 		{RemoveKey{Key: laptop}, false, OK},
 		{RevokeKey{Who: alice, Key: laptop}, false, OK},
+		{Ban{What: ban.Out, Subject: string(alice)}, false, NoSession},
 		{DisallowKey{Key: laptop}, true, OK},
 		{Disallow{Identity: alice}, true, NotAllowed},
 		{LeaveTeam{Who: alice}, true, NotAllowed},

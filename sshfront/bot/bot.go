@@ -17,6 +17,7 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/scheduler"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
 )
@@ -178,6 +179,7 @@ func (b *botConn) buildGreeting(at id.Event, first *request) greeting {
 	}
 	b.host.View(func(st *fsm.State) {
 		g.Motd = st.Settings().Motd().Text
+		g.Text = texts.PushStopped(b.client.Lang(), st.Profiles().Of(g.Owner))
 		g.MaxTopic = int(st.Settings().Get(setting.LimitTopic))
 	})
 	return g

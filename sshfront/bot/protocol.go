@@ -93,6 +93,7 @@ type greeting struct {
 	MaxLines int      `json:"max_lines"`
 	MaxTopic int      `json:"max_topic"` // maximum number of characters in a topic
 	Motd     string   `json:"motd,omitempty"`
+	Text     string   `json:"text,omitempty"` // a notice for the user
 }
 
 // response is the reply to a request, or a notice about the connection.

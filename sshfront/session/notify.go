@@ -15,6 +15,9 @@ func (b *base) testNotifications(l chat.Line) {
 		b.screen.SendTestNotifications()
 	}
 	if testPush == nil {
+		if b.host.PushURL != "" {
+			b.screen.ShowHint(b.screen.Text("Push to your phone is off. To turn it on: /set push on"))
+		}
 		return
 	}
 	waits := !b.screen.HasViewer() && !b.queue.Busy()

@@ -242,10 +242,12 @@ func (c *chat) leave(m *mention) {
 func (c *chat) ban(m *mention) {
 	c.admin(fsm.Ban{What: ban.Out, Subject: string(m.to.identity())})
 	m.to.banned = true
+	m.to.topic = ""
 	c.undo = append(c.undo, func() {
 		c.admin(fsm.Unban{What: ban.Out, Subject: string(m.to.identity())})
 		m.to.banned = false
 	})
+	c.later(m.to, func() { c.turnPushOn(m.to) })
 }
 
 func (c *chat) allow(u *user) {

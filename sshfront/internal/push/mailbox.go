@@ -1,6 +1,7 @@
 package push
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -36,8 +37,8 @@ func newEntry(m *history.Message, age time.Duration, now time.Time) entry {
 // mailbox holds the messages that wait for a push to one user.
 type mailbox struct {
 	who     id.Identity
-	waiting map[string][]entry  // by place, oldest first
-	pushed  map[string]id.Event // the newest pushed message of each place, so that an edit repeats no push
+	waiting map[string][]entry     // by place, oldest first
+	pushed  map[id.Event]time.Time // when recent messages were pushed, so that an edit repeats no push
 
 	attempted time.Time           // the last attempt to push
 	succeeded time.Time           // the last attempt that the server accepted
@@ -46,7 +47,7 @@ type mailbox struct {
 }
 
 func newMailbox(who id.Identity) *mailbox {
-	return &mailbox{who: who, waiting: map[string][]entry{}, pushed: map[string]id.Event{}}
+	return &mailbox{who: who, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}}
 }
 
 // add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
@@ -54,7 +55,7 @@ func newMailbox(who id.Identity) *mailbox {
 func (b *mailbox) add(place string, e entry) {
 	all := b.waiting[place]
 	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
-	if known || !e.id.After(b.pushed[place]) {
+	if known || !b.pushed[e.id].IsZero() {
 		return
 	}
 	all = slices.Insert(all, i, e)
@@ -141,8 +142,9 @@ func (b *mailbox) remove(refs []chathistory.Ref) {
 // recordPush removes the messages that the last attempt has covered, and sets the interval to the next push.
 func (b *mailbox) recordPush(st *fsm.State, covered []chathistory.Ref) {
 	b.remove(covered)
+	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > maxAge })
 	for _, ref := range covered {
-		b.pushed[ref.Place] = b.pushed[ref.Place].Max(ref.ID)
+		b.pushed[ref.ID] = b.attempted
 	}
 	b.succeeded = b.attempted
 	if b.interval == 0 || b.hasReadSincePush(st) {

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
@@ -34,7 +35,8 @@ func TestUnreadMentionIsPushedOnceAfterDelay(t *testing.T) {
 func TestEditThatAddsMentionIsPushed(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		at := f.Post("bob", "ops", "alcie: look")
-		f.expectWithin(time.Minute)
+		f.Post("carol", "ops", "alice: tea?")
+		f.expectWithin(time.Minute, "#ops carol: alice: tea?")
 		f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "alice: look"})
 		f.expectWithin(time.Minute, "#ops bob: alice: look")
 	})
@@ -116,6 +118,8 @@ func TestPushesSlowDownUntilUserReads(t *testing.T) {
 		f.AssertEqual("intervals", intervals(first), "[1m0s 2m0s 4m0s 8m0s 8m0s]")
 		f.markRead("#spare", f.Post("bob", "spare", "another room"))
 		f.AssertEqual("after reading", intervals(append(first[len(first)-1:], mentionFor(4)...)), "[1m0s 1m0s 2m0s]")
+		f.markRead(room.Conversation(testkey.ID("alice"), testkey.ID("bob")), f.ApplyAsUser("bob", fsm.Post{To: "alice", Text: "hi"}))
+		f.AssertEqual("after reading a new conversation", intervals(mentionFor(2)), "[1m0s]")
 		f.Wait(16 * time.Minute)
 		f.AssertEqual("after a quiet period", intervals(mentionFor(2)), "[1m0s]")
 	})
@@ -155,6 +159,16 @@ func TestOnlyLeaderWithMajorityPushesAndLooksBack(t *testing.T) {
 		f.Wait(5 * time.Second)
 		f.setHealth("n1", session.Serving)
 		f.expectWithin(5 * time.Minute)
+	})
+}
+
+func TestIRCUserIsToldThatPushHasStopped(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		irc := fronttest.InterfaceByName("irc")
+		f.Open(irc, f.MustDial(), "ops").AssertNotShown("Push has stopped")
+		alice, laptop := testkey.ID("alice"), testkey.ID("laptop").First()
+		f.ApplyAdmin(fsm.AssignKey{Who: alice, Key: laptop}, fsm.RevokeKey{Who: alice, Key: laptop})
+		f.Open(irc, f.MustDial(), "ops").AssertShown("NOTICE alice :Push has stopped")
 	})
 }
 

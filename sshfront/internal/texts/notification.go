@@ -35,7 +35,7 @@ func PushStopped(l lang.Lang, prefs profile.Row) string {
 	if !wanted || prefs.PushTopic != "" {
 		return ""
 	}
-	return l.Text("Push has stopped, because a key of yours was removed. For a new address: /set push %s", value)
+	return l.Text("Push has stopped, because a key of yours was removed or banned. For a new address: /set push %s", value)
 }
 
 // NoPush explains that a node was started without an ntfy server.

@@ -41,7 +41,7 @@ func TestPushMatchesGoldenScreens(t *testing.T) {
 				}
 				return u
 			}
-			first := logIn(withPush, "/set push on", "/register", "/set push on", "/notify test", "/notify test", "/set push text", "/set push")
+			first := logIn(withPush, "/notify test", "/set push on", "/register", "/set push on", "/notify test", "/notify test", "/set push text", "/set push")
 			w.MustApply(w.N1.Inc, fsm.AssignKey{Who: testkey.ID("bob"), Key: testkey.ID("laptop").First()})
 			w.MustApply(w.N1.Inc, fsm.RevokeKey{Who: testkey.ID("bob"), Key: testkey.ID("laptop").First()})
 			time.Sleep(2 * time.Second)

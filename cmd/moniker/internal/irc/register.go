@@ -215,6 +215,9 @@ func (s *session) sendWelcome(hello client.Event) {
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
 	s.sendISupport(hello)
 	s.showMotd(line{})
+	if hello.Text != "" {
+		s.sendNotice("", hello.Text)
+	}
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	// bind nicknames to direct message partners before sending member lists, because the bindings determine which
 	// members need an alias
