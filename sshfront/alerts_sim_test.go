@@ -169,7 +169,7 @@ func (s *alertSim) send(room, text string, timeout time.Duration) bool {
 	s.appendTrace(s.users, "%s: %s is sent", room, p)
 	var ended atomic.Bool
 	s.running.Go(func() {
-		p.status = s.postToWebhook(fmt.Sprintf(`{"channel":%q,"text":%q}`, room, text), timeout)
+		p.status, p.refused = s.postToWebhook(fmt.Sprintf(`{"channel":%q,"text":%q}`, room, text), timeout)
 		p.after = len(s.cluster.PostedTexts(room))
 		ended.Store(true)
 	})
@@ -187,14 +187,14 @@ func (s *alertSim) send(room, text string, timeout time.Duration) bool {
 
 // postToWebhook posts body and returns the HTTP status, or zero if the request times out. A timeout fails the test if
 // the sender used the maximum timeout.
-func (s *alertSim) postToWebhook(body string, timeout time.Duration) int {
+func (s *alertSim) postToWebhook(body string, timeout time.Duration) (status int, isQueueFull bool) {
 	sender := http.Client{Transport: s.transport, Timeout: timeout}
 	answer, err := sender.Post("http://webhook.invalid/secret", "application/json", strings.NewReader(body))
 	if err != nil {
 		if timeout == maxAlertSimDuration {
 			s.t.Errorf("%.50s has no answer: %v", body, err)
 		}
-		return 0
+		return 0, false
 	}
 	defer answer.Body.Close()
 	retriable := answer.StatusCode == http.StatusServiceUnavailable && answer.Header.Get("Retry-After") != ""
@@ -202,7 +202,8 @@ func (s *alertSim) postToWebhook(body string, timeout time.Duration) int {
 		reason, _ := io.ReadAll(answer.Body)
 		s.t.Errorf("%.50s has the answer %s: %s", body, answer.Status, reason)
 	}
-	return answer.StatusCode
+	reason, _ := io.ReadAll(answer.Body)
+	return answer.StatusCode, strings.Contains(string(reason), "Send this one again later")
 }
 
 // waitOutFault pauses for the random duration of a fault, which may exceed the webhook's response deadline.

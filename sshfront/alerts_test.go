@@ -68,8 +68,9 @@ const (
 type alertPost struct {
 	number        int // index among the room's posts
 	text          string
-	status        int // zero if the sender hung up
-	before, after int // the room's message count at the time of the request and of the response
+	status        int  // zero if the sender hung up
+	before, after int  // the room's message count at the time of the request and of the response
+	refused       bool // the queue was full
 }
 
 func (p *alertPost) String() string {
@@ -88,48 +89,39 @@ func checkAlerts(posts []*alertPost, messages []string) error {
 		words = append(words, strings.Fields(refusalNotice.ReplaceAllString(m, ""))...)
 		offsets = append(offsets, len(words))
 	}
-	type reading struct{ words, unsaid, repeated int } // repeated counts the missing posts that a later post may have replaced
-	readings := map[reading]bool{{}: true}
-	for i, p := range posts {
+	queued := slices.DeleteFunc(slices.Clone(posts), func(p *alertPost) bool { return p.refused })
+	if refused, reported := len(posts)-len(queued), countRefusedPosts(messages); refused != reported {
+		return fmt.Errorf("%d posts are refused, and the room is told of %d", refused, reported)
+	}
+	readings := map[int]bool{0: true} // how many words the posts so far can account for
+	for i, p := range queued {
 		text, first := strings.Fields(p.text), i
-		for first > 0 && posts[first-1].text == p.text && posts[first-1].status != http.StatusOK {
+		for first > 0 && queued[first-1].text == p.text && queued[first-1].status != http.StatusOK {
 			first--
 		}
-		isRepeated := slices.ContainsFunc(posts[i+1:], func(later *alertPost) bool { return later.text == p.text })
-		next, limit := map[reading]bool{}, len(words)
+		isRepeated := slices.ContainsFunc(queued[i+1:], func(later *alertPost) bool { return later.text == p.text })
+		next, limit := map[int]bool{}, len(words)
 		if p.status == http.StatusOK {
 			limit = offsets[p.after]
 		}
-		for r := range readings {
-			end := r.words + len(text)
-			if r.words >= offsets[posts[first].before] && end <= limit && slices.Equal(words[r.words:end], text) {
-				next[reading{end, r.unsaid, r.repeated}] = true
+		for start := range readings {
+			end := start + len(text)
+			if start >= offsets[queued[first].before] && end <= limit && slices.Equal(words[start:end], text) {
+				next[end] = true
 			}
-			switch {
-			case p.status == http.StatusOK:
-			case isRepeated:
-				next[reading{r.words, r.unsaid, r.repeated + 1}] = true
-			default:
-				next[reading{r.words, r.unsaid + 1, r.repeated}] = true
+			if p.status != http.StatusOK && isRepeated {
+				next[start] = true
 			}
 		}
 		if len(next) == 0 {
-			return fmt.Errorf("%s got 200, and is missing or out of order. Said meanwhile: %.60q", p, messages[p.before:p.after])
+			return fmt.Errorf("%s was queued, and is missing or out of order. Said meanwhile: %.60q", p, messages[p.before:p.after])
 		}
 		readings = next
 	}
-	reported := countRefusedPosts(messages)
-	err := fmt.Errorf("a post is doubled, incomplete or out of order: %.60q", messages)
-	for r := range readings {
-		if r.words < len(words) {
-			continue
-		}
-		if r.unsaid <= reported && reported <= r.unsaid+r.repeated {
-			return nil
-		}
-		err = fmt.Errorf("%d posts are never said, and the room is told of %d", r.unsaid, reported)
+	if !readings[len(words)] {
+		return fmt.Errorf("a post is doubled, incomplete or out of order: %.60q", messages)
 	}
-	return err
+	return nil
 }
 
 // countRefusedPosts returns the total number of posts reported by the refusal notices in messages.
