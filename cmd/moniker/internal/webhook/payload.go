@@ -30,9 +30,10 @@ var (
 	completeEscape = regexp.MustCompile(`(?i)^\\(?:[^u]|u[^d]|ud[0-7]|ud[89ab]..\\ud[c-f])`)
 
 	// lenientEscapes match the escapes that remain in a body that is not valid JSON, in the order in which they are
-	// tried. A sender that writes C:\ does not escape backslashes, so its C:\new has no line break either. The second
-	// pattern lets a string end with a backslash.
-	lenientEscapes = []*regexp.Regexp{regexp.MustCompile(`^\\(?:"|u[[:xdigit:]]{4})`), regexp.MustCompile(`^\\u[[:xdigit:]]{4}`)}
+	// tried. A sender that writes C:\ does not escape backslashes, so its C:\reports has no carriage return, which
+	// would erase the line. \n stays, because scripts have it in their templates. The second pattern lets a string end
+	// with a backslash.
+	lenientEscapes = []*regexp.Regexp{regexp.MustCompile(`^\\(?:["/n]|u[[:xdigit:]]{4})`), regexp.MustCompile(`^\\(?:[/n]|u[[:xdigit:]]{4})`)}
 )
 
 // payload is the JSON object of a post.

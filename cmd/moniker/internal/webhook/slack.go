@@ -57,7 +57,6 @@ func renderSlackMessage(p payload) (channel, text string, _ error) {
 		parts = append(parts, r.renderAttachment(a))
 	}
 	text = strings.Trim(joinNonBlank("\n", parts...), "\n")
-	r.addTopLevelAttachment(m, text)
 	extra := r.renderSupplement(m, text)
 	if text == "" && extra == "" {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
@@ -175,7 +174,6 @@ func joinNonBlank(separator string, parts ...string) string {
 func (r *renderer) renderAttachment(a object) string {
 	lines := []string{renderMrkdwn(a["pretext"]), renderMrkdwn(a["author_name"]),
 		formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), r.renderValue("", a["text"])}
-	r.add(scalarText(a["author_link"]))
 	for _, f := range r.objects(a["fields"]) {
 		title := renderMrkdwn(f["title"])
 		lines = append(lines, joinNonBlank(": ", title, r.renderValue(title, f["value"])))

@@ -30,7 +30,7 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 	for name, c := range map[string]struct{ body, want string }{
 		"Alertmanager": {alertmanager, "[red] [FIRING:1] DiskFull (db1) (http://am:9093/#/alerts?receiver=chat)\nfree < 5% and load > 3\nRunbook (https://wiki/disk)"},
 		"Grafana": {grafana, "[red] @here @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
-			"http://grafana/1.png\nGrafana v10.4.0"},
+			"http://grafana/1.png\nGrafana v10.4.0\n[from/Grafana]"},
 		"GitLab": {"payload=" + url.QueryEscape(gitlab), "[red] Ann (ann)\nPipeline #12 has failed in 01:05 (https://git/p/-/pipelines/12/failures)\n" +
 			"Branch: main (https://git/p/-/commits/main)\nFailed job: test (https://git/p/-/jobs/7)\np"},
 		"blocks": {`{"text":"fallback","blocks":[{"type":"header","text":{"type":"plain_text","text":"A &amp; <!here>"}},{"type":"divider"},

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"moniker/sshfront/render"
 )
 
 const (
@@ -22,8 +20,13 @@ var (
 	// contentKeys lists the fields of blocks that hold text or links, in reading order.
 	contentKeys = strings.Fields(`title title_url subtitle label description body details output value status hint alt_text
 		author_name provider_name url video_url image_url`)
-	// skippedKeys lists the fields that are in the main text, or that only an interactive control uses.
-	skippedKeys = strings.Fields("text fields elements accessory options option_groups confirm placeholder")
+	// skippedKeys lists the fields that are in the main text.
+	skippedKeys = strings.Fields("text fields elements accessory")
+
+	// controlType matches the types of Slack's interactive elements, which mean nothing outside Slack.
+	controlType = regexp.MustCompile(`(?:select|picker|_input|buttons?|overflow|checkboxes)$`)
+	// roomWord matches a word that addresses a whole channel, but not an address or a package such as @here/maps.
+	roomWord = regexp.MustCompile(`(?i)(?:^|[^\w/])@(?:here|channel|everyone)\.*(?:$|[^\w/.-])`)
 
 	linkTarget = regexp.MustCompile(` \(\w+://\S*\)`)
 )
@@ -90,6 +93,10 @@ func (r *renderer) renderValue(label string, v any) string {
 // addBlockDetails adds the remaining content of a block, such as a video's title and URL. If an unknown block has no
 // text at all, its type is added.
 func (r *renderer) addBlockDetails(b object, mainText string) {
+	kind := scalarText(b["type"])
+	if controlType.MatchString(kind) {
+		return
+	}
 	before := len(r.supplement)
 	for _, key := range contentKeys {
 		r.addValue(b[key])
@@ -99,7 +106,7 @@ func (r *renderer) addBlockDetails(b object, mainText string) {
 			r.addValue(b[key])
 		}
 	}
-	switch kind := scalarText(b["type"]); kind {
+	switch kind {
 	case "", "divider", "header", "section", "actions", "rich_text", "raw_text":
 	default:
 		if mainText == "" && len(r.supplement) == before {
@@ -108,23 +115,32 @@ func (r *renderer) addBlockDetails(b object, mainText string) {
 	}
 }
 
-// addTopLevelAttachment adds the parts of an attachment that a message has at its top level.
-func (r *renderer) addTopLevelAttachment(m object, mainText string) {
+// renderTopLevelAttachment renders the parts of an attachment that a message has at its top level. A title or colour
+// alone is no message, because the post is probably in another format, whose body would be lost.
+func (r *renderer) renderTopLevelAttachment(m object, mainText string) string {
+	if mainText == "" && m["pretext"] == nil && m["fields"] == nil && m["fallback"] == nil {
+		return ""
+	}
 	a := maps.Clone(m)
 	delete(a, "text")
 	delete(a, "blocks")
 	if mainText != "" {
 		delete(a, "fallback")
 	}
-	r.add(r.renderAttachment(a))
+	return r.renderAttachment(a)
 }
 
-// renderSupplement returns the lines that follow the main text of m, each with a leading newline. They are the parts
-// that are not shown yet, the username, and @here if only a repeated part or link_names asks for it.
+// renderSupplement returns the lines that follow the main text of m, each with a leading newline. They are a
+// top-level attachment, the parts that are not shown yet, the username, and @here if only a repeated part or link_names
+// asks for it.
 func (r *renderer) renderSupplement(m object, mainText string) string {
+	attachment := r.renderTopLevelAttachment(m, mainText)
 	var shown shownText
 	shown.add(mainText)
 	var out strings.Builder
+	if attachment != "" {
+		out.WriteString("\n" + attachment)
+	}
 	for _, part := range r.supplement {
 		if !shown.has(part) {
 			shown.add(part)
@@ -134,10 +150,10 @@ func (r *renderer) renderSupplement(m object, mainText string) string {
 	if mainText == "" && out.Len() == 0 {
 		return ""
 	}
-	if name := scalarText(m["username"]); name != "Alertmanager" && !shown.has(name) { // Alertmanager's default identifies no host
+	if name := scalarText(m["username"]); name != "Alertmanager" { // Alertmanager's default identifies no host
 		out.WriteString(usernameLine(name))
 	}
-	if !strings.Contains(mainText+out.String(), hereMarker) && alertsRoom(m, mainText+"\n"+strings.Join(r.supplement, "\n")) {
+	if !strings.Contains(mainText+out.String(), hereMarker) && alertsRoom(m, mainText+"\n"+attachment+"\n"+strings.Join(r.supplement, "\n")) {
 		out.WriteString("\n" + hereMarker)
 	}
 	return out.String()
@@ -163,8 +179,8 @@ func alertsRoom(m object, text string) bool {
 	if linkNames != "1" && !strings.EqualFold(linkNames, "true") && m["parse"] != "full" {
 		return false
 	}
-	search := render.MentionSearch{Name: "here", OtherNames: "channel everyone", NeedsSign: true}
-	return search.In(separateMentions(text[:min(len(text), maxScanned)]), false, nil)
+	words := codeOrWord.FindAllString(text[:min(len(text), maxScanned)], -1)
+	return slices.ContainsFunc(words, func(word string) bool { return word[0] != '`' && roomWord.MatchString(word) })
 }
 
 // shownText detects repetitions in a post. It ignores case, markup and the punctuation around words.

@@ -19,11 +19,16 @@ var supplementCases = []struct{ body, main, supplement string }{
 	{`{"text":"@channel a","link_names":false}`, "@channel a", ""},
 	{"{\"text\":\"channel a@channel.org `@channel`\",\"link_names\":true}", "channel a@channel.org `@channel`", ""},
 	{`{"text":"web77 exit","username":"web7"}`, "web77 exit", "\n[from/web7]"},
-	{`{"text":"Web7: exit","username":"web7"}`, "Web7: exit", ""},
+	{`{"text":"Web7: exit","username":"web7"}`, "Web7: exit", "\n[from/web7]"},
+	{`{"text":"was red","color":"danger"}`, "was red", "\n[red]"},
+	{`{"text":"(@here...)","link_names":true}`, "(@ here...)", "\n@here"},
+	{"{\"text\":\"@channel/a @channel.io ```b\\n@channel```\",\"link_names\":true}", "@channel/a @channel.io ```b\n@channel```", ""},
+	{`{"text":"a","blocks":[{"type":"actions","elements":[{"type":"static_select","initial_option":{"text":"alice"}},{"type":"overflow"}]}]}`, "a", ""},
 	{"{\"text\":\"\xf6\",\"username\":\"web7\"}", "ö" + charsetWarning, "\n[from/web7]"},
 	{`{"pretext":"PROBLEM","text":"db3","color":"danger","fields":[{"title":"load","value":9}]}`, "db3", "\n[red] PROBLEM\nload: 9"},
 	{`{"text":"a","fallback":"b","blocks":"[]","attachments":false}`, "a", ""},
-	{`{"title":"a"}`, "", "a"},
+	{`{"pretext":"a"}`, "", "a"},
+	{`{"title":"a","message":"b","color":"danger"}`, "", ""},
 	{`{"username":"a"}`, "", ""},
 	{`{"text":"Build 12 failed.","blocks":[` + headerBlock + `]}`, "*Build* 12 (http://b) failed", ""},
 	{`{"text":"<!here> Build 12 failed","blocks":[` + headerBlock + `]}`, "*Build* 12 (http://b) failed", "\n@here"},
@@ -33,7 +38,7 @@ var supplementCases = []struct{ body, main, supplement string }{
 	{`{"text":"a","blocks":[{"type":"file","external_id":"b"},{"type":"new","cards":[{"text":"c"}]}]}`, "a", "\n[file not shown]\nc"},
 	{`{"text":"a","blocks":` + strings.Repeat(`{"elements":`, 3000) + `{"text":"deep"}` + strings.Repeat("}", 3001), "a", "\ndeep"},
 	{`{"blocks":[{"type":"image","alt_text":"a","slack_file":{"url":"http://f"}},{"type":"context","elements":["b"]}]}`, "a", "\nhttp://f\nb"},
-	{`{"attachments":[{"author_name":"a","author_link":"http://a","fields":[{"title":"b","value":["<!here>",1]}]}]}`, "a\nb", "\nhttp://a\nb: [\"<!here>\",1]"},
+	{`{"attachments":[{"author_name":"a","author_link":"http://a","fields":[{"title":"b","value":["<!here>",1]}]}]}`, "a\nb", "\nb: [\"<!here>\",1]"},
 }
 
 func TestSupplementFollowsUnchangedMainText(t *testing.T) {
