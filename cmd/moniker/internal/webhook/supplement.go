@@ -20,13 +20,13 @@ var (
 	// contentKeys lists the fields of blocks that hold text or links, in reading order.
 	contentKeys = strings.Fields(`title title_url subtitle label description body details output value status hint alt_text
 		author_name provider_name url video_url image_url`)
-	// skippedKeys lists the fields that are in the main text.
-	skippedKeys = strings.Fields("text fields elements accessory")
+	// skippedKeys lists the fields that are in the main text, and those of Mattermost's controls, which may have no type.
+	skippedKeys = strings.Fields("text fields elements accessory options integration")
 
 	// controlType matches the types of Slack's interactive elements, which mean nothing outside Slack.
 	controlType = regexp.MustCompile(`(?:select|picker|_input|buttons?|overflow|checkboxes)$`)
-	// roomWord matches a word that addresses a whole channel, but not an address or a package such as @here/maps.
-	roomWord = regexp.MustCompile(`(?i)(?:^|[^\w/])@(?:here|channel|everyone)\.*(?:$|[^\w/.-])`)
+	// roomWord matches a word that addresses a whole channel, but not a link or a package such as @here/maps.
+	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(?:here|channel|everyone)[._]*(?:$|[^\w/.-])`)
 
 	linkTarget = regexp.MustCompile(` \(\w+://\S*\)`)
 )
@@ -118,7 +118,8 @@ func (r *renderer) addBlockDetails(b object, mainText string) {
 // renderTopLevelAttachment renders the parts of an attachment that a message has at its top level. A title or colour
 // alone is no message, because the post is probably in another format, whose body would be lost.
 func (r *renderer) renderTopLevelAttachment(m object, mainText string) string {
-	if mainText == "" && m["pretext"] == nil && m["fields"] == nil && m["fallback"] == nil {
+	body := object{"pretext": m["pretext"], "fields": m["fields"], "fallback": m["fallback"]}
+	if mainText == "" && len(r.supplement) == 0 && new(renderer).renderAttachment(body) == "" {
 		return ""
 	}
 	a := maps.Clone(m)
