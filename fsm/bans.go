@@ -259,7 +259,6 @@ func (c Ban) run(t *tx) Answer {
 	_, a, ok := t.putBan(b, c.For, setting.LimitBans)
 	if ok && c.What == ban.Out && !network {
 		t.endBannedSessions(who, c.By)
-		t.revokePushTopic(who)
 	}
 	return a
 }
@@ -283,12 +282,14 @@ func (t *tx) resolveBanSubject(who id.Identity, what ban.Kind) (id.Identity, Ans
 	return who, a, ok
 }
 
-// endBannedSessions ends all sessions of a banned identity. Its nicknames enter their grace period.
+// endBannedSessions ends all sessions of a banned identity. Its nicknames enter their grace period, and its push topic
+// is revoked.
 func (t *tx) endBannedSessions(who, by id.Identity) {
 	for _, sid := range t.lease.Of(who) {
 		s, _ := t.lease.Session(sid)
 		t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.Barred, by)
 	}
+	t.revokePushTopic(who)
 }
 
 // Unban lifts a ban or mute that Ban created. Subject may be any key of the identity.

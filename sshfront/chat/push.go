@@ -2,11 +2,11 @@ package chat
 
 import (
 	"crypto/rand"
-	"slices"
 	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 )
 
@@ -15,9 +15,7 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 	if value == "" || value == profile.Off {
 		return Outcome{Propose: fsm.SetPush{}.By, Done: func() string { return strings.TrimSpace(settingRow(c, d)) }}
 	}
-	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool {
-		return slices.ContainsFunc(st.Lease().Owned(c.Who), func(key string) bool { return st.Lease().Row(key).Registered })
-	})
+	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool { return ops.HasRegisteredNick(st, c.Who) })
 	switch {
 	case c.pushURL == "":
 		return refuse(texts.NoPush(c.Lang, c.Self))

@@ -130,8 +130,7 @@ func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	var rooms []string
 	a.View(func(st *fsm.State) {
 		rooms = slices.Clone(st.Rooms().Of(a.Who))
-		registered := func(key string) bool { return st.Lease().Row(key).Registered }
-		loses = !st.RegistersNames() && slices.ContainsFunc(st.Lease().Owned(a.Who), registered)
+		loses = !st.RegistersNames() && HasRegisteredNick(st, a.Who)
 	})
 	loses = loses || a.mayHaveMatch(chathistory.Query{Conversations: true}) ||
 		slices.ContainsFunc(rooms, func(name string) bool { return a.effectOfLeaving(name, a.Who).losesMessages })
@@ -217,4 +216,9 @@ func RoomsErasedOnLeave(st *fsm.State, who id.Identity) (rooms []string) {
 		}
 	}
 	return rooms
+}
+
+// HasRegisteredNick reports whether a user owns a registered or team nickname.
+func HasRegisteredNick(st *fsm.State, who id.Identity) bool {
+	return slices.ContainsFunc(st.Lease().Owned(who), func(key string) bool { return st.Lease().Row(key).Registered })
 }

@@ -120,6 +120,8 @@ func TestPushesSlowDownUntilUserReads(t *testing.T) {
 		f.AssertEqual("after reading", intervals(append(first[len(first)-1:], mentionFor(4)...)), "[1m0s 1m0s 2m0s]")
 		f.markRead(room.Conversation(testkey.ID("alice"), testkey.ID("bob")), f.ApplyAsUser("bob", fsm.Post{To: "alice", Text: "hi"}))
 		f.AssertEqual("after reading a new conversation", intervals(mentionFor(2)), "[1m0s]")
+		f.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
+		f.AssertEqual("after leaving a room", intervals(mentionFor(2)), "[1m0s]")
 		f.Wait(16 * time.Minute)
 		f.AssertEqual("after a quiet period", intervals(mentionFor(2)), "[1m0s]")
 	})
@@ -148,7 +150,7 @@ func TestOnlyLeaderWithMajorityPushesAndLooksBack(t *testing.T) {
 		f.Post("bob", "ops", "alice: too old")
 		f.Cluster.AdvanceAndRenew(2 * id.Minute)
 		f.Post("carol", "ops", "alice: recent")
-		f.Cluster.AdvanceAndRenew(14 * id.Minute)
+		f.Cluster.Advance(14 * id.Minute) // without an entry, so the clock of the state stands still
 		f.expectWithin(time.Minute)
 		f.setHealth("n1", session.Waiting)
 		f.expectWithin(time.Minute)
