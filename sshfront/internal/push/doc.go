@@ -9,7 +9,7 @@
 // Only the leader sends, and only while it has a majority. It stores nothing. A new leader starts from the messages of
 // the last 15 minutes that are in memory, so a failover may repeat a push.
 //
-// One goroutine polls the feed and makes the requests. It holds the state's lock only for lookups, and nothing waits
+// One loop polls the feed and makes one request at a time. It holds the state's lock only for lookups, and nothing waits
 // for it, so a slow ntfy server delays only pushes.
 //
 //	pusher.go   the loop, and the test that a user asks for

@@ -83,7 +83,7 @@ func (p *Pusher) Run(ctx context.Context) {
 				found = newScanner(p.config.View, p.config.Feed, p.config.Now)
 			}
 			found.scan()
-			p.sendAll(ctx, p.selectDue(found.mailboxes))
+			p.sendAll(ctx, found)
 		}
 	}
 }
@@ -107,19 +107,20 @@ func (p *Pusher) selectDue(all map[id.Identity]*mailbox) (due []*mailbox) {
 }
 
 // sendAll makes requests until the next poll is due, or the limiter pauses them.
-func (p *Pusher) sendAll(ctx context.Context, due []*mailbox) {
+func (p *Pusher) sendAll(ctx context.Context, found *scanner) {
+	due := p.selectDue(found.mailboxes)
 	began := time.Now()
 	for _, box := range due {
 		wait, _ := p.server.limiter.wait(time.Now())
 		if wait > 0 || ctx.Err() != nil || time.Since(began) > pollInterval || p.config.Role() != Leader {
 			return
 		}
-		p.send(ctx, box)
+		p.send(ctx, found, box)
 	}
 }
 
 // send pushes the messages that are due for one user. They stay in the mailbox if the archive or the server fails.
-func (p *Pusher) send(ctx context.Context, box *mailbox) {
+func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
 	due := box.due(time.Now())
 	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: box.who}
 	rows, missing := reader.Get(due...)
@@ -129,8 +130,23 @@ func (p *Pusher) send(ctx context.Context, box *mailbox) {
 		return
 	}
 	box.attempted = time.Now()
-	if needed && p.server.publish(ctx, n) == nil {
+	if needed && p.publishWhileScanning(ctx, found, n) == nil {
 		p.config.View(func(st *fsm.State) { box.recordPush(st, due) })
+	}
+}
+
+// publishWhileScanning makes a request, and keeps scanning until it ends. Otherwise the messages of a whole timeout
+// would be scanned in one burst, which takes a core away from the sessions.
+func (p *Pusher) publishWhileScanning(ctx context.Context, found *scanner, n notification) error {
+	result := make(chan error)
+	go func() { result <- p.server.publish(ctx, n) }()
+	for {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(pollInterval):
+			found.scan()
+		}
 	}
 }
 
