@@ -183,10 +183,11 @@ func TestRepliesReactionsAndDeletionsRespectClientCapabilities(t *testing.T) {
 	carol.expect(":bob PRIVMSG #ops :Friday?", ":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes")
 	bob.sendAndExpect("REDACT #ops "+tagValue(all[0], "msgid"), "FAIL REDACT REDACT_FORBIDDEN ...")
 	edited := bob.sendAndExpect("MONIKER #ops edit Monday?", ":bob NOTICE #ops :Monday? (edited)")[0]
+	carol.expect(":bob NOTICE #ops :Monday? (edited)")
 	alice.sync()
 	alice.sendAndExpect("REDACT #ops "+question, ":alice REDACT #ops "+question, ":alice REDACT #ops "+tagValue(edited, "msgid"))
 	alice.sendAndExpect("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
-	carol.expect(":bob NOTICE #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
+	carol.expect("NOTICE #ops :A message of bob was deleted by alice.")
 	alice.sendAndExpect("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late", "NOTICE #ops :Sent, but not as a reply...")
 	alice.sendAndExpect("@label=two NAMES #ops", "BATCH +... labeled-response", "353 ...", "366 ...", "BATCH -...")
 	alice.sendAndExpect("@label=three PONG x", "ACK")
