@@ -58,6 +58,16 @@ func TestMentioningAbsentUserNotifiesSender(t *testing.T) {
 	}
 }
 
+func TestAbsenceNoticeFindsEverySpellingOfNickname(t *testing.T) {
+	for name, text := range map[string]string{"José": "ask JOSE", "Jose": "ask Jose\u0301", "Strauß": "ask strauss", "bob": "ask ｂｏｂ"} {
+		w := newDevRoom(t, "alice")
+		w.connectWithIdentity(name, identityOf("absent"), 1)
+		w.join(name, "#dev")
+		w.mustRunAndApply(name, "/away")
+		w.wantNotice("alice", text, name+" is away")
+	}
+}
+
 func TestAbsenceNoticeIsRateLimited(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob", "carol")
 	w.wantNotice("alice", "bob: one", "")

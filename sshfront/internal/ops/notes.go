@@ -83,9 +83,10 @@ func (a Actor) memberNickMatcher() func(name string) bool {
 }
 
 // mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
-// each of their nicknames. It omits the members if there are too many.
+// each of their nicknames that occurs in the text. It omits the members if there are too many.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	addressed := addressedNames(m.Text)
+	text := render.Fold(m.Text)
 	a.View(func(st *fsm.State) {
 		if p, known := st.People().Get(m.Answers); known {
 			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
@@ -105,10 +106,14 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 		for _, who := range st.Rooms().Crowd(a.Place) {
 			keys := st.Lease().Owned(who)
 			for _, key := range keys {
-				all = append(all, mentionCandidate{User: User{who, st.Lease().Row(key).Display}})
+				if strings.Contains(text, render.Fold(key)) {
+					all = append(all, mentionCandidate{User: User{who, st.Lease().Row(key).Display}})
+				}
 			}
-			if len(keys) == 0 {
-				p, _ := st.People().Get(who)
+			if len(keys) > 0 {
+				continue
+			}
+			if p, _ := st.People().Get(who); strings.Contains(text, render.Fold(p.Nick)) {
 				all = append(all, mentionCandidate{User: User{who, p.Nick}})
 			}
 		}
