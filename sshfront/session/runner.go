@@ -31,8 +31,8 @@ type lineRunner struct {
 // runQueuedLines runs queued lines until one is in flight or has to wait.
 func (r *lineRunner) runQueuedLines() {
 	for {
-		next, ok := r.queue.Next()
-		if !ok || r.lifecycle.isClientAway() || r.lifecycle.phase == ending {
+		next := r.queue.Next()
+		if next == nil || r.lifecycle.isClientAway() || r.lifecycle.phase == ending {
 			return
 		}
 		if next.PrecedesQuestion() {

@@ -127,7 +127,7 @@ func (p *messageSelector) announceSelection() {
 
 // refreshSelection reloads the selected message.
 func (p *messageSelector) refreshSelection() {
-	pick := p.prompt.Target().Pick
+	pick := p.prompt.Pick()
 	isNew := pick != p.pick
 	if !isNew && (pick.IsZero() || p.lost) {
 		return

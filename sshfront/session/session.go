@@ -89,7 +89,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	} else if b.screen.IsScript() {
 		b.kind = script
 	}
-	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
+	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wake.Raise)
 	client.IsHuman = b.kind != pipe
 	b.timeline = timeline.New(h.Host, b.user, b.screen)
 	b.view = view{screen: b.screen, timeline: b.timeline}
@@ -235,12 +235,12 @@ func (s *Session) updateAndRedraw() {
 		b.screen.ShowSystem(chat.HostKeyNotice(b.commandContext()), true)
 	}
 	if b.lifecycle.phase == attached {
-		if !b.lifecycle.isClosing() && !b.mustHoldInput() {
+		if b.queue.NeedsRefill() && !b.lifecycle.isClosing() && !b.mustHoldInput() {
 			b.queue.Refill()
 		}
 		b.selector.refreshSelection()
 	}
-	if !b.lifecycle.isClientAway() && !s.hasBufferedInput() { // The receipt must not vouch for input that precedes this output.
+	if b.queue.NeedsReceipt() && !b.lifecycle.isClientAway() && !s.hasBufferedInput() { // The receipt must not vouch for input that precedes this output.
 		b.queue.RequestReceipt(b.afterOutputReceived)
 	}
 	if b.screen.Editor.Blank() && b.queue.Idle() { // The unread list must not change while the user is typing /next.

@@ -60,7 +60,7 @@ func (s *statusArea) update() {
 		hint = s.hint
 	}
 	if len(q.Waiting())+len(q.Returned()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 &&
-		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && !q.Prompt.Target().Picked() {
+		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && q.Prompt.Pick().IsZero() {
 		ed.SetPending(nil)
 		ed.SetStatusHinted(others, -1, hint)
 		return

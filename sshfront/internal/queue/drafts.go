@@ -74,12 +74,12 @@ func (q *Queue) Returned() (lines []Unsent) {
 	return lines
 }
 
-// Refill returns the next line of the current place to an empty prompt. It waits until the queue is idle, because a
-// waiting line may switch places. A prompt that the user has erased stays empty.
+// NeedsRefill reports whether Refill is due. It waits until the queue is idle, because a waiting line may switch
+// places. A prompt that the user has erased stays empty.
+func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt.editor.Pasting() }
+
+// Refill returns the next line of the current place to an empty prompt.
 func (q *Queue) Refill() {
-	if !q.mayRefill || !q.Idle() || q.Prompt.editor.Pasting() {
-		return
-	}
 	q.mayRefill = false
 	if q.Prompt.editor.Blank() && q.restoreFirst(q.isHere) {
 		q.record(refilled)

@@ -35,6 +35,14 @@ func (p *Prompt) Target() chat.Target {
 	return t
 }
 
+// Pick returns the selected message, or zero.
+func (p *Prompt) Pick() id.Event {
+	if p.editor.Blank() {
+		return p.selected
+	}
+	return p.Target().Pick
+}
+
 // recalledTarget returns the target of the history entry in the prompt, so that a repeated command acts on the same
 // message. An edit keeps its target in every place, so that it is refused in the wrong one.
 func (p *Prompt) recalledTarget() chat.Target {

@@ -33,9 +33,10 @@ type Queue struct {
 	sight  sight
 	paste  pasteGuard
 
-	waiting []Line
-	running Line // the line that Pop returned last, until it is done
-	request inFlightRequest
+	running   Line // the line that Pop took last, until it is done
+	isRunning bool
+	waiting   []Line
+	request   inFlightRequest
 
 	kept      []Unsent // held lines, and the drafts of all places
 	dropped   bool     // a line could not be kept
@@ -49,10 +50,10 @@ type Queue struct {
 // inFlightRequest is the request that the cluster has not answered yet.
 type inFlightRequest struct {
 	active    bool
+	slow      bool // the request has taken long enough to appear in the status row
+	since     time.Time
 	line      chat.Line // the line that caused the request, or zero
 	isMessage bool      // the line is a message
-	since     time.Time
-	slow      bool // the request has taken long enough to appear in the status row
 }
 
 // New returns an empty queue, which takes over the screen's editor. scriptPause is the pause after which a client
@@ -84,23 +85,24 @@ func (q *Queue) PushAnswer(l chat.Line) { q.Push(Line{Line: l, Audience: q.desti
 // Waiting returns the waiting lines, oldest first. The caller must not modify them.
 func (q *Queue) Waiting() []Line { return q.waiting }
 
-// Next returns the line to run next. It returns false if no line waits, or if a request is in flight.
-func (q *Queue) Next() (Line, bool) {
-	if !q.Busy() { // A switch that has reported no result has left the user where they were.
+// Next returns the line to run next, which is valid until the queue changes. It returns nil if no line waits, or if a
+// request is in flight.
+func (q *Queue) Next() *Line {
+	if q.isRunning && !q.Busy() { // A switch that has reported no result has left the user where they were.
 		q.running.Audience.unseen |= q.sight.doubt
 		q.follow(q.running.number, q.running.Audience)
-		q.running = Line{}
+		q.running, q.isRunning = Line{}, false
 	}
 	q.HoldUncertainLines()
 	if q.Busy() || len(q.waiting) == 0 {
-		return Line{}, false
+		return nil
 	}
-	return q.waiting[0], true
+	return &q.waiting[0]
 }
 
 // Pop makes the oldest waiting line the running line.
 func (q *Queue) Pop() {
-	q.running = q.shift()
+	q.running, q.isRunning = q.shift(), true
 	if q.running.Says() {
 		q.closeDrafts()
 	}
@@ -118,7 +120,7 @@ func (q *Queue) shift() Line {
 // Requeue puts the running line back at the front of the queue.
 func (q *Queue) Requeue() {
 	q.waiting = slices.Insert(q.waiting, 0, q.running)
-	q.running = Line{}
+	q.running, q.isRunning = Line{}, false
 }
 
 // FreeSlots returns how many more lines may be entered.

@@ -119,13 +119,13 @@ func (q *Queue) RecognizePerson() { q.sight.scriptPause = 0 }
 // MayBeScript reports whether the client has a pty and has not been recognized as a person's.
 func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
 
-// RequestReceipt asks for a receipt if a change needs one. whenReceived must call its argument once the client has
-// received the output so far.
+// NeedsReceipt reports whether a change needs a receipt, and another one may be requested.
+func (q *Queue) NeedsReceipt() bool { return q.sight.fresh != 0 && len(q.sight.receipts) < maxReceipts }
+
+// RequestReceipt asks for a receipt. whenReceived must call its argument once the client has received the output so
+// far.
 func (q *Queue) RequestReceipt(whenReceived func(func())) {
 	s := &q.sight
-	if s.fresh == 0 || len(s.receipts) == maxReceipts {
-		return
-	}
 	if s.fresh&ofPlace != 0 {
 		s.doubtSince = time.Now()
 	}
