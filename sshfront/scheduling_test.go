@@ -94,7 +94,7 @@ func TestKeystrokeIsNotDelayedByBacklogInAnotherRoom(t *testing.T) {
 		defer close(last)
 		crowd := append(slices.Repeat([]func(){func() {}}, 100*runtime.GOMAXPROCS(0)), func() { <-last })
 		for _, queue := range []string{"#lobby", scheduler.SharedQueue} {
-			s.Srv.Scheduler.Wake(scheduler.Input, queue, crowd...)
+			s.Srv.Scheduler.Wake(scheduler.Input, queue, slices.Clone(crowd)...)
 		}
 		v.Input("typed")
 		synctest.Wait()

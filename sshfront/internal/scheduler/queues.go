@@ -19,27 +19,26 @@ func (qs *queueSet) add(name string, wakes []func()) {
 	if qs.byName == nil {
 		qs.byName = map[string]*queue{}
 	}
-	q := qs.byName[name]
-	if q == nil {
-		q = &queue{name: name}
-		qs.byName[name] = q
-		qs.order = append(qs.order, q)
+	if q := qs.byName[name]; q != nil {
+		q.wakes = append(q.wakes, wakes...)
+		return
 	}
-	q.wakes = append(q.wakes, wakes...)
+	q := &queue{name: name, wakes: wakes}
+	qs.byName[name] = q
+	qs.order = append(qs.order, q)
 }
 
 func (qs *queueSet) isEmpty() bool { return len(qs.order) == 0 }
 
-// dequeue removes up to n pending functions and appends them to the round. A queue that still has work moves to the
-// back of the order.
-func (qs *queueSet) dequeue(round []func(), n int) []func() {
+// dequeue removes up to n pending functions, and appends each queue's share of them to the round. A queue that still
+// has work moves to the back of the order.
+func (qs *queueSet) dequeue(round [][]func(), n int) [][]func() {
 	for n > 0 && !qs.isEmpty() {
 		q := qs.order[0]
 		share := min(n, len(q.wakes))
-		round = append(round, q.wakes[:share]...)
+		round = append(round, q.wakes[:share])
 		n -= share
 
-		clear(q.wakes[:share]) // let ended sessions be garbage collected
 		q.wakes = q.wakes[share:]
 		qs.order = qs.order[1:]
 		if len(q.wakes) > 0 {

@@ -42,7 +42,7 @@ type Scheduler struct {
 func New() *Scheduler { return &Scheduler{scans: rate.NewLimiter(scanRate, scanBurst)} }
 
 // Wake appends functions to the named queue and returns immediately. The scheduler calls them in order. Each function
-// should make a goroutine runnable, and must not block.
+// should make a goroutine runnable, and must not block. The scheduler takes ownership of the slice.
 func (s *Scheduler) Wake(c Class, queue string, wakes ...func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,8 +70,11 @@ func (s *Scheduler) run() {
 		if len(round) == 0 {
 			return
 		}
-		for _, wake := range round {
-			wake()
+		for _, share := range round {
+			for _, wake := range share {
+				wake()
+			}
+			clear(share) // let ended sessions be garbage collected
 		}
 		if more {
 			network.await()
@@ -83,7 +86,7 @@ func (s *Scheduler) run() {
 
 // nextRound dequeues up to the quota of each class, and reports whether more work remains. If the round is empty, the
 // scheduler is marked as stopped and the run method must return.
-func (s *Scheduler) nextRound(cores int) (round []func(), more bool) {
+func (s *Scheduler) nextRound(cores int) (round [][]func(), more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range numClasses {

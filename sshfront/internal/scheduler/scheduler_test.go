@@ -18,7 +18,7 @@ func TestSchedulerPassWakesFullQuotaOfEachWorkClass(t *testing.T) {
 		s.Wake(c, SharedQueue, slices.Repeat([]func(){func() { woken[c]++ }}, 1000)...)
 	}
 	round, _ := s.nextRound(cores)
-	for _, wake := range round {
+	for _, wake := range slices.Concat(round...) {
 		wake()
 	}
 	for c, n := range woken {
@@ -37,7 +37,7 @@ func TestQueuesAreFIFOAndServedRoundRobin(t *testing.T) {
 		}
 	}
 	for !qs.isEmpty() {
-		for _, wake := range qs.dequeue(nil, 2) {
+		for _, wake := range slices.Concat(qs.dequeue(nil, 2)...) {
 			wake()
 		}
 		order += " "
