@@ -31,7 +31,7 @@ type channel struct {
 	conn       *conn
 	client     *session.Client // owned by the session or the command that runs on this channel
 	ssh        ssh.Channel
-	in         *budget.Input
+	in         *budget.Input   // the only reader of the channel, so that all input is accounted for
 	wg         *sync.WaitGroup // tracks the connection's goroutines
 	serverCtx  context.Context // ends when the server shuts down
 	ctx        context.Context // ends with the channel
@@ -53,20 +53,11 @@ type channel struct {
 	evicted      chan struct{}               // closed when evictionText is set
 }
 
-// channelWithReader is an ssh.Channel whose Read method reads from a different reader.
-type channelWithReader struct {
-	ssh.Channel
-	in io.Reader
-}
-
-func (c channelWithReader) Read(b []byte) (int, error) { return c.in.Read(b) }
-
 func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 	h := &channel{
-		conn: c, client: c.newClient(), in: c.account.NewInput(ch), wg: wg,
+		conn: c, client: c.newClient(), ssh: ch, in: c.account.NewInput(ch), wg: wg,
 		done: make(chan struct{}), evicted: make(chan struct{}),
 	}
-	h.ssh = channelWithReader{ch, h.in}
 	h.term.Resize(0, 0)
 	h.startTimer = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(dropNoSession) })
 	return h
@@ -216,7 +207,7 @@ func (h *channel) startSession(resumeState *resume.State) bool {
 	}
 	c := h.conn
 	s := session.New(c.srv.Host, h.client, channelConn{c, h.ssh, make(chan struct{}, 1)}, session.Channel{
-		Terminal: &h.term, Resume: resumeState, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
+		Terminal: &h.term, Resume: resumeState, Input: h.in, Output: h.ssh, Errors: h.stderr(),
 		Context: h.ctx, ServerContext: h.serverCtx, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})
 	h.resized.f = s.Resized
@@ -231,7 +222,6 @@ func (h *channel) startCommand(line string) bool {
 		return false
 	}
 	h.chargeMemory(len(line))
-	h.ssh = channelWithReader{h.ssh, p}
 	h.wg.Go(func() { p.fill(h.ctx, h.in, h.chargeMemory) })
 	return true
 }

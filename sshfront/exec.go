@@ -9,13 +9,12 @@ import (
 	"moniker/sshfront/internal/exec"
 )
 
-// exec runs a command line and returns the exit status. The pipe argument must be the same pipe that h.ssh reads
-// from.
+// exec runs a command line with the given input, and returns the exit status.
 func (h *channel) exec(line string, in *pipe) int {
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	out := h.commandOutput(ctx)
 	ch := exec.Channel{
-		Host: h.conn.srv.Host.Host, Client: h.client, In: activityReader{h.conn, h.ssh},
+		Host: h.conn.srv.Host.Host, Client: h.client, In: activityReader{h.conn, in},
 		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
 		Env: h.term.Env, Server: h.serverCtx, Suspension: h.conn.watchSuspension, Cancel: cancel, Go: h.wg.Go,
 	}
@@ -24,7 +23,7 @@ func (h *channel) exec(line string, in *pipe) int {
 		ch.In = strings.NewReader("")
 		ch.Width, _ = h.term.Cells()
 		keys := newKeyboard(channelConn{conn: h.conn, channel: h.ssh})
-		h.wg.Go(func() { keys.readKeys(activityReader{h.conn, h.ssh}, func() { cancel(nil) }) })
+		h.wg.Go(func() { keys.readKeys(activityReader{h.conn, in}, func() { cancel(nil) }) })
 		if h.term.Interactive {
 			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
 		}
