@@ -98,9 +98,15 @@ func (d Definition) clone() Definition {
 
 // Define returns the definition of a preference.
 func Define(name Name) (Definition, bool) {
+	d, known := findDefinition(name)
+	return d.clone(), known
+}
+
+// findDefinition is Define without the copy, so the caller must not change the words.
+func findDefinition(name Name) (Definition, bool) {
 	for _, d := range definitions {
 		if d.Name == name {
-			return d.clone(), true
+			return d, true
 		}
 	}
 	return Definition{}, false

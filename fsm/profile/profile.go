@@ -80,7 +80,7 @@ func (r Row) Get(name Name) string {
 	if v, ok := r.Own(name); ok {
 		return v
 	}
-	d, _ := Define(name)
+	d, _ := findDefinition(name)
 	return d.Default
 }
 
