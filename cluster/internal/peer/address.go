@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,10 +81,13 @@ func (b *addressBook) candidateAddresses(node id.Node) []string {
 
 // bestAddress returns the most likely address of a node, or "" if none is known.
 func (b *addressBook) bestAddress(node id.Node) string {
-	if all := b.candidateAddresses(node); len(all) > 0 {
-		return all[0]
+	b.mu.Lock()
+	addr, isVerified := b.verified[node]
+	b.mu.Unlock()
+	if isVerified {
+		return addr
 	}
-	return ""
+	return cmp.Or(b.replicatedAddresses(node)...)
 }
 
 // recordAddress records that a node has authenticated at addr. It reports whether the node was expected at a
