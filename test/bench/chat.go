@@ -90,14 +90,19 @@ func timeChatFailover(g *processGroup, config string, listener *clientPool) (flo
 
 // writeSSHConfig writes an ssh_config that uses only files in dir, and returns its path.
 func writeSSHConfig(dir string) (string, error) {
-	key, err := ssh.MarshalPrivateKey(rig.PrivateKey(chatUser), "")
-	if err != nil {
-		return "", err
-	}
 	config, keyFile := filepath.Join(dir, "ssh_config"), filepath.Join(dir, "key")
 	text := fmt.Appendf(nil, "IdentityFile %q\nIdentityAgent none\nUserKnownHostsFile %q\nGlobalKnownHostsFile none\nStrictHostKeyChecking accept-new\n",
 		keyFile, filepath.Join(dir, "known_hosts"))
-	return config, errors.Join(os.WriteFile(keyFile, pem.EncodeToMemory(key), 0o600), os.WriteFile(config, text, 0o600))
+	return config, errors.Join(writePrivateKey(keyFile, chatUser), os.WriteFile(config, text, 0o600))
+}
+
+// writePrivateKey writes the test key with the given name in OpenSSH's format.
+func writePrivateKey(file, name string) error {
+	key, err := ssh.MarshalPrivateKey(rig.PrivateKey(name), "")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, pem.EncodeToMemory(key), 0o600)
 }
 
 // runChat is the main function of a child process that runs `moniker chat`.

@@ -17,20 +17,23 @@ import (
 
 const (
 	sampleMessage    = "the backup finished at four"
-	timestampMarker  = '~' // precedes the send timestamp in a message, and appears nowhere else in the output
-	loginConcurrency = 8   // default number of concurrent logins
+	timestampMarker  = '~'  // precedes the send timestamp in a message, and appears nowhere else in the output
+	loginConcurrency = 8    // default number of concurrent logins
+	monikerPrompt    = "> " // the end of moniker's prompt
 )
 
 // clientPool is a set of SSH clients. Listeners have an 80x24 terminal and record message latency. Speakers have no
 // terminal and post the messages.
 type clientPool struct {
 	startedAt time.Time
-	padTo     int  // size in bytes to which messages are padded for the bare server; zero for moniker
-	mentions  bool // each message mentions the next listener
+	padTo     int    // size in bytes to which messages are padded for the bare server; zero for moniker
+	mentions  bool   // each message mentions the next listener
+	prompt    string // text that ends the welcome screen of a terminal
 	readers   sync.WaitGroup
 
 	deliveryTimeout time.Duration                                        // how long awaitDeliveries waits
 	onLogin         func(name string, in io.Writer, out io.Reader) error // runs for each user after the welcome screen; may be nil
+	onTimestamp     func(listener int, sent time.Duration)               // runs for each timestamp on a terminal; listener is an index of keyboards
 
 	mu        sync.Mutex
 	clients   []*ssh.Client
@@ -43,7 +46,9 @@ type clientPool struct {
 }
 
 func newClientPool() *clientPool {
-	return &clientPool{startedAt: time.Now(), deliveryTimeout: defaultTimeout, reached: make(chan struct{}, 1)}
+	c := &clientPool{startedAt: time.Now(), prompt: monikerPrompt, deliveryTimeout: defaultTimeout, reached: make(chan struct{}, 1)}
+	c.onTimestamp = func(_ int, sent time.Duration) { c.recordDelay(time.Since(c.startedAt) - sent) }
+	return c
 }
 
 func userName(i int) string { return fmt.Sprint("p", i) }
@@ -100,7 +105,7 @@ func (c *clientPool) login(addr, name string, terminal bool, localAddr net.Addr)
 		return err
 	}
 	defer time.AfterFunc(defaultTimeout, func() { client.Close() }).Stop()
-	in, out, err := startShell(client, terminal)
+	in, out, err := startShell(client, terminal, c.prompt)
 	if err == nil && c.onLogin != nil {
 		err = c.onLogin(name, in, out)
 	}
@@ -112,8 +117,9 @@ func (c *clientPool) login(addr, name string, terminal bool, localAddr net.Addr)
 	defer c.mu.Unlock()
 	c.clients = append(c.clients, client)
 	if terminal {
+		listener := len(c.keyboards)
 		c.keyboards = append(c.keyboards, in)
-		c.readers.Go(func() { c.recordDeliveries(out) })
+		c.readers.Go(func() { c.recordDeliveries(listener, out) })
 	} else {
 		c.speakers = append(c.speakers, in)
 		c.readers.Go(func() { _, _ = io.Copy(io.Discard, out) })
@@ -122,7 +128,7 @@ func (c *clientPool) login(addr, name string, terminal bool, localAddr net.Addr)
 }
 
 // startShell starts a shell session and reads its welcome screen.
-func startShell(client *ssh.Client, terminal bool) (io.Writer, io.Reader, error) {
+func startShell(client *ssh.Client, terminal bool, prompt string) (io.Writer, io.Reader, error) {
 	s, err := client.NewSession()
 	if err != nil {
 		return nil, nil, err
@@ -131,7 +137,7 @@ func startShell(client *ssh.Client, terminal bool) (io.Writer, io.Reader, error)
 	out, err := s.StdoutPipe()
 	end := "Welcome"
 	if terminal {
-		end, err = "> ", errors.Join(err, s.RequestPty("xterm-256color", 24, 80, nil))
+		end, err = prompt, errors.Join(err, s.RequestPty("xterm-256color", 24, 80, nil))
 	}
 	if err := errors.Join(inErr, err, s.Shell()); err != nil {
 		return nil, nil, err
@@ -168,7 +174,7 @@ func newInteractiveUser(addr, name string) (*interactiveUser, error) {
 	}
 	defer time.AfterFunc(defaultTimeout, func() { client.Close() }).Stop()
 	u := &interactiveUser{Client: client}
-	if u.in, u.out, err = startShell(client, true); err != nil {
+	if u.in, u.out, err = startShell(client, true, monikerPrompt); err != nil {
 		client.Close()
 		return nil, err
 	}
@@ -184,9 +190,8 @@ func (u *interactiveUser) typeAndWait(keys, text string) error {
 	return readUntil(u.out, text)
 }
 
-// recordDeliveries scans a terminal's output for timestamps and records the latency of each message, until the
-// connection closes.
-func (c *clientPool) recordDeliveries(out io.Reader) {
+// recordDeliveries passes each timestamp in a terminal's output to onTimestamp, until the connection closes.
+func (c *clientPool) recordDeliveries(listener int, out io.Reader) {
 	sent := time.Duration(-1) // the timestamp being parsed; negative while the parser is not inside a timestamp
 	for buf := make([]byte, 4<<10); ; {
 		n, err := out.Read(buf)
@@ -198,7 +203,7 @@ func (c *clientPool) recordDeliveries(out io.Reader) {
 			case '0' <= b && b <= '9':
 				sent = 10*sent + time.Duration(b-'0')
 			default:
-				c.recordDelay(time.Since(c.startedAt) - sent)
+				c.onTimestamp(listener, sent)
 				sent = -1
 			}
 		}
@@ -218,8 +223,10 @@ func (c *clientPool) recordDelay(delay time.Duration) {
 }
 
 // timestampedMessage returns a message text that contains the current time.
-func (c *clientPool) timestampedMessage() string {
-	return fmt.Sprintf("%s %c%012d", sampleMessage, timestampMarker, time.Since(c.startedAt))
+func (c *clientPool) timestampedMessage() string { return messageSentAt(time.Since(c.startedAt)) }
+
+func messageSentAt(sent time.Duration) string {
+	return fmt.Sprintf("%s %c%012d", sampleMessage, timestampMarker, sent)
 }
 
 // postMessage posts one message from the next speaker.
@@ -236,17 +243,28 @@ func (c *clientPool) postMessage() error {
 // postAtRate posts perSecond messages per second until the end channel fires or is closed. It then waits until each
 // message has reached the given number of readers, and returns the latency of every delivery.
 func (c *clientPool) postAtRate(perSecond, readers int, end <-chan time.Time) ([]time.Duration, error) {
-	began := time.Now()
-	for sent := 1; ; sent++ {
+	sent := 0
+	for range atRate(perSecond, end) {
 		if err := c.postMessage(); err != nil {
 			return nil, err
 		}
-		// compute each send time from the start time, because a ticker would skip messages when the sender falls behind
-		next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond))
-		select {
-		case <-time.After(time.Until(next)):
-		case <-end:
-			return c.awaitDeliveries(sent * readers)
+		sent++
+	}
+	return c.awaitDeliveries(sent * readers)
+}
+
+// atRate yields at once, and then perSecond times per second until the end channel fires or is closed.
+func atRate(perSecond int, end <-chan time.Time) func(yield func() bool) {
+	return func(yield func() bool) {
+		began := time.Now()
+		for sent := 1; yield(); sent++ {
+			// compute each send time from the start time, because a ticker would skip messages when the sender falls behind
+			next := began.Add(time.Duration(sent) * time.Second / time.Duration(perSecond))
+			select {
+			case <-time.After(time.Until(next)):
+			case <-end:
+				return
+			}
 		}
 	}
 }

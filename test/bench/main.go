@@ -1,13 +1,15 @@
 // Command bench measures moniker's performance on this machine. It prints each result next to a baseline from the
 // same run: the raw disk, raw Raft, a bare SSH server or plain SQLite doing the same work.
 //
-//	go run ./test/bench                        run all scenarios except "push"
+//	go run ./test/bench                        run all scenarios except "push" and "compare"
 //	go run ./test/bench -only crowd,room       run selected scenarios
 //	go run ./test/bench -runs 5 -o json        print the medians of five runs as JSON
 //	go run ./test/bench -only room -profile D  write a CPU profile of each process to directory D
 //	go run ./test/bench -snapshots 10000       print only the table of snapshot costs
 //	go run ./test/bench -only search,start,fill,posts -messages 1000000 -archive D
 //	                                           use a large archive, and retain it in directory D
+//	go run ./test/bench -only compare -ssh-chat PROGRAM
+//	                                           compare one node and three nodes with ssh-chat
 //
 // Every server runs in its own process on loopback, with fsync enabled. The clients run in this process. Absolute
 // results depend on the machine and its load, so compare the ratios. The command enforces no thresholds.
@@ -43,6 +45,24 @@
 // about one push is due for each message. A hanging server gets few requests, because the leader waits for each to time
 // out and then pauses. The scenario fails if the stand-in receives no request during the measurement.
 //
+// # Comparison with ssh-chat
+//
+// The scenario "compare" needs Linux. It runs three rooms on one node, on three nodes and on an unmodified ssh-chat,
+// each time with new servers. The rooms have a twentieth, a fifth and all of -users, but at least 10 users, and 25, 100
+// and 25 messages a second. All users have a terminal, and take turns to send a whole line. The rate is lowered if a
+// user would send more than once in 2 s, because ssh-chat rejects a user's fourth line in 3 s. Its users type /quiet
+// at login, because it would otherwise deliver 500,000 join announcements to 1,000 users before the measurement.
+//
+// A delivery is the first appearance of a message on a terminal other than its author's. After the last message, the
+// scenario waits until all deliveries have arrived, or none has arrived for 6 s. The missing deliveries are reported
+// as lost, including the messages of a disconnected user. Delays and CPU per delivery count only those that arrived.
+// On a saturated machine, delays grow with -seconds and the results favor moniker. It then combines messages into one
+// write, whereas ssh-chat always sends several packets per delivery, which also load the clients.
+//
+// CPU time and RSS come from /proc, and are summed over the nodes. The CPU time includes the wait for late deliveries.
+// RSS is read after that wait, without a garbage collection, and counts the shared pages of the program once per node.
+// moniker syncs each message to disk before it delivers the message, whereas ssh-chat writes nothing to disk.
+//
 // # Extrapolation
 //
 // docs/benchmarks.md estimates the CPU for 100,000 users on nine nodes as the sum of four costs:
@@ -72,6 +92,7 @@
 //	users.go       logins and messages, on full servers (servers.go, clients.go)
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
 //	push.go        the large room with push off, and with an ntfy server that answers or hangs
+//	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
 //	unread.go      users who return to many unread messages
@@ -110,6 +131,7 @@ type bench struct {
 	messages   int      // number of messages in the generated archive
 	archiveDir string   // directory of the generated archive
 	profileDir string   // directory for CPU profiles; "" disables profiling
+	sshChat    string   // the ssh-chat program for "compare"
 	only       []string // names of the selected scenarios
 	report
 }
@@ -129,6 +151,7 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
+		{"compare", measureComparison},
 	}
 }
 
@@ -148,8 +171,8 @@ func run(args []string, out io.Writer) error {
 		names = append(names, p.name)
 	}
 	b, flags := &bench{}, flag.NewFlagSet("bench", flag.ExitOnError)
-	defaults := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "push" })
-	only := flags.String("only", strings.Join(defaults, ","), "the parts to measure; push runs only if named, because it takes minutes at any size")
+	defaults := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "push" || name == "compare" })
+	only := flags.String("only", strings.Join(defaults, ","), "the parts to measure; push, which takes minutes at any size, and compare run only if named")
 	runs := flags.Int("runs", 1, "how often to measure; the medians are printed")
 	format := flags.String("o", "table", "table or json")
 	seconds := flags.Float64("seconds", 2, "duration of each load")
@@ -160,6 +183,7 @@ func run(args []string, out io.Writer) error {
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")
+	flags.StringVar(&b.sshChat, "ssh-chat", "", "the ssh-chat `program` that the part compare runs")
 	_ = flags.Parse(args) // Parse exits on error
 	if *front > 0 {
 		*only, b.users = "front", max(*front, minUsers)
@@ -184,6 +208,9 @@ func run(args []string, out io.Writer) error {
 			return fmt.Errorf("there is no part %q, only %s", name, strings.Join(names, ", "))
 		}
 		chosen, b.only = append(chosen, scenarios()[i]), append(b.only, names[i])
+	}
+	if slices.Contains(b.only, "compare") != (b.sshChat != "") {
+		return errors.New("-only compare and -ssh-chat PROGRAM must be used together")
 	}
 	if b.archiveDir == "" {
 		dir, err := os.MkdirTemp("", "moniker-bench")

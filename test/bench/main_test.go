@@ -23,7 +23,10 @@ func TestReportHasMediansAndRatios(t *testing.T) {
 }
 
 func TestInvalidFlagsAreRejectedBeforeAnyScenarioRuns(t *testing.T) {
-	for args, want := range map[string]string{"-only room,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "room": "unexpected"} {
+	for args, want := range map[string]string{
+		"-only room,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "room": "unexpected",
+		"-only compare": "-ssh-chat PROGRAM", "-only generate -ssh-chat x": "-only compare",
+	} {
 		if err := run(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", args, err)
 		}

@@ -15,6 +15,10 @@ type trafficStats struct {
 	cores    []float64 // CPU cores used by each node
 }
 
+func newTrafficStats(cpuSeconds float64, delays []time.Duration) trafficStats {
+	return trafficStats{cpu: 1e6 * cpuSeconds / float64(len(delays)), p50: millis(percentile(delays, 50)), p99: millis(percentile(delays, 99))}
+}
+
 // warmUpAndMeasureTraffic posts messages for a warm-up period, to let the load from the logins subside, and then
 // measures steady traffic.
 func (g *processGroup) warmUpAndMeasureTraffic(c *clientPool, perSecond, readers int, duration time.Duration) (trafficStats, error) {
@@ -44,7 +48,7 @@ func (g *processGroup) measureTraffic(c *clientPool, perSecond, readers int, dur
 		took = time.Since(began)
 		return err
 	})
-	cost := trafficStats{cpu: 1e6 * sum(cpu) / float64(len(delays)), p50: millis(percentile(delays, 50)), p99: millis(percentile(delays, 99))}
+	cost := newTrafficStats(sum(cpu), delays)
 	for _, seconds := range cpu {
 		cost.cores = append(cost.cores, seconds/took.Seconds())
 	}
