@@ -49,8 +49,8 @@ func readPosition(st *fsm.State, who id.Identity, place string) id.Event {
 }
 
 // compose returns the push for messages that the user may read. It returns false if none is still unread and addressed
-// to the user, or if the user gets no pushes. It overwrites rows.
-func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row) (n notification, needed bool) {
+// to the user, or if the user gets no pushes. It overwrites rows. partial means that more messages are due than rows has.
+func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, partial bool) (n notification, needed bool) {
 	rule := fsm.Query(view, func(st *fsm.State) mention.Rule { return ruleOf(view, st, who) })
 	rows = slices.DeleteFunc(rows, func(row archival.Row) bool { return rule.Classify(row.Place, &row.Message) != mention.ForUser })
 	var prefs profile.Row
@@ -69,7 +69,7 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row) 
 	for _, row := range selectNewest(rows) {
 		lines = append(lines, shorten(texts.Notification(l, row.Place, &row.Message, open[row.Place], withText)))
 	}
-	if len(lines) < len(rows) {
+	if partial || len(lines) < len(rows) {
 		lines = append(lines, l.Text("More messages wait for you."))
 	}
 	n.text = strings.Join(lines, "\n")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -46,9 +47,10 @@ type Config struct {
 
 // Pusher sends the pushes of a node. Its methods are safe for concurrent use.
 type Pusher struct {
-	config  Config
-	server  *ntfyClient
-	dropped atomic.Int64
+	config          Config
+	server          *ntfyClient
+	dropped         atomic.Int64
+	archiveWarnings rate.Sometimes
 
 	mu     sync.Mutex
 	tested map[id.Identity]time.Time // the tests of the last minInterval
@@ -56,7 +58,7 @@ type Pusher struct {
 
 // New returns a Pusher. Call Run to start it.
 func New(c Config) *Pusher {
-	return &Pusher{config: c, server: newNtfyClient(c), tested: map[id.Identity]time.Time{}}
+	return &Pusher{config: c, server: newNtfyClient(c), archiveWarnings: rate.Sometimes{Interval: time.Minute}, tested: map[id.Identity]time.Time{}}
 }
 
 // Counts returns the numbers of accepted requests, of failed requests and of unread messages that were given up.
@@ -119,19 +121,29 @@ func (p *Pusher) sendAll(ctx context.Context, found *scanner) {
 	}
 }
 
-// send pushes the messages that are due for one user. They stay in the mailbox if the archive or the server fails.
+// send pushes the messages that are due for one user. A message stays in the mailbox if the ntfy server fails, or if it
+// has left memory and the archive is unavailable.
 func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
 	due := box.due(time.Now())
 	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: box.who}
 	rows, missing := reader.Get(due...)
-	n, needed := compose(p.config.View, box.who, rows)
-	if !needed && missing.Unavailable == nil {
+	covered := due
+	if missing.Unavailable != nil {
+		p.archiveWarnings.Do(func() { p.config.Logger.Warn("cannot push: the archive is unavailable", "error", missing.Unavailable) })
+		covered = nil
+		for _, row := range rows {
+			covered = append(covered, chathistory.Ref{Place: row.Place, ID: row.ID})
+		}
+	}
+	partial := len(covered) < len(due)
+	n, needed := compose(p.config.View, box.who, rows, partial)
+	if !needed && !partial {
 		box.remove(due)
 		return
 	}
 	box.attempted = time.Now()
 	if needed && p.publishWhileScanning(ctx, found, n) == nil {
-		p.config.View(func(st *fsm.State) { box.recordPush(st, due) })
+		p.config.View(func(st *fsm.State) { box.recordPush(st, covered) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
@@ -132,6 +133,26 @@ func TestMentionThatLeftMemoryIsPushed(t *testing.T) {
 		f.Post("carol", "ops", "alice: look")
 		f.PostNumberedLines(30)
 		f.expectWithin(time.Minute, "#ops carol: alice: look")
+	})
+}
+
+func TestOnlyMentionThatLeftMemoryWaitsForArchive(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		postDuringOutage := func() {
+			f.Post("carol", "ops", "alice: archived")
+			f.PostNumberedLines(30)
+			f.Post("bob", "ops", "alice: in memory")
+			f.Cluster.Log.Archive.Fail(archival.ErrIncomplete)
+			f.expectWithin(3*time.Minute, "#ops bob: alice: in memory"+more)
+		}
+		postDuringOutage()
+		f.AssertEqual("logged", strings.Contains(f.log.String(), "cannot push: the archive is unavailable"), true)
+		f.Cluster.Log.Archive.Fail(nil)
+		f.expectWithin(time.Minute, "#ops carol: alice: archived")
+
+		postDuringOutage()
+		f.expectWithin(13 * time.Minute)
+		f.AssertEqual("dropped", f.server.Srv.Counts().PushesDropped, int64(1))
 	})
 }
 
