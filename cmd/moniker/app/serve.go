@@ -107,10 +107,6 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	if err != nil {
 		return err
 	}
-	pushToken, err := c.LoadPushToken(r, out.Log)
-	if err != nil {
-		return err
-	}
 	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
@@ -131,7 +127,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	defer network.Close()
 	p := nodeDeps{
 		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
-		pushToken: pushToken, out: out, log: out.Log,
+		pushToken: c.LoadPushToken(r, out.Log), out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
 	if err != nil {

@@ -37,17 +37,17 @@ func checkPushURL(flag, value string) error {
 }
 
 // LoadPushToken reads the access token for the server of --push. It returns "" if the node has no token or no server.
-// If the file that an earlier start saved has become unusable, LoadPushToken only logs a warning.
-func (c Config) LoadPushToken(r folder.Record, log hclog.Logger) (string, error) {
+// An unusable token is logged and left out, because it must not stop the chat. If ntfy requires a token, the pushes then
+// count as failures.
+func (c Config) LoadPushToken(r folder.Record, log hclog.Logger) string {
 	if r.Push == "" {
-		return "", nil
+		return ""
 	}
 	token, err := c.readPushToken(r)
-	if err != nil && c.PushToken == "" && c.PushTokenText == "" {
-		log.Warn("pushes are sent without a token: " + err.Error())
-		return "", nil
+	if err != nil {
+		log.Warn("pushes are sent without a token until you correct it and restart the node: " + err.Error())
 	}
-	return token, err
+	return token
 }
 
 func (c Config) readPushToken(r folder.Record) (string, error) {

@@ -68,8 +68,8 @@ func TestPushTokenIsLoadedButNeverSaved(t *testing.T) {
 		c := Config{PushToken: tc.flag}
 		c.ReadSecretsFromEnv()
 		r := c.ApplyOptions(prev)
-		if got, err := c.LoadPushToken(r, hclog.NewNullLogger()); got != tc.want || err != nil {
-			t.Errorf("%q: the token is %q: %v", tc, got, err)
+		if got := c.LoadPushToken(r, hclog.NewNullLogger()); got != tc.want {
+			t.Errorf("%q: the token is %q", tc, got)
 		}
 		if shown := fmt.Sprint(r, c.RedactedArgs()); strings.Contains(shown, "tk_") {
 			t.Errorf("%q: the token is in %s", tc, shown)
@@ -77,24 +77,29 @@ func TestPushTokenIsLoadedButNeverSaved(t *testing.T) {
 	}
 }
 
-func TestUnusablePushTokenStopsOnlyTheStartThatNamesIt(t *testing.T) {
+func TestUnusablePushTokenIsLoggedAndLeftOut(t *testing.T) {
 	for _, option := range []string{
 		writePushToken(t, "") + ".missing",
+		"@/run/credentials/missing.service/token",
+		"Bearer " + testPushToken,
 		writePushToken(t, ""),
 		writePushToken(t, "${NTFY_TOKEN}"),
 		writePushToken(t, testPushToken+"\xa7\n"),
 		writePushToken(t, "token "+testPushToken+" created for user moniker, never expires\n"),
 	} {
-		var output strings.Builder
-		log := hclog.New(&hclog.LoggerOptions{Output: &output})
-		c := Config{Push: testPushURL, PushToken: option}
-		r := c.ApplyOptions(folder.Record{})
-		if _, err := c.LoadPushToken(r, log); err == nil {
-			t.Errorf("%s is accepted", option)
+		t.Setenv("MONIKER_PUSH_TOKEN", option)
+		first := Config{Push: testPushURL}
+		first.ReadSecretsFromEnv()
+		if err := first.checkOptions(); err != nil {
+			t.Errorf("%s stops the node: %v", option, err)
 		}
-		token, err := Config{}.LoadPushToken(r, log)
-		if token != "" || err != nil || !strings.Contains(output.String(), "without a token") || strings.Contains(output.String(), testPushToken) {
-			t.Errorf("the next start has the token %q, the error %v and the log %q", token, err, &output)
+		r := first.ApplyOptions(folder.Record{})
+		for i, c := range []Config{first, {PushTokenText: first.PushTokenText}} { // only a file's name is saved
+			var output strings.Builder
+			token := c.LoadPushToken(r, hclog.New(&hclog.LoggerOptions{Output: &output}))
+			if token != "" || !strings.Contains(output.String(), "without a token") || strings.Contains(output.String(), testPushToken) {
+				t.Errorf("%s: start %d has the token %q and the log %q", option, i+1, token, &output)
+			}
 		}
 	}
 }
