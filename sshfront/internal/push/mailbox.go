@@ -139,13 +139,17 @@ func (b *mailbox) remove(refs []chathistory.Ref) {
 	}
 }
 
-// recordPush removes the messages that the last attempt has covered, and sets the interval to the next push.
-func (b *mailbox) recordPush(st *fsm.State, covered []chathistory.Ref) {
+// recordPush removes the messages that the last attempt has covered, and remembers them as pushed.
+func (b *mailbox) recordPush(covered []chathistory.Ref) {
 	b.remove(covered)
 	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > maxAge })
 	for _, ref := range covered {
 		b.pushed[ref.ID] = b.attempted
 	}
+}
+
+// startInterval begins the interval from the last attempt, which has succeeded, to the next push.
+func (b *mailbox) startInterval(st *fsm.State) {
 	b.succeeded = b.attempted
 	if b.interval == 0 || b.hasReadSincePush(st) {
 		b.interval = minInterval

@@ -110,15 +110,22 @@ func (p *Pusher) selectDue(all map[id.Identity]*mailbox) (due []*mailbox) {
 
 // sendAll makes requests until the next poll is due, or the limiter pauses them.
 func (p *Pusher) sendAll(ctx context.Context, found *scanner) {
+	if p.isPaused() {
+		return
+	}
 	due := p.selectDue(found.mailboxes)
 	began := time.Now()
 	for _, box := range due {
-		wait, _ := p.server.limiter.wait(time.Now())
-		if wait > 0 || ctx.Err() != nil || time.Since(began) > pollInterval || p.config.Role() != Leader {
+		if p.isPaused() || ctx.Err() != nil || time.Since(began) > pollInterval || p.config.Role() != Leader {
 			return
 		}
 		p.send(ctx, found, box)
 	}
+}
+
+func (p *Pusher) isPaused() bool {
+	wait, _ := p.server.limiter.wait(time.Now())
+	return wait > 0
 }
 
 // send pushes the messages that are due for one user. A message stays in the mailbox if the ntfy server fails, or if it
@@ -143,7 +150,8 @@ func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
 	}
 	box.attempted = time.Now()
 	if needed && p.publishWhileScanning(ctx, found, n) == nil {
-		p.config.View(func(st *fsm.State) { box.recordPush(st, covered) })
+		box.recordPush(covered)
+		p.config.View(box.startInterval)
 	}
 }
 

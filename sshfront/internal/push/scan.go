@@ -77,18 +77,22 @@ func (s *scanner) scanHistory() {
 	})
 	for _, place := range places {
 		messages := fsm.Query(s.view, func(st *fsm.State) []history.Message { return st.History().After(place, after) })
-		s.distribute(place, slices.Clone(messages))
+		s.distribute(place, messages)
 	}
 }
 
-// distribute adds the recent messages of a place to the mailboxes of the users to whom they are addressed. It
-// overwrites the slice.
+// distribute adds the recent messages of a place to the mailboxes of the users to whom they are addressed.
 func (s *scanner) distribute(place string, messages []history.Message) {
 	now := time.Now()
 	clock := s.wall()
 	age := func(m *history.Message) time.Duration { return max(0, clock.Sub(fsmtime.ToTime(m.Wall))) }
-	messages = slices.DeleteFunc(messages, func(m history.Message) bool { return age(&m) > maxAge })
-	if len(messages) == 0 {
+	var recent []*history.Message
+	for i := range messages {
+		if m := &messages[i]; age(m) <= maxAge {
+			recent = append(recent, m)
+		}
+	}
+	if len(recent) == 0 {
 		return
 	}
 	for _, who := range s.subscribers(place) {
@@ -98,8 +102,8 @@ func (s *scanner) distribute(place string, messages []history.Message) {
 			rule = ruleOf(s.view, st, who)
 			read = readPosition(st, who, place)
 		})
-		for i := range messages {
-			if m := &messages[i]; m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
+		for _, m := range recent {
+			if m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
 				s.mailboxOf(who).add(place, newEntry(m, age(m), now))
 			}
 		}
