@@ -91,7 +91,7 @@ func checkAlerts(posts []*alertPost, messages []string) error {
 	}
 	queued := slices.DeleteFunc(slices.Clone(posts), func(p *alertPost) bool { return p.refused })
 	if refused, reported := len(posts)-len(queued), countRefusedPosts(messages); refused != reported {
-		return fmt.Errorf("%d posts are refused, and the room is told of %d", refused, reported)
+		return fmt.Errorf("%d posts are refused, and the notices in the room report %d", refused, reported)
 	}
 	readings := map[int]bool{0: true} // how many words the posts so far can account for
 	for i, p := range queued {

@@ -55,7 +55,7 @@ func (m *mention) String() string {
 	return fmt.Sprintf("%q from %s to %s in %s at %s", m.text, m.from.nick, m.to.nick, m.place, stamp(m.posted))
 }
 
-// model is what the users have done, according to the answers to their commands.
+// model records the users' state and mentions, according to the answers to their commands.
 type model struct {
 	allowlist bool
 	mentions  []*mention

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// behaviour is what the stand-in for ntfy does with a request.
+// behaviour selects how the stand-in for ntfy answers a request.
 type behaviour string
 
 const (

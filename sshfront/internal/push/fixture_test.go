@@ -27,7 +27,7 @@ func TestMain(m *testing.M) { fakecluster.Main(m) }
 
 const token = "tk_secret"
 
-// request is what the stand-in for ntfy has received.
+// request records one HTTP request to the stand-in for ntfy.
 type request struct {
 	*http.Request
 	at     time.Duration // since the start of the test
