@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
+	"moniker/sshfront/internal/texts"
 )
 
 // doCommand is the request for a slash command.
@@ -102,12 +103,16 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	return j.planFromOutcome(line, out), nil
 }
 
-// testPush implements /notify test, which does nothing if the user has push off.
+// testPush implements /notify test. If the user has push off, it succeeds and explains why nothing is sent.
 func (j *requestJob) testPush() (requestPlan, error) {
 	client := j.user.Client()
 	test := host.PushTest(client, client.Lang())
 	if test == nil {
-		return requestPlan{}, nil
+		text := texts.PushOff(client.Lang())
+		if j.host.PushURL == "" {
+			text = texts.NoPush(client.Lang(), j.host.NodeName)
+		}
+		return requestPlan{doneText: func() string { return text }}, nil
 	}
 	text, ok := test(j.state.slash.server)
 	if !ok {

@@ -5,6 +5,7 @@ import (
 
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/texts"
 )
 
 // testNotifications implements /notify test. A person can go on typing while the ntfy server is asked. The next line
@@ -16,7 +17,7 @@ func (b *base) testNotifications(l chat.Line) {
 	}
 	if testPush == nil {
 		if b.host.PushURL != "" {
-			b.screen.ShowHint(b.screen.Text("Push to your phone is off. To turn it on: /set push on"))
+			b.screen.ShowHint(texts.PushOff(b.screen.Prefs.Lang))
 		}
 		return
 	}

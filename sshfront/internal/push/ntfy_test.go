@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/fronttest"
 )
 
 func TestRequestHasUsersTextOnlyInMessageAndFitsNtfy(t *testing.T) {
@@ -141,5 +142,20 @@ func TestProgramsGetResultOfNotifyTest(t *testing.T) {
 			}
 			f.AssertEqual("requests", len(f.requestsWithin(time.Minute)), 1)
 		}
+	})
+}
+
+func TestNotifyTestExplainsToBotsAndIRCWhyNothingIsSent(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.subscribe("alice", "off")
+		bot := f.server.LogInBot("alice", "")
+		bot.Send(`{"do":"command","text":"/notify test"}`)
+		f.AssertEqual("answer", bot.WaitForEvent("done").Text, "Push to your phone is off. To turn it on: /set push on")
+
+		bridge := fronttest.InterfaceByName("irc")
+		bridge.First += "\nMONIKER notify test"
+		irc := f.Open(bridge, f.MustDial(), "ops") // this server has no --push
+		irc.AssertShown("Push is not set up")
+		f.expectWithin(time.Minute)
 	})
 }

@@ -38,6 +38,11 @@ func PushStopped(l lang.Lang, prefs profile.Row) string {
 	return l.Text("Push has stopped, because a key of yours was removed or banned. For a new address: /set push %s", value)
 }
 
+// PushOff explains that the user has push off.
+func PushOff(l lang.Lang) string {
+	return l.Text("Push to your phone is off. To turn it on: /set push on")
+}
+
 // NoPush explains that a node was started without an ntfy server.
 func NoPush(l lang.Lang, node string) string {
 	return l.Text("Push is not set up on %s. An operator can start it with --push URL.", node)
