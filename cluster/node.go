@@ -193,7 +193,7 @@ func (n *Node) setUpCommandPipeline(c Config) {
 	n.renewer = incarnation.NewRenewer(n.seats, n.timing, n.forwarder, c.Random, incarnation.Hooks{
 		IncarnationLive: func() { n.secrets.Wake() }, Committed: c.Committed,
 	})
-	n.health = incarnation.NewHealthMonitor(n.renewer, n.view)
+	n.health = incarnation.NewHealthMonitor(n.renewer, n.view, n.store.BusyFor)
 	n.erasedCounter = retention.NewErasedCounter(c.Store.Stable)
 	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver.GapTolerantReader(), retention.Hooks{
 		Report: n.archiver.Report, Propose: n.renewer.Propose, ErasedBySize: n.erasedCounter.Add,
@@ -227,7 +227,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 			}
 		},
 		func() { n.store.Watch(ctx) },
-		func() { n.disk.Run(ctx) },
+		func() { n.disk.Run(ctx, n.machine.Changed) },
 		func() { n.machine.Run(ctx) },
 		func() { n.machine.TakeSnapshots(ctx, n.snapshots) },
 		func() { n.scrubber.Run(ctx) },
@@ -367,6 +367,7 @@ func (n *Node) onRestored() {
 
 // onLeaderChanged is called when raft learns of a new leader or loses the current one.
 func (n *Node) onLeaderChanged() {
+	n.failover.OnLeaderChanged()
 	n.forwarder.OnLeaderChanged()
 	n.handover.OnLeaderChanged()
 	n.renewer.OnLeaderChanged()

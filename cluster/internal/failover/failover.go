@@ -29,13 +29,14 @@ type Watcher struct {
 	peers  *peer.Peers
 	trans  *raftguard.Transport
 
+	leaderChanged  base.Signal
 	campaigns      atomic.Int64
 	challengedTerm atomic.Uint64 // term of the last leader that this node campaigned against
 }
 
 // New returns a Watcher and registers it as the handler of peer.MsgSuspect.
 func New(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Watcher {
-	w := &Watcher{env: env, view: v, timing: t, peers: peers, trans: trans}
+	w := &Watcher{env: env, view: v, timing: t, peers: peers, trans: trans, leaderChanged: base.NewSignal()}
 	peers.Handle(peer.MsgSuspect, w.serveLeaderAssessment)
 	return w
 }
@@ -57,6 +58,9 @@ func (w *Watcher) serveLeaderAssessment(ctx context.Context, _ id.Node, payload 
 // CampaignCount returns how many elections this node has started before raft's timeout.
 func (w *Watcher) CampaignCount() int64 { return w.campaigns.Load() }
 
+// OnLeaderChanged makes Run continue if this node has lost its leadership. It does not block.
+func (w *Watcher) OnLeaderChanged() { w.leaderChanged.Notify() }
+
 // Run monitors the leader until ctx ends. Raft must have started.
 func (w *Watcher) Run(ctx context.Context) {
 	next := time.NewTimer(0)
@@ -68,7 +72,22 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-next.C:
 		case <-w.trans.Disconnected():
 		}
-		next.Reset(w.maybeCampaign(ctx))
+		delay := w.maybeCampaign(ctx)
+		w.waitWhileLeading(ctx)
+		next.Reset(delay)
+	}
+}
+
+// waitWhileLeading returns when this node is not the leader, or when ctx ends.
+func (w *Watcher) waitWhileLeading(ctx context.Context) {
+	for ctx.Err() == nil {
+		if _, self, _ := w.view.Leader(); !self {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-w.leaderChanged:
+		}
 	}
 }
 

@@ -35,6 +35,9 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 				}
 				r.onIncarnationEnded(inc, base.ErrUnsent)
 			}
+		case turn.SettingSet: // the TTL may have changed
+			r.wake.Notify()
+			r.changed.Notify()
 		case turn.Detached:
 			if e.Session.Incarnation == inc {
 				r.seats.onSessionEnded(e.Session, e.Why)
@@ -74,6 +77,7 @@ func (r *Renewer) OnRestored() {
 		r.onIncarnationEnded(inc, base.ErrUnknown) // the state forgets a stream's answers when the stream ends
 	}
 	r.wake.Notify()
+	r.changed.Notify()
 }
 
 // onIncarnationLive opens the stream of this node's new incarnation and reattaches the seats.

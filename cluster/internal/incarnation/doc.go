@@ -20,9 +20,9 @@
 //
 // # Health
 //
-// A dedicated goroutine evaluates the health ten times a second. The renewing goroutine cannot do so, because it may
-// be waiting for a dead leader. A caller evaluates the health again if the last result is 100 ms old, which is less
-// than the lease's safety margin.
+// A dedicated goroutine evaluates the health ten times a second, or once a second while the node serves and no timeout
+// can expire that soon. The renewing goroutine cannot do so, because it may be waiting for a dead leader. A caller
+// evaluates the health again if the last result is 100 ms old, which is less than the lease's safety margin.
 //
 // # Read positions
 //

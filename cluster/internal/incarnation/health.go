@@ -16,15 +16,17 @@ const (
 	clockDriftDivisor   = 50                     // the clock rates of two machines may differ by 1/50 = 2%
 	leaseMargin         = 250 * time.Millisecond // safety margin at the end of a lease, during which the node already stops acting
 	healthCheckInterval = 100 * time.Millisecond // max age of a health sample; less than leaseMargin
+	stableCheckInterval = time.Second            // time between samples while no timeout is near; less than waitingAfter and the limit of a disk stall
 )
 
 // HealthMonitor determines whether the node may act for its users, and caches the result. It wakes every seat when
 // the health state changes.
 type HealthMonitor struct {
-	env     *base.Env
-	view    *view.View
-	renewer *Renewer
-	changed base.Signal // signaled when the health state has changed, so that the seats are woken
+	env      *base.Env
+	view     *view.View
+	renewer  *Renewer
+	diskBusy func() time.Duration
+	changed  base.Signal // signaled when the health state has changed, so that the seats are woken
 
 	evalMu sync.Mutex // held while a sample is taken, so that concurrent callers wait and share the result
 	newest atomic.Pointer[healthSample]
@@ -38,15 +40,17 @@ type healthSample struct {
 	since       time.Duration // when the node entered the current state, on the boot clock
 	lastServing time.Duration // when the node was last serving, or else when the process started, on the boot clock
 	at          time.Duration // when this sample was taken, on the boot clock
+	stableFor   time.Duration // how long the node keeps serving unless the Renewer reports a change; zero or stableCheckInterval
 	removed     bool
 	leader      string
 	diskStall   time.Duration // how long the disk has been stalled; zero if it is not
 	timeStalled time.Duration // see HealthMonitor.TimeStalled
 }
 
-// NewHealthMonitor returns a HealthMonitor in the Starting state.
-func NewHealthMonitor(r *Renewer, v *view.View) *HealthMonitor {
-	m := &HealthMonitor{env: r.env, view: v, renewer: r, changed: base.NewSignal()}
+// NewHealthMonitor returns a HealthMonitor in the Starting state. diskBusy returns the age of the oldest disk operation
+// in flight, or zero.
+func NewHealthMonitor(r *Renewer, v *view.View, diskBusy func() time.Duration) *HealthMonitor {
+	m := &HealthMonitor{env: r.env, view: v, renewer: r, diskBusy: diskBusy, changed: base.NewSignal()}
 	now := m.env.Clock.Boot()
 	m.newest.Store(&healthSample{at: -healthCheckInterval, since: now, lastServing: now})
 	return m
@@ -61,16 +65,21 @@ func (m *HealthMonitor) Counts() (leaders, waiting, readOnly int64) {
 // TimeStalled returns the total time for which the node has not served because its disk was stalled.
 func (m *HealthMonitor) TimeStalled() time.Duration { return m.newest.Load().timeStalled }
 
-// Run samples the node's health ten times a second and whenever the Renewer reports a change, until ctx ends. It logs
+// Run samples the node's health periodically and whenever the Renewer reports a change, until ctx ends. It logs
 // changes and wakes the seats. It needs its own goroutine because the Renewer's goroutine may be blocked on a dead
 // leader, which is exactly when health matters.
 func (m *HealthMonitor) Run(ctx context.Context) {
-	timer := time.NewTicker(healthCheckInterval)
-	defer timer.Stop()
+	fast, slow := time.NewTicker(healthCheckInterval), time.NewTicker(stableCheckInterval)
+	defer fast.Stop()
+	defer slow.Stop()
 	announced := m.newest.Load()
 	logged := loggedHealth{lastServing: announced.lastServing}
 	var leader loggedLeader
 	for removed := m.env.Removed.Done(); ; {
+		ticker := fast
+		if m.newest.Load().stableFor > 0 {
+			ticker = slow
+		}
 		idleFrom := m.env.Clock.Boot()
 		select {
 		case <-ctx.Done():
@@ -80,7 +89,7 @@ func (m *HealthMonitor) Run(ctx context.Context) {
 			m.currentSample(true)
 		case <-m.renewer.changed:
 			m.currentSample(true)
-		case <-timer.C:
+		case <-ticker.C:
 			m.currentSample(false)
 		case <-m.changed: // a caller of Health has found a change
 		}
@@ -92,6 +101,7 @@ func (m *HealthMonitor) Run(ctx context.Context) {
 		}
 		if v.hasUserVisibleChange(announced) {
 			announced = v
+			m.renewer.wake.Notify() // its timer is late if the machine has slept
 			for _, s := range m.renewer.seats.list() {
 				s.wake()
 			}
@@ -129,6 +139,11 @@ func (m *HealthMonitor) currentSample(force bool) *healthSample {
 	}
 	if v.state == Serving {
 		v.lastServing = now
+	} else if prev.state == Serving {
+		v.lastServing = min(now, prev.at+prev.stableFor)
+	}
+	if e.after(stableCheckInterval).healthState() == Serving && m.diskBusy() == 0 {
+		v.stableFor = stableCheckInterval
 	}
 	if leader, _, ok := m.view.Leader(); ok {
 		v.leader = m.view.NameOf(leader)
@@ -187,6 +202,13 @@ type healthInputs struct {
 	ttl           time.Duration // current value of the lease.ttl setting
 	lease         time.Duration // lease duration granted by the latest renewal that this node has applied; zero if no incarnation is live
 	grace         time.Duration
+}
+
+// after returns the inputs as they are at worst once d has passed without an answer.
+func (h healthInputs) after(d time.Duration) healthInputs {
+	h.age += d
+	h.unanswered += d
+	return h
 }
 
 func (h healthInputs) healthState() Standing {
@@ -254,7 +276,8 @@ type Health struct {
 	DiskStalled bool // the node does not serve because it waits for its disk
 }
 
-// logPauseAfter is how long an iteration of Run may take before it is logged as a process pause.
+// logPauseAfter is how long an iteration of Run may take before it is logged as a process pause. The time
+// includes the wait for the next sample.
 const logPauseAfter = 2 * time.Second
 
 // logProcessPause warns that the process was paused if an iteration of Run took at least logPauseAfter. Without this
@@ -269,7 +292,7 @@ func (m *HealthMonitor) logProcessPause(elapsed time.Duration) {
 type loggedLeader struct {
 	node id.Node
 	term uint64
-	seen time.Duration // when a leader was last known, on the boot clock
+	lost time.Duration // since when no leader is known, on the boot clock; zero while one is known
 }
 
 // logLeaderlessAfter is how long a node must be without a leader before it logs a warning. It is longer than a normal
@@ -280,11 +303,14 @@ const logLeaderlessAfter = time.Second
 // call.
 func (m *HealthMonitor) logLeaderChange(logged loggedLeader) loggedLeader {
 	leader, _, ok := m.view.Leader()
-	now := loggedLeader{leader, m.view.Term(), m.env.Clock.Boot()}
+	now, at := loggedLeader{node: leader, term: m.view.Term()}, m.env.Clock.Boot()
+	if !ok && logged.lost == 0 {
+		logged.lost = at
+	}
 	switch {
 	case m.view.DiskStall() > 0: // logHealthChange names the cause
 		return logged
-	case !ok && (logged.node == "" || now.seen-logged.seen < logLeaderlessAfter || m.env.Removed.IsSet()):
+	case !ok && (logged.node == "" || at-logged.lost < logLeaderlessAfter || m.env.Removed.IsSet()):
 		return logged
 	case !ok:
 		m.env.Log.Warn("no leader is known", "before", m.view.NameOf(logged.node), "term", now.term)

@@ -101,7 +101,7 @@ func TestProcessPauseIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode(t)
 		log := fake.CaptureLog(n.env)
-		go NewHealthMonitor(n.renewer, view.New("me", n.machine, nil)).Run(t.Context())
+		go NewHealthMonitor(n.renewer, view.New("me", n.machine, nil), func() time.Duration { return 0 }).Run(t.Context())
 		for _, round := range []time.Duration{healthCheckInterval, 40 * time.Second, healthCheckInterval} {
 			synctest.Wait()
 			n.clock.Advance(round)

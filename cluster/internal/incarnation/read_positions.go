@@ -33,7 +33,7 @@ type readPositionQueue struct {
 // nextBatches returns the next read positions to send, one batch per renewal. It is called when all earlier renewals
 // have been applied. It collects new positions only when the queue is empty, so that no seat is starved.
 func (q *readPositionQueue) nextBatches(inc id.Incarnation, period, now time.Duration) [][]fsm.Position {
-	if q.inc != inc || (len(q.waiting) == 0 && now-q.collectedAt >= period/collectionsPerRenewal) {
+	if q.inc != inc || (len(q.waiting) == 0 && now >= q.nextCollection(period)) {
 		q.inc = inc
 		q.waiting = nil
 		q.collectedAt = now
@@ -47,6 +47,11 @@ func (q *readPositionQueue) nextBatches(inc id.Incarnation, period, now time.Dur
 	some := q.waiting[:n]
 	q.waiting = q.waiting[n:]
 	return slices.Collect(slices.Chunk(some, fsm.MaxReads))
+}
+
+// nextCollection returns when positions are next collected, on the boot clock.
+func (q *readPositionQueue) nextCollection(period time.Duration) time.Duration {
+	return q.collectedAt + period/collectionsPerRenewal
 }
 
 // Read records the user's read position in a room or direct conversation. The position is sent to the leader within a

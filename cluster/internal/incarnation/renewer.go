@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	maxPendingRenewals = 64 // max number of unapplied renewals whose send time is tracked
-	sweepEvery         = 20 // iterations of Run between two sweeps for stray sessions
+	maxPendingRenewals = 64                     // max number of unapplied renewals whose send time is tracked
+	sweepInterval      = 2 * time.Second        // time between two sweeps for stray sessions
+	stepInterval       = 100 * time.Millisecond // Run waits for a multiple of this, so that close deadlines share one wake-up
 )
 
 // Hooks connect a Renewer to other components. They must not block.
@@ -59,7 +60,7 @@ type Renewer struct {
 	sentAt        map[uint64]time.Duration // when each unapplied renewal was first sent, on the boot clock
 	confirmedAt   time.Duration            // when the newest applied renewal or command was first sent, on the boot clock
 	renewedAt     time.Duration            // when a renewal was last sent, on the boot clock
-	steps         int                      // number of loop iterations; only the Run goroutine uses this field and the next
+	sweptAt       time.Duration            // when the last sweep ran, on the boot clock; only the Run goroutine uses this field and the next
 	straySweeps   int                      // consecutive sweeps in which the state listed more sessions than this node has
 }
 
@@ -78,8 +79,11 @@ func (r *Renewer) OnLeaderChanged() {
 	r.changed.Notify()
 }
 
-// RenewSoon makes the next iteration of Run renew the lease. Callers use it to force a new log entry.
-func (r *Renewer) RenewSoon() { r.renewRequested.Store(true) }
+// RenewSoon makes Run renew the lease. Callers use it to force a new log entry.
+func (r *Renewer) RenewSoon() {
+	r.renewRequested.Store(true)
+	r.wake.Notify()
+}
 
 // IncarnationsLost returns how often other nodes have ended an incarnation of this process.
 func (r *Renewer) IncarnationsLost() int64 { return r.incarnationsLost.Load() }
@@ -119,7 +123,7 @@ func awaitLiveIncarnation(ctx context.Context, env *base.Env, m *replica.Machine
 
 // Run keeps the incarnation alive until ctx ends.
 func (r *Renewer) Run(ctx context.Context) {
-	timer := time.NewTicker(100 * time.Millisecond)
+	timer := time.NewTimer(stepInterval)
 	defer timer.Stop()
 	for {
 		select {
@@ -128,7 +132,8 @@ func (r *Renewer) Run(ctx context.Context) {
 		case <-r.wake:
 		case <-timer.C:
 		}
-		r.registerOrRenew(ctx)
+		wait := r.registerOrRenew(ctx)
+		timer.Reset((wait + stepInterval - 1).Truncate(stepInterval))
 	}
 }
 
@@ -169,25 +174,24 @@ func (r *Renewer) readLease() leaseStatus {
 }
 
 // registerOrRenew runs one iteration of Run. If the incarnation is live, it renews the lease when due. Otherwise it
-// registers an incarnation, or bootstraps the cluster if necessary.
-func (r *Renewer) registerOrRenew(ctx context.Context) {
+// registers an incarnation, or bootstraps the cluster if necessary. It returns the delay until the next iteration.
+func (r *Renewer) registerOrRenew(ctx context.Context) time.Duration {
 	status := r.readLease()
 	now := r.env.Clock.Boot()
 	r.mu.Lock()
 	if r.env.Leaving.IsSet() {
 		r.mu.Unlock()
-		return
+		return stepInterval
 	}
 	switch {
 	case status.live && status.newest == r.incarnation && !r.live:
 		r.markLiveLocked(now)
 		r.mu.Unlock()
 		r.onIncarnationLive(status.newest)
-		return
+		return stepInterval
 	case status.live && status.newest == r.incarnation:
 		r.mu.Unlock()
-		r.renewIfDue(ctx, status, now)
-		return
+		return r.renewIfDue(ctx, status, now)
 	}
 	r.live = false
 	switch {
@@ -199,7 +203,7 @@ func (r *Renewer) registerOrRenew(ctx context.Context) {
 		r.replaces, r.firstRegister = status.newest, now
 	case now-r.lastRegister < base.ResendInterval:
 		r.mu.Unlock()
-		return
+		return stepInterval
 	}
 	r.lastRegister = now
 	register := fsm.Register{
@@ -216,6 +220,7 @@ func (r *Renewer) registerOrRenew(ctx context.Context) {
 			Peer: r.env.Peer, SSH: r.env.SSH, Level: r.env.Level,
 		})
 	}
+	return stepInterval
 }
 
 // markLiveLocked records that the incarnation is live.
@@ -228,9 +233,10 @@ func (r *Renewer) markLiveLocked(now time.Duration) {
 }
 
 // renewIfDue sends a renewal once a third of the TTL has passed since the previous renewal, and every second while
-// the latest renewal is unapplied. It sends extra renewals to carry read positions.
-func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.Duration) {
-	r.sweepStraySessions(status)
+// the latest renewal is unapplied. It sends extra renewals to carry read positions. It returns the delay until the next
+// call.
+func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.Duration) time.Duration {
+	r.sweepStraySessions(status, now)
 	r.mu.Lock()
 	inFlight, since := r.counter > status.counter, now-r.renewedAt
 	r.mu.Unlock()
@@ -246,9 +252,13 @@ func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.D
 	}
 	for _, reads := range renewals {
 		if r.leader.SendUrgent(ctx, status.newest, fsm.Renew{Incarnation: status.newest, Counter: r.recordSentRenewal(now), Reads: reads}) != nil {
-			return
+			break
 		}
 	}
+	if inFlight || len(renewals) > 0 {
+		return stepInterval
+	}
+	return min(interval-since, r.reads.nextCollection(interval)-now, r.sweptAt+sweepInterval-now)
 }
 
 // recordSentRenewal records that a renewal is sent, and returns its counter.
@@ -293,11 +303,11 @@ func (r *Renewer) confirmLease(firstSent time.Duration) {
 // sweepStraySessions detaches sessions that the state lists under this incarnation but that have no seat on this
 // node. Such sessions should never exist. The sweep is a safety net, because the node would otherwise renew their
 // nicknames forever.
-func (r *Renewer) sweepStraySessions(status leaseStatus) {
-	r.steps++
-	if r.steps%sweepEvery != 0 {
+func (r *Renewer) sweepStraySessions(status leaseStatus, now time.Duration) {
+	if now-r.sweptAt < sweepInterval {
 		return
 	}
+	r.sweptAt = now
 	if status.sessions <= r.seats.countAttached(status.newest)+r.seats.countPendingDetaches() {
 		r.straySweeps = 0
 		return

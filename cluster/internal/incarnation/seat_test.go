@@ -264,8 +264,9 @@ func TestOrphanedSessionIsDetectedWhileOtherUsersAreLoggingIn(t *testing.T) {
 				t.Fatal(live, err)
 			}
 		}
-		for range 3 * sweepEvery {
-			n.renewer.sweepStraySessions(n.renewer.readLease())
+		for range 3 {
+			n.clock.Advance(sweepInterval)
+			n.renewer.sweepStraySessions(n.renewer.readLease(), n.clock.Boot())
 		}
 		n.drainStream()
 		if st := n.nickStatus("mallory"); st.State != lease.Grace {
@@ -298,8 +299,9 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 			_, _ = s.Leave(gone, fsm.LinkLost)
 		}
 		_, _ = seats[0].Leave(gone, fsm.GaveUp)
-		for range 100 * sweepEvery {
-			n.renewer.sweepStraySessions(n.renewer.readLease())
+		for range 100 {
+			n.clock.Advance(sweepInterval)
+			n.renewer.sweepStraySessions(n.renewer.readLease(), n.clock.Boot())
 		}
 		n.seats.detachStraySessions(n.renewer.incarnation)
 		if _, _, pending := n.stream.Counts(); pending != people {
@@ -331,8 +333,9 @@ func TestLeaderlessNodeProposesOnlyOneDetachPerStraySession(t *testing.T) {
 		t.Errorf("%d commands wait, %d ends in progress; logged: %s", pending, n.seats.countPendingDetaches(), log)
 	}
 	n.drainStream()
-	for range 100 * sweepEvery {
-		n.renewer.sweepStraySessions(n.renewer.readLease())
+	for range 100 {
+		n.clock.Advance(sweepInterval)
+		n.renewer.sweepStraySessions(n.renewer.readLease(), n.clock.Boot())
 	}
 	if got := strings.Count(log.String(), "\n"); got != 1 || !strings.Contains(log.String(), "detaching sessions that no user has: sessions=3") {
 		t.Errorf("%d lines: %s", got, log)

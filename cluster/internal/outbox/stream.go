@@ -304,16 +304,20 @@ func (s *Stream) Run(ctx context.Context, to Forwarder) {
 	var last *transport.Peer
 	var connects uint64
 	for {
+		var check <-chan time.Time
+		if _, _, pending := s.Counts(); pending > 0 {
+			check = ticker.C
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.wake:
-		case <-ticker.C:
+		case <-check:
 			s.rewindIfStuck()
-			if last != nil && last.Connects() != connects {
-				s.Rewind() // messages on the old connection may be lost
-				connects = last.Connects()
-			}
+		}
+		if last != nil && last.Connects() != connects {
+			s.Rewind() // messages on the old connection may be lost
+			connects = last.Connects()
 		}
 		for to.CanSend() {
 			bundle := s.NextBundle()

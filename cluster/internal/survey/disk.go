@@ -9,7 +9,10 @@ import (
 	"moniker/cluster/store"
 )
 
-const diskCheckInterval = 250 * time.Millisecond // short enough that a message flood uses only a small part of the reserve between checks
+const (
+	diskCheckInterval     = 250 * time.Millisecond // short enough that a message flood uses only a small part of the reserve between checks
+	idleDiskCheckInterval = time.Second            // applies while the log does not grow
+)
 
 // DiskMonitor measures this node's free disk space in the background, so that a hung disk does not delay reports.
 type DiskMonitor struct {
@@ -32,10 +35,14 @@ func NewDiskMonitor(env *base.Env, measure func() store.Space) *DiskMonitor {
 // Space returns the last measurement. It does not block.
 func (d *DiskMonitor) Space() store.Space { return *d.last.Load() }
 
-// Run measures the disk, and logs when it is low or full, until ctx ends.
-func (d *DiskMonitor) Run(ctx context.Context) {
+// Run measures the disk, and logs when it is low or full, until ctx ends. applied returns a channel that is closed
+// when the next log entry is applied.
+func (d *DiskMonitor) Run(ctx context.Context, applied func() <-chan struct{}) {
+	idle := time.NewTicker(idleDiskCheckInterval)
+	defer idle.Stop()
 	var low, full base.WarningLimiter
 	for d.measure != nil && ctx.Err() == nil {
+		nextEntry := applied()
 		s, now := d.measure(), d.env.Clock.Boot()
 		d.last.Store(&s)
 		if s.IsLow() && low.ShouldWarn(now, false) {
@@ -50,7 +57,13 @@ func (d *DiskMonitor) Run(ctx context.Context) {
 		if !s.IsLow() && low.ShouldLogRecovery() {
 			d.env.Log.Info("the disk has enough room again")
 		}
-		base.Sleep(ctx, diskCheckInterval)
+		measured := time.Now()
+		select {
+		case <-ctx.Done():
+		case <-idle.C:
+		case <-nextEntry:
+		}
+		base.Sleep(ctx, diskCheckInterval-time.Since(measured))
 	}
 }
 

@@ -93,7 +93,7 @@ func All() []Bug {
 			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Invariants: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
 				{file: "cluster/internal/incarnation/seat.go", old: "if alreadyLeft || !proposed {", new: "if alreadyLeft || !proposed || how != fsm.GaveUp {"},
-				{file: "cluster/internal/incarnation/renewer.go", old: "if r.steps%sweepEvery != 0 {", new: "if r.steps > 0 {"},
+				{file: "cluster/internal/incarnation/renewer.go", old: "if r.straySweeps < 2 {", new: "if r.straySweeps > 0 {"},
 			},
 		},
 	}
