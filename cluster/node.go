@@ -386,6 +386,7 @@ func (n *Node) onPeersMeasured() {
 // onPeerReport is called with each report received from another node.
 func (n *Node) onPeerReport(node id.Node, r peer.Report) {
 	n.witness.Record(node, r.Applied)
+	archiver.OnPeerReport(n.archiver, r.Archive)
 	n.erasedCounter.Merge(r.ErasedBySize)
 	n.configuration.CompareWithPeer(r.Configuration, r.LostConfiguration)
 }

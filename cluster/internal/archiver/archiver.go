@@ -38,6 +38,8 @@ type Archiver struct {
 	others     atomic.Pointer[Others] // access to the peers and the raft log; nil until Archiver.Fill starts
 	checkAhead func() error           // returns ErrAhead if the archive is newer than the raft log
 
+	peerNeedsCoverage atomic.Bool // set by OnPeerReport
+
 	mu        sync.Mutex
 	coverage  archival.Coverage // log entries that the archive covers, including those that are still queued
 	applied   id.Index          // last applied index, or zero below feature level 3; lags behind coverage after a restart

@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/peer"
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 )
 
 const (
-	batchBytes           = 1 << 20                // target size of one write, measured by Batch.Cost
-	batchDelay           = 500 * time.Millisecond // how long changes are batched to amortize the cost of a commit, unless a reader is waiting
-	retryPause           = 100 * time.Millisecond // delay before a repair, and poll interval while purging
-	idleInterval         = time.Second            // interval between calls of Store.Work when idle, and delay after a failure
-	coverageSaveInterval = 5 * time.Second        // how often the stored coverage advances over entries without changes
-	syncTimeout          = 30 * time.Second       // how long a snapshot waits for the archive
+	batchBytes   = 1 << 20                // target size of one write, measured by Batch.Cost
+	batchDelay   = 500 * time.Millisecond // how long changes are batched to amortize the cost of a commit, unless a reader is waiting
+	retryPause   = 100 * time.Millisecond // delay before a repair, and poll interval while purging
+	idleInterval = time.Second            // interval between calls of Store.Work when idle, and delay after a failure
+	syncTimeout  = 30 * time.Second       // how long a snapshot waits for the archive
 )
 
 var errStopped = errors.New("this node stops")
@@ -30,7 +30,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	}
 	idle := time.NewTicker(idleInterval)
 	defer idle.Stop()
-	for more, stored := false, time.Now(); ctx.Err() == nil; {
+	for more := false; ctx.Err() == nil; {
 		if !more {
 			select {
 			case <-ctx.Done():
@@ -41,10 +41,10 @@ func (a *Archiver) Run(ctx context.Context) {
 			}
 		}
 		err := a.modifyStore(ctx, func() (err error) {
-			if more, err = a.store.Work(ctx); err == nil && time.Since(stored) >= coverageSaveInterval {
-				if err = a.storeCoverage(); err == nil {
-					stored = time.Now()
-				}
+			more, err = a.store.Work(ctx)
+			// Work may succeed without writing, so it does not show that a failure has ended.
+			if err == nil && (a.peerNeedsCoverage.Swap(false) || a.Report().Trouble != "") {
+				err = a.storeCoverage()
 			}
 			return err
 		})
@@ -56,7 +56,7 @@ func (a *Archiver) Run(ctx context.Context) {
 		more = more && err == nil && !a.isBackfilling() // backfilling has priority over indexing
 	}
 	if a.env.Leaving.IsSet() { // the log has these changes too, so an error loses nothing
-		_ = a.modifyStore(context.Background(), func() error { return nil })
+		_ = a.modifyStore(context.Background(), a.storeCoverage)
 	}
 }
 
@@ -210,9 +210,18 @@ func (a *Archiver) writeBatch(b archival.Batch, through id.Index, edit func(*arc
 	return nil
 }
 
-// storeCoverage advances the coverage on disk past recent log entries that did not change the archive. A peer with a
-// failing archive needs this update, because that peer may truncate its log only up to the coverage that another node
-// has stored.
+// OnPeerReport makes Run store the coverage if the peer's archive fails, or lacks entries that are not stored here.
+// That peer may truncate its log only up to the coverage that another node has stored. OnPeerReport does not block.
+// It is not a method, because package cluster exports the methods of Archiver.
+func OnPeerReport(a *Archiver, r peer.Archive) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if r.Trouble != "" || len(r.Lacks().Without(archival.Range{Through: a.stored})) > 0 {
+		a.peerNeedsCoverage.Store(true)
+	}
+}
+
+// storeCoverage advances the coverage on disk past recent log entries that did not change the archive.
 func (a *Archiver) storeCoverage() error {
 	if r := a.Report(); r.Stored == r.Through {
 		return nil
