@@ -48,6 +48,7 @@ func addProbeCommands(all commandHandlers) {
 	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return residentMiB(), nil } // report the RSS, because Go's heap statistics do not include SQLite's memory
 	all["cpu"] = func(string) (float64, error) { return cpuUsed(), nil }
 	all["written"] = func(string) (float64, error) { return bytesWritten(), nil }
+	all["switches"] = func(string) (float64, error) { return contextSwitches(), nil }
 	all["wake-ups"] = func(string) (float64, error) { return goroutineWakeUps(), nil }
 	all["settle"] = func(string) (float64, error) { waitUntilIdle(); return 0, nil }
 	var longest atomic.Int64
@@ -60,6 +61,13 @@ func cpuUsed() float64 {
 	var r syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Getrusage fails only on invalid arguments
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano()).Seconds()
+}
+
+// contextSwitches returns how often the threads of this process have blocked or were preempted.
+func contextSwitches() float64 {
+	var r syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Getrusage fails only on invalid arguments
+	return float64(r.Nvcsw + r.Nivcsw)
 }
 
 // residentMiB returns the RSS of this process in MiB. It is zero on systems other than Linux.

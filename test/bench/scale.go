@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -76,10 +78,17 @@ func measureIdle(b *bench) (err error) {
 				return err
 			}
 			<-time.After(b.duration) // wait for the startup writes to finish
-			var written []float64
+			var written, switches []float64
+			var archiveWrites int
 			duration := 20 * b.duration
 			cpu, err := g.measureCPU("idle", func() (err error) {
-				written, err = g.measureCounterRate("written", duration)
+				written, err = g.measureCounterIncrease("written", func() (err error) {
+					switches, err = g.measureCounterIncrease("switches", func() (err error) {
+						archiveWrites, err = countModifications(filepath.Join(g.dataDir(0), "archive.db-wal"), duration)
+						return err
+					})
+					return err
+				})
 				return err
 			})
 			if err != nil {
@@ -87,7 +96,9 @@ func measureIdle(b *bench) (err error) {
 			}
 			rss, err := g.nodes[0].call("rss")
 			what := fmt.Sprintf("one node of %d: ", nodes)
-			b.add(what+"writes to the disk", "GB a day", written[0]*secondsPerDay/1e9)
+			b.add(what+"writes to the disk", "GB a day", written[0]/duration.Seconds()*secondsPerDay/1e9)
+			b.add(what+"writes to the archive", "a minute", float64(archiveWrites)/duration.Minutes())
+			b.add(what+"context switches", "a second", switches[0]/duration.Seconds())
 			b.add(what+"CPU", "% of a core", 100*cpu[0]/duration.Seconds())
 			b.add(what+"RSS", "MiB", rss)
 			return err
@@ -98,14 +109,44 @@ func measureIdle(b *bench) (err error) {
 
 // measureCounterRate returns each process's per-second increase of a counter over the given duration.
 func (g *processGroup) measureCounterRate(counter string, duration time.Duration) ([]float64, error) {
+	rates, err := g.measureCounterIncrease(counter, func() error {
+		<-time.After(duration)
+		return nil
+	})
+	for i := range rates {
+		rates[i] /= duration.Seconds()
+	}
+	return rates, err
+}
+
+// measureCounterIncrease returns each process's increase of a counter while f runs.
+func (g *processGroup) measureCounterIncrease(counter string, f func() error) ([]float64, error) {
 	before, err := g.callAll(counter)
 	if err != nil {
 		return nil, err
 	}
-	<-time.After(duration)
-	rates, err := g.callAll(counter)
-	for i := range rates {
-		rates[i] = (rates[i] - before[i]) / duration.Seconds()
+	if err := f(); err != nil {
+		return nil, err
 	}
-	return rates, err
+	increase, err := g.callAll(counter)
+	for i := range increase {
+		increase[i] -= before[i]
+	}
+	return increase, err
+}
+
+// countModifications watches a file for the given duration, and returns how often its modification time has changed.
+// It counts at most ten changes a second. The file must exist by the end.
+func countModifications(file string, duration time.Duration) (count int, err error) {
+	last, err := os.Stat(file)
+	for end := time.Now().Add(duration); time.Now().Before(end); {
+		<-time.After(min(100*time.Millisecond, time.Until(end)))
+		var now os.FileInfo
+		now, err = os.Stat(file)
+		if err == nil && (last == nil || !now.ModTime().Equal(last.ModTime())) {
+			count++
+		}
+		last = now
+	}
+	return count, err
 }
