@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,7 +33,10 @@ func measureFailover(t *testing.T, c *Cluster, leader *Node, fault func()) (time
 	seat, _ := mustClaimNick(t, follower, "SHA256:alice", "alice")
 	time.Sleep(3 * time.Second) // Give the followers time to connect to each other.
 	term, began := follower.Counts().Term, time.Now()
-	fault()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(fault) // Crash waits for the old leader to step down if it has an entry in flight.
+	synctest.Wait()
 	if o := <-postAsync(seat, "hello"); o.err != nil {
 		t.Fatal(o.err)
 	}
