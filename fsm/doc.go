@@ -48,7 +48,7 @@
 // ownerlog, audit, draft, bot, refused (blocked nicknames), origin (login addresses), learned (host keys that clients
 // have learned) and forgotten (erased users). They share the packages id (identifiers and times), wire (the binary
 // encoding), turn (the events and changes of an entry), table (rows and snapshots), archival (changes for the
-// archive) and boundedlog. The packages learned and forgotten are in internal.
+// archive), boundedlog and scan. The packages learned, forgotten and scan are in internal.
 //
 // # Changing the state machine
 //

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"moniker/fsm/id"
+	"moniker/fsm/internal/scan"
 	"moniker/fsm/table"
 )
 
@@ -41,15 +42,15 @@ func newIndex() index {
 	}
 }
 
-// rebuildIndex recreates the index from the rows.
+// rebuildIndex fills the index of a restored table. The expiry queue is filled while the rows are decoded, because
+// its layout depends on their order.
 func (t *Table) rebuildIndex() {
-	t.ix = newIndex()
-	for _, s := range t.sessions.Sorted() {
+	t.ix.bySkeleton = make(map[string][]string, t.names.Len())
+	for s := range scan.All(t.sessions.Shard) {
 		t.ix.addSession(s)
 	}
-	for _, r := range t.names.Sorted() {
+	for r := range scan.All(t.names.Shard) {
 		t.ix.addName(r.Name)
-		t.ix.updateExpiry(r.Name)
 	}
 	for _, i := range t.incarnations.Sorted() {
 		if i.Ended {

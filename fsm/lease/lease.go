@@ -151,6 +151,9 @@ const Groups = table.Shards
 // NamesIn returns the nicknames in one shard (see Groups), in no particular order.
 func (t *Table) NamesIn(group int) (all []Status) {
 	for r := range t.names.Shard(group) {
+		if all == nil {
+			all = make([]Status, 0, t.names.Len()/Groups*9/8) // few shards are an eighth above the average
+		}
 		all = append(all, t.status(r.Name))
 	}
 	return all

@@ -2,9 +2,11 @@ package lease
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"moniker/fsm/id"
+	"moniker/fsm/internal/scan"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
@@ -12,8 +14,9 @@ import (
 
 // Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
+	updateExpiry := func(r nameRow) { t.ix.updateExpiry(r.Name) }
 	incarnations := table.RowsPart(table.Incarnations, t.incarnations, nil)
-	names := table.RowsPart(table.Names, t.names, nil)
+	names := table.RowsPart(table.Names, t.names, updateExpiry)
 	return []table.Part{
 		{
 			Section: table.Incarnations,
@@ -42,16 +45,23 @@ func (t *Table) Parts() []table.Part {
 		},
 		table.ColumnPart(table.Purposes, t.sessions, (*Session).serializePurpose, nil),
 		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).serializeAttachIndex, nil),
-		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeamFlag, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
+		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeamFlag, updateExpiry),
 	}
 }
 
 // Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
-	if err := t.checkNames(); err != nil {
+	if err := scan.Check(t.names.Shard, t.names.Sorted, t.checkNames); err != nil {
 		return err
 	}
-	for _, s := range t.sessions.Sorted() {
+	if err := scan.Check(t.sessions.Shard, t.sessions.Sorted, t.checkSessions); err != nil {
+		return err
+	}
+	return t.checkIncarnations()
+}
+
+func (t *Table) checkSessions(sessions iter.Seq[Session]) error {
+	for s := range sessions {
 		if _, ok := t.incarnations.Get(s.ID.Incarnation); !ok {
 			return fmt.Errorf("lease: session %v is under no incarnation", s.ID)
 		}
@@ -66,14 +76,14 @@ func (t *Table) Check() error {
 			return fmt.Errorf("lease: session %v of %s is not on %q, which is %s's", s.ID, s.Identity, s.Nick, n.Owner)
 		}
 	}
-	return t.checkIncarnations()
+	return nil
 }
 
-func (t *Table) checkNames() error {
-	tokens := map[id.Token]string{}
-	ownerBySkeleton := map[string]id.Identity{}
+func (t *Table) checkNames(names iter.Seq[nameRow]) error {
+	tokens := make(map[id.Token]string, t.names.Len())
+	ownerBySkeleton := make(map[string]id.Identity, t.names.Len())
 	sessionCount := 0
-	for _, n := range t.names.Sorted() {
+	for n := range names {
 		if other, taken := tokens[n.Token]; taken || n.Token > t.lastToken || n.Token == 0 {
 			return fmt.Errorf("lease: %q has token %d (also %q; newest is %d)", n.Key(), n.Token, other, t.lastToken)
 		}

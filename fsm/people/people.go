@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"moniker/fsm/id"
+	"moniker/fsm/internal/scan"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
@@ -244,10 +245,8 @@ func (t *Table) updateEvictionQueue(p Person) {
 // Guests returns the known guests, in byte order.
 func (t *Table) Guests() []id.Identity {
 	var all []id.Identity
-	for _, p := range t.rows.Sorted() {
-		if p.ID.Guest() {
-			all = append(all, p.ID)
-		}
+	for _, p := range t.rows.Where(func(p Person) bool { return p.ID.Guest() }) {
+		all = append(all, p.ID)
 	}
 	return all
 }
@@ -272,8 +271,10 @@ func (t *Table) Parts() []table.Part {
 }
 
 // Check returns an error for the first violated invariant, or nil.
-func (t *Table) Check() error {
-	for _, p := range t.rows.Sorted() {
+func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t.checkUsers) }
+
+func (t *Table) checkUsers(users iter.Seq[Person]) error {
+	for p := range users {
 		if len(p.Lines) > Lines || len(p.News) > News {
 			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.Lines), len(p.News))
 		}

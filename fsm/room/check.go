@@ -2,7 +2,10 @@ package room
 
 import (
 	"fmt"
+	"iter"
 	"slices"
+
+	"moniker/fsm/internal/scan"
 )
 
 // Check returns an error for the first violated invariant, or nil.
@@ -10,19 +13,11 @@ func (t *Table) Check() error {
 	if !t.rooms.Has(Lobby) {
 		return fmt.Errorf("room: there is no %s", Lobby)
 	}
-	for _, m := range t.members.Sorted() {
-		switch r, exists := t.rooms.Get(m.Place); {
-		case !exists:
-			return fmt.Errorf("room: %s is in %s, which does not exist", m.Who, m.Place)
-		case r.Made.After(m.Since):
-			return fmt.Errorf("room: %s joined %s before it was created", m.Who, m.Place)
-		}
+	if err := scan.Check(t.members.Shard, t.members.Sorted, t.checkMembers); err != nil {
+		return err
 	}
-	for _, r := range t.reads.Sorted() {
-		a, b, private := Partners(r.Place)
-		if (private && r.Who != a && r.Who != b) || (!private && !t.In(r.Place, r.Who)) {
-			return fmt.Errorf("room: %s has read %s and does not belong there", r.Who, r.Place)
-		}
+	if err := scan.Check(t.reads.Shard, t.reads.Sorted, t.checkReadPositions); err != nil {
+		return err
 	}
 	for _, i := range t.invitations.Sorted() {
 		if !t.rooms.Has(i.Place) || t.In(i.Place, i.Who) {
@@ -51,4 +46,26 @@ func (t *Table) Check() error {
 		}
 	}
 	return t.checkRegisteredOnlyRooms()
+}
+
+func (t *Table) checkMembers(members iter.Seq[Member]) error {
+	for m := range members {
+		switch r, exists := t.rooms.Get(m.Place); {
+		case !exists:
+			return fmt.Errorf("room: %s is in %s, which does not exist", m.Who, m.Place)
+		case r.Made.After(m.Since):
+			return fmt.Errorf("room: %s joined %s before it was created", m.Who, m.Place)
+		}
+	}
+	return nil
+}
+
+func (t *Table) checkReadPositions(reads iter.Seq[Read]) error {
+	for r := range reads {
+		a, b, private := Partners(r.Place)
+		if (private && r.Who != a && r.Who != b) || (!private && !t.In(r.Place, r.Who)) {
+			return fmt.Errorf("room: %s has read %s and does not belong there", r.Who, r.Place)
+		}
+	}
+	return nil
 }

@@ -1,8 +1,17 @@
 package table
 
-import "moniker/fsm/wire"
+import (
+	"maps"
+	"slices"
+
+	"moniker/fsm/wire"
+)
 
 const maxRows = 1 << 24
+
+// reserveFactor limits how far the row count of a snapshot is trusted. A map reserves memory for n rows only after it
+// has decoded n/reserveFactor of them, so that a damaged count cannot cause a huge allocation.
+const reserveFactor = 32
 
 // Part is one section of a snapshot.
 type Part struct {
@@ -81,6 +90,9 @@ func (m *shardedMap[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, 
 			return
 		}
 		last = k
+		if i == n/reserveFactor {
+			m.reserve(n)
+		}
 		m.Put(*r)
 		if add != nil {
 			add(*r)
@@ -88,6 +100,21 @@ func (m *shardedMap[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, 
 	}
 	if m.Len() != n { // the snapshot lacks a built-in row, such as the lobby
 		x.Fail(wire.ErrCanonical)
+	}
+}
+
+// reserve makes room for a total of n rows, of which the map already has n/reserveFactor. It underestimates the size
+// of each shard, because a Go map grows when needed but never shrinks.
+func (m *shardedMap[K, R]) reserve(n int) {
+	if m.ordered {
+		m.order = slices.Grow(m.order, max(0, n-m.n))
+	}
+	for i, p := range m.parts {
+		if size := min(n/Shards, len(p.rows)*reserveFactor) * 7 / 8; size > len(p.rows) {
+			rows := make(map[K]R, size)
+			maps.Copy(rows, p.rows)
+			m.parts[i] = mapShard[K, R]{rows: rows}
+		}
 	}
 }
 

@@ -191,3 +191,16 @@ func TestClonesStayIndependentAfterOrderedInserts(t *testing.T) {
 	checkContents(t, &first, want)
 	checkContents(t, &second, other)
 }
+
+func TestDamagedRowCountReservesNoMemory(t *testing.T) {
+	const count = 100_000
+	var e wire.Encoder
+	e.Uint(count)
+	e.Raw(make([]byte, count)) // the second row repeats the first
+	m := NewMap[int, row](func(k int) uint32 { return uint32(k) }, cmp.Compare[int], nil)
+	x := wire.NewDecoder(e.Bytes()).Coder()
+	RowsPart(Names, m, nil).Code(x)
+	if reserved := cap(m.sortedKeys()); x.Err() == nil || reserved > reserveFactor {
+		t.Errorf("decoding reserved %d keys and returned %v", reserved, x.Err())
+	}
+}
