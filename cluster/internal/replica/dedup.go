@@ -111,15 +111,15 @@ func (e *dedupEncoder) close() error {
 type dedupDecoder struct {
 	in         *bufio.Reader
 	out        []byte
-	length     int64              // number of bytes decoded so far
-	identityAt map[int64]identity // identities keyed by the output offset of their latest occurrence
+	length     int64               // number of bytes decoded so far
+	identityAt map[int64]*identity // identities keyed by the output offset of their latest occurrence
 	inPart     bool
 	left       uint64 // bytes remaining in the current part
 	err        error  // io.EOF after the end
 }
 
 func newDedupDecoder(r io.Reader) *dedupDecoder {
-	return &dedupDecoder{in: bufio.NewReaderSize(r, dedupBufferSize), identityAt: map[int64]identity{}}
+	return &dedupDecoder{in: bufio.NewReaderSize(r, dedupBufferSize), identityAt: map[int64]*identity{}}
 }
 
 // next returns the next chunk of decoded bytes, which is valid until the next call. It returns an empty chunk at the
@@ -159,7 +159,7 @@ func (u *dedupDecoder) copyPart() error {
 			}
 			break
 		}
-		u.identityAt[u.length+int64(at)] = identity(b[at:])
+		u.identityAt[u.length+int64(at)] = new(identity(b[at:]))
 	}
 	u.out = append(u.out, b...)
 	u.length, u.left = u.length+int64(len(b)), u.left-uint64(len(b))

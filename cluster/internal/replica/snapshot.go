@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 
 	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/zstd"
@@ -70,16 +71,28 @@ func readSnapshot(r io.Reader, pause func() error) (*fsm.State, error) {
 // if they truncated their logs after writing unreadable snapshots, no node could restart. Writing and reading run
 // sequentially, so that they use only one core.
 func writeAndVerifySnapshot(w io.Writer, im *fsm.Image, pause func() error) (size int64, err error) {
-	var written bytes.Buffer
+	var written chunkBuffer
 	if err := writeSnapshot(io.MultiWriter(w, &written), im, pause); err != nil {
 		return 0, err
 	}
-	size = int64(written.Len())
-	_, err = readSnapshot(&written, pause)
+	_, err = readSnapshot(&written.chunks, pause)
 	if err != nil && !errors.Is(err, errNodeStopping) {
 		return 0, fmt.Errorf("it could not be restored, so this node keeps its log. That is a bug in moniker: %w", err)
 	}
-	return size, err
+	return written.size, err
+}
+
+// chunkBuffer keeps a copy of each write. Unlike a bytes.Buffer, it does not copy its contents to grow, and it
+// releases each chunk that has been read.
+type chunkBuffer struct {
+	chunks net.Buffers
+	size   int64 // total bytes written
+}
+
+func (c *chunkBuffer) Write(b []byte) (int, error) {
+	c.chunks = append(c.chunks, bytes.Clone(b))
+	c.size += int64(len(b))
+	return len(b), nil
 }
 
 // snapshotWriter writes one snapshot for raft.

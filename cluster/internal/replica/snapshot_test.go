@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"io"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -15,10 +17,8 @@ import (
 	"moniker/fsm/turn"
 )
 
-const largeStateUsers = 100_000
-
-// newLargeState returns a state with 100,000 users, each with a key of their own.
-func newLargeState(t testing.TB) *fsm.State {
+// newLargeState returns a state with the given number of users, each with a key of their own.
+func newLargeState(t testing.TB, users int) *fsm.State {
 	s := fsm.New()
 	const inc = id.Incarnation(0x1a2b3c4d5e6f7788)
 	var body []byte
@@ -38,10 +38,10 @@ func newLargeState(t testing.TB) *fsm.State {
 			flush()
 		}
 	}
-	put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s"}})
+	put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	flush()
-	put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: inc, Version: 1}})
-	for i := range largeStateUsers {
+	put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: inc, Version: fsm.Newest}})
+	for i := range users {
 		sum := sha256.Sum256(fmt.Append(nil, i))
 		name := base64.RawURLEncoding.EncodeToString(sum[:])[:6+i%6]
 		number++
@@ -52,7 +52,7 @@ func newLargeState(t testing.TB) *fsm.State {
 		}})
 	}
 	flush()
-	if names, _ := s.Lease().Counts(); names != largeStateUsers {
+	if names, _ := s.Lease().Counts(); names != users {
 		t.Fatalf("%d names", names)
 	}
 	return s
@@ -61,7 +61,7 @@ func newLargeState(t testing.TB) *fsm.State {
 // BenchmarkSnapshot measures writing and reading a snapshot of 100,000 leases, and its
 // size.
 func BenchmarkSnapshot(b *testing.B) {
-	im := &snapshotWriter{newLargeState(b).Image(), noPause, func() error { return nil }, func(int64) {}}
+	im := &snapshotWriter{newLargeState(b, 100_000).Image(), noPause, func() error { return nil }, func(int64) {}}
 	var s fakeSnapshotSink
 	b.Run("write", func(b *testing.B) {
 		for b.Loop() {
@@ -79,6 +79,22 @@ func BenchmarkSnapshot(b *testing.B) {
 			}
 		}
 	})
+}
+
+// A node uses the most memory while it writes and verifies a snapshot. The test must not run in parallel, because it
+// counts the allocations of the whole process.
+func TestSnapshotAllocationPerNicknameIsBounded(t *testing.T) {
+	const users, maxBytesPerUser = 5000, 7200
+	im := newLargeState(t, users).Image()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	if _, err := writeAndVerifySnapshot(io.Discard, im, noPause); err != nil {
+		t.Fatal(err)
+	}
+	runtime.ReadMemStats(&after)
+	if got := (after.TotalAlloc - before.TotalAlloc) / users; got > maxBytesPerUser {
+		t.Errorf("a snapshot allocates %d bytes per nickname, want at most %d", got, maxBytesPerUser)
+	}
 }
 
 // The test corrupts the state by giving two members the same name, which no command can do.
