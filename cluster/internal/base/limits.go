@@ -13,6 +13,6 @@ const (
 	ProgressTimeout = time.Second            // timeout of an operation that needs the leader and a majority
 
 	RetryInterval  = 10 * time.Millisecond  // delay before retrying an operation that may fail again immediately
-	IdleInterval   = 250 * time.Millisecond // how often a waiting leader reads its clock and a waiting sender checks its connection
+	IdleInterval   = 250 * time.Millisecond // how often an idle leader reads its clock and a waiting sender checks its connection
 	ResendInterval = 250 * time.Millisecond // delay before resending a command that is not part of a stream
 )

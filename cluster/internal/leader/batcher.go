@@ -16,11 +16,10 @@ import (
 )
 
 const (
-	stampInterval  = time.Second                 // how often an idle leader commits a timestamp while a lease depends on cluster time
-	restInterval   = maxStep - base.IdleInterval // how often a leader reads its clock while nothing is due that soon
-	stallThreshold = time.Second                 // cluster time pauses while an entry has been unapplied for longer than this
-	maxQueueBytes  = 8 << 20                     // max bytes of queued commands; the excess is dropped and resent by the streams
-	maxUrgentBytes = 1 << 20                     // max bytes of queued urgent commands; a separate limit, so that a backlog cannot crowd out renewals
+	stampInterval  = time.Second // how often an idle leader commits a timestamp while a lease depends on cluster time
+	stallThreshold = time.Second // cluster time pauses while an entry has been unapplied for longer than this
+	maxQueueBytes  = 8 << 20     // max bytes of queued commands; the excess is dropped and resent by the streams
+	maxUrgentBytes = 1 << 20     // max bytes of queued urgent commands; a separate limit, so that a backlog cannot crowd out renewals
 	enqueueTimeout = 2 * time.Second
 	barrierTimeout = 10 * time.Second
 )
@@ -163,23 +162,18 @@ func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 // submitLoop submits entries to raft until leadership ends. It never delays an entry to collect more commands.
 // Batches form anyway, because commands accumulate while earlier entries are in flight.
 func (b *batcher) submitLoop(ctx context.Context) error {
-	fast, slow := time.NewTicker(base.IdleInterval), time.NewTicker(restInterval)
-	defer fast.Stop()
-	defer slow.Stop()
-	for ticker := fast; ; {
+	ticker := time.NewTicker(base.IdleInterval)
+	defer ticker.Stop()
+	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-b.wake:
 		case <-ticker.C:
 		}
-		ticker = fast
 		for {
 			now := b.clusterTime.advance(b.clock.Mono(), b.isStalled())
 			if !b.hasWork(now) {
-				if b.canRest(now) {
-					ticker = slow
-				}
 				break
 			}
 			select {
@@ -211,14 +205,6 @@ func (b *batcher) hasWork(now id.Time) bool {
 		return true
 	}
 	return sum.NeedsTimestamps && b.submitted == b.finished && b.clock.Mono()-b.lastSubmit >= stampInterval
-}
-
-// canRest reports whether no entry is in flight, and no timestamp or Tick becomes due within restInterval.
-func (b *batcher) canRest(now id.Time) bool {
-	sum := b.summary()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.inFlight) == 0 && !sum.NeedsTimestamps && !b.isTickDueLocked(sum, now.Add(base.ClusterDuration(restInterval)))
 }
 
 // isTickDueLocked reports whether a Tick should be proposed. That is the case if a lease or another deadline in the

@@ -190,22 +190,3 @@ func TestBatcherCanWaitUntilAllSubmittedEntriesAreApplied(t *testing.T) {
 		t.Errorf("after the end: %v", err)
 	}
 }
-
-func TestBatcherRestsOnlyWhileNothingIsDueSoon(t *testing.T) {
-	soon := id.Time(0).Add(base.ClusterDuration(restInterval))
-	for name, c := range map[string]struct {
-		sum      replica.Summary
-		inFlight []time.Duration
-		want     bool
-	}{
-		"a later deadline": {sum: replica.Summary{HasDeadline: true, NextDeadline: soon + 1}, want: true},
-		"a near deadline":  {sum: replica.Summary{HasDeadline: true, NextDeadline: soon}},
-		"timestamps":       {sum: replica.Summary{NeedsTimestamps: true}},
-		"an entry":         {inFlight: []time.Duration{0}},
-	} {
-		b := &batcher{summary: func() replica.Summary { return c.sum }, inFlight: c.inFlight}
-		if got := b.canRest(0); got != c.want {
-			t.Errorf("%s: canRest is %v", name, got)
-		}
-	}
-}
