@@ -13,7 +13,7 @@ import (
 // than Go does by default, as long as this costs little memory.
 const (
 	gcHeadroomBytes = 256 << 20
-	minGCPercent    = 100 // lower bound on the GC target percentage; equals Go's default
+	minGCPercent    = 50 // applies to a large heap, which a snapshot makes even larger while it is verified
 	maxGCPercent    = 400
 )
 

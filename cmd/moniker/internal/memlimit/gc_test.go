@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func TestGCPercentFallsToDefaultForLargeHeap(t *testing.T) {
-	for mib, want := range map[uint64]int{0: 400, 64: 400, 128: 200, 256: 100, 4096: 100} {
+func TestGCPercentFallsForLargeHeap(t *testing.T) {
+	for mib, want := range map[uint64]int{0: 400, 64: 400, 128: 200, 256: 100, 320: 80, 4096: 50} {
 		if got := targetGCPercent(mib << 20); got != want {
 			t.Errorf("%d MiB: %d %%, want %d %%", mib, got, want)
 		}
@@ -30,7 +30,7 @@ func TestGCPercentTracksMemoryInUse(t *testing.T) {
 	}
 	TuneGC()
 	await(false)
-	state := make([]byte, gcHeadroomBytes)
+	state := make([]byte, 2*gcHeadroomBytes)
 	await(true)
 	runtime.KeepAlive(state)
 	await(false)
