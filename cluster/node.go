@@ -330,6 +330,7 @@ func (n *Node) onCommitted(entries []*raft.Log) {
 // onApplied is called after the node has applied a log entry that contains commands.
 func (n *Node) onApplied(out fsm.Outcome) {
 	n.renewer.OnApplied(out)
+	archiver.OnApplied(n.archiver, out)
 	for _, e := range out.Events {
 		switch e.Kind {
 		case turn.MemberAdded, turn.MemberChanged:

@@ -77,7 +77,7 @@ func measureIdle(b *bench) (err error) {
 			if err := startMoniker(g, nodes, ""); err != nil {
 				return err
 			}
-			<-time.After(b.duration) // wait for the startup writes to finish
+			<-time.After(4 * b.duration) // wait for the startup writes to finish
 			var written, switches []float64
 			var archiveWrites int
 			duration := 20 * b.duration

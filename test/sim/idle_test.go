@@ -13,6 +13,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/archive"
+	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
@@ -42,6 +43,7 @@ func withIdleArchives(t *testing.T, nodes int, test func(a *archiveFixture, writ
 		a.seat, _ = mustClaimNick(t, a.Nodes[0], alice, "alice")
 		a.post(5, "")
 		a.awaitCompleteArchives(a.Nodes...)
+		time.Sleep(7 * time.Second) // the coverage follows the last event
 		writes.Store(0)
 		test(a, &writes)
 	})
@@ -64,6 +66,19 @@ func TestIdleNodeStoresCoverageOnlyWhenItStops(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The stored coverage reveals an older copy of raft.db after a crash.
+func TestCoverageIsStoredAfterEventWithoutMessage(t *testing.T) {
+	withIdleArchives(t, 1, func(a *archiveFixture, _ *atomic.Int64) {
+		n := a.Nodes[0]
+		before, _ := n.Digest()
+		a.must(n.Do(fsm.SetMotd{Text: "hello"}))
+		time.Sleep(7 * time.Second)
+		if stored := n.ArchiveStore.Coverage().Through; stored <= before {
+			a.t.Errorf("the archive covers %d entries, and the event follows entry %d", stored, before)
+		}
+	})
 }
 
 func TestArchiveWorksAfterLongIdleness(t *testing.T) {

@@ -38,7 +38,7 @@ type Archiver struct {
 	others     atomic.Pointer[Others] // access to the peers and the raft log; nil until Archiver.Fill starts
 	checkAhead func() error           // returns ErrAhead if the archive is newer than the raft log
 
-	peerNeedsCoverage atomic.Bool // set by OnPeerReport
+	coverageWanted atomic.Bool // Run must store the coverage; set by OnApplied and OnPeerReport
 
 	mu        sync.Mutex
 	coverage  archival.Coverage // log entries that the archive covers, including those that are still queued

@@ -26,8 +26,9 @@
 //   - The node merges what the other members have left, and finally its own state. Two damaged archives often have
 //     everything between them.
 //
-// Entries without changes cause no write, because the log restores their coverage after a crash. That coverage is
-// stored before a snapshot, when the node stops, and while a member's archive fails or lacks those entries.
+// Entries without events, such as lease renewals, cause no write, because the log restores their coverage after a
+// crash. That coverage is stored before a snapshot, when the node stops, and while a member's archive fails or lacks
+// those entries.
 //
 // When an operator accepts a loss, the deletions in that range are lost too. A deleted message can then return from
 // an older archive, unless the state rules it out. The state knows the newest messages, the last 1,000 forgotten

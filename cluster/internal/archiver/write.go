@@ -8,17 +8,19 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
+	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 )
 
 const (
-	batchBytes   = 1 << 20                // target size of one write, measured by Batch.Cost
-	batchDelay   = 500 * time.Millisecond // how long changes are batched to amortize the cost of a commit, unless a reader is waiting
-	retryPause   = 100 * time.Millisecond // delay before a repair, and poll interval while purging
-	idleInterval = time.Second            // interval between calls of Store.Work when idle, and delay after a failure
-	syncTimeout  = 30 * time.Second       // how long a snapshot waits for the archive
+	batchBytes           = 1 << 20                // target size of one write, measured by Batch.Cost
+	batchDelay           = 500 * time.Millisecond // how long changes are batched to amortize the cost of a commit, unless a reader is waiting
+	retryPause           = 100 * time.Millisecond // delay before a repair, and poll interval while purging
+	idleInterval         = time.Second            // interval between calls of Store.Work when idle, and delay after a failure
+	coverageSaveInterval = 5 * time.Second        // minimum time between two writes of the coverage alone
+	syncTimeout          = 30 * time.Second       // how long a snapshot waits for the archive
 )
 
 var errStopped = errors.New("this node stops")
@@ -30,7 +32,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	}
 	idle := time.NewTicker(idleInterval)
 	defer idle.Stop()
-	for more := false; ctx.Err() == nil; {
+	for more, stored := false, time.Now(); ctx.Err() == nil; {
 		if !more {
 			select {
 			case <-ctx.Done():
@@ -42,9 +44,11 @@ func (a *Archiver) Run(ctx context.Context) {
 		}
 		err := a.modifyStore(ctx, func() (err error) {
 			more, err = a.store.Work(ctx)
+			due := time.Since(stored) >= coverageSaveInterval && a.coverageWanted.Swap(false)
 			// Work may succeed without writing, so it does not show that a failure has ended.
-			if err == nil && (a.peerNeedsCoverage.Swap(false) || a.Report().Trouble != "") {
+			if err == nil && (due || a.Report().Trouble != "") {
 				err = a.storeCoverage()
+				stored = time.Now()
 			}
 			return err
 		})
@@ -210,14 +214,22 @@ func (a *Archiver) writeBatch(b archival.Batch, through id.Index, edit func(*arc
 	return nil
 }
 
+// OnApplied makes Run store the coverage after an entry with events, such as a ban. CheckNotAhead then detects an
+// older log that lacks the entry. Like OnPeerReport, it does not block, and is not a method because package cluster
+// exports the methods of Archiver.
+func OnApplied(a *Archiver, out fsm.Outcome) {
+	if len(out.Events) > 0 {
+		a.coverageWanted.Store(true)
+	}
+}
+
 // OnPeerReport makes Run store the coverage if the peer's archive fails, or lacks entries that are not stored here.
-// That peer may truncate its log only up to the coverage that another node has stored. OnPeerReport does not block.
-// It is not a method, because package cluster exports the methods of Archiver.
+// That peer may truncate its log only up to the coverage that another node has stored.
 func OnPeerReport(a *Archiver, r peer.Archive) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if r.Trouble != "" || len(r.Lacks().Without(archival.Range{Through: a.stored})) > 0 {
-		a.peerNeedsCoverage.Store(true)
+		a.coverageWanted.Store(true)
 	}
 }
 
