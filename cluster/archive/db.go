@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -23,8 +24,9 @@ const File = "archive.db"
 
 const (
 	maxReaders          = 4
-	checkpointWALBytes  = 8 << 20 // WAL growth that triggers a checkpoint
-	estimatedWriteBytes = 2 << 20 // approximate growth of the files per write
+	checkpointWALBytes  = 8 << 20   // WAL growth that triggers a checkpoint
+	checkpointInterval  = time.Hour // a quiet archive checkpoints too, because one damaged byte in the WAL loses all later writes
+	estimatedWriteBytes = 2 << 20   // approximate growth of the files per write
 )
 
 // DB is an archive in a node's data directory. Its methods are documented on cluster.ArchiveStore.
@@ -53,6 +55,8 @@ type DB struct {
 	raw     rawFiles
 	check   *runningCheck // the integrity check in progress, or nil
 
+	checkpointedAt time.Time // when a checkpoint was last attempted; guarded by writeMu
+
 	lastPageEnd atomic.Pointer[id.Event] // end position of the last page returned by DB.Changes
 
 	mu         sync.Mutex
@@ -74,7 +78,7 @@ func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, e
 		path = target
 	}
 	d := &DB{
-		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork,
+		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork, checkpointedAt: time.Now(),
 		readers: make(chan *conn, maxReaders), searches: newSearchScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
 	}
 	if err := d.recordError(d.openFile()); err != nil && !errors.Is(err, archival.ErrDamaged) {
@@ -223,7 +227,9 @@ func (d *DB) withWriter(create bool, change func(*file) error) error {
 	if (lowOnSpace && wal > checkpointWALBytes) || wal > db+8*checkpointWALBytes {
 		d.stopCheckLocked(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
-	if err == nil && d.check == nil && (wal-d.file.walSizeAtCheckpoint > checkpointWALBytes || (lowOnSpace && wal > 0)) {
+	growth := wal - d.file.walSizeAtCheckpoint
+	due := growth > checkpointWALBytes || (growth > 0 && time.Since(d.checkpointedAt) >= checkpointInterval)
+	if err == nil && d.check == nil && (due || (lowOnSpace && wal > 0)) {
 		// The writer waits for readers only if disk space is low or the WAL has grown very large.
 		if err = classifyError(d.checkpoint(lowOnSpace || wal > 8*checkpointWALBytes)); errors.Is(err, errDiskFull) || errors.Is(err, errBusy) {
 			err = nil // the change may still fit
@@ -257,6 +263,7 @@ func (d *DB) lacksFreeSpace(bytes int64) bool {
 // checkpoint copies the WAL into the file, and truncates the WAL if no reader is active. If wait is true, it waits
 // for active readers to finish their current page of results.
 func (d *DB) checkpoint(wait bool) error {
+	d.checkpointedAt = time.Now()
 	if err := d.file.checkpoint(false); err != nil || (!wait && len(d.readers) < maxReaders) {
 		return err
 	}
