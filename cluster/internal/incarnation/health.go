@@ -77,7 +77,8 @@ func (m *HealthMonitor) Run(ctx context.Context) {
 	var leader loggedLeader
 	for removed := m.env.Removed.Done(); ; {
 		ticker := fast
-		if m.newest.Load().stableFor > 0 {
+		stableFor := m.newest.Load().stableFor
+		if stableFor > 0 {
 			ticker = slow
 		}
 		idleFrom := m.env.Clock.Boot()
@@ -93,7 +94,7 @@ func (m *HealthMonitor) Run(ctx context.Context) {
 			m.currentSample(false)
 		case <-m.changed: // a caller of Health has found a change
 		}
-		m.logProcessPause(m.env.Clock.Boot() - idleFrom)
+		m.logProcessPause(m.env.Clock.Boot() - idleFrom - stableFor)
 		v := m.newest.Load()
 		if !m.env.IsStopping() { // a stopping node is expected to lose its lease and its peers
 			leader = m.logLeaderChange(leader)
@@ -277,7 +278,7 @@ type Health struct {
 }
 
 // logPauseAfter is how long an iteration of Run may take before it is logged as a process pause. The time
-// includes the wait for the next sample.
+// excludes stableCheckInterval, so the pause may have been that much longer.
 const logPauseAfter = 2 * time.Second
 
 // logProcessPause warns that the process was paused if an iteration of Run took at least logPauseAfter. Without this

@@ -113,3 +113,20 @@ func TestProcessPauseIsLoggedOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitForNextSampleIsNoProcessPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestNode(t)
+		log := fake.CaptureLog(n.env)
+		m := NewHealthMonitor(n.renewer, view.New("me", n.machine, nil), func() time.Duration { return 0 })
+		m.newest.Store(&healthSample{state: Serving, stableFor: stableCheckInterval})
+		go m.Run(t.Context())
+		synctest.Wait()
+		n.clock.Advance(stableCheckInterval + logPauseAfter - time.Millisecond)
+		time.Sleep(stableCheckInterval)
+		synctest.Wait()
+		if got := log.String(); strings.Contains(got, "did not run") {
+			t.Errorf("logged\n%s", got)
+		}
+	})
+}
