@@ -56,17 +56,21 @@ func addProbeCommands(all commandHandlers) {
 	all["hold"] = func(string) (float64, error) { return millis(time.Duration(longest.Swap(0))), nil }
 }
 
-// cpuUsed returns the seconds of CPU that this process has used.
-func cpuUsed() float64 {
+func readRusage() syscall.Rusage {
 	var r syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Getrusage fails only on invalid arguments
+	return r
+}
+
+// cpuUsed returns the seconds of CPU that this process has used.
+func cpuUsed() float64 {
+	r := readRusage()
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano()).Seconds()
 }
 
 // contextSwitches returns how often the threads of this process have blocked or were preempted.
 func contextSwitches() float64 {
-	var r syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Getrusage fails only on invalid arguments
+	r := readRusage()
 	return float64(r.Nvcsw + r.Nivcsw)
 }
 
