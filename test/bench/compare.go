@@ -107,7 +107,7 @@ func (b *bench) measureConversation(g *processGroup, c *conversation, room roomL
 		return stats, err
 	}
 	defer pauseGC()()
-	c.run(room.perSecond, b.duration/3)
+	c.run(room.perSecond, 3*b.duration) // long enough for the keepalives to begin
 	_, err = g.measureCPU(fmt.Sprint("compare", room.users), func() error { // measureCPU only serves -profile here
 		before, _, err := readUsage(pids)
 		if err != nil {
@@ -128,12 +128,12 @@ func (b *bench) measureConversation(g *processGroup, c *conversation, room roomL
 // /proc/PID/stat counts in ticks of 10 ms. The sum omits threads that have exited, but Go retains its threads.
 func readUsage(pids []int) (cpu time.Duration, rssMiB float64, err error) {
 	for _, pid := range pids {
-		var size, pages int
+		rss, rssErr := readResidentMiB(pid)
 		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-		if err := errors.Join(err, scanFile(fmt.Sprintf("/proc/%d/statm", pid), &size, &pages)); err != nil {
+		if err := errors.Join(err, rssErr); err != nil {
 			return 0, 0, err
 		}
-		rssMiB += float64(pages*os.Getpagesize()) / (1 << 20)
+		rssMiB += rss
 		for _, thread := range threads {
 			var used time.Duration
 			if err := scanFile(fmt.Sprintf("/proc/%d/task/%s/schedstat", pid, thread.Name()), &used); err != nil {

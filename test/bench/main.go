@@ -61,6 +61,7 @@
 //
 // CPU time and RSS come from /proc, and are summed over the nodes. The CPU time includes the wait for late deliveries.
 // RSS is read after that wait, without a garbage collection, and counts the shared pages of the program once per node.
+// That program is this benchmark, which contains moniker.
 // moniker syncs each message to disk before it delivers the message, whereas ssh-chat writes nothing to disk.
 //
 // # Extrapolation

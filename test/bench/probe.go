@@ -76,10 +76,14 @@ func contextSwitches() float64 {
 
 // residentMiB returns the RSS of this process in MiB. It is zero on systems other than Linux.
 func residentMiB() float64 {
+	rss, _ := readResidentMiB(os.Getpid())
+	return rss
+}
+
+func readResidentMiB(pid int) (float64, error) {
 	var size, pages int
-	text, _ := os.ReadFile("/proc/self/statm")
-	_, _ = fmt.Sscan(string(text), &size, &pages)
-	return float64(pages*os.Getpagesize()) / (1 << 20)
+	err := scanFile(fmt.Sprintf("/proc/%d/statm", pid), &size, &pages)
+	return float64(pages*os.Getpagesize()) / mib, err
 }
 
 // bytesWritten returns how many bytes this process has caused to be written to a disk. It is zero on systems other than Linux.
