@@ -9,8 +9,7 @@ import (
 	"moniker/fsm/table"
 )
 
-// index holds lookup structures derived from the rows. It is not stored in snapshots, so rebuildIndex recreates it
-// after a restore.
+// index holds lookup structures derived from the rows. It is not stored in snapshots, so a restore recreates it.
 type index struct {
 	bySkeleton            map[string][]string          // skeleton -> nickname keys, in byte order
 	namesByOwner          map[id.Identity][]string     // nickname keys, in byte order
@@ -42,8 +41,7 @@ func newIndex() index {
 	}
 }
 
-// rebuildIndex fills the index of a restored table. The expiry queue is filled while the rows are decoded, because
-// its layout depends on their order.
+// rebuildIndex fills the index of a restored table. The expiry queue is filled while the rows are decoded.
 func (t *Table) rebuildIndex() {
 	t.ix.bySkeleton = make(map[string][]string, t.names.Len())
 	for s := range scan.All(t.sessions.Shard) {

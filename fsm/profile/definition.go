@@ -102,7 +102,7 @@ func Define(name Name) (Definition, bool) {
 	return d.clone(), known
 }
 
-// findDefinition is Define without the copy, so the caller must not change the words.
+// findDefinition returns the shared definition of a preference. The caller must not modify its Words field.
 func findDefinition(name Name) (Definition, bool) {
 	for _, d := range definitions {
 		if d.Name == name {

@@ -104,7 +104,7 @@ func (m *shardedMap[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, 
 }
 
 // reserve makes room for a total of n rows, of which the map already has n/reserveFactor. It underestimates the size
-// of each shard, because a Go map grows when needed but never shrinks.
+// of each shard by an eighth, because a Go map grows when needed but never shrinks.
 func (m *shardedMap[K, R]) reserve(n int) {
 	if m.ordered {
 		m.order = slices.Grow(m.order, max(0, n-m.n))

@@ -89,7 +89,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	} else if b.screen.IsScript() {
 		b.kind = script
 	}
-	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wake.Raise)
+	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
 	client.IsHuman = b.kind != pipe
 	b.timeline = timeline.New(h.Host, b.user, b.screen)
 	b.view = view{screen: b.screen, timeline: b.timeline}

@@ -146,7 +146,7 @@ func TestOnlyMentionThatLeftMemoryWaitsForArchive(t *testing.T) {
 			f.expectWithin(3*time.Minute, "#ops bob: alice: in memory"+more)
 		}
 		postDuringOutage()
-		f.AssertEqual("logged", strings.Contains(f.log.String(), "cannot push: the archive is unavailable"), true)
+		f.AssertEqual("logged", strings.Contains(f.log.String(), "cannot push older messages: the archive is unavailable"), true)
 		f.Cluster.Log.Archive.Fail(nil)
 		f.expectWithin(time.Minute, "#ops carol: alice: archived")
 

@@ -78,7 +78,7 @@ func (q *Queue) Returned() (lines []Unsent) {
 // places. A prompt that the user has erased stays empty.
 func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt.editor.Pasting() }
 
-// Refill returns the next line of the current place to an empty prompt.
+// Refill returns the next line of the current place to an empty prompt. NeedsRefill must be true.
 func (q *Queue) Refill() {
 	q.mayRefill = false
 	if q.Prompt.editor.Blank() && q.restoreFirst(q.isHere) {

@@ -37,7 +37,7 @@ func (p *Prompt) Target() chat.Target {
 
 // Pick returns the selected message, or zero.
 func (p *Prompt) Pick() id.Event {
-	if p.editor.Blank() {
+	if p.editor.Blank() { // fast path for a session that only reads
 		return p.selected
 	}
 	return p.Target().Pick

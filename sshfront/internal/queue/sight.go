@@ -122,8 +122,8 @@ func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
 // NeedsReceipt reports whether a change needs a receipt, and another one may be requested.
 func (q *Queue) NeedsReceipt() bool { return q.sight.fresh != 0 && len(q.sight.receipts) < maxReceipts }
 
-// RequestReceipt asks for a receipt. whenReceived must call its argument once the client has received the output so
-// far.
+// RequestReceipt asks for a receipt. NeedsReceipt must be true. whenReceived must call its argument once the client
+// has received the output so far.
 func (q *Queue) RequestReceipt(whenReceived func(func())) {
 	s := &q.sight
 	if s.fresh&ofPlace != 0 {
