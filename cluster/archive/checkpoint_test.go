@@ -12,7 +12,6 @@ func TestQuietArchiveMovesMessagesOutOfWAL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const text = "the only message today"
 		d := openTestDB(t, t.TempDir(), 100)
-		writeRows(t, d, newRow(1, "#lobby", "alice", text))
 		fileAfter := func(wait time.Duration) []byte {
 			time.Sleep(wait)
 			finishBackgroundWork(t, d)
@@ -20,6 +19,12 @@ func TestQuietArchiveMovesMessagesOutOfWAL(t *testing.T) {
 			must(t, err)
 			return content
 		}
+		writeRows(t, d, newRow(1, "#lobby", "alice", "an earlier message"))
+		reader := <-d.readers // a reader prevents the truncation, so the next write reuses the WAL without enlarging it
+		fileAfter(checkpointInterval)
+		d.readers <- reader
+
+		writeRows(t, d, newRow(2, "#lobby", "alice", text))
 		if bytes.Contains(fileAfter(time.Minute), []byte(text)) {
 			t.Error("one small write has caused a checkpoint")
 		}

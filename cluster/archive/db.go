@@ -227,8 +227,7 @@ func (d *DB) withWriter(create bool, change func(*file) error) error {
 	if (lowOnSpace && wal > checkpointWALBytes) || wal > db+8*checkpointWALBytes {
 		d.stopCheckLocked(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
-	growth := wal - d.file.walSizeAtCheckpoint
-	due := growth > checkpointWALBytes || (growth > 0 && time.Since(d.checkpointedAt) >= checkpointInterval)
+	due := wal-d.file.walSizeAtCheckpoint > checkpointWALBytes || (wal > 0 && time.Since(d.checkpointedAt) >= checkpointInterval)
 	if err == nil && d.check == nil && (due || (lowOnSpace && wal > 0)) {
 		// The writer waits for readers only if disk space is low or the WAL has grown very large.
 		if err = classifyError(d.checkpoint(lowOnSpace || wal > 8*checkpointWALBytes)); errors.Is(err, errDiskFull) || errors.Is(err, errBusy) {
