@@ -136,7 +136,9 @@ func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
 	rows, missing := reader.Get(due...)
 	covered := due
 	if missing.Unavailable != nil {
-		p.archiveWarnings.Do(func() { p.config.Logger.Warn("cannot push older messages: the archive is unavailable", "error", missing.Unavailable) })
+		p.archiveWarnings.Do(func() {
+			p.config.Logger.Warn("cannot push older messages: the archive is unavailable", "error", missing.Unavailable)
+		})
 		covered = nil
 		for _, row := range rows {
 			covered = append(covered, chathistory.Ref{Place: row.Place, ID: row.ID})
