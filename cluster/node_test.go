@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"moniker/cluster/internal/archiver"
 	"moniker/cluster/internal/fake"
 	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/membership"
@@ -19,9 +20,10 @@ func TestNewMemberWakesTheReconciler(t *testing.T) {
 		env, checks := fake.Env("me", fake.NewClock()), make(chan struct{}, 9)
 		m := replica.New(env)
 		n := &Node{
-			env:     env,
-			peers:   new(peer.Peers),
-			renewer: incarnation.NewRenewer(incarnation.NewSeats(env, m, outbox.New(env.Clock, nil, nil)), nil, nil, nil, incarnation.Hooks{}),
+			env:      env,
+			peers:    new(peer.Peers),
+			archiver: new(archiver.Archiver),
+			renewer:  incarnation.NewRenewer(incarnation.NewSeats(env, m, outbox.New(env.Clock, nil, nil)), nil, nil, nil, incarnation.Hooks{}),
 			reconciler: membership.NewReconciler(env, nil, m, nil, nil, membership.Hooks{EstablishedTerm: func() (uint64, bool) {
 				checks <- struct{}{}
 				return 0, false
