@@ -10,7 +10,6 @@ import (
 	"runtime/metrics"
 	"runtime/pprof"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -51,9 +50,9 @@ func addProbeCommands(all commandHandlers) {
 	all["switches"] = func(string) (float64, error) { return contextSwitches(), nil }
 	all["wake-ups"] = func(string) (float64, error) { return goroutineWakeUps(), nil }
 	all["settle"] = func(string) (float64, error) { waitUntilIdle(); return 0, nil }
-	var longest atomic.Int64
-	all["hold-begin"] = func(string) (float64, error) { return 0, watchStateLockWaits(&longest) }
-	all["hold"] = func(string) (float64, error) { return millis(time.Duration(longest.Swap(0))), nil }
+	longest := make(chan time.Duration)
+	all["hold-begin"] = func(string) (float64, error) { return 0, watchStateLockWaits(longest) }
+	all["hold-end"] = func(string) (float64, error) { return millis(<-longest), nil }
 }
 
 func readRusage() syscall.Rusage {
@@ -122,10 +121,11 @@ func waitUntilIdle() {
 }
 
 // watchStateLockWaits starts a goroutine that records the longest time that applying a log entry had to wait for
-// readers to release the state lock. The goroutine runs until the process exits. It uses the mutex profile, which
+// readers to release the state lock. The goroutine runs until its result is received. It uses the mutex profile, which
 // attributes such a wait to the last reader. The profile only has cumulative totals. To tell individual waits apart,
-// the goroutine samples the profile about once per log entry.
-func watchStateLockWaits(longest *atomic.Int64) error {
+// the goroutine samples the profile about once per log entry. That can take half a core, so waitUntilIdle may not
+// return meanwhile.
+func watchStateLockWaits(result chan<- time.Duration) error {
 	var header bytes.Buffer
 	var perSecond float64
 	if err := pprof.Lookup("mutex").WriteTo(&header, 1); err != nil {
@@ -135,19 +135,29 @@ func watchStateLockWaits(longest *atomic.Int64) error {
 		return err
 	}
 	runtime.SetMutexProfileFraction(1)
-	go func() {
-		var before int64
-		records := make([]runtime.BlockProfileRecord, 4096)
-		for range time.Tick(time.Millisecond) {
-			n, _ := runtime.MutexProfile(records)
-			var cycles int64
-			for _, r := range records[:min(n, len(records))] {
-				if isStateReadUnlock(r.Stack()) {
-					cycles += r.Cycles
-				}
+	records := make([]runtime.BlockProfileRecord, 4096)
+	totalWait := func() time.Duration {
+		n, _ := runtime.MutexProfile(records)
+		var cycles int64
+		for _, r := range records[:min(n, len(records))] {
+			if isStateReadUnlock(r.Stack()) {
+				cycles += r.Cycles
 			}
-			longest.Store(max(longest.Load(), int64(1e9*float64(cycles-before)/perSecond)))
-			before = cycles
+		}
+		return time.Duration(1e9 * float64(cycles) / perSecond)
+	}
+	before := totalWait()
+	go func() {
+		var longest time.Duration
+		for range time.Tick(time.Millisecond) {
+			total := totalWait()
+			longest = max(longest, total-before)
+			before = total
+			select {
+			case result <- longest:
+				return
+			default:
+			}
 		}
 	}()
 	return nil

@@ -78,12 +78,12 @@ type readOp struct {
 func (b *bench) measureLockHoldTimes(g *processGroup, reads []readOp) error {
 	c, node := newClientPool(), g.nodes[0]
 	defer c.disconnect()
-	_, err := node.call("hold-begin")
-	err = errors.Join(err, c.addListeners(g.clientAddrs(), 0, 1, 1), c.addSpeakers(g.clientAddrs(), 1, func(int) string { return userName(1) }))
+	err := errors.Join(c.addListeners(g.clientAddrs(), 0, 1, 1), c.addSpeakers(g.clientAddrs(), 1, func(int) string { return userName(1) }))
 	if err != nil {
 		return err
 	}
 	for _, r := range reads {
+		_, err := node.call("hold-begin")
 		done := make(chan error, 1)
 		go func() { done <- r.do() }()
 		for err == nil && len(done) == 0 {
@@ -94,8 +94,8 @@ func (b *bench) measureLockHoldTimes(g *processGroup, reads []readOp) error {
 		if err := errors.Join(err, <-done); err != nil {
 			return fmt.Errorf("%s: %w", r.name, err)
 		}
+		longest, err := node.call("hold-end")
 		_, settled := node.call("settle")
-		longest, err := node.call("hold")
 		if err := errors.Join(settled, err); err != nil {
 			return err
 		}
