@@ -107,8 +107,10 @@ func (b *bench) measureConversation(g *processGroup, c *conversation, room roomL
 		return stats, err
 	}
 	defer pauseGC()()
-	c.run(room.perSecond, 3*b.duration)                                     // long enough for the keepalives to begin
-	_, err = g.measureCPU(fmt.Sprint("compare", room.users), func() error { // measureCPU only serves -profile here
+	c.run(room.perSecond, 3*b.duration) // long enough for the keepalives to begin
+
+	// measureCPU only serves -profile here.
+	_, err = g.measureCPU(fmt.Sprint("compare", room.users), func() error {
 		before, _, err := readUsage(pids)
 		if err != nil {
 			return err

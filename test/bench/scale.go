@@ -56,7 +56,9 @@ func (b *bench) measureClusterSize(g *processGroup, nodes int) error {
 		}
 		add(fmt.Sprint(perSecond, " lines a second, CPU"), "% of a core", 100, talk.cores)
 		<-time.After(keepalivePeriod) // wait until the nodes have stored the messages and all clients are idle
-		silent, err := g.measureCounterRate("cpu", 3*b.duration)
+		idleCPU := g.startCounter("cpu")
+		<-time.After(3 * b.duration)
+		silent, err := idleCPU()
 		if err != nil {
 			return err
 		}
@@ -78,27 +80,24 @@ func measureIdle(b *bench) (err error) {
 				return err
 			}
 			<-time.After(4 * b.duration) // wait for the startup writes to finish
-			var written, switches []float64
+			written := g.startCounter("written")
+			switches := g.startCounter("switches")
 			var archiveWrites int
 			duration := 20 * b.duration
 			cpu, err := g.measureCPU("idle", func() (err error) {
-				written, err = g.measureCounterIncrease("written", func() (err error) {
-					switches, err = g.measureCounterIncrease("switches", func() (err error) {
-						archiveWrites, err = countModifications(filepath.Join(g.dataDir(0), "archive.db-wal"), duration)
-						return err
-					})
-					return err
-				})
+				archiveWrites, err = countModifications(filepath.Join(g.dataDir(0), "archive.db-wal"), duration)
 				return err
 			})
-			if err != nil {
+			writeRates, writeErr := written()
+			switchRates, switchErr := switches()
+			if err := errors.Join(err, writeErr, switchErr); err != nil {
 				return err
 			}
 			rss, err := g.nodes[0].call("rss")
 			what := fmt.Sprintf("one node of %d: ", nodes)
-			b.add(what+"writes to the disk", "GB a day", written[0]/duration.Seconds()*secondsPerDay/1e9)
+			b.add(what+"writes to the disk", "GB a day", writeRates[0]*secondsPerDay/1e9)
 			b.add(what+"writes to the archive", "a minute", float64(archiveWrites)/duration.Minutes())
-			b.add(what+"context switches", "a second", switches[0]/duration.Seconds())
+			b.add(what+"context switches", "a second", switchRates[0])
 			b.add(what+"CPU", "% of a core", 100*cpu[0]/duration.Seconds())
 			b.add(what+"RSS", "MiB", rss)
 			return err
@@ -107,32 +106,21 @@ func measureIdle(b *bench) (err error) {
 	return err
 }
 
-// measureCounterRate returns each process's per-second increase of a counter over the given duration.
-func (g *processGroup) measureCounterRate(counter string, duration time.Duration) ([]float64, error) {
-	rates, err := g.measureCounterIncrease(counter, func() error {
-		<-time.After(duration)
-		return nil
-	})
-	for i := range rates {
-		rates[i] /= duration.Seconds()
-	}
-	return rates, err
-}
-
-// measureCounterIncrease returns each process's increase of a counter while f runs.
-func (g *processGroup) measureCounterIncrease(counter string, f func() error) ([]float64, error) {
+// startCounter reads a counter in each process. The returned function reports the increases per second since then.
+func (g *processGroup) startCounter(counter string) func() ([]float64, error) {
+	began := time.Now()
 	before, err := g.callAll(counter)
-	if err != nil {
-		return nil, err
+	return func() ([]float64, error) {
+		if err != nil {
+			return nil, err
+		}
+		elapsed := time.Since(began)
+		rates, err := g.callAll(counter)
+		for i := range rates {
+			rates[i] = (rates[i] - before[i]) / elapsed.Seconds()
+		}
+		return rates, err
 	}
-	if err := f(); err != nil {
-		return nil, err
-	}
-	increase, err := g.callAll(counter)
-	for i := range increase {
-		increase[i] -= before[i]
-	}
-	return increase, err
 }
 
 // countModifications watches a file for the given duration, and returns how often its modification time has changed.
