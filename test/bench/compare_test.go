@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"moniker/test/rig"
 )
 
 type keyboardFunc func(line string) error
@@ -75,7 +77,7 @@ func TestComparedRoomsStayBelowSSHChatsRateLimit(t *testing.T) {
 
 func TestUsageAgreesWithGetrusage(t *testing.T) {
 	if _, err := os.Stat("/proc/self/schedstat"); err != nil {
-		t.Skip(err)
+		rig.SkipUnavailable(t, err.Error())
 	}
 	before := cpuUsed()
 	cpu, rssMiB, err := readUsage([]int{os.Getpid(), os.Getpid()})
