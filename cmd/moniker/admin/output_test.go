@@ -2,6 +2,7 @@ package admin
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -415,6 +416,15 @@ func TestNarrowListCountsOnlyOmittedNicknames(t *testing.T) {
 		if got := joinNamesToWidth(strings.Fields(names), 3); got != want {
 			t.Errorf("%q: got %q, want %q", names, got, want)
 		}
+	}
+}
+
+func TestLongListIsShortenedWithoutTryingEveryLength(t *testing.T) {
+	names := slices.Repeat([]string{"alice"}, 2000)
+	var got string
+	allocations := testing.AllocsPerRun(1, func() { got = joinNamesToWidth(names, 30) })
+	if got != "alice, alice and 1,998 more" || int(allocations) > len(names) {
+		t.Errorf("got %q after %.0f allocations", got, allocations)
 	}
 }
 

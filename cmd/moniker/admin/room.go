@@ -333,7 +333,7 @@ func joinNamesToWidth(names []string, width int) string {
 	if width == 0 || len(names) <= 1 || displaywidth.String(all) <= width {
 		return all
 	}
-	for n := len(names) - 1; ; n-- {
+	for n := min(len(names)-1, width); ; n-- { // a name takes at least one cell
 		line := fmt.Sprintf("%s and %s more", strings.Join(names[:n], ", "), render.Thousands(int64(len(names)-n)))
 		if n <= 1 || displaywidth.String(line) <= width {
 			return line
