@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"moniker/fsm/id"
+	"moniker/fsm/internal/scan"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
@@ -132,11 +133,9 @@ func (t *Table) Bots() []Bot { return t.rows.Sorted() }
 // Offering returns the bots that offer commands and for which include returns true. They are ordered by when they
 // were marked as bots, oldest first.
 func (t *Table) Offering(include func(id.Identity) bool) (all []Bot) {
-	for i := range table.Shards {
-		for b := range t.rows.Shard(i) {
-			if len(b.Commands) > 0 && include(b.ID) {
-				all = append(all, b)
-			}
+	for b := range scan.All(t.rows.Shard) {
+		if len(b.Commands) > 0 && include(b.ID) {
+			all = append(all, b)
 		}
 	}
 	slices.SortFunc(all, func(a, b Bot) int { return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.ID, b.ID)) })

@@ -86,7 +86,8 @@ func (a Actor) memberNickMatcher() func(name string) bool {
 // each of their nicknames that occurs in the text. It omits the members if there are too many.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	addressed := addressedNames(m.Text)
-	text := render.Fold(m.Text)
+	text := render.Fold(m.Text) // outside the lock
+	inText := func(name string) bool { return strings.Contains(text, render.Fold(name)) }
 	a.View(func(st *fsm.State) {
 		if p, known := st.People().Get(m.Answers); known {
 			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
@@ -106,14 +107,14 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 		for _, who := range st.Rooms().Crowd(a.Place) {
 			keys := st.Lease().Owned(who)
 			for _, key := range keys {
-				if strings.Contains(text, render.Fold(key)) {
+				if inText(key) {
 					all = append(all, mentionCandidate{User: User{who, st.Lease().Row(key).Display}})
 				}
 			}
 			if len(keys) > 0 {
 				continue
 			}
-			if p, _ := st.People().Get(who); strings.Contains(text, render.Fold(p.Nick)) {
+			if p, _ := st.People().Get(who); inText(p.Nick) {
 				all = append(all, mentionCandidate{User: User{who, p.Nick}})
 			}
 		}
