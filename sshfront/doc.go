@@ -60,7 +60,6 @@
 //	internal/proxy   the PROXY header, in which a load balancer passes the client's address
 //	chat             the slash commands; internal/texts: refusals and notices
 //	internal/ops     operations shared by all interfaces, with the Audience and Consent invariants
-//	internal/online  lists the users who are connected
 //	internal/search  finds old messages, for /search and `ssh host search`
 //	internal/chathistory  reads history from memory and the archive; internal/mention: finds mentions
 //	internal/push    sends unread mentions to an ntfy server

@@ -5,7 +5,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/record"
 )
 
@@ -50,12 +50,12 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 		_, out.Bot = st.Bots().Get(r.Owner)
 		switch r.Event {
 		case record.Joined, record.Left:
-			out.Online = online.Connected(st, r.Owner)
+			out.Online = lookup.Connected(st, r.Owner)
 			if host.ShouldAnnounce(st, r.Room, r.Owner) {
 				out.Rooms = []string{r.Room}
 			}
 		case record.Connected, record.Disconnected, record.Renamed:
-			out.Online = online.Connected(st, r.Owner)
+			out.Online = lookup.Connected(st, r.Owner)
 			for _, room := range st.Rooms().Of(r.Owner) {
 				if a.client.Reads(st, room) && host.ShouldAnnounce(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/record"
 )
@@ -121,8 +121,8 @@ func (j *requestJob) listConversations() (requestPlan, error) {
 }
 
 // listNames responds with one page of the given nicknames. roomName is the room being listed, or "".
-func (j *requestJob) listNames(names []online.Name, roomName string) (s requestPlan) {
-	names, s.results.Next = paginate(names, j.Page, func(n online.Name) string { return n.Key })
+func (j *requestJob) listNames(names []lookup.Name, roomName string) (s requestPlan) {
+	names, s.results.Next = paginate(names, j.Page, func(n lookup.Name) string { return n.Key })
 	for _, u := range j.actor().WithPlace(roomName).Users(names) {
 		s.results.Users = append(s.results.Users, u)
 	}
@@ -149,7 +149,7 @@ func (j *requestJob) listMembers() (requestPlan, error) {
 func readerPageKey(r record.Reader) string { return string(unicode.MaxRune) + string(r.Owner) }
 
 func (j *requestJob) listOnlineUsers() (requestPlan, error) {
-	return j.listNames(online.Names(j.host.View, nil), ""), nil
+	return j.listNames(lookup.OnlineNames(j.host.View, nil), ""), nil
 }
 
 // selfWhois is the whois response for one of the reader's own nicknames.

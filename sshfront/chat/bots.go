@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/bot"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/words"
 )
@@ -45,7 +45,7 @@ func filterBotCommands(c Call, include func(*fsm.State, id.Identity) bool) (all 
 			p, _ := st.People().Get(b.ID)
 			name, _ := ops.ReachableNick(st, b.ID, p.Nick)
 			member, _ := st.Rooms().Member(room.Participant{Place: c.Place, Who: b.ID})
-			here := online.Connected(st, b.ID)
+			here := lookup.Connected(st, b.ID)
 			for _, cmd := range b.Commands {
 				since, _ := b.OfferedSince(cmd.Name)
 				all = append(all, botCommand{cmd, b.ID, name.Display, here, max(since, member.Since.Index)})

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/markup"
 )
@@ -134,8 +134,8 @@ func matchingRoomNames(c Call, word string, all bool) (found []string) {
 func matchingNicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
 	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: ops.MaxMembersScanned}
-	s.connected = sync.OnceValue(func() []online.Name {
-		return online.Names(c.View, func(_ *fsm.State, n online.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
+	s.connected = sync.OnceValue(func() []lookup.Name {
+		return lookup.OnlineNames(c.View, func(_ *fsm.State, n lookup.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
 	})
 	var places, private []string
 	c.View(func(st *fsm.State) {
@@ -178,7 +178,7 @@ type nickSearch struct {
 	ignored []string // matching nicknames of ignored users
 
 	budget    int                  // number of members that may still be visited
-	connected func() []online.Name // returns the matching nicknames of connected users
+	connected func() []lookup.Name // returns the matching nicknames of connected users
 }
 
 // addSpeakers adds the members who recently posted in a room, most recent first.
@@ -230,7 +230,7 @@ func (s *nickSearch) addMembers(place string) {
 
 // addConnected adds the members of a room who are connected.
 func (s *nickSearch) addConnected(place string) {
-	ops.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []online.Name) {
+	ops.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []lookup.Name) {
 		for _, n := range batch {
 			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
 				s.add(st, n.Owner)
@@ -269,7 +269,7 @@ func (s *nickSearch) matchingKeys(st *fsm.State, who id.Identity) (keys []string
 func (s *nickSearch) displayNames(st *fsm.State, keys []string) []string {
 	var used, unused []string
 	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
-		if n := st.Lease().Name(key); online.InUse(st, n.Name) {
+		if n := st.Lease().Name(key); lookup.InUse(st, n.Name) {
 			used = append(used, n.Display)
 		} else {
 			unused = append(unused, n.Display)

@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
@@ -123,12 +123,12 @@ func UnlikeIn(l lang.Lang, typed, other string) string { return texts.LookAlikeH
 // Connected reports whether a user is online.
 //
 // Deprecated: This function exists only for programs that were written against earlier releases.
-func Connected(st *fsm.State, who id.Identity) bool { return online.Connected(st, who) }
+func Connected(st *fsm.State, who id.Identity) bool { return lookup.Connected(st, who) }
 
 // InUse reports whether the owner of a nickname is connected under that nickname.
 //
 // Deprecated: This function exists only for programs that were written against earlier releases.
-func InUse(st *fsm.State, n lease.Name) bool { return online.InUse(st, n) }
+func InUse(st *fsm.State, n lease.Name) bool { return lookup.InUse(st, n) }
 
 // Name parses and validates a new nickname that a user wants to claim.
 //
@@ -171,7 +171,7 @@ func Inside(st *fsm.State, room string, who id.Identity) bool {
 // ConnectedTo returns the nicknames of a room's connected members, sorted by key.
 //
 // Deprecated: This function exists only for programs that were written against earlier releases.
-func ConnectedTo(c Call, place string) (all []online.Name) { return c.actor().ConnectedMembers(place) }
+func ConnectedTo(c Call, place string) (all []lookup.Name) { return c.actor().ConnectedMembers(place) }
 
 // Bans returns the bans and mutes that apply in the user's current room, and the cluster time.
 //

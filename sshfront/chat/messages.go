@@ -7,7 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
@@ -243,7 +243,7 @@ func Alone(c Call) string {
 	var connected bool
 	var gone *lang.Phrase
 	c.View(func(st *fsm.State) {
-		connected = online.Connected(st, who)
+		connected = lookup.Connected(st, who)
 		if len(st.Lease().Owned(who)) == 0 {
 			gone = c.actor().DescribeDepartedUser(st, ops.User{ID: who, Name: c.With})
 		}

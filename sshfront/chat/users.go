@@ -16,7 +16,6 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/zone"
@@ -164,7 +163,7 @@ func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 }
 
 func runSlashWho(c Call) Outcome {
-	all := online.Names(c.View, nil)
+	all := lookup.OnlineNames(c.View, nil)
 	var rows [][]string
 	for _, u := range c.actor().Users(all[:min(len(all), maxNamesListed)]) {
 		rows = append(rows, formatWhoTableRow(c.Lang, u))
@@ -266,13 +265,13 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
 	n.away, n.isAway = c.actor().VisibleAbsence(st, n.Owner)
 	n.muted = st.Hushed(c.Place, n.Owner, asker)
-	n.now, n.present = st.Time(), online.Connected(st, n.Owner)
+	n.now, n.present = st.Time(), lookup.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
 	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
 		p, _ := st.People().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
 		n.leftAt = p.Wall
 	}
-	n.noAccess = online.IsLockedOut(st, n.Owner)
+	n.noAccess = lookup.IsLockedOut(st, n.Owner)
 	n.key = lookup.DisplayKey(st, n.Owner)
 	n.keyCount = len(st.Keys().Of(n.Owner))
 	n.bot, n.isBot = st.Bots().Get(n.Owner)

@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/internal/online"
 )
 
 // User is the JSON form of a nickname and its owner.
@@ -71,7 +70,7 @@ func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	p := Person{
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: online.IsLockedOut(st, n.Owner),
+		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: lookup.IsLockedOut(st, n.Owner),
 	}
 	if !n.Owner.Guest() {
 		p.Key = lookup.DisplayKey(st, n.Owner)

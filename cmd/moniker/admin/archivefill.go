@@ -14,8 +14,8 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/lineage"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/sshfront/render"
@@ -96,7 +96,7 @@ func (c *call) runArchiveFill(ctx context.Context) error {
 // receiveBackup copies a backup from standard input to spool and begins the audit entry. It returns the backup's
 // archive coverage, or an error if the backup is invalid or belongs to another cluster.
 func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (coverage archival.Coverage, err error) {
-	copied := &stdio.CheckedWriter{Writer: spool}
+	copied := &cmdio.CheckedWriter{Writer: spool}
 	stop := cli.ProgressContext(ctx, c.Stderr, func() string {
 		return "checking the backup: " + archivetext.FormatSize(copied.Count()) + " read so far"
 	})
@@ -108,7 +108,7 @@ func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (coverage arc
 		return coverage, c.preferShutdownError(unusableBackupError(err))
 	}
 	c.audit.input = fmt.Sprintf("backup of cluster %s as of %s", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339))
-	ancestors := lineage.Ancestors(c.config.Ancestors())
+	ancestors := backupset.Ancestors(c.config.Ancestors())
 	var unfit error
 	if err := c.beginChange(ctx, func(s *fsm.State) { unfit = ancestors.CheckBackup(s, b) }); err != nil {
 		return coverage, err

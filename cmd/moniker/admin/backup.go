@@ -12,7 +12,7 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
@@ -101,7 +101,7 @@ func (c *call) runBackup(cmd *cobra.Command, confirm, stateOnly bool) error {
 
 func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
-	out := &stdio.CheckedWriter{Writer: c.Stdout}
+	out := &cmdio.CheckedWriter{Writer: c.Stdout}
 	stop := func() {}
 	if !confirm { // a client that passes --confirm-saved shows the progress itself
 		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.FormatSize(out.Count()) + " written" })

@@ -1,18 +1,18 @@
 package app
 
 import (
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/memlimit"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/transport"
 )
 
 // Streams holds the standard input, output and error streams of the process.
-type Streams = stdio.Streams
+type Streams = cmdio.Streams
 
 // PaceCollector tunes the garbage collector's target percentage to the memory in use, immediately and after each
 // collection. It does nothing if GOGC is set. Call it once per process.
-func PaceCollector() { memlimit.TuneGC() }
+func PaceCollector() { resources.TuneGC() }
 
 // Config configures a node. See [config.Config] for its fields. Config is a defined type rather than an alias, so
 // that the methods of config.Config stay out of the public API.

@@ -9,7 +9,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/demo"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 )
 
@@ -24,7 +24,7 @@ func demoCommand(s Streams) *cobra.Command {
 		c.Home, _ = os.UserHomeDir()
 		for flag, n := range map[string]int{"nodes": c.Nodes, "ssh-port": c.SSHPort} {
 			if n == 0 && cmd.Flags().Changed(flag) { // reject an explicit 0, because demo.Config would treat it as "use the default"
-				return clierror.Usage("--"+flag+" cannot be 0.", "Leave it out for the default.")
+				return cmdio.UsageError("--"+flag+" cannot be 0.", "Leave it out for the default.")
 			}
 		}
 		return demo.Run(cmd.Context(), c)

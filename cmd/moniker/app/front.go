@@ -13,8 +13,8 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -31,8 +31,8 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: memlimit.ClientMemoryBudget(),
-		OpenFiles: memlimit.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
+		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: resources.ClientMemoryBudget(),
+		OpenFiles: resources.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: clusterAdapter{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,

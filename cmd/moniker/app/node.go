@@ -13,12 +13,12 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/backupset"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/diskspace"
-	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/recovery"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -40,7 +40,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	messages.Free = func(dir string) int64 { return diskspace.Measure(dir).ForArchive() }
+	messages.Free = func(dir string) int64 { return resources.MeasureDisk(dir).ForArchive() }
 	dir := p.folder.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
@@ -54,7 +54,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
-		Space:     func() store.Space { return diskspace.MeasureDataDirDisk(dir, diskspace.Measure) },
+		Space:     func() store.Space { return resources.MeasureDataDirDisk(dir, resources.MeasureDisk) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "time to commit and apply a command of this node"),
 	})
 	if err != nil {
@@ -108,7 +108,7 @@ func saveAncestorClusters(ctx context.Context, node *cluster.Node, p nodeDeps) {
 	if !waitForClose(ctx, node.Ready()) {
 		return
 	}
-	if err := lineage.Persist(p.folder, node.View); err != nil {
+	if err := backupset.PersistAncestors(p.folder, node.View); err != nil {
 		p.log.Warn("cannot record from which clusters this one was restored", "error", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
@@ -142,7 +142,7 @@ func TestRemovedNodeNeedsOperatorPermissionToRejoinWithSecret(t *testing.T) {
 		return exit == cli.Done
 	})
 	stops[2]()
-	cmdtest.WantError(t, clierror.WithExitStatus(serveUntilError(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	cmdtest.WantError(t, cmdio.WithExitStatus(serveUntilError(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
 	stopAndWipeNode(t, all[2], func() error { return nil })
 
 	out, _ := startNode(t, all[2])

@@ -10,7 +10,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/fsm"
 	"moniker/transport"
@@ -89,7 +89,7 @@ func (c peersCheck) peersInOtherClusters(ctx context.Context) []string {
 // refusal returns the error that ends the node. Its exit status prevents systemd from restarting it.
 func (c peersCheck) refusal(others []string) error {
 	name := c.deps.record.Name
-	return clierror.Usage(
+	return cmdio.UsageError(
 		fmt.Sprintf("%s has a cluster of its own in %s, and --peers names another cluster at %s.", name, cli.Path(c.deps.folder.Dir()), strings.Join(others, ", ")),
 		fmt.Sprintf("Two clusters cannot be merged. To join the other one, start %s with an empty data directory.\n"+
 			"If %[1]s has the chat that you want to keep, stop the other nodes, start %[1]s, and give them empty data directories.\n"+

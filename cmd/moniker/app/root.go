@@ -14,18 +14,17 @@ import (
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/adminclient"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/internal/recovery"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
 
 // Main runs a command line and returns its exit status.
 func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
-	out := &stdio.CheckedWriter{Writer: s.Out}
+	out := &cmdio.CheckedWriter{Writer: s.Out}
 	root := newRootCommand(s, out, &exit)
 	isServe := len(args) > 0 && args[0] == "serve"
 	for _, warning := range cli.Overridden(root, args) {
@@ -153,7 +152,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 // serveWithFlags completes c from the remaining flags and the environment, and then runs the node.
 func serveWithFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switchFD int) (err error) {
 	if c.Dir == "" && config.IsDirEnvSet() {
-		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's data directory, or add --dir DIR.")
+		return cmdio.UsageError("MONIKER_DIR is empty.", "Set it to the node's data directory, or add --dir DIR.")
 	}
 	if c.Token, err = config.NewTokenLoader(token, config.Getenv("MONIKER_TOKEN"),
 		func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {

@@ -15,15 +15,15 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/lineage"
-	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodebackup"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/internal/recovery"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -55,7 +55,7 @@ type nodeDeps struct {
 // so that conflicts are reported immediately. Before returning, it waits up to five seconds after the node has
 // stopped for all other goroutines to exit.
 func Serve(ctx context.Context, c Config) error {
-	return clierror.WithExitStatus(serve(ctx, config.Config(c)))
+	return cmdio.WithExitStatus(serve(ctx, config.Config(c)))
 }
 
 func serve(ctx context.Context, c config.Config) (err error) {
@@ -210,7 +210,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Token.Fingerprint(),
 		Repairer: node.Archive(), Spool: backups.CreateSpool,
-		Ancestors: func() []string { return lineage.Load(p.folder) },
+		Ancestors: func() []string { return backupset.LoadAncestors(p.folder) },
 	})
 	front, err := newSSHServer(p, node, commands)
 	if err != nil {
@@ -256,7 +256,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 		}
 	})
 	wg.Go(func() { backups.RunSchedule(sshCtx) })
-	wg.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
+	wg.Go(func() { resources.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	wg.Go(func() { saveAncestorClusters(sshCtx, node, p) })
 	wg.Go(func() { persistFeatureLevel(operatorCtx, node, p) })
 	wg.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })

@@ -11,7 +11,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 )
 
 func TestShutdownTimesOutWhenGoroutineHangs(t *testing.T) {
@@ -36,7 +36,7 @@ func TestRemovedNodeHasDistinctExitStatus(t *testing.T) {
 		cluster.ErrRemoved: cli.Removed, errors.Join(cluster.ErrRemoved, errShutdownTimeout): cli.Removed, errShutdownTimeout: cli.Failed,
 	} {
 		var e *cli.Error
-		if !errors.As(clierror.WithExitStatus(err), &e) || e.Exit != want {
+		if !errors.As(cmdio.WithExitStatus(err), &e) || e.Exit != want {
 			t.Errorf("%v ends with %+v, want exit status %d", err, e, want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/internal/recovery"
@@ -62,7 +62,7 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 
 // initRefusedError returns the error for a refused --init. Its exit status prevents systemd from restarting the node.
 func initRefusedError(f *folder.Folder, r folder.Record, reason string) error {
-	return clierror.Usage("--init does not create a second cluster: "+reason+".", fmt.Sprintf(
+	return cmdio.UsageError("--init does not create a second cluster: "+reason+".", fmt.Sprintf(
 		"If %s belongs to that cluster, its data directory is lost or not mounted. If it is lost, run on another node:\n"+
 			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
 			"Then start %[1]s with --join ADDR --token @FILE in place of --init.\n"+
@@ -140,7 +140,7 @@ func (j *joinTargetCheck) checkClusterID(addr, other string, isOnlyMember func()
 	switch {
 	case other == p.record.Cluster:
 	case j.standalone && isOnlyMember():
-		return clierror.Usage(
+		return cmdio.UsageError(
 			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.",
 				p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
 			"To join, start with an empty data directory. The data of this node's own cluster is not carried over.\nTo keep the two clusters apart, leave --join out.")

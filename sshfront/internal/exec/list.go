@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -50,7 +50,7 @@ func (c command) who() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	all := c.Client.Actor().Users(online.Names(c.Host.View, nil))
+	all := c.Client.Actor().Users(lookup.OnlineNames(c.Host.View, nil))
 	switch {
 	case array:
 		return c.exitStatusAfterWrite(c.writeJSON(all))

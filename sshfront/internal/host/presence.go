@@ -45,7 +45,7 @@ func ShouldAnnounce(st *fsm.State, room string, who id.Identity) bool {
 }
 
 // isVisiblePresenceChange reports whether other users see e as a join, leave or rename. Logins and logouts are
-// announced as if the user's exec commands did not exist, see online.Connected.
+// announced as if the user's exec commands did not exist, see lookup.Connected.
 func isVisiblePresenceChange(st *fsm.State, e *turn.Event) bool {
 	switch e.Kind {
 	case turn.RoomJoined, turn.Renamed:

@@ -10,8 +10,8 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/record"
 )
 
@@ -19,7 +19,7 @@ import (
 const MembersPerLock = 500
 
 // ViewInChunks calls f for each chunk of a long list, and releases the state's lock between chunks.
-func ViewInChunks[T any](view online.View, all []T, f func(st *fsm.State, chunk []T)) {
+func ViewInChunks[T any](view lookup.View, all []T, f func(st *fsm.State, chunk []T)) {
 	for chunk := range slices.Chunk(all, MembersPerLock) {
 		view(func(st *fsm.State) { f(st, chunk) })
 	}
@@ -33,14 +33,14 @@ type ListedUser struct {
 }
 
 // Users returns a record for each of the given nicknames that is still in use. Callers pass a page of the result of
-// online.Names or ConnectedMembers.
-func (a Actor) Users(names []online.Name) []ListedUser {
+// lookup.OnlineNames or ConnectedMembers.
+func (a Actor) Users(names []lookup.Name) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
-	ViewInChunks(a.View, names, func(st *fsm.State, some []online.Name) {
+	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Name) {
 		isOperator := st.RunsFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Name(listed.Key)
-			if !online.InUse(st, n.Name) || n.Owner != listed.Owner {
+			if !lookup.InUse(st, n.Name) || n.Owner != listed.Owner {
 				continue
 			}
 			u := ListedUser{User: record.OfName(st, n), Operator: isOperator(n.Owner)}
@@ -111,7 +111,7 @@ func (a Actor) Rooms() []ListedRoom {
 
 // RoomsByName returns the rooms with the given names, omitting rooms that do not exist or that the actor cannot see.
 func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
-	connected := online.CountByRoom(a.View)
+	connected := lookup.CountOnlineByRoom(a.View)
 	ViewInChunks(a.View, names, func(st *fsm.State, some []string) {
 		for _, name := range some {
 			listed, sees := record.OfRoom(st, name, a.Who)
@@ -171,7 +171,7 @@ func (a Actor) CountUnread(shown func(place string) id.Event, wanted func(place 
 
 // ConnectedMembers returns the nicknames of a room's connected members, sorted by key. For a large room it iterates
 // over sessions instead of members.
-func (a Actor) ConnectedMembers(place string) (all []online.Name) {
+func (a Actor) ConnectedMembers(place string) (all []lookup.Name) {
 	large := false
 	a.View(func(st *fsm.State) {
 		large = st.Rooms().Size(place) > MembersPerLock
@@ -180,21 +180,21 @@ func (a Actor) ConnectedMembers(place string) (all []online.Name) {
 		}
 	})
 	if large {
-		return online.Names(a.View, func(st *fsm.State, n online.Name) bool { return st.Rooms().In(place, n.Owner) })
+		return lookup.OnlineNames(a.View, func(st *fsm.State, n lookup.Name) bool { return st.Rooms().In(place, n.Owner) })
 	}
 	return all
 }
 
 // ConnectedNicksIn returns the nicknames of a room's connected members, sorted by key. It iterates over all members.
-func ConnectedNicksIn(st *fsm.State, place string) (all []online.Name) {
+func ConnectedNicksIn(st *fsm.State, place string) (all []lookup.Name) {
 	for _, who := range st.Rooms().Crowd(place) {
 		for _, key := range st.Lease().Owned(who) {
-			if online.InUse(st, st.Lease().Row(key)) {
-				all = append(all, online.Name{Key: key, Owner: who})
+			if lookup.InUse(st, st.Lease().Row(key)) {
+				all = append(all, lookup.Name{Key: key, Owner: who})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b online.Name) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b lookup.Name) int { return cmp.Compare(a.Key, b.Key) })
 	return all
 }
 

@@ -9,7 +9,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
@@ -127,7 +126,7 @@ func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Stat
 		if n.Display == lastKnown {
 			return n, true
 		}
-		if best.State == lease.Free || (!online.InUse(st, best.Name) && online.InUse(st, n.Name)) {
+		if best.State == lease.Free || (!lookup.InUse(st, best.Name) && lookup.InUse(st, n.Name)) {
 			best = n
 		}
 	}

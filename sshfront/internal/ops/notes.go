@@ -14,7 +14,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
@@ -180,13 +179,13 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 			return "", nil
 		}
 	}
-	if online.IsLockedOut(st, r.ID) {
+	if lookup.IsLockedOut(st, r.ID) {
 		if r.addressed {
 			recent = nil // always warn, because the user never gets the message
 		}
 		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
 	}
-	if !online.Connected(st, r.ID) {
+	if !lookup.Connected(st, r.ID) {
 		return a.Lang.Text("%s disconnected at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
@@ -221,7 +220,7 @@ func (a Actor) directMessageNote(to lease.Status) string {
 	place := room.Conversation(a.Who, to.Owner)
 	a.View(func(st *fsm.State) {
 		note, recent = a.absenceNote(st, place, mentionCandidate{User{to.Owner, to.Display}, true})
-		if !online.Connected(st, to.Owner) && !online.IsLockedOut(st, to.Owner) {
+		if !lookup.Connected(st, to.Owner) && !lookup.IsLockedOut(st, to.Owner) {
 			note = a.Lang.Text("%s is offline and will see this at the next login.", to.Display)
 		}
 	})
@@ -245,7 +244,7 @@ func (a Actor) IgnoredRecipientNote(who id.Identity, name string) (text string) 
 // NoAccessNote returns a warning that the allowlist locks a user out, or "" if the user has access.
 func (a Actor) NoAccessNote(who User) (note string) {
 	a.View(func(st *fsm.State) {
-		if online.IsLockedOut(st, who.ID) {
+		if lookup.IsLockedOut(st, who.ID) {
 			p, _ := st.People().Get(who.ID)
 			note = a.noAccessText(cmp.Or(who.Name, p.Nick))
 		}

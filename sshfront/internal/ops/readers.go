@@ -8,13 +8,13 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/record"
 )
 
 // RoomReaders returns the members of a room and the users who may enter it while it is private, sorted by nickname. A
 // cluster operator is listed only as a member or with an invitation. RoomReaders checks no permissions.
-func RoomReaders(view online.View, place string) []record.Reader {
+func RoomReaders(view lookup.View, place string) []record.Reader {
 	users := fsm.Query(view, func(st *fsm.State) []id.Identity { return membersAndInvitees(st, place) })
 	all := make([]record.Reader, 0, len(users))
 	ViewInChunks(view, users, func(st *fsm.State, some []id.Identity) {
@@ -82,7 +82,7 @@ func readerStatus(st *fsm.State, place string, who id.Identity) string {
 		return record.ReaderLocked
 	case !member:
 		return record.ReaderInvited
-	case online.Connected(st, who):
+	case lookup.Connected(st, who):
 		return record.ReaderConnected
 	}
 	return record.ReaderOffline
@@ -91,7 +91,7 @@ func readerStatus(st *fsm.State, place string, who id.Identity) string {
 // latestNick returns a nickname under which a user is connected, or else the nickname that the user had last.
 func latestNick(st *fsm.State, who id.Identity) string {
 	for _, key := range st.Lease().Owned(who) {
-		if n := st.Lease().Row(key); online.InUse(st, n) {
+		if n := st.Lease().Row(key); lookup.InUse(st, n) {
 			return n.Display
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/internal/online"
 	"moniker/sshfront/lang"
 )
 
@@ -51,7 +50,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		}
 		key = lookup.DisplayKey(st, conflict.Owner)
 		ofTeam = st.Lease().Row(conflict.Key).Team
-		here = online.Connected(st, conflict.Owner)
+		here = lookup.Connected(st, conflict.Owner)
 	})
 	gone := conflict.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is connected.", n.Display)

@@ -17,20 +17,20 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/backupdir"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/socket"
 )
 
 // saveBackup runs `admin backup` and writes the backup to the --to file or to standard output. It returns once the
 // backup is on disk.
-func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
 	to, args, err := extractPathOption(call.Args, "--to", "The file for the backup: --to FILE")
 	if err != nil {
 		return 0, err
 	}
 	call.Args = args
-	if to == "" || to == stdio.StdinPath {
+	if to == "" || to == cmdio.StdinPath {
 		return saveBackupToStdout(ctx, dir, call, s)
 	}
 	failed := func(err error) error {
@@ -41,7 +41,7 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Strea
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 		defer stop()
 	}
-	file, err := backupdir.Create(to)
+	file, err := backupset.Create(to)
 	if err != nil {
 		return 0, failed(err)
 	}
@@ -55,8 +55,8 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Strea
 }
 
 // saveBackupToStdout requests a backup and writes it to standard output, which must not be a terminal.
-func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
-	if stdio.IsTerminal(s.Out) { // the client must detect the terminal itself, because the node would mistake a zero-width terminal for a file
+func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
+	if cmdio.IsTerminal(s.Out) { // the client must detect the terminal itself, because the node would mistake a zero-width terminal for a file
 		return 0, admin.BackupToTerminal()
 	}
 	info, commit := statWriter(s.Out), func() error { return nil }
@@ -95,7 +95,7 @@ func statWriter(w io.Writer) (info os.FileInfo) {
 // to the node whether the backup was saved, so that the node can record the command's real outcome. saveErr is the
 // error from writing or committing.
 func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, saveErr, err error) {
-	written := &stdio.CheckedWriter{Writer: out}
+	written := &cmdio.CheckedWriter{Writer: out}
 	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.FormatSize(written.Count()) + " written" })
 	committed := false
 	finish := sync.OnceValue(func() error {
@@ -106,10 +106,10 @@ func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Wri
 	confirming := call
 	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
 	var stderrBuf bytes.Buffer
-	exit, err = callNode(ctx, dir, confirming, stdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
+	exit, err = callNode(ctx, dir, confirming, cmdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
 	if err == nil && exit == cli.Usage { // a node of release 0.2.0 rejects the --confirm-saved flag, so retry without the flag
 		stderrBuf.Reset()
-		exit, err = callNode(ctx, dir, call, stdio.Streams{Out: written, Err: &stderrBuf})
+		exit, err = callNode(ctx, dir, call, cmdio.Streams{Out: written, Err: &stderrBuf})
 	}
 	if err == nil && exit == cli.Done {
 		finish()

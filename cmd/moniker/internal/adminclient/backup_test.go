@@ -15,8 +15,8 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/stdio"
 )
 
 // startLegacyNode starts a fake node that handles `admin backup` as release 0.2.0 does. It returns the directory to
@@ -56,7 +56,7 @@ func TestBackupToWorldReadableFileWarns(t *testing.T) {
 		}
 		defer file.Close()
 		var errs strings.Builder
-		exit := runAdmin(t.Context(), []string{"--dir", startLegacyNode(t, cli.Done), "backup"}, stdio.Streams{Out: file, Err: &errs})
+		exit := runAdmin(t.Context(), []string{"--dir", startLegacyNode(t, cli.Done), "backup"}, cmdio.Streams{Out: file, Err: &errs})
 		if exit != cli.Done || strings.Contains(errs.String(), "other users may read") != warned {
 			t.Errorf("mode %o: exit status %d, %s", mode, exit, &errs)
 		}
@@ -89,7 +89,7 @@ func TestWarningIsNotWrittenIntoBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	warnOfRepeatedClientOptions([]string{"--dir=a", "--dir=b", "backup"}, stdio.Streams{Out: file, Err: file})
+	warnOfRepeatedClientOptions([]string{"--dir=a", "--dir=b", "backup"}, cmdio.Streams{Out: file, Err: file})
 	if statWriter(file).Size() > 0 {
 		t.Error("the warning is in the file")
 	}

@@ -18,15 +18,14 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
 
 // Command returns the `moniker admin` command. It forwards its arguments to a running node, which parses them. Only
 // --dir and the arguments that name local files are handled by the client.
-func Command(s stdio.Streams, exit *int) *cobra.Command {
+func Command(s cmdio.Streams, exit *int) *cobra.Command {
 	return &cobra.Command{
 		Use: "admin [--dir DIR] COMMAND", Short: "inspect and change the cluster", DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -86,9 +85,9 @@ func Command(s stdio.Streams, exit *int) *cobra.Command {
 // warnOfRepeatedClientOptions warns if --dir, --to or --from is repeated. The node cannot warn about these flags,
 // because the client does not forward them. Nothing is printed if the warning could end up inside a backup, as with
 // 2>&1.
-func warnOfRepeatedClientOptions(args []string, s stdio.Streams) {
+func warnOfRepeatedClientOptions(args []string, s cmdio.Streams) {
 	_, rest, _ := extractDirOption(args)
-	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(statWriter(s.Out), statWriter(s.Err)) {
+	if !admin.WritesFile(rest) || cmdio.IsTerminal(s.Err) || !os.SameFile(statWriter(s.Out), statWriter(s.Err)) {
 		cli.Warn(s.Err, cli.Overridden(admin.Tree(), args, "dir", "to", "from")...)
 	}
 }
@@ -96,8 +95,8 @@ func warnOfRepeatedClientOptions(args []string, s stdio.Streams) {
 // newPrompter returns a function that shows a node's question to the user and reads the answer. It returns nil unless
 // standard input and standard error are both terminals. A terminal of width zero counts as non-interactive, because
 // sshd allocates such a terminal when a script runs `ssh -tt`.
-func newPrompter(s stdio.Streams) func(context.Context, string) string {
-	if width, _ := terminalCapabilities(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
+func newPrompter(s cmdio.Streams) func(context.Context, string) string {
+	if width, _ := terminalCapabilities(s.Err, os.Getenv); width == 0 || !cmdio.IsTerminal(s.In) {
 		return nil
 	}
 	return func(ctx context.Context, question string) string { return cli.Ask(ctx, s.In, s.Err, question) }
@@ -146,7 +145,7 @@ func markFailedIfReadOnly(args []string, err error) error {
 // callNode sends an admin command to the node whose data directory is dir. If dir belongs to a demo, it tries each
 // node until it finds a node that has a leader. Attempts on leaderless nodes change nothing, so only the last
 // attempt's error is shown.
-func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+func callNode(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
 	asked := map[string]bool{}
 	conn, name, demo := socket.Other(dir, asked)
 	if !demo {
@@ -159,7 +158,7 @@ func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams
 	}
 	for {
 		asked[name] = true
-		in := stdio.NewContextReader(context.WithoutCancel(ctx), s.In) // the reader ignores cancellation, because socket.Do detects and reports it
+		in := cmdio.NewContextReader(context.WithoutCancel(ctx), s.In) // the reader ignores cancellation, because socket.Do detects and reports it
 		var errs bytes.Buffer
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: in, Out: s.Out, Err: &errs})
 		if err == nil && exit == cli.NoLeader && in.Count() == 0 && demo {
@@ -175,7 +174,7 @@ func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams
 
 // runWatch runs a streaming call until ctx is done. If the node stops or crashes and dir is a demo directory, the
 // call fails over to another node, trying each node once. Events that occur during a failover are missed.
-func runWatch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+func runWatch(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
 	conn, err := socket.Any(dir)
 	if err != nil {
 		return 0, err
@@ -228,7 +227,7 @@ func extractPathOption(args []string, option, hint string) (path string, rest []
 			i++
 			value = args[i]
 		case args[i] == option:
-			return "", nil, clierror.Usage(option+" requires a value.", hint)
+			return "", nil, cmdio.UsageError(option+" requires a value.", hint)
 		default:
 			rest = append(rest, args[i])
 			continue

@@ -13,8 +13,8 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/stdio"
 )
 
 // A call is retried on another node only if it has read no input, because the input cannot be read twice.
@@ -36,7 +36,7 @@ func TestCallIsNotRetriedAfterReadingStdin(t *testing.T) {
 			return cli.Done
 		})
 		var out bytes.Buffer
-		exit := runAdmin(t.Context(), []string{"--dir", dir, "status"}, stdio.Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
+		exit := runAdmin(t.Context(), []string{"--dir", dir, "status"}, cmdio.Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
 		if exit != c.exit || out.String() != c.out {
 			t.Errorf("input read: %v; exit status %d, %q", c.reads, exit, out.String())
 		}
@@ -54,7 +54,7 @@ func TestNoPromptOnZeroWidthTerminal(t *testing.T) {
 		if err := pty.Setsize(tty, &pty.Winsize{Cols: width}); err != nil {
 			t.Fatal(err)
 		}
-		if asks := newPrompter(stdio.Streams{In: tty, Err: tty}) != nil; asks != want {
+		if asks := newPrompter(cmdio.Streams{In: tty, Err: tty}) != nil; asks != want {
 			t.Errorf("with %d columns it asks: %v", width, asks)
 		}
 	}

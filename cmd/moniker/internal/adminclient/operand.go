@@ -12,7 +12,7 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/pubkey"
 )
 
@@ -20,12 +20,12 @@ import (
 // read them, because a node does not open files for clients. It returns the arguments and the input to send to the
 // node. Free-form text is sent as an argument rather than as input, because a node of release 0.2.0 would take the
 // argument "-" literally.
-func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string, io.Reader, error) {
+func readOperand(ctx context.Context, args []string, s cmdio.Streams) ([]string, io.Reader, error) {
 	kind, rest, words := admin.SplitOperand(args)
 	if s.In == nil {
 		s.In = strings.NewReader("")
 	}
-	if len(words) == 0 && kind != "" && kind != admin.Person && !stdio.IsTerminal(s.In) {
+	if len(words) == 0 && kind != "" && kind != admin.Person && !cmdio.IsTerminal(s.In) {
 		words = []string{"-"}
 	}
 	if !slices.Equal(words, []string{"-"}) && !isFileOperand(kind, words) {
@@ -68,7 +68,7 @@ type keyFilesReader struct{ *strings.Reader }
 
 // printHintIfKeysUnread prints a hint if a command failed before the node read any of the keys sent to it. This
 // happens with a 0.2.0 node, which treats "-" as the key itself.
-func printHintIfKeysUnread(s stdio.Streams, exit int) {
+func printHintIfKeysUnread(s cmdio.Streams, exit int) {
 	if in, is := s.In.(keyFilesReader); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
 		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
 	}

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/cmdio"
 )
 
 func TestClientReadsFileOperandsLocally(t *testing.T) {
@@ -39,7 +39,7 @@ func TestClientReadsFileOperandsLocally(t *testing.T) {
 		if c.want == "" {
 			c.want = c.line + " < " + b
 		}
-		args, in, err := readOperand(t.Context(), strings.Fields(c.line), stdio.Streams{In: strings.NewReader(b), Err: io.Discard})
+		args, in, err := readOperand(t.Context(), strings.Fields(c.line), cmdio.Streams{In: strings.NewReader(b), Err: io.Discard})
 		var input []byte
 		if in != nil {
 			input, _ = io.ReadAll(in)
@@ -61,7 +61,7 @@ func TestWaitingForStdinPrintsNoticeAndIsInterruptible(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var stderr strings.Builder
-		_, _, err := readOperand(ctx, []string{"allow", "sync"}, stdio.Streams{In: in, Err: &stderr})
+		_, _, err := readOperand(ctx, []string{"allow", "sync"}, cmdio.Streams{In: in, Err: &stderr})
 		synctest.Wait()
 		if err == nil || !strings.HasPrefix(stderr.String(), "Reading standard input.") {
 			t.Errorf("%v, after %q", err, stderr.String())
@@ -71,7 +71,7 @@ func TestWaitingForStdinPrintsNoticeAndIsInterruptible(t *testing.T) {
 
 func TestHintIsPrintedWhenOldNodeIgnoresKeyFiles(t *testing.T) {
 	var stderr strings.Builder
-	s := stdio.Streams{In: keyFilesReader{strings.NewReader("keys")}, Err: &stderr}
+	s := cmdio.Streams{In: keyFilesReader{strings.NewReader("keys")}, Err: &stderr}
 	printHintIfKeysUnread(s, 2)
 	io.ReadAll(s.In)
 	printHintIfKeysUnread(s, 2)

@@ -6,22 +6,22 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/socket"
 )
 
 // callNodeWithProgress sends a long-running call to a node and shows its progress output unbuffered. If the command
 // reads a backup, the client opens the file and streams it, because a node does not open files for clients.
-func callNodeWithProgress(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+func callNodeWithProgress(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
 	if admin.ReadsBackup(call.Args) {
 		from, args, err := extractPathOption(call.Args, "--from", "The file with the backup: --from FILE")
 		if err != nil {
 			return 0, err
 		}
-		from = cmp.Or(from, stdio.StdinPath)
-		file, err := stdio.Open(ctx, s, from)
+		from = cmp.Or(from, cmdio.StdinPath)
+		file, err := cmdio.Open(ctx, s, from)
 		if err != nil {
-			return 0, cli.Failf("Nothing was changed. The file with the backup: --from FILE", "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
+			return 0, cli.Failf("Nothing was changed. The file with the backup: --from FILE", "cannot read %s: %s.", cmdio.InputName(from), cli.Reason(err))
 		}
 		defer file.Close()
 		call.Args = args

@@ -14,8 +14,8 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/transport"
 )
 
@@ -96,7 +96,7 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 		return 0
 	})
 	var out, errs bytes.Buffer
-	exit := runAdmin(ctx, []string{"--dir", dir, "watch"}, stdio.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	exit := runAdmin(ctx, []string{"--dir", dir, "watch"}, cmdio.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	<-dead
 	if exit != 0 || errs.String() != "the node ended; watching through n2\n" {
 		t.Errorf("exit %d\n%s%s", exit, out.String(), errs.String())

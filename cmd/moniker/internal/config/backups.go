@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/amount"
 )
 
@@ -20,7 +20,7 @@ const (
 
 func checkBackupIntervalFlag(flag, value string) error {
 	if every, err := amount.Span(value); err != nil || every < time.Second || every == amount.Forever {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)),
+		return cmdio.UsageError(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)),
 			"It is a duration such as 24h or 30m. To turn backups off: --backup-dir off")
 	}
 	return nil
@@ -28,7 +28,7 @@ func checkBackupIntervalFlag(flag, value string) error {
 
 func checkBackupCountFlag(flag, value string) error {
 	if keep, err := amount.Number(value); err != nil || keep < 1 || int64(int(keep)) != keep {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a number of backups, and at least 1.")
+		return cmdio.UsageError(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a number of backups, and at least 1.")
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 )
 
 const proxyFromHint = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
@@ -13,7 +13,7 @@ const proxyFromHint = "It takes IP addresses and networks, without names and por
 func checkProxyNetworks(flag, list string) error {
 	all, err := ParseProxyNetworks(list)
 	if err == nil && len(all) == 0 {
-		return clierror.Usage(flag+" has no address.", proxyFromHint)
+		return cmdio.UsageError(flag+" has no address.", proxyFromHint)
 	}
 	return err
 }
@@ -28,9 +28,9 @@ func ParseProxyNetworks(list string) (all []netip.Prefix, err error) {
 		}
 		switch {
 		case err != nil:
-			return nil, clierror.Usage("invalid address for --proxy-from: "+formatInvalidValue(entry)+".", proxyFromHint)
+			return nil, cmdio.UsageError("invalid address for --proxy-from: "+formatInvalidValue(entry)+".", proxyFromHint)
 		case p != p.Masked(): // reject a prefix with host bits set; it could mean the network or, as in the output of `ip address`, a single host
-			return nil, clierror.Usage(entry+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
+			return nil, cmdio.UsageError(entry+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
 		case p.Addr().Is4In6():
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 		}

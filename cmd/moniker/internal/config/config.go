@@ -10,7 +10,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/transport"
 )
 
@@ -54,11 +54,11 @@ type Config struct {
 func (c Config) Validate() error {
 	switch {
 	case c.InitWait < 0:
-		return clierror.Usage("--init-wait is negative.", "It is a duration such as 30s, or 0.")
+		return cmdio.UsageError("--init-wait is negative.", "It is a duration such as 30s, or 0.")
 	case c.Init && c.Join != "":
-		return clierror.Usage("--init and --join exclude each other.", "--init creates a new cluster, and --join joins an existing one.")
+		return cmdio.UsageError("--init and --join exclude each other.", "--init creates a new cluster, and --join joins an existing one.")
 	case c.HasPeers() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init is allowed if --peers has a single entry
-		return clierror.Usage("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes bootstrap a cluster or join theirs by themselves.")
+		return cmdio.UsageError("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes bootstrap a cluster or join theirs by themselves.")
 	}
 	if err := c.checkOptions(); err != nil {
 		return err
@@ -98,14 +98,14 @@ func (c Config) EffectiveNodeSettings(prev folder.Record) folder.Record {
 func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error) {
 	r := c.EffectiveNodeSettings(prev)
 	if r.BackupDir != "" && isInsideDir(r.BackupDir, c.Dir) {
-		return r, clierror.Usage("--backup-dir is in the node's data directory, "+cli.Path(c.Dir)+".",
+		return r, cmdio.UsageError("--backup-dir is in the node's data directory, "+cli.Path(c.Dir)+".",
 			"That directory is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if hasRecord && prev.Node != "" && r.Name != prev.Name {
 		return r, cli.Failf("Start it as "+prev.Name+", or use another data directory: --dir OTHER", "%s is the data directory of %s.", cli.Path(c.Dir), prev.Name)
 	}
 	if IsNewNode(r) && c.HasPeers() && r.Advertise != "" && OwnPeerEntry(r) == "" {
-		return r, clierror.Usage("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
+		return r, cmdio.UsageError("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
 	}
 	return r, c.checkRequiredOptions(r)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/amount"
 )
 
@@ -39,7 +39,7 @@ func ReadEnvironment(flags *pflag.FlagSet, skipFlags ...string) (err error) {
 			return
 		}
 		if setErr := setOption(f, value); setErr != nil {
-			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", envVarName(f.Name), formatInvalidValue(value)),
+			err = cmdio.UsageError(fmt.Sprintf("invalid %s: %s.", envVarName(f.Name), formatInvalidValue(value)),
 				fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(setErr.Error(), "."))))
 		}
 	})
@@ -122,6 +122,6 @@ func WithSystemdHint(err error) error {
 	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err
 	}
-	return clierror.Usage(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
+	return cmdio.UsageError(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
 		"A line there has no # or export before it, and no comment after it.")
 }

@@ -15,7 +15,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/fsm/member"
 )
 
@@ -213,7 +213,7 @@ func splitList(list string) []string {
 
 func checkNodeName(_, name string) error {
 	if len(name) > member.MaxName || strings.ContainsFunc(name, isInvalidNameRune) {
-		return clierror.Usage(fmt.Sprintf("invalid node name: %s.", formatInvalidValue(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
+		return cmdio.UsageError(fmt.Sprintf("invalid node name: %s.", formatInvalidValue(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
 	}
 	return nil
 }
@@ -224,14 +224,14 @@ func isInvalidNameRune(r rune) bool {
 
 func checkLogFormat(_, format string) error {
 	if format != "text" && format != "json" {
-		return clierror.Usage("invalid log format: "+formatInvalidValue(format)+".", "A log format is text or json.")
+		return cmdio.UsageError("invalid log format: "+formatInvalidValue(format)+".", "A log format is text or json.")
 	}
 	return nil
 }
 
 func checkAddress(flag, addr string) error {
 	if !isValidAddress(addr) {
-		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, formatInvalidValue(addr)), addressHint(flag, addr))
+		return cmdio.UsageError(fmt.Sprintf("invalid address for %s: %s.", flag, formatInvalidValue(addr)), addressHint(flag, addr))
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func checkAddress(flag, addr string) error {
 func checkAddresses(flag, list string) error {
 	all := splitList(list)
 	if len(all) == 0 {
-		return clierror.Usage(flag+" has no address.", "An address is HOST:PORT.")
+		return cmdio.UsageError(flag+" has no address.", "An address is HOST:PORT.")
 	}
 	for _, addr := range all {
 		if err := checkAddress(flag, addr); err != nil {
@@ -252,7 +252,7 @@ func checkAddresses(flag, list string) error {
 
 func checkAdvertisedSSHAddress(flag, addr string) error {
 	if host, _, _ := net.SplitHostPort(addr); isValidAddress(addr) && IsWildcard(host) {
-		return clierror.Usage("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
+		return cmdio.UsageError("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
 	}
 	return checkAddress(flag, addr)
 }
@@ -316,7 +316,7 @@ func ParseLogLevel(name string) hclog.Level {
 
 func checkLogLevel(_, name string) error {
 	if ParseLogLevel(name) == hclog.NoLevel {
-		return clierror.Usage("invalid log level: "+formatInvalidValue(name)+".", "A log level is debug, info, warn or error.")
+		return cmdio.UsageError("invalid log level: "+formatInvalidValue(name)+".", "A log level is debug, info, warn or error.")
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/peers"
 )
 
@@ -27,14 +27,14 @@ func checkPeers(flag, list string) error {
 	all := peers.Normalize(splitList(list))
 	for i, addr := range all {
 		if host, _, _ := net.SplitHostPort(addr); IsWildcard(host) {
-			return clierror.Usage("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
+			return cmdio.UsageError("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
 		}
 		if i > 0 && addr == all[i-1] {
-			return clierror.Usage(flag+" has "+addr+" twice.", "It has one address for each node.")
+			return cmdio.UsageError(flag+" has "+addr+" twice.", "It has one address for each node.")
 		}
 	}
 	if len(all) > maxPeers {
-		return clierror.Usage(flag+" has more than 15 addresses.",
+		return cmdio.UsageError(flag+" has more than 15 addresses.",
 			"It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
 	}
 	return nil

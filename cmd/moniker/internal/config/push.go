@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 )
 
 var pushToken = secretKind{noun: "push token", variable: "MONIKER_PUSH_TOKEN", hint: "To create one, on the ntfy server: ntfy token add USER"}
@@ -26,11 +26,11 @@ func checkPushURL(flag, value string) error {
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Hostname() == "",
 		!isValidAddress(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))):
-		return clierror.Usage(flag+" is not a valid http:// or https:// address.", form)
+		return cmdio.UsageError(flag+" is not a valid http:// or https:// address.", form)
 	case u.User != nil, strings.ContainsAny(value, "?#"):
-		return clierror.Usage(flag+" has a user name, a password, a query or a fragment.", "Leave it out, because users see this address. To log in to ntfy: --push-token @FILE")
+		return cmdio.UsageError(flag+" has a user name, a password, a query or a fragment.", "Leave it out, because users see this address. To log in to ntfy: --push-token @FILE")
 	case strings.Trim(u.EscapedPath(), "/") != "":
-		return clierror.Usage(flag+" has a path. ntfy would take it for a topic, and publish all users' topics there.",
+		return cmdio.UsageError(flag+" has a path. ntfy would take it for a topic, and publish all users' topics there.",
 			"Leave it out. Each user gets their own topic, and ntfy cannot run under a path.")
 	}
 	return nil
@@ -57,7 +57,7 @@ func (c Config) readPushToken(r folder.Record) (string, error) {
 	}
 	token := trimValue(text)
 	if !pushTokenPattern.MatchString(token) {
-		return "", clierror.Usage(source+" must hold the push token and nothing else.",
+		return "", cmdio.UsageError(source+" must hold the push token and nothing else.",
 			"A push token is one word that begins with tk_, and @FILE names a file with one.\n"+pushToken.hint)
 	}
 	return token, nil

@@ -10,7 +10,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/transport"
 )
 
@@ -88,13 +88,13 @@ func parseSecret(text, source string) (secret SharedSecret, err error) {
 	_, statErr := os.Stat(text)
 	switch {
 	case strings.HasPrefix(text, "$(") || strings.HasPrefix(text, "${") || strings.HasPrefix(text, "`"):
-		secret.BootstrapErr = clierror.Usage(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+generateSecretHint)
+		secret.BootstrapErr = cmdio.UsageError(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+generateSecretHint)
 	case statErr == nil || (strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && cli.LooksLikePath(text)):
-		secret.BootstrapErr = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
+		secret.BootstrapErr = cmdio.UsageError(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecretLen:
-		secret.BootstrapErr = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", generateSecretHint)
+		secret.BootstrapErr = cmdio.UsageError("the secret in "+source+" is too short: it needs 32 characters.", generateSecretHint)
 	case variableNamePattern.MatchString(text), !isPlainSecret(text) && secretNamePattern.MatchString(text):
-		secret.BootstrapErr = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
+		secret.BootstrapErr = cmdio.UsageError("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is random characters or words, with nothing around it.\n"+generateSecretHint)
 		fallthrough // still derive the token, because an existing cluster may already use this secret
 	default:

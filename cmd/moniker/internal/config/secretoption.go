@@ -8,7 +8,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/plain"
 )
 
@@ -25,11 +25,11 @@ type secretKind struct {
 // check returns an error unless the flag's value has the form @FILE.
 func (k secretKind) check(flag, value string) error {
 	if !strings.HasPrefix(value, "@") || value == "@" {
-		return clierror.Usage(flag+" requires a file: "+flag+" @FILE.",
+		return cmdio.UsageError(flag+" requires a file: "+flag+" @FILE.",
 			"Every user of this machine can read command lines. The "+k.noun+" can also be in "+k.variable+".")
 	}
 	if _, err := os.Stat(cli.ExpandPath(value[1:])); err != nil && mayBeSecret(value) {
-		return clierror.Usage("the "+k.noun+" begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", k.hint)
+		return cmdio.UsageError("the "+k.noun+" begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", k.hint)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (k secretKind) read(literal, saved string) (text, source string, err error)
 		err = errors.New("it is neither UTF-8 nor UTF-16 text")
 	}
 	if err != nil {
-		return "", "", clierror.Usage(cli.Path(path)+" has no "+k.noun+": "+cli.Reason(err)+".", "A "+k.noun+" is text. "+k.hint)
+		return "", "", cmdio.UsageError(cli.Path(path)+" has no "+k.noun+": "+cli.Reason(err)+".", "A "+k.noun+" is text. "+k.hint)
 	}
 	return text, cli.Path(path), nil
 }

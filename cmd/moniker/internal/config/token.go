@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/clierror"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/plain"
 	"moniker/transport"
 )
@@ -22,8 +21,8 @@ const maxTokenFileSize = 64 << 10
 // which is @FILE or "-" for standard input. If the flag is empty, the loader uses the second argument, which comes
 // from the environment and is the token itself or @FILE. NewTokenLoader returns nil if both arguments are empty.
 func NewTokenLoader(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
-	if value == stdio.StdinPath {
-		value = "@" + stdio.StdinPath
+	if value == cmdio.StdinPath {
+		value = "@" + cmdio.StdinPath
 	}
 	path, isFile := strings.CutPrefix(cmp.Or(value, environment), "@")
 	switch {
@@ -34,12 +33,12 @@ func NewTokenLoader(value, environment string, read func(path string) ([]byte, e
 				return transport.JoinToken{}, cli.Failf("After @ comes the name of a file, and not the join token.", "cannot read the file of the join token: %s.", cli.Reason(err))
 			}
 			if err != nil {
-				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", stdio.InputName(path), cli.Reason(err))
+				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", cmdio.InputName(path), cli.Reason(err))
 			}
-			return findToken(data, stdio.InputName(path))
+			return findToken(data, cmdio.InputName(path))
 		}, nil
 	case value != "":
-		return nil, clierror.Usage("--token requires a file: --token @FILE.",
+		return nil, cmdio.UsageError("--token requires a file: --token @FILE.",
 			"Every user of this machine can read command lines. The join token can also be in MONIKER_TOKEN.")
 	case environment == "":
 		return nil, nil
@@ -85,8 +84,8 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 
 // ReadTokenFile reads a token file, or standard input if path is "-". It stops one byte past maxTokenFileSize, so
 // that findToken can detect oversized input.
-func ReadTokenFile(ctx context.Context, s stdio.Streams, path string) ([]byte, error) {
-	file, err := stdio.Open(ctx, s, cli.ExpandPath(path))
+func ReadTokenFile(ctx context.Context, s cmdio.Streams, path string) ([]byte, error) {
+	file, err := cmdio.Open(ctx, s, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err
 	}

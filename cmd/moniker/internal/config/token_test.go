@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/transport"
 )
 
@@ -62,7 +62,7 @@ func TestReadingTokenFromStdinStopsOnCancel(t *testing.T) {
 	defer silent.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if _, err := ReadTokenFile(ctx, stdio.Streams{In: in}, stdio.StdinPath); err == nil {
+	if _, err := ReadTokenFile(ctx, cmdio.Streams{In: in}, cmdio.StdinPath); err == nil {
 		t.Error("there is no error")
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"runtime"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/internal/diskspace"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/cmd/moniker/metrics"
 	"moniker/sshfront"
 )
@@ -22,7 +22,7 @@ func AddNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, releas
 func machineMetrics(dir, release string) []metrics.Metric {
 	build := gauge("moniker_build_info", "always 1; the labels show the release and Go version", 1)
 	build.Labels = map[string]string{"version": release, "goversion": runtime.Version()}
-	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the data directory; -1 if unknown", diskspace.FreeBytes(dir))}
+	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the data directory; -1 if unknown", resources.FreeDiskBytes(dir))}
 }
 
 // clusterInfoMetric returns an info metric that carries the cluster ID. The label is not named "cluster", because

@@ -14,10 +14,10 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/diskspace"
-	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/internal/resources"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 )
@@ -42,12 +42,12 @@ type Config struct {
 type Service struct {
 	config Config
 	node   *cluster.Node
-	stats  *backupdir.Stats
+	stats  *backupset.Stats
 }
 
 // New returns the backup service of a node. It starts no goroutine.
 func New(node *cluster.Node, c Config) Service {
-	return Service{config: c, node: node, stats: backupdir.NewStats(c.DataDir, c.Now)}
+	return Service{config: c, node: node, stats: backupset.NewStats(c.DataDir, c.Now)}
 }
 
 // Counts returns the Unix time of the last successful backup and the number of failed backups.
@@ -84,7 +84,7 @@ func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage ar
 
 // readArchiveCoverage verifies a backup, and returns the log ranges that its archive covers.
 func readArchiveCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
-	b, err := backup.ReadAll(stdio.NewContextReader(ctx, r), nil)
+	b, err := backup.ReadAll(cmdio.NewContextReader(ctx, r), nil)
 	return b.Coverage, err
 }
 
@@ -116,11 +116,11 @@ func (b Service) RunSchedule(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	(&backupdir.Schedule{
+	(&backupset.Schedule{
 		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
 		Sync: b.catchUp, Write: b.writeWithArchive, Read: readArchiveCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
 		CheckSpace: func() error {
-			return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
+			return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
 		},
 	}).Run(ctx)
 }

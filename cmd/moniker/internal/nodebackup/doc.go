@@ -1,5 +1,5 @@
 // Package nodebackup writes the backups of a running node, on request and on a schedule, and spools
-// uploaded backups. Package backup defines the file format, and package backupdir manages the directory of
+// uploaded backups. Package backup defines the file format, and package backupset manages the directory of
 // scheduled backups.
 //
 // Every backup is verified as `moniker restore` would verify it, which takes the memory of a second state. The archive

@@ -3,14 +3,14 @@ package nodebackup
 import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/diskspace"
+	"moniker/cmd/moniker/internal/resources"
 )
 
 // CreateSpool creates a temporary file for an uploaded backup. Writes fail once free disk space drops below the
 // amount reserved for the node.
 func (b Service) CreateSpool() (admin.Spool, error) {
 	f := b.config.DataDir
-	return newGuardedSpool(f, func() error { return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), f.Dir()) })
+	return newGuardedSpool(f, func() error { return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), f.Dir()) })
 }
 
 // newGuardedSpool creates a temporary file in the data directory. A write fails if check returns an error.

@@ -13,7 +13,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/sshfront/render"
 	"moniker/transport"
@@ -132,7 +132,7 @@ func (s Style) formatLostLines(n int) []byte {
 // formatExitError returns the log line for the error with which the process exits. It returns nil if err is nil.
 func (s Style) formatExitError(err error) []byte {
 	var e *cli.Error
-	if !errors.As(clierror.WithExitStatus(err), &e) {
+	if !errors.As(cmdio.WithExitStatus(err), &e) {
 		return nil
 	}
 	args := []any{"status", e.Exit}

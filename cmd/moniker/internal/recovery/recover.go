@@ -16,11 +16,10 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/nodekeys"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -29,14 +28,14 @@ import (
 )
 
 // RecoverCommand returns the command `moniker recover`.
-func RecoverCommand(s stdio.Streams) *cobra.Command {
+func RecoverCommand(s cmdio.Streams) *cobra.Command {
 	var dir string
 	var yes, fromCopy bool
 	cmd := cli.Command("recover", "create a new cluster from a node after losing the majority", func(cmd *cobra.Command, _ []string) error {
 		if err := config.ReadEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
 			return err
 		}
-		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, fromCopy, s))
+		return cmdio.WithExitStatus(recoverNode(cmd.Context(), dir, yes, fromCopy, s))
 	})
 	cmd.Long = "Create a new cluster of one node from all the data of a stopped node. Use it\n" +
 		"when a majority of the nodes is permanently lost, so that the rest cannot commit\n" +
@@ -58,9 +57,9 @@ func RecoverCommand(s stdio.Streams) *cobra.Command {
 	return cmd
 }
 
-func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.Streams) error {
+func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.Streams) error {
 	if dir == "" {
-		return clierror.Usage("--dir is missing.", "The data directory of the node that is left: --dir DIR")
+		return cmdio.UsageError("--dir is missing.", "The data directory of the node that is left: --dir DIR")
 	}
 	command := "recover"
 	if fromCopy {
@@ -106,7 +105,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.St
 		return err
 	}
 	stored.Archive.Add(later.Undo)
-	command = lineage.RecoverAuditText(command, r.Cluster, stored.Index, stored.Term)
+	command = backupset.RecoverAuditText(command, r.Cluster, stored.Index, stored.Term)
 	r.ArchiveOwner = archiveOwner(r)
 	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: nodekeys.ExtractHostKeys(keys), command: command, erased: later.Erased}
 	var cleared retentionCommands

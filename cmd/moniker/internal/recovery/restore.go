@@ -24,11 +24,10 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/nodekeys"
-	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/member"
@@ -37,20 +36,20 @@ import (
 )
 
 // RestoreCommand returns the command `moniker restore`.
-func RestoreCommand(s stdio.Streams) *cobra.Command {
+func RestoreCommand(s cmdio.Streams) *cobra.Command {
 	c := config.Config{Init: true}
 	var from, check string
 	cmd := cli.Command("restore", "create a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case check != "" && from != "":
-			return clierror.Usage("--check and --from exclude each other.", "--check FILE only reads a backup, and --from FILE restores it.")
+			return cmdio.UsageError("--check and --from exclude each other.", "--check FILE only reads a backup, and --from FILE restores it.")
 		case check != "":
-			return clierror.WithExitStatus(checkBackup(cmd.Context(), check, s))
+			return cmdio.WithExitStatus(checkBackup(cmd.Context(), check, s))
 		}
 		if err := config.ReadEnvironment(cmd.Flags(), "from", "check"); err != nil {
 			return err
 		}
-		return clierror.WithExitStatus(restore(cmd.Context(), c, from, s))
+		return cmdio.WithExitStatus(restore(cmd.Context(), c, from, s))
 	})
 	cmd.Long = "Create a new cluster of one node from a backup, in an empty data directory. Then\n" +
 		"start the node with `moniker serve`, and let other nodes join it. With --check,\n" +
@@ -80,15 +79,15 @@ const (
 
 // restore creates a single-node cluster from a backup. It verifies the entire backup before it commits any file to
 // the data directory.
-func restore(ctx context.Context, c config.Config, from string, s stdio.Streams) error {
+func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams) error {
 	given := c.ApplyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
 		c = withRestoreDefaults(c, host, config.Getenv("MONIKER_PEERS") != "")
 	}
 	usageErr := c.Validate()
 	if from == "" {
-		usageErr = clierror.CombineUsageErrors(usageErr,
-			clierror.Usage("--from is missing.", "To create a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+		usageErr = cmdio.CombineUsageErrors(usageErr,
+			cmdio.UsageError("--from is missing.", "To create a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
 	if usageErr != nil {
 		return usageErr
@@ -101,7 +100,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 		return err
 	}
 	input := from
-	if from == stdio.StdinPath {
+	if from == cmdio.StdinPath {
 		input = ""
 	}
 	if err := folder.CheckUser(c.Dir, "restore"+strings.TrimPrefix(config.CommandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
@@ -124,7 +123,7 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 	var cleared retentionCommands
 	if err := beginEpoch(ctx, target.dataDir, epochData{
 		record: r, state: b.State, pending: cluster.SequelOf(b.State), hostKeys: hostKeysFromHeader(b.Header), staging: target.staging, cleared: &cleared,
-		command: lineage.RestoreAuditText(b),
+		command: backupset.RestoreAuditText(b),
 	}, s.Err); err != nil {
 		return err
 	}
@@ -151,7 +150,7 @@ type archiveRestorer struct {
 func (r *archiveRestorer) addBatch(b archival.Batch) error {
 	if r.buffered.Len() > 0 {
 		if err := r.flush(archival.Coverage{}); err != nil {
-			return clierror.WithExitStatus(err)
+			return cmdio.WithExitStatus(err)
 		}
 	}
 	r.buffered = b
@@ -257,17 +256,17 @@ func withRestoreDefaults(c config.Config, host string, withPeers bool) config.Co
 
 // readBackup reads and verifies an entire backup. It passes each batch of the archive to the put callback, which may
 // be nil. An error that the callback returns must be a *cli.Error.
-func readBackup(ctx context.Context, from string, s stdio.Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
-	file, err := stdio.Open(ctx, s, from)
+func readBackup(ctx context.Context, from string, s cmdio.Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
+	file, err := cmdio.Open(ctx, s, from)
 	if err != nil {
 		hint := ""
 		if errors.Is(err, fs.ErrPermission) {
 			hint = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
 		}
-		return b, cli.Failf(hint, "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
+		return b, cli.Failf(hint, "cannot read %s: %s.", cmdio.InputName(from), cli.Reason(err))
 	}
 	defer file.Close()
-	in := stdio.NewContextReader(ctx, file)
+	in := cmdio.NewContextReader(ctx, file)
 	stop := cli.ProgressContext(ctx, s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.FormatSize(in.Count())) })
 	b, err = backup.ReadAll(in, put)
 	stop()
@@ -277,12 +276,12 @@ func readBackup(ctx context.Context, from string, s stdio.Streams, put func(arch
 	case errors.As(err, new(*cli.Error)):
 		return b, err
 	case errors.As(err, new(backup.NewerError)):
-		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", stdio.InputName(from), safe.Line(err.Error()))
+		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", cmdio.InputName(from), safe.Line(err.Error()))
 	case err != nil:
-		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", stdio.InputName(from), cli.Reason(err))
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", cmdio.InputName(from), cli.Reason(err))
 	}
 	if _, err := nodekeys.ParseHostKeys(hostKeysFromHeader(b.Header)); err != nil {
-		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", stdio.InputName(from), err)
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", cmdio.InputName(from), err)
 	}
 	return b, nil
 }
@@ -292,7 +291,7 @@ func hostKeysFromHeader(h backup.Header) cluster.HostKeys {
 }
 
 // checkBackup verifies a backup without restoring it, and prints a summary of its contents.
-func checkBackup(ctx context.Context, from string, s stdio.Streams) error {
+func checkBackup(ctx context.Context, from string, s cmdio.Streams) error {
 	b, err := readBackup(ctx, from, s, nil)
 	if err != nil {
 		return err

@@ -1,2 +1,0 @@
-// Package diskspace measures the disks that hold a node's data.
-package diskspace

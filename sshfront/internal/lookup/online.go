@@ -1,0 +1,67 @@
+package lookup
+
+import (
+	"slices"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+)
+
+// View calls a function with the state, under its lock.
+type View = func(func(*fsm.State))
+
+// Name identifies a nickname that is in use.
+type Name struct {
+	Key   string
+	Owner id.Identity
+}
+
+// OnlineNames returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all nicknames.
+func OnlineNames(view View, filter func(*fsm.State, Name) bool) (all []Name) {
+	for group := range lease.Groups {
+		view(func(st *fsm.State) {
+			for _, s := range st.Lease().SessionsIn(group) {
+				if n := (Name{s.Nick, s.Identity}); (filter == nil || filter(st, n)) && countsAsConnected(st, s) {
+					all = append(all, n)
+				}
+			}
+		})
+	}
+	slices.SortFunc(all, func(a, b Name) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(all, func(a, b Name) bool { return a.Key == b.Key })
+}
+
+// CountOnlineByRoom returns how many members of each room are connected.
+func CountOnlineByRoom(view View) map[string]int {
+	counts, seen := map[string]int{}, map[id.Identity]bool{}
+	for group := range lease.Groups {
+		view(func(st *fsm.State) {
+			for _, s := range st.Lease().SessionsIn(group) {
+				if !seen[s.Identity] && countsAsConnected(st, s) {
+					seen[s.Identity] = true
+					for _, room := range st.Rooms().Of(s.Identity) {
+						counts[room]++
+					}
+				}
+			}
+		})
+	}
+	return counts
+}
+
+func countsAsConnected(st *fsm.State, s lease.Session) bool {
+	return len(st.Lease().Connections([]id.Session{s.ID})) > 0
+}
+
+// Connected reports whether a user is connected at a terminal, through `ssh -T` or as a bot. An exec command such as
+// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not make the user count as connected. The
+// state distinguishes exec commands from feature level 3 on. All texts and lists use this definition of connected.
+func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(who) }
+
+// InUse reports whether the owner of a nickname is connected under that nickname.
+func InUse(st *fsm.State, n lease.Name) bool { return len(st.Lease().Connections(n.Sessions)) > 0 }
+
+// IsLockedOut reports whether a user is offline and the allowlist rejects all their keys.
+func IsLockedOut(st *fsm.State, who id.Identity) bool { return st.Unlisted(who) && !Connected(st, who) }
