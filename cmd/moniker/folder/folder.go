@@ -22,6 +22,7 @@ import (
 
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/atomicfile"
 )
 
 // Files that other processes may read while the data directory is open.
@@ -185,7 +186,7 @@ func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 func (f *Folder) Read(name string) (data []byte, ok bool, err error) { return readFile(f.Path(name)) }
 
 // tempPrefix is the prefix of temporary files.
-const tempPrefix = ".new-"
+const tempPrefix = atomicfile.TempMark
 
 // maxFileBytes limits how much of a file is read into memory. Valid files are much smaller.
 const maxFileBytes = 1 << 20
@@ -211,37 +212,10 @@ func readFile(path string) ([]byte, bool, error) {
 
 // Write replaces a file atomically.
 func (f *Folder) Write(name string, data []byte) error {
-	if err := writeFileAtomic(f.Path(name), data); err != nil {
+	if err := atomicfile.WriteFile(f.Path(name), data); err != nil {
 		return cli.Failf(fsErrorHint(f.dir, err), "cannot write %s: %s.", cli.Path(f.Path(name)), fsErrorText(err))
 	}
 	return nil
-}
-
-func writeFileAtomic(path string, data []byte) (err error) {
-	dir := filepath.Dir(path)
-	temp, err := os.CreateTemp(dir, tempPrefix+"*") // created with mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			temp.Close()
-			os.Remove(temp.Name())
-		}
-	}()
-	if _, err = temp.Write(data); err != nil {
-		return err
-	}
-	if err = temp.Sync(); err != nil {
-		return err
-	}
-	if err = temp.Close(); err != nil {
-		return err
-	}
-	if err = os.Rename(temp.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(dir)
 }
 
 // Remove deletes a file if it exists.
@@ -317,7 +291,7 @@ func createDir(dir string) error {
 		return err
 	}
 	for _, parent := range parents {
-		_ = syncDir(parent) // this user may be allowed to write to the parent but not to open it
+		_ = atomicfile.SyncDir(parent) // this user may be allowed to write to the parent but not to open it
 	}
 	return nil
 }

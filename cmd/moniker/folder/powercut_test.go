@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"moniker/cmd/moniker/internal/atomicfile"
 )
 
 // A power failure can lose the files of a directory that was not synced. Each staged directory must therefore be
@@ -24,7 +26,7 @@ func TestReplacementIsSyncedBeforeOldFilesAreReplaced(t *testing.T) {
 		} else if readNodeFiles(t, f.Dir()) == "old" {
 			after = append(after, dir)
 		}
-		return syncDir(dir)
+		return atomicfile.SyncDir(dir)
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/atomicfile"
 )
 
 // Restoring a backup atomically replaces the keys, the record, the Raft log and the snapshots in a data directory.
@@ -32,7 +33,7 @@ func (f *Folder) Replacement() (*Folder, error) {
 
 // Replace atomically replaces the files of f with the files of r, which must come from Replacement. After a failure
 // or a crash, either f still has all the old files, or FinishReplacing installs all the new files.
-func (f *Folder) Replace(r *Folder) error { return f.replace(r, syncDir) }
+func (f *Folder) Replace(r *Folder) error { return f.replace(r, atomicfile.SyncDir) }
 
 // replace implements Replace. It takes syncDir as an argument so that tests can observe the syncs.
 func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
@@ -76,7 +77,7 @@ func (f *Folder) installCommittedFiles() error {
 		return err
 	}
 	f.Remove(RemovedFile) // a removal from the old cluster does not apply to the new cluster
-	return errors.Join(syncDir(f.dir), os.Remove(from), syncDir(f.dir))
+	return errors.Join(atomicfile.SyncDir(f.dir), os.Remove(from), atomicfile.SyncDir(f.dir))
 }
 
 // FinishReplacing completes an interrupted Replace. Call it at node startup, before reading the record.
@@ -109,13 +110,4 @@ func CheckEmpty(dir string) error {
 
 func (f *Folder) unusableError(err error) error {
 	return cli.Failf(fsErrorHint(f.dir, err), "%s cannot be used: %s.", cli.Path(f.dir), fsErrorText(err))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }

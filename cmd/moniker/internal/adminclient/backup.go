@@ -17,7 +17,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/backupset"
+	"moniker/cmd/moniker/internal/atomicfile"
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/socket"
 )
@@ -41,7 +41,7 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 		defer stop()
 	}
-	file, err := backupset.Create(to)
+	file, err := atomicfile.Create(to)
 	if err != nil {
 		return 0, failed(err)
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"regexp"
 	"time"
+
+	"moniker/cmd/moniker/internal/atomicfile"
 )
 
 // The file name of a scheduled backup contains its time, cluster and node, as in
@@ -11,7 +13,7 @@ import (
 // listing. Files with other names are never touched.
 const timestampLayout = "20060102T150405Z"
 
-var scheduledName = regexp.MustCompile(`^(\.?)moniker-(\d{8}T\d{6}Z)-(\w+)-([\w.-]+)\.backup(` + regexp.QuoteMeta(tempInfix) + `\d+)?$`)
+var scheduledName = regexp.MustCompile(`^(\.?)moniker-(\d{8}T\d{6}Z)-(\w+)-([\w.-]+)\.backup(` + regexp.QuoteMeta(atomicfile.TempMark) + `\d+)?$`)
 
 func fileName(made time.Time, cluster, node string) string {
 	return "moniker-" + made.UTC().Format(timestampLayout) + "-" + cluster + "-" + node + ".backup"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"moniker/cmd/moniker/internal/atomicfile"
 	"moniker/fsm/archival"
 )
 
@@ -141,12 +142,12 @@ func (s *Schedule) backUpIfDue(ctx context.Context) (wait time.Duration, err err
 		return 0, err
 	}
 	path := filepath.Join(s.Dir, fileName(s.Now(), s.Cluster, s.Node))
-	file, err := Create(path)
+	file, err := atomicfile.Create(path)
 	if err != nil {
 		return 0, err
 	}
 	defer file.Discard()
-	before, wait, err := s.checkDue(ctx, filepath.Base(file.temp.Name()))
+	before, wait, err := s.checkDue(ctx, file.TempName())
 	if wait > 0 || err != nil {
 		return wait, err
 	}

@@ -1,10 +1,9 @@
-package backupset
+package atomicfile
 
 import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
@@ -13,16 +12,6 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func fileNames(t *testing.T, dir string) (all []string) {
-	t.Helper()
-	files, err := os.ReadDir(dir)
-	must(t, err)
-	for _, f := range files {
-		all = append(all, f.Name())
-	}
-	return all
 }
 
 func TestExistingFileIsReplacedOnlyBySuccessfulCommit(t *testing.T) {
@@ -46,8 +35,9 @@ func TestExistingFileIsReplacedOnlyBySuccessfulCommit(t *testing.T) {
 		io.WriteString(f, "new")
 		err = c.end(f)
 		f.Discard()
-		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(fileNames(t, dir), []string{"backup"}) {
-			t.Errorf("%s: the file has %q, the directory has %v, and the error is %v", name, got, fileNames(t, dir), err)
+		left, _ := os.ReadDir(dir)
+		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || len(left) != 1 {
+			t.Errorf("%s: the file has %q, the directory has %v, and the error is %v", name, got, left, err)
 		}
 		if info, _ := os.Stat(path); c.want == "new" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: the mode is %v", name, info.Mode())
