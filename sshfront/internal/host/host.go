@@ -10,7 +10,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/push"
 	"moniker/sshfront/internal/scheduler"
@@ -106,11 +105,11 @@ type Host struct {
 	counts       counters
 	limiters     rateLimiters
 	wrongCodes   *rate.Limiter // node-wide limit on invalid /key add codes
-	logins       loginLocks
+	loginLocks   userLocks
 	networks     networkBanMatcher
 	logLimiter   logLimiter
 	fanout       fanout
-	archiveLocks archiveLocks
+	archiveLocks userLocks
 	pusher       *push.Pusher // nil without PushURL
 }
 
@@ -122,7 +121,6 @@ func New(c Config) *Host {
 	h.fanout.scheduler = h.Scheduler
 	h.fanout.groups = map[subscriberGroup]*subscriberSet{}
 	h.fanout.routes.view = h.View
-	h.archiveLocks.byUser = map[id.Identity]*archiveLock{}
 	h.pusher = newPusher(h.Config)
 	return h
 }

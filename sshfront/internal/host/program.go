@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"moniker/fsm"
@@ -66,8 +65,8 @@ func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identi
 	if level >= sessionPurposeLevel {
 		return seat.Take(ctx, n)
 	}
-	unlock, ok := h.logins.lock(ctx, who)
-	if !ok {
+	unlock, err := h.loginLocks.lock(ctx, who) // so that each login sees the sessions that earlier logins created
+	if err != nil {
 		return fsm.Answer{}, ErrUnsent
 	}
 	defer unlock()
@@ -79,42 +78,6 @@ func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identi
 		return fsm.TooManySessions(limit), nil
 	}
 	return seat.Take(ctx, n)
-}
-
-// loginLocks serializes the non-terminal logins of each user, so that each login sees the sessions that earlier
-// logins created.
-type loginLocks struct {
-	mu      sync.Mutex
-	running map[id.Identity]chan struct{} // closed when the login is over
-}
-
-// lock acquires the user's login lock and returns a function that releases it. It returns false if ctx ends first.
-func (l *loginLocks) lock(ctx context.Context, who id.Identity) (unlock func(), ok bool) {
-	mine := make(chan struct{})
-	for {
-		l.mu.Lock()
-		other := l.running[who]
-		if other == nil {
-			if l.running == nil {
-				l.running = map[id.Identity]chan struct{}{}
-			}
-			l.running[who] = mine
-		}
-		l.mu.Unlock()
-		if other == nil {
-			return func() {
-				l.mu.Lock()
-				defer l.mu.Unlock()
-				delete(l.running, who)
-				close(mine)
-			}, true
-		}
-		select {
-		case <-other:
-		case <-ctx.Done():
-			return nil, false
-		}
-	}
 }
 
 // Check returns an *End if the session of an exec command or bot has ended permanently. It also updates the
