@@ -208,14 +208,12 @@ func overdueRenewalAge(st *fsm.State, inc lease.Incarnation, slack id.Duration) 
 // whoisInfo holds the data that /whois shows for a nickname.
 type whoisInfo struct {
 	lease.Status
+	person      record.Person // the facts that programs get too
 	now         id.Time
 	holdPeriods lease.Keep
 	present     bool
-	noAccess    bool
-	key         id.Fingerprint
 	leftAt      id.Wall       // when the owner disconnected; zero if unknown
 	sessions    []sessionInfo // the newest first
-	rooms       []string
 	profile     profile.Row
 	away        ops.Absence
 	isAway      bool
@@ -224,7 +222,6 @@ type whoisInfo struct {
 	muted       bool    // the owner is muted, so their status texts are hidden from the caller
 	keyCount    int     // number of keys that the owner has
 	bot         bot.Bot
-	isBot       bool
 }
 
 // sessionInfo describes one session in the output of /whois.
@@ -260,6 +257,7 @@ func Describe(c Call, owned lease.Status) string {
 // loadFromState fills in n from the state.
 func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	asker := c.Who
+	n.person = record.OfPerson(st, n.Status, asker)
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
@@ -271,15 +269,8 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 		p, _ := st.People().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
 		n.leftAt = p.Wall
 	}
-	n.noAccess = lookup.IsLockedOut(st, n.Owner)
-	n.key = lookup.DisplayKey(st, n.Owner)
 	n.keyCount = len(st.Keys().Of(n.Owner))
-	n.bot, n.isBot = st.Bots().Get(n.Owner)
-	for _, name := range st.Rooms().Of(n.Owner) {
-		if st.Sees(name, asker) {
-			n.rooms = append(n.rooms, name)
-		}
-	}
+	n.bot, _ = st.Bots().Get(n.Owner)
 	for _, sid := range st.Lease().Connections(n.Live) {
 		row, _ := st.Lease().Session(sid)
 		inc, _ := st.Lease().Incarnation(sid.Incarnation)
@@ -295,7 +286,7 @@ func (n *whoisInfo) format(c Call) string {
 			rows = append(rows, wrapItems(c.Width, whoisIndent, label, render.Words(text), " "))
 		}
 	}
-	if n.isBot {
+	if n.person.Bot {
 		words(c.Lang.Text("  bot     "), n.botText(c))
 	}
 	if !n.muted {
@@ -308,8 +299,8 @@ func (n *whoisInfo) format(c Call) string {
 	if len(n.sessions) > 0 {
 		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  here    "), n.sessionTexts(c), c.Lang.Text("; ")))
 	}
-	if len(n.rooms) > 0 {
-		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.rooms), c.listSeparator()))
+	if len(n.person.Rooms) > 0 {
+		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.person.Rooms), c.listSeparator()))
 	}
 	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), wrapItems(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
 	expiry := n.leaseText(c)
@@ -337,7 +328,7 @@ func (n *whoisInfo) botText(c Call) string {
 // presenceText describes whether the owner is connected, away or offline.
 func (n *whoisInfo) presenceText(c Call) string {
 	switch {
-	case n.noAccess:
+	case n.person.NoAccess:
 		return c.Lang.Text("has no access to this server")
 	case !n.present && n.leftAt == 0:
 		return c.Lang.Text("not connected")
@@ -370,9 +361,8 @@ func (n *whoisInfo) sessionTexts(c Call) (all []string) {
 // addLocalTime appends the owner's local time to text if their time zone is set. The time goes on the last line if it
 // fits, and otherwise on a new line.
 func (n *whoisInfo) addLocalTime(c Call, text string) string {
-	name, set := n.profile.Own(profile.Zone)
-	z, err := zone.Location(name)
-	if !set || err != nil {
+	z, err := zone.Location(n.person.Zone)
+	if n.person.Zone == "" || err != nil {
 		return text
 	}
 	local := c.Lang.Text("local time %s", fsmtime.ToTime(n.clock).In(z).Format("15:04"))
@@ -389,9 +379,9 @@ func (n *whoisInfo) keyText(c Call) []string {
 		return render.Words(c.Lang.Text("none: a guest"))
 	}
 	if n.keyCount > 1 {
-		return []string{string(n.key), c.Lang.Text("one of %s", texts.FormatCount(n.keyCount))}
+		return []string{string(n.person.Key), c.Lang.Text("one of %s", texts.FormatCount(n.keyCount))}
 	}
-	return []string{string(n.key)}
+	return []string{string(n.person.Key)}
 }
 
 // leaseText describes when the nickname expires.
