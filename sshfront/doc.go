@@ -1,6 +1,77 @@
 // Package sshfront is the SSH front end: it authenticates users by their keys and runs their
 // sessions and commands.
 //
+// # The way of a line
+//
+// The packages follow in the order in which a line meets them. Start reading at session, internal/ops and
+// internal/host.
+//
+// The user connects, and claims a nickname:
+//
+//	internal/proxy        reads the client's address from a load balancer
+//	gate                  admits the connection
+//	internal/budget       limits its memory
+//	pubkey                decides which keys can log in
+//	internal/authority    decides whom a certificate logs in as
+//	nick                  checks the nickname, and detects look-alikes
+//	keycode               has the codes that add another device
+//
+// Keystrokes become a line:
+//
+//	session               runs one terminal or pipe, and drives the steps below
+//	line                  edits the line
+//	internal/queue        holds it, with its audience, until the cluster accepts it
+//
+// Or a program sends the line:
+//
+//	internal/exec         runs `ssh host COMMAND`
+//	bot                   serves the moniker-json protocol
+//	charset               converts piped text to UTF-8
+//	plain                 reduces it to what a terminal would show
+//	internal/packer       splits piped or pasted text into messages
+//
+// The line becomes a command for the cluster:
+//
+//	chat                  runs the slash commands
+//	internal/words        splits their arguments
+//	amount                parses durations, sizes and numbers
+//	when                  parses points in time
+//	internal/zone         parses time zones
+//	internal/lookup       finds the owner of a nickname, and the connected users
+//	safe                  removes what other users must not be shown
+//	internal/ops          builds the command for all interfaces, with the Audience and Consent invariants
+//	internal/host         applies the rules of access and the rate limit, and proposes the command
+//
+// The cluster commits the command. On every node, internal/host wakes the sessions that its event concerns, and the
+// line reaches the other screens:
+//
+//	internal/scheduler    decides when each session runs
+//	internal/timeline     turns events into lines
+//	internal/mention      decides whom a message addresses
+//	internal/texts        words refusals and notices
+//	lang                  translates them
+//	fsmtime               converts the state's times
+//	markup                parses the author's formatting
+//	render                wraps and colours the line
+//	internal/screen       draws it above the prompt
+//	internal/reading      decides when it counts as read
+//	record                turns the event into JSON for scripts and bots
+//
+// A user who was not there gets the line later:
+//
+//	internal/push         sends unread mentions to a phone
+//	internal/chathistory  reads messages from memory and the archive
+//	internal/search       finds old messages
+//	export                writes a room or a user as JSON lines
+//	resume                moves the terminal of moniker chat to another node
+//	internal/reconnect    orders the nodes that a client tries
+//
+// # Packages for other programs
+//
+// Write a bot in Go with [moniker/sshfront/bot/client], starting from bot/examples. [moniker/sshfront/record] defines
+// the JSON that scripts and bots receive. The other packages outside internal are parts of the moniker program. Their
+// exported names stay compatible, but they are not designed as libraries.
+//
 // # Guarantees
 //
 //   - A user is identified by the key that authenticated, never by a key that was merely offered.
@@ -34,10 +105,11 @@
 // they have not seen. The screen counts rows to know whether a key was pressed while such a message was visible.
 // After a resize or a failover it cannot know, so it repeats the message.
 //
-// # Layout
+// # Files
 //
 //	server.go     accepts connections that package gate admits; refuse.go refuses the others
-//	handshake.go  authenticates clients; keychoice.go selects one of a client's keys
+//	config.go     configures a Server; counts.go has its metrics
+//	handshake.go  authenticates clients; keychoice.go selects a key, and credential.go says what it counts as
 //	conn.go       serves one connection
 //	memory.go     charges channels to the memory budget, and evicts them if a client exceeds it
 //	pipe.go       reads a command's piped input; keyboard.go reads its terminal input
@@ -48,37 +120,13 @@
 //	hostkeys.go   offers a new host key to clients, and tracks which of them learn it
 //	bans.go       ends sessions when a network is banned
 //
-// The subpackages are:
+// # Tests
 //
-//	internal/host    rules shared by all interfaces: admission, sessions, rate limit, read access
-//	session          one user at a terminal or a pipe: login and the handling of typed lines
-//	internal/exec    the commands without a terminal
-//	bot              the moniker-json protocol for bots, with its Go client and examples
-//	resume           moves the terminal of moniker chat from node to node
-//	gate             admission of connections; internal/budget: their memory accounting
-//	internal/scheduler  decides when a session or a handshake may run
-//	internal/proxy   the PROXY header, in which a load balancer passes the client's address
-//	chat             the slash commands; internal/texts: refusals and notices
-//	internal/ops     operations shared by all interfaces, with the Audience and Consent invariants
-//	internal/search  finds old messages, for /search and `ssh host search`
-//	internal/chathistory  reads history from memory and the archive; internal/mention: finds mentions
-//	internal/push    sends unread mentions to an ntfy server
-//	internal/lookup  finds the owner of a nickname
-//	internal/reconnect  the order in which a client tries nodes
-//	lang             translations; fsmtime: converts the state's times; internal/zone: time zones
-//	line             the line editor; internal/queue: unsent lines and their audiences
-//	internal/screen  draws the screen; internal/timeline: turns events into lines; internal/reading: decides what is read
-//	record           messages, events, rooms and users as JSON, for programs
-//	export           exports a room or a user as JSON lines
-//	render           text, tables and colours on a terminal; markup: parses users' formatting
-//	nick             detects lookalike nicknames; keycode: codes for adding another device
-//	pubkey           parses users' public keys and decides which of them can log in; internal/authority: certificates
-//	internal/words   splits command lines, for both kinds of command
-//	amount           human-readable durations, sizes, numbers and on/off; when: points in time
-//	internal/packer  splits piped or pasted text into messages
-//	plain            reduces program output to what a terminal would show; charset: its encoding
-//	safe             sanitizes text before it is shown to other users
+// Most files in this directory are tests. They cover connections, resume, host and search through a server, and check
+// every rule on every interface. Other tests live in or below the package that they test. They share these packages:
 //
-// Tests live in or below the package that they test, and use internal/fronttest and internal/fakecluster. The tests of
-// this package cover connections, resume, host and search through a server, and check every rule on every interface.
+//	internal/fronttest    runs a real SSH server, and simulates its clients
+//	internal/fakecluster  has two nodes on one real state machine, without Raft
+//	internal/testkey      has the SSH keys
+//	fake                  has further test doubles
 package sshfront
