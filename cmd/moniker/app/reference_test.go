@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/admin"
 	"moniker/fsm/setting"
@@ -51,9 +52,31 @@ func commandRows(parent *cobra.Command) (rows []string) {
 	return rows
 }
 
+func TestReferenceListsEveryOptionOfServe(t *testing.T) {
+	serve, _, err := Tree().Find([]string{"serve"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []string
+	serve.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		meaning, _, _ := strings.Cut(f.Usage, `; "off"`) // the page explains "off" once
+		if f.Value.Type() == "duration" {
+			meaning += " (default " + f.DefValue + ")"
+		}
+		rows = append(rows, fmt.Sprintf("`--%s` | %s", f.Name, meaning))
+	})
+	referencePage().Want(t, "serve", "option | meaning", rows)
+}
+
 func TestReferenceListsEverySetting(t *testing.T) {
 	var common, capacity []string
 	for _, d := range setting.Definitions() {
+		if d.Name == setting.RetentionBytes {
+			d.Default = 0 // a new cluster sets it, and docs/upgrade.md has the default of older clusters
+		}
 		format := func(value int64) string { return setting.Format(d.Unit, value) }
 		row := fmt.Sprintf("`%s` | %s (%s–%s) | %s", d.Name, format(d.Default), format(d.Min), format(d.Max), d.Help)
 		if strings.HasPrefix(string(d.Name), "limit.") {
