@@ -38,7 +38,7 @@
 //	when                  parses points in time
 //	internal/zone         parses time zones
 //	internal/lookup       finds the owner of a nickname, and the connected users
-//	safe                  removes what other users must not be shown
+//	safe                  removes unsafe characters
 //	internal/ops          builds the command for all interfaces, with the Audience and Consent invariants
 //	internal/host         applies the rules of access and the rate limit, and proposes the command
 //
@@ -46,23 +46,26 @@
 // line reaches the other screens:
 //
 //	internal/scheduler    decides when each session runs
-//	internal/timeline     turns events into lines
+//	internal/timeline     turns events into rows of text
 //	internal/mention      decides whom a message addresses
-//	internal/texts        words refusals and notices
+//	internal/texts        formats refusals and notices
 //	lang                  translates them
 //	fsmtime               converts the state's times
 //	markup                parses the author's formatting
-//	render                wraps and colours the line
-//	internal/screen       draws it above the prompt
-//	internal/reading      decides when it counts as read
+//	render                wraps and colours the rows
+//	internal/screen       draws them above the prompt
+//	internal/reading      decides when the message counts as read
 //	record                turns the event into JSON for scripts and bots
 //
-// A user who was not there gets the line later:
+// The line is read later:
 //
 //	internal/push         sends unread mentions to a phone
 //	internal/chathistory  reads messages from memory and the archive
 //	internal/search       finds old messages
 //	export                writes a room or a user as JSON lines
+//
+// A node fails on the way:
+//
 //	resume                moves the terminal of moniker chat to another node
 //	internal/reconnect    orders the nodes that a client tries
 //

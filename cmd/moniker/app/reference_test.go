@@ -74,11 +74,12 @@ func TestReferenceListsEveryOptionOfServe(t *testing.T) {
 func TestReferenceListsEverySetting(t *testing.T) {
 	var common, capacity []string
 	for _, d := range setting.Definitions() {
-		if d.Name == setting.RetentionBytes {
-			d.Default = 0 // a new cluster sets it, and docs/upgrade.md has the default of older clusters
-		}
 		format := func(value int64) string { return setting.Format(d.Unit, value) }
-		row := fmt.Sprintf("`%s` | %s (%s–%s) | %s", d.Name, format(d.Default), format(d.Min), format(d.Max), d.Help)
+		initial := format(d.Default)
+		if d.Name == setting.RetentionBytes {
+			initial = "0, or " + initial + " if created before 0.4.0" // a new cluster sets it to 0
+		}
+		row := fmt.Sprintf("`%s` | %s (%s–%s) | %s", d.Name, initial, format(d.Min), format(d.Max), d.Help)
 		if strings.HasPrefix(string(d.Name), "limit.") {
 			capacity = append(capacity, row)
 		} else {

@@ -16,7 +16,8 @@ import (
 // begins the name with a dot, which hides the file from shell globs, and the final name.
 const TempMark = ".new-"
 
-// WriteFile replaces the file at path with data. If it succeeds, the new content survives a power cut.
+// WriteFile replaces the file at path with data, which it verifies by reading it back. If it succeeds, the new content
+// survives a power cut.
 func WriteFile(path string, data []byte) error {
 	f, err := create(path, "")
 	if err != nil {

@@ -64,7 +64,7 @@ func persistentOptions(c *Config, r *folder.Record) []persistentOption {
 		{flag: "push-token", given: &c.PushToken, saved: &r.PushToken, literal: &c.PushTokenText, check: pushToken.check, optional: true,
 			usage: "@FILE with an access token for the server of --push, or put the token itself in MONIKER_PUSH_TOKEN; \"off\" clears it"},
 		{flag: "log-format", given: &c.LogFormat, saved: &r.LogFormat, check: checkLogFormat,
-			usage: "format of the log: text or json"},
+			usage: "format of the log: text (the default) or json"},
 		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
 			usage: "lowest severity to log: debug, info (the default), warn or error"},
 		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, optional: true, path: true,
