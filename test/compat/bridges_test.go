@@ -82,14 +82,18 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	n2.join(t, server, n1, "--non-voter") // n1 must have a quorum without n2.
 	n2.AwaitReady(t)
 	clusterDriver{t, n1}.mustExec("alice", "join lobby") // Alice must be a member to read the lobby's history.
-	post := startWebhook(t, client, n2, n1)
+	webhook := startWebhook(t, client, n2, n1)
 	var irc *interactiveSession
 	if withIRC {
 		irc = startIRC(t, client, n2, n1)
 	}
 	var want []string
 	talk := func(when string) {
-		post("an alert " + when)
+		status, body, err := postAlert(webhook, "an alert "+when)
+		must(t, err)
+		if status != http.StatusOK {
+			t.Fatalf("the webhook answers %d: %s", status, body)
+		}
 		want = append(want, "an alert "+when)
 		if !withIRC {
 			return
@@ -130,21 +134,25 @@ func startBridge(t *testing.T, cmd *exec.Cmd, secretFlag string) (addr, secret s
 	return addr, strings.TrimSpace(string(data))
 }
 
-// startWebhook runs `moniker webhook`, and returns a function that posts a text to the lobby.
-func startWebhook(t *testing.T, program string, nodes ...*node) (post func(text string)) {
+// startWebhook runs `moniker webhook` for the lobby, and returns its URL.
+func startWebhook(t *testing.T, program string, nodes ...*node) (url string) {
 	t.Helper()
 	cmd := clientCommand(t, program, "webhook", "alerts", nodes)
 	cmd.Args = append(cmd.Args, "--room", "lobby", "-i", filepath.Join(cmd.Dir, ".ssh", "id_ed25519"))
 	addr, secret := startBridge(t, cmd, "--secret-file")
-	return func(text string) {
-		t.Helper()
-		answer, err := http.Post("http://"+addr+"/"+secret, "application/json", strings.NewReader(`{"text":"`+text+`"}`))
-		must(t, err)
-		answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			t.Fatalf("the webhook answers %s", answer.Status)
-		}
+	return "http://" + addr + "/" + secret
+}
+
+// postAlert posts a text to a webhook, and returns the response.
+func postAlert(url, text string) (status int, body string, err error) {
+	client := http.Client{Timeout: waitTimeout}
+	answer, err := client.Post(url, "application/json", strings.NewReader(`{"text":"`+text+`"}`))
+	if err != nil {
+		return 0, "", err
 	}
+	defer answer.Body.Close()
+	data, err := io.ReadAll(answer.Body)
+	return answer.StatusCode, string(data), err
 }
 
 // startIRC runs `moniker irc` for carol, and returns an IRC connection that is in the lobby.

@@ -47,8 +47,9 @@
 // releases and the current code. The tests in drafts_test.go carry unsent text from one version to the other.
 //
 // TestBurstsOfFaultsDoNotBreakRollingUpgrade and TestBurstsOfFaultsDoNotBreakAdminUpgrade upgrade a cluster while
-// nodes are killed, suspended, demoted and made leader. The flags -rounds and -seed run them on more clusters, and
-// -artifacts keeps the data directories.
+// nodes are killed, suspended, demoted and made leader. TestJobsOfReleasesSurviveUpgradeDuringBursts also runs the
+// scripts and jobs from each release's manual meanwhile. The flags -rounds and -seed run these tests on more clusters,
+// and -artifacts keeps the data directories.
 //
 // The mode determines which tests run:
 //

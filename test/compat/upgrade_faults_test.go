@@ -64,22 +64,31 @@ type upgradeTrial struct {
 	t     *testing.T
 	rng   *rand.Rand
 	nodes []*node
-	users *chatWorkload
+	users *chatWorkload // nil if the test brings its own workload, which also turns off the races
 	races nickRaces
 }
 
 // runUpgradeTrials bootstraps a cluster of the given release for each seed, calls upgrade on it, and checks the
 // result.
 func runUpgradeTrials(t *testing.T, from release, upgrade func(*upgradeTrial)) {
+	forEachSeed(t, from, func(r *upgradeTrial) {
+		r.users = startChatWorkload(r.t, r.nodes, "alice", "bob")
+		r.users.awaitProgress(r.t)
+		before := nickOwnersAndTokens(r.t, r.nodes[0])
+		upgrade(r)
+		r.check(before)
+	})
+}
+
+// forEachSeed runs test as a subtest for each seed, on a new cluster of the given release that has no users.
+func forEachSeed(t *testing.T, from release, test func(*upgradeTrial)) {
 	released := buildRelease(t, from)
 	for seed := *seedFlag; seed < *seedFlag+*roundsFlag; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			r := &upgradeTrial{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
 			t.Cleanup(r.races.running.Wait) // This cleanup runs after the nodes have exited.
 			r.bootstrap(released)
-			before := nickOwnersAndTokens(t, r.nodes[0])
-			upgrade(r)
-			r.check(before)
+			test(r)
 		})
 	}
 }
@@ -96,8 +105,6 @@ func (r *upgradeTrial) bootstrap(released string) {
 		n.join(t, released, first)
 	}
 	r.awaitVoters()
-	r.users = startChatWorkload(t, r.nodes, "alice", "bob")
-	r.users.awaitProgress(t)
 }
 
 // runDuringBurst runs a burst of faults and calls action during the first half of the burst. It then waits until the
@@ -106,7 +113,9 @@ func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 	b := &faultBurst{t: r.t, rng: r.rng, nodes: r.nodes}
 	at := r.rng.IntN(burstSteps / 2)
 	b.run(func(step int) {
-		r.races.start(r.nodes)
+		if r.users != nil {
+			r.races.start(r.nodes)
+		}
 		if step == at {
 			action(b)
 		}
@@ -118,8 +127,10 @@ func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 		n.RetryAdmin(r.t, "node", "promote", b.demotable.Name)
 	}
 	r.awaitVoters()
-	r.users.awaitProgress(r.t)
-	r.races.start(r.nodes)
+	if r.users != nil {
+		r.users.awaitProgress(r.t)
+		r.races.start(r.nodes)
+	}
 }
 
 // restartOldNodesIfLeaderless restarts the nodes that run the old release if no leader is elected. A 0.3.0 node that
