@@ -47,8 +47,12 @@ func upgradeWithJobs(r *upgradeTrial, from release) {
 		})
 		checkPhase("after the upgrade of " + r.nodes[i].Name)
 	}
-	r.runDuringBurst(func(b *faultBurst) { b.startAdminCommand("upgrade") })
+	r.runDuringBurst(func(b *faultBurst) {
+		replaceColleague()
+		b.startAdminCommand("upgrade")
+	})
 	r.nodes[0].RetryAdmin(t, "upgrade") // The faults may have prevented the first attempt.
+	checkPhase("across admin upgrade")
 	replaceColleague()
 	checkPhase("after admin upgrade")
 
