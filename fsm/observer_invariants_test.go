@@ -152,7 +152,12 @@ func (o *observer) checkFencing(who id.Identity, e turn.Event) {
 
 // checkProfileEvent checks the fencing token of a profile or presence change, and records the change. Events for idle
 // status are exempt, because they carry no token.
+// The revocation of a push topic has no session, and must repeat the preference that the user has set.
 func (o *observer) checkProfileEvent(e turn.Event) {
+	isRevocation := e.Kind == turn.ProfileChanged && e.Key == string(profile.Push) && e.Session == (id.Session{})
+	if isRevocation && e.Text == o.preferences[preferenceKey{e.Identity, e.Key}] {
+		return
+	}
 	if at := o.sessions[e.Session]; e.Kind == turn.PresenceChanged && e.Token == 0 {
 		e.Token = o.names[at.key].token
 	}
