@@ -350,6 +350,25 @@ func TestArchiveComparisonRepairsMissingAndStaleRows(t *testing.T) {
 	})
 }
 
+func TestRowsOfOneNodeReachAllNodesInOneComparison(t *testing.T) {
+	skipUnlessLong(t)
+	withArchiveFixture(t, 5, func(a *archiveFixture) {
+		last := a.post(20, "")
+		a.awaitCompleteArchives(a.Nodes...)
+		for _, n := range a.Nodes[1:] {
+			fewer, _, _ := n.memArchive().Changes(a.t.Context(), id.Event{}, archival.End(last.Index), 1<<30)
+			fewer.Rows = fewer.Rows[5:]
+			covered := n.memArchive().Coverage()
+			a.must(errors.Join(n.memArchive().Rebuild(a.t.Context()), n.memArchive().Write(fewer, covered)))
+		}
+		began := time.Now()
+		a.awaitCompleteArchives(a.Nodes...)
+		if took := time.Since(began); took > 70*time.Second {
+			a.t.Errorf("the rows took %v to spread, although nodes compare every minute", took)
+		}
+	})
+}
+
 func TestPostsBlockWhileMajorityOfArchivesLag(t *testing.T) {
 	skipUnlessLong(t)
 	withArchiveFixture(t, 3, func(a *archiveFixture) {

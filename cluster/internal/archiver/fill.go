@@ -74,7 +74,7 @@ type backfiller struct {
 	repairGen         int                         // Archiver.repairGen at the start of the round
 	salvagedFromPeer  map[id.Node]archival.Ranges // per peer, the incomplete entries whose surviving rows have already been copied from that peer
 	salvagedFromState archival.Ranges             // entries whose surviving messages were copied from the state machine
-	comparedThrough   id.Event                    // the last version compared with a peer in the current pass
+	comparedThrough   id.Event                    // the last version compared with the peers in the current pass
 }
 
 func (a *Archiver) newBackfiller() *backfiller {
