@@ -2,7 +2,6 @@ package compat
 
 import (
 	"encoding/pem"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,9 +79,8 @@ func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 // lobbyMessages returns the texts of the lobby's messages.
 func lobbyMessages(t *testing.T, n *node) (texts []string) {
 	t.Helper()
-	r := clusterDriver{t, n}.requireSuccess("history", sshExec(t, n.SSH, "alice", "history --json lobby"))
-	for line := range strings.Lines(r.Out) {
-		texts = append(texts, fmt.Sprint(parseJSON(t, []byte(line)).(map[string]any)["text"]))
+	for _, message := range readLobby(t, n, "alice") {
+		texts = append(texts, message.Text)
 	}
 	return texts
 }

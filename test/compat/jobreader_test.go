@@ -36,9 +36,9 @@ func parseMention(line string) (event, error) {
 	return event{Event: "message", ID: f[0], Room: f[3], Nick: strings.TrimSuffix(f[4], ":"), Text: f[5]}, nil
 }
 
-func readLobby(t *testing.T, n *node) (messages []event) {
+func readLobby(t *testing.T, n *node, user string) (messages []event) {
 	t.Helper()
-	for line := range strings.Lines(sshExec(t, n.SSH, "logger", "history --json lobby").Want(t, 0).Out) {
+	for line := range strings.Lines(sshExec(t, n.SSH, user, "history --json lobby").Want(t, 0).Out) {
 		e, err := parseEvent(line)
 		must(t, err)
 		messages = append(messages, e)

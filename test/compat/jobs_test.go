@@ -67,7 +67,7 @@ func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile s
 			s.installed.Store(n, n.Program)
 		}
 	}
-	first := readLobby(t, nodes[0])[0]
+	first := readLobby(t, nodes[0], "logger")[0]
 	s.tail = reader{user: "logger", command: "tail -f --json --after %s lobby", parse: parseEvent, got: []event{first}}
 	s.mentions = reader{user: "carol", command: "mentions -f --after=%s", parse: parseMention}
 	for _, r := range []*reader{&s.tail, &s.mentions} {
@@ -225,7 +225,7 @@ func (s *jobs) finish() {
 	awaitAllApplied(t, s.nodes[0])
 	var lobby []event
 	for _, n := range s.nodes {
-		lobby = readLobby(t, n)
+		lobby = readLobby(t, n, "logger")
 		lines := map[string][]string{}
 		for _, m := range lobby {
 			lines[m.Nick] = append(lines[m.Nick], strings.Split(m.Text, "\n")...) // A webhook combines queued posts.

@@ -8,10 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/cluster/archive"
-	"moniker/test/rig"
 )
 
 // repairedLine is the filler message that n1 and n3 lose to damage and then regain.
@@ -25,7 +22,7 @@ func writeTeamFile(t *testing.T, members ...string) string {
 	for _, member := range members {
 		keys := strings.Fields(member)
 		for _, key := range keys {
-			text.WriteString(keys[0] + " " + string(ssh.MarshalAuthorizedKey(rig.Key(key).PublicKey())))
+			text.WriteString(keys[0] + " " + publicKeyLine(key))
 		}
 	}
 	file := filepath.Join(t.TempDir(), "team")

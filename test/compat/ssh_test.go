@@ -15,6 +15,11 @@ import (
 // fingerprint returns the fingerprint of a test user's key.
 func fingerprint(user string) string { return ssh.FingerprintSHA256(rig.Key(user).PublicKey()) }
 
+// publicKeyLine returns a test user's key as a line of an authorized_keys file.
+func publicKeyLine(user string) string {
+	return string(ssh.MarshalAuthorizedKey(rig.Key(user).PublicKey()))
+}
+
 // guest is a user without a key.
 const guest = "visitor"
 

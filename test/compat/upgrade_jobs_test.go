@@ -6,10 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/fsm"
-	"moniker/test/rig"
 )
 
 // TestJobsOfReleasesSurviveUpgradeDuringBursts runs the scripts and jobs from a release's manual while its cluster is
@@ -84,16 +81,15 @@ func (s *staff) syncCommand() string {
 // file returns the input of the sync job. Carol has the second key "phone". Only a team file lists that key, because
 // the allowlist of 0.3.0 admits all keys of a user.
 func (s *staff) file() string {
-	publicKey := func(name string) string { return string(ssh.MarshalAuthorizedKey(rig.Key(name).PublicKey())) }
 	var file strings.Builder
 	for _, user := range s.users() {
 		if s.hasTeam {
 			file.WriteString(user + " ")
 		}
-		file.WriteString(publicKey(user))
+		file.WriteString(publicKeyLine(user))
 	}
 	if s.hasTeam {
-		file.WriteString("carol " + publicKey("phone"))
+		file.WriteString("carol " + publicKeyLine("phone"))
 	}
 	return file.String()
 }
