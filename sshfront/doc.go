@@ -125,8 +125,14 @@
 //
 // # Tests
 //
-// Most files in this directory are tests. They cover connections, resume, host and search through a server, and check
-// every rule on every interface. Other tests live in or below the package that they test. They share these packages:
+// The tests in this directory cover the SSH server: handshakes, channels, limits, hostile clients and failover. The
+// tests of another package are in or below its directory. Three suites test the whole front end:
+//
+//	internal/suite/rules     checks every rule on every interface
+//	internal/suite/typists   simulates users and webhooks under random faults
+//	internal/suite/features  covers guests, offline users, read positions, scheduling and search
+//
+// The tests share these packages:
 //
 //	internal/fronttest    runs a real SSH server, and simulates its clients
 //	internal/fakecluster  has two nodes on one real state machine, without Raft

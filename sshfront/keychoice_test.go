@@ -107,7 +107,7 @@ func TestServerSelectsAgentKeyThatIsAllowedToLogIn(t *testing.T) {
 func newCertSigner(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
-	if err := cert.SignCert(rand.Reader, testkey.Signer("the company's CA")); err != nil {
+	if err := cert.SignCert(rand.Reader, fronttest.CompanyCA()); err != nil {
 		t.Fatal(err)
 	}
 	with, err := ssh.NewCertSigner(cert, s)
@@ -225,7 +225,7 @@ func TestSecurityKeyCanLogInWithoutBeingTouched(t *testing.T) {
 func TestServerPrefersTeamMembersKeyOverUnknownKey(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	for _, c := range teamSetupCommands("alice", "bob") {
+	for _, c := range fronttest.TeamCommands("alice", "bob") {
 		w.MustApply(w.N1.Inc, c)
 	}
 	for keys, want := range map[string]string{"alice": "alice", "k1 alice": "alice", "alice bob": "bob", "k1 alice bob": "bob"} {
@@ -243,11 +243,43 @@ func TestAllowlistedCertificateKeepsAccessAfterRenewal(t *testing.T) {
 	w.Set(setting.Allowlist, 1)
 	openTerminalWithSigner(h, "alice", day1).WaitForText("#lobby alice> ")
 	fakecluster.WaitUntil(t, "the key is listed", func() (listed bool) {
-		w.N1.View(func(st *fsm.State) { _, listed = st.Listing(aliceKey) })
+		w.N1.View(func(st *fsm.State) { _, listed = st.Listing(testkey.ID("alice").First()) })
 		return listed
 	})
 	day2, _ := newCertSigner(t, testkey.Signer("alice"))
 	for _, s := range []ssh.Signer{day1, day2} {
 		openTerminalWithSigner(h, "alice", s).WaitForText("#lobby alice> ")
+	}
+}
+
+func TestOnlyCertificateWaivesTouchOfSecurityKey(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(fronttest.CertifiedTeamCommands("alice")...)
+		point := testkey.Signer("monday").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
+		pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
+		s.Must(err)
+		untouched := noTouchSigner{testkey.Signer("monday"), pub}
+		s.Signer = fronttest.Certify(s, untouched)
+		if c, err := s.Dial(); err == nil {
+			c.Close()
+			t.Error("the key got in without a touch")
+		}
+		s.Signer = fronttest.Certify(s, untouched, func(c *ssh.Certificate) { c.Extensions = map[string]string{"no-touch-required": ""} })
+		s.RunCommand("who").AssertExited(0, "")
+	})
+}
+
+func TestServerSelectsValidCertificateInAnyOrder(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	for _, c := range fronttest.CertifiedTeamCommands("alice") {
+		w.MustApply(w.N1.Inc, c)
+	}
+	bare := testkey.Signer("monday")
+	old, renewed := fronttest.Certify(t, bare, fronttest.ExpireCertificate), fronttest.Certify(t, bare)
+	for i, order := range [][]ssh.Signer{{bare, old, renewed}, {old, bare, renewed}, {renewed, old, bare}} {
+		if got, err := logInWithSigners(h, "SSH-2.0-OpenSSH_9.2p1", "alice", order); err != nil || got != fronttest.PairKey("alice").Own() {
+			t.Errorf("order %d: the client is known as %s, %v", i, got, err)
+		}
 	}
 }

@@ -33,8 +33,8 @@
 //
 // The request "command" runs any slash command. Add a request only if programs need fields or errors that they can
 // compare. It needs an entry in kinds.go, an object in schema.json, its fields in package client, and a row in
-// fronttest.Interfaces. A request that acts in a room has its row in chatActions (sshfront/actions_test.go) instead.
-// These tests fail until all four agree:
+// fronttest.Interfaces. A request that acts in a room has its row in chatActions instead, which is in
+// sshfront/internal/suite/rules/actions_test.go. These tests fail until all four agree:
 //
-//	go test ./sshfront/bot/... ./sshfront -run 'Schema|InterfaceTable'
+//	go test ./sshfront/bot/... ./sshfront/internal/suite/rules -run 'Schema|InterfaceTable'
 package bot

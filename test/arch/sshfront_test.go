@@ -16,7 +16,7 @@ func TestFrontEndDocListsEachPackageOnce(t *testing.T) {
 	for _, row := range regexp.MustCompile(`(?m)^//\t([\w/]+)  `).FindAllStringSubmatch(string(doc), -1) {
 		listed = append(listed, row[1])
 	}
-	part := regexp.MustCompile(`^sshfront/((?:internal/)?\w+)$`)
+	part := regexp.MustCompile(`^sshfront/((?:internal/(?:suite/)?)?\w+)$`)
 	for _, f := range repoFiles(t) {
 		if m := part.FindStringSubmatch(f.pkg); m != nil && !slices.Contains(existing, m[1]) {
 			existing = append(existing, m[1])

@@ -1,5 +1,5 @@
 // Package bridgetest runs the IRC bridge and the webhook on connections that a test provides, in real or virtual
-// time. The tests of package sshfront use it to combine the bridges with the fake cluster. They cannot import the
+// time. The tests of the front end use it to combine the bridges with the fake cluster. They cannot import the
 // bridges directly, because the bridges are internal to cmd/moniker. Only tests may import this package.
 package bridgetest
 

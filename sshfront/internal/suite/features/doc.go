@@ -1,0 +1,13 @@
+// Package features tests features that span several packages of the front end, through an SSH server:
+//
+//	guests_test.go         users without a key
+//	newcomers_test.go      habits from IRC and from other terminals, and reserved nicknames
+//	offline_user_test.go   messages to users who are offline
+//	read_position_test.go  when read positions advance, and how they reach other sessions
+//	scheduling_test.go     which work waits for the scheduler
+//	search_test.go         /search and the search command
+//
+// The tests are fixed scenarios and use no seeds. Repeat them to look for a failure that depends on timing:
+//
+//	go test ./sshfront/internal/suite/features -race -cpu 1 -count 20
+package features

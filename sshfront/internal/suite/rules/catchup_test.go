@@ -1,0 +1,126 @@
+package rules
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
+)
+
+// Programs take exit status 1 as final and drop what they have queued, but retry after status 3. These rules check
+// that a node never gives a final refusal because of an old state.
+
+var getsExitStatusFromNode = withoutAbilities(fronttest.FailsOver|fronttest.IsBridge, 0)
+
+func checkStartingNodeRefusesNoKey(s *fronttest.Fixture) {
+	s.Starting.Store(true)
+	checkUnlistedKeyMayRetry(s)
+}
+
+func checkCutOffNodeRefusesNoKey(s *fronttest.Fixture) {
+	s.SetQuorum(false)
+	checkUnlistedKeyMayRetry(s)
+}
+
+func checkUnlistedKeyMayRetry(s *fronttest.Fixture) {
+	s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1))
+	v := s.TryOpen("ops")
+	s.Wait(s.Srv.Limits.Commit)
+	v.AssertExited(3, "cannot check your key")
+	v.AssertNotShown("allowlist", "2202")
+}
+
+// connectWhileStarting connects to a starting node that lacks a change, and then lets the node catch up.
+func connectWhileStarting(s *fronttest.Fixture, change fsm.Command) *fronttest.Client {
+	s.Starting.Store(true)
+	s.Cluster.FallBehind()
+	s.ApplyAdmin(change)
+	v := s.TryOpen("ops")
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
+	s.Starting.Store(false)
+	s.WaitIdle()
+	return v
+}
+
+func checkSecondKeyWaitsForStartingNode(s *fronttest.Fixture) {
+	s.User = "carol"
+	v := connectWhileStarting(s, fsm.AssignKey{Who: testkey.ID("carol"), Key: aliceKey})
+	v.AssertNotShown("another user", "This key now logs in")
+	if !s.Interface.HasAbilities(fronttest.StaysOpen) {
+		v.AssertExited(0, "")
+		return
+	}
+	v.AssertRunning()
+	if all := s.Sessions(); s.Interface.HasAbilities(fronttest.HasSession) && (len(all) != 1 || all[0].Identity != testkey.ID("carol")) {
+		s.Errorf("the sessions are %+v: %s", all, v.Text())
+	}
+}
+
+func checkKeyChosenByOldStateIsNotRefused(s *fronttest.Fixture) {
+	s.Starting.Store(true)
+	early := s.MustDial()
+	s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1))
+	s.Starting.Store(false)
+	v := s.Start(s.Interface, early, "ops")
+	s.WaitIdle()
+	v.AssertExited(3, "Connect again")
+	s.TryOpen("ops").AssertExited(1, allowlistOn.reason)
+	if _, err := early.NewSession(); err == nil {
+		s.Error("the connection stays open, so a client that shares it never connects again")
+	}
+}
+
+func connectGuestWhileStarting(s *fronttest.Fixture, guests int64) *fronttest.Client {
+	s.Interface, s.Guest, s.User = fronttest.InterfaceByName("terminal"), true, "visitor"
+	return connectWhileStarting(s, fronttest.SettingCommand(setting.Guests, guests))
+}
+
+func TestStartingNodeAdmitsGuestAfterCatchingUp(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) { connectGuestWhileStarting(s, 1).AssertRunning() })
+}
+
+func TestStartingNodeRefusesGuestIfGuestsAreOff(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) { connectGuestWhileStarting(s, 0).AssertExited(1, guestsOff.reason) })
+}
+
+func TestBotMayRetryIfLaggingNodeDidNotKnowItsKey(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.Cluster.FallBehind()
+		s.ApplyAdmin(fsm.AssignKey{Who: testkey.ID("carol"), Key: aliceKey})
+		v := s.PrepareClient(fronttest.InterfaceByName("bot"), "ops")
+		s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
+		s.WaitIdle()
+		v.AssertExited(3, "Connect again")
+	})
+}
+
+func TestOperatorReachesAdminOnStartingNode(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(fsm.AddOperator{Identity: testkey.ID("alice")})
+		s.Starting.Store(true)
+		v := s.RunCommand("admin watch")
+		s.Wait(2 * s.Srv.Limits.Commit)
+		v.AssertRunning()
+	})
+}
+
+func TestQuickRetryDoesNotKeepConnectionFromStartingNodeOpen(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.Starting.Store(true)
+		early := s.MustDial()
+		s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1))
+		s.Starting.Store(false)
+		first, err := early.NewSession()
+		s.Must(err)
+		_ = first.Run("who")
+		s.Wait(time.Millisecond)
+		if _, err := early.NewSession(); err == nil || !strings.Contains(err.Error(), "Connect again") {
+			s.Errorf("the retry gets %v", err)
+		}
+	})
+}

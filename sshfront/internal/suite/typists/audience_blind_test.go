@@ -1,0 +1,51 @@
+package typists
+
+import (
+	"strings"
+	"time"
+)
+
+// writeBlind enters two to four lines without looking at the screen, often after a switch that names its place. All
+// lines are meant for the place that the typist asked for or last saw.
+func (p *typist) writeBlind() {
+	d := p.d
+	looked := time.Now()
+	how, intended := "blind text", p.promptAudience()
+	switch n := d.rand.IntN(100); {
+	case len(intended.places) == 0:
+		return
+	case n < 40:
+		typo := p.chooseName() + "q"
+		how, intended = "blind text after a failed switch", audience{}
+		p.typeText(oneOf(d, "/query "+typo, "/q "+typo, "/join #a!b", "/join "+closedRoom, "/win 2") + "\r")
+		p.pauseBlind(2000)
+	case n < 70 && !p.hasLeftDraft:
+		command := oneOf(d, "/join", "/query")
+		how, intended = "blind text after "+command, p.typeSwitch(command)
+		p.typeText("\r")
+		p.pauseBlind(2000)
+	}
+	for range 2 + d.rand.IntN(3) {
+		intended.certain = intended.certain && p.isUndisturbedSince(looked) // a doubt lasts until the typist looks
+		intended.private = intended.private && d.opened.IsZero()            // opening a room starts no doubt
+		x, words := d.newMarkedText(p.actor, how, 2, intended)
+		p.appendTrace("begins a blind text for %s", d.formatPlaces(intended.places...))
+		p.pending = append(p.pending, x)
+		p.typeText(strings.Join(words, " "))
+		p.submitText(x)
+		p.pauseBlind(800)
+	}
+}
+
+// pauseBlind pauses for less than maxMS milliseconds. The pause ends early if ssh has lost its node, so that the
+// next line begins before the next login. A new session could not know that its first input, typed at its own prompt,
+// is meant for another place.
+func (p *typist) pauseBlind(maxMS int) {
+	const stepMS = 100
+	for range p.d.rand.IntN(maxMS / stepMS) {
+		if p.clientKind == plainSSH && p.d.currentConn(p.actor).conn == nil {
+			return
+		}
+		p.d.pause(stepMS, stepMS)
+	}
+}
