@@ -30,13 +30,13 @@ func TestLevel4ReplayHashIsStable(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum, seen := sha256.New(), map[kindAndCode]bool{}
-	scripted := newLevel4Workload(t, 0, sum, seen)
+	scripted := newLevel4Workload(t, 4, 0, sum, seen)
 	scripted.bootstrap(4)
 	scripted.applyRareCases()
 	scripted.overflowAuditLog()
 	fmt.Fprintln(sum, scripted.s.Check().Hash, scripted.s.Digest())
 	for seed := range uint64(24) {
-		w := newLevel4Workload(t, seed, sum, seen)
+		w := newLevel4Workload(t, 4, seed, sum, seen)
 		w.bootstrap(1 + seed%4)
 		for i := range uint64(800) {
 			if i == seed*12 {
@@ -45,18 +45,14 @@ func TestLevel4ReplayHashIsStable(t *testing.T) {
 			if i%200 == 100 && seed%3 == 0 {
 				w.floodHistory()
 			}
-			w.applyRandomEntry()
+			w.applyRandomEntry(w.randomCommand)
 		}
 		if err := w.s.Invariants(); err != nil || w.s.Level() != 4 {
 			t.Fatalf("seed %d: level %d: %v", seed, w.s.Level(), err)
 		}
 		fmt.Fprintln(sum, w.s.Check().Hash, w.s.Digest())
 	}
-	for _, want := range requiredLevel4Answers() {
-		if empty, _ := want.kind.spec(); !seen[want] {
-			t.Errorf("no log has a %T that is answered with %v at level 4", empty, want.code)
-		}
-	}
+	wantAnswersSeen(t, 4, seen, level4Refusals())
 	if got := hex.EncodeToString(sum.Sum(nil)); got != hashOfLevel4 {
 		t.Errorf("the hash is %s, in release 0.4.0 it was %s: a change to what an entry does needs a newer level", got, hashOfLevel4)
 	}
@@ -68,34 +64,45 @@ type kindAndCode struct {
 	code Code
 }
 
-// requiredLevel4Answers returns the answers that the logs must contain.
-func requiredLevel4Answers() []kindAndCode {
-	all := []kindAndCode{
+// level4Refusals returns the refusals that level 4 added.
+func level4Refusals() []kindAndCode {
+	return []kindAndCode{
 		{KindKeepName, OfTeam}, {KindGiveUp, OfTeam}, {KindSetKept, OfTeam}, {KindFreeName, OfTeam}, {KindRenameName, OfTeam},
 		{KindAddKey, OfTeam}, {KindAssignKey, OfTeam}, {KindJoinTeam, Taken}, {KindLeaveTeam, NotThere},
 		{KindAllow, KeyDenied}, {KindAllow, TooMany}, {KindDisallow, NotThere}, {KindDisallowKey, NotThere},
 		{KindAttach, NotAllowed}, {KindOpenCode, NotAllowed}, {KindForgetSelf, NoForget},
 	}
+}
+
+// wantAnswersSeen checks that the logs of a level contain these refusals, and an accepted command of every kind.
+func wantAnswersSeen(t *testing.T, level uint64, seen map[kindAndCode]bool, refusals []kindAndCode) {
+	t.Helper()
+	required := refusals
 	for kind := KindLeaderStart; kind < kindEnd; kind++ {
-		if kind.Level() <= 4 {
-			all = append(all, kindAndCode{kind, OK})
+		if kind.Level() <= level {
+			required = append(required, kindAndCode{kind, OK})
 		}
 	}
-	return all
+	for _, want := range required {
+		if empty, _ := want.kind.spec(); !seen[want] {
+			t.Errorf("no log has a %T that is answered with %v at level %d", empty, want.code, level)
+		}
+	}
 }
 
 // level4Workload generates and applies a pseudo-random level 4 log. It extends level3Workload with a team and an
 // allowlist that changes often. Its logs must never change, so it uses only the generators of the frozen levels.
 type level4Workload struct {
 	*level3Workload
-	seen map[kindAndCode]bool // the answers at level 4
+	level uint64               // the highest level that the nodes support: 4, or more if a later workload extends this one
+	seen  map[kindAndCode]bool // the answers at that level
 }
 
-func newLevel4Workload(t *testing.T, seed uint64, sum hash.Hash, seen map[kindAndCode]bool) *level4Workload {
+func newLevel4Workload(t *testing.T, level, seed uint64, sum hash.Hash, seen map[kindAndCode]bool) *level4Workload {
 	empty := &harness{t: t, s: New(), term: 1, next: map[id.Incarnation]uint64{}}
-	level1 := &level1Workload{harness: empty, rand: rand.New(rand.NewPCG(seed, 4))}
+	level1 := &level1Workload{harness: empty, rand: rand.New(rand.NewPCG(seed, level))}
 	level2 := &level2Workload{level1Workload: level1, accepted: map[Kind]bool{}}
-	return &level4Workload{&level3Workload{level2Workload: level2, sum: sum}, seen}
+	return &level4Workload{&level3Workload{level2Workload: level2, sum: sum}, level, seen}
 }
 
 // bootstrap creates a cluster of two nodes at the given feature level.
@@ -103,14 +110,14 @@ func (w *level4Workload) bootstrap(level uint64) {
 	w.apply(Found{"c1", nodeA, "n1", "a:1", "a:2", level})
 	w.restartNode()
 	w.apply(MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour}, AddMember{"t", nodeB, "n2", "b:1", "b:2"})
-	w.apply(Register{Node: nodeB, Incarnation: incB, Version: 4}, SetSetting{setting.Guests, 1, ""})
+	w.apply(Register{Node: nodeB, Incarnation: incB, Version: w.level}, SetSetting{setting.Guests, 1, ""})
 }
 
 // apply applies an entry with these commands. It hashes the archive changes and the size of the user data, because
 // the rolling hash covers neither.
 func (w *level4Workload) apply(commands ...Command) {
 	out, archived := w.applyAndArchive(commands)
-	if w.s.Level() == 4 {
+	if w.s.Level() == w.level {
 		for i, a := range out.Answers {
 			w.seen[kindAndCode{commands[i].Kind(), a.Code}] = true
 		}
@@ -124,7 +131,7 @@ func (w *level4Workload) apply(commands ...Command) {
 func (w *level4Workload) restartNode() {
 	m, _ := w.s.Members().Member(nodeA)
 	w.inc = m.Incarnation + 1
-	w.apply(Register{Node: nodeA, Incarnation: w.inc, Replaces: m.Incarnation, Version: 4})
+	w.apply(Register{Node: nodeA, Incarnation: w.inc, Replaces: m.Incarnation, Version: w.level})
 }
 
 // overflowAuditLog lets more users erase themselves than the audit log keeps.
@@ -167,7 +174,8 @@ func (w *level4Workload) logIn(who id.Identity) (id.Session, id.Token) {
 	return s, w.s.Lease().Name(string(who)).Token
 }
 
-func (w *level4Workload) applyRandomEntry() {
+// applyRandomEntry applies an entry with a few commands from the generator.
+func (w *level4Workload) applyRandomEntry(generate func() Command) {
 	w.advanceTime(id.Duration(w.rand.IntN(3)) * id.Second)
 	if w.oneIn(60) {
 		w.advanceTime(oneOf(w.level2Workload, 11*id.Second, 20*id.Minute, 20*id.Minute, 8*id.Day, 91*id.Day))
@@ -178,7 +186,7 @@ func (w *level4Workload) applyRandomEntry() {
 	}
 	var commands []Command
 	for range 1 + w.rand.IntN(6) {
-		if command := w.randomCommand(); w.mayPropose(command) {
+		if command := generate(); w.mayPropose(command) {
 			commands = append(commands, command)
 		}
 	}
@@ -191,11 +199,11 @@ func (w *level4Workload) applyRandomEntry() {
 	}
 }
 
-// mayPropose reports whether a command is valid at the current feature level. It rejects new members below level 4,
-// because a node that never starts would block the upgrade.
+// mayPropose reports whether a command is valid at the current feature level. It rejects new members before the
+// last upgrade, because a node that never starts would block it.
 func (w *level4Workload) mayPropose(c Command) bool {
 	if c.Kind() == KindAddMember || c.Kind() == KindAdmitMember {
-		return w.s.Level() == 4
+		return w.s.Level() == w.level
 	}
 	_, newer := RefuseNewer(c, w.s.Level())
 	return !newer
