@@ -53,26 +53,30 @@
 // # Changing the state machine
 //
 // No code change, not even a bug fix, may alter the answers, events or rows that a stored entry produces. Nodes
-// replay stored entries when they start, and compare a hash of the results with each other. The golden files in
-// testdata pin the current encoding. A change to a line of a frozen level breaks existing clusters. A new command or
-// section adds a line, so update the files after adding one:
-//
-//	go test ./fsm -run BytesAreStable -update
+// replay stored entries when they start, and compare a hash of the results with each other.
 //
 // To allow changes, the state has a feature level (level.go), which an operator raises when all nodes run a release
 // that supports it. Every change to the effect of an entry must be conditional on State.Level: new commands, fields,
-// settings, defaults, bounds, refusals, events and bug fixes. A release freezes its level, and the first such change
-// after a release increments Newest.
+// settings, defaults, bounds, refusals, events and bug fixes. The levels of all releases are frozen. A change belongs
+// to the level after frozenLevel (frozen_test.go), and takes these steps:
 //
-// Levels 1 to 4 are frozen, so every change to the effect of an entry belongs to level 5. Each frozen level has a test
-// that replays long logs and compares a hash of the results, such as level4_hash_test.go.
+//  1. If Newest equals frozenLevel, increment it. Add a row to the table of levels in docs/upgrade.md.
+//  2. Make the change as described below, and list it in the comment on Newest and in the changelog.
+//  3. Run .ci/run update. It records the change in the golden files in testdata, and refuses to alter a line of a
+//     frozen level.
+//  4. Run go test ./fsm/..., which also replays long logs of each frozen level and compares a hash of the results.
 //
 // To add a command, write its type with the methods Kind, serializeFields and run in the file of its subject. In
 // command.go, add its Kind constant before kindEnd, and a row with its feature level to commandSpecs. In
 // codec_test.go, append a sample to sampleCommands, and raise the number of kinds in TestWireEnumValuesAreStable. A
 // command that a session issues on its own behalf also has a By method, and its serializeFields calls
-// serializeSessionAndToken first. A new field of an existing command comes last and is encoded with wire.Added or a
-// similar function, so that the encoding of entries without the field does not change.
+// serializeSessionAndToken first.
+//
+// To add a field to a command, encode it last, with wire.Added or a similar function, so that the encoding of entries
+// without the field does not change. Older releases cannot decode the field, so add a case to RefuseNewer, as for
+// Post.ReplyTo. Append a second sample that sets the field to sampleCommands. If the command must also succeed at a
+// lower level, its proposer leaves the field zero there, as Form.At does. It must always do so for Attach, Claim and
+// the commands that bypass streams (see Proposal), because nodes propose them without calling RefuseNewer.
 //
 // To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
 // table shows. List the table in the package's Parts under a new section. Code that stores or deletes a row must also
@@ -85,12 +89,11 @@
 // field must also write it to the journal.
 //
 // Append each new section, with its feature level, to table/journal.go. State its maximum size in
-// TestTablesFitInMemory, or 0 if another limit covers it. Give it a row at the end of newestSampleState.
+// TestTablesFitInMemory, or 0 if another limit covers it. Give it a row in sampleState, at its level.
 //
 // To add a setting, add its name to setting/setting.go. Insert its definition, with its feature level, into
-// definitions, which is sorted by name. The admin commands, the help and the checks read the definition. Then run:
-//
-//	go test ./cmd/moniker/app -run Reference -update
+// definitions, which is sorted by name. The admin commands, the help and the checks read the definition. Below its
+// level a setting has the value zero and not its default, so code that reads it needs a condition on the level.
 //
 // To add an event, add its kind before endOfKinds in turn/turn.go, and emit it where the state changes. A new field
 // of turn.Event must not change the hash of existing events. Route the event in sshfront/internal/host/routes.go.
@@ -99,4 +102,10 @@
 // These tests fail until that is done:
 //
 //	go test ./sshfront/... ./cmd/moniker/admin -run EventKind
+//
+// # Freezing a level
+//
+// A release with a new level freezes it before the tag. Write a test like level5_hash_test.go, whose logs reach every
+// rule that the level adds. Put the hash that it prints into its constant, and append that constant to the list in
+// frozenLevel. From then on, the level's lines in the golden files cannot change either.
 package fsm

@@ -35,7 +35,7 @@ func (st *harness) beginEpoch(inc id.Incarnation) {
 }
 
 func TestNewEpochPreservesUserData(t *testing.T) {
-	st := &harness{t: t, s: newestSampleState(t), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
+	st := &harness{t: t, s: sampleState(t, Newest), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
 	st.now = st.s.Time()
 	before := cloneViaSnapshot(t, st.s)
 	level, last := st.s.Level(), st.s.Lease().Last()

@@ -28,7 +28,7 @@ func checkAllocationBound(t *testing.T, input int, f func()) {
 // Decoding a snapshot section must not panic, must allocate in proportion to its input, and must accept only the
 // canonical encoding.
 func FuzzDecodeSection(f *testing.F) {
-	for i, body := range encodeSections(newestSampleState(f)) {
+	for i, body := range encodeSections(sampleState(f, Newest)) {
 		f.Add(byte(i), body)
 	}
 	f.Fuzz(func(t *testing.T, which byte, data []byte) {

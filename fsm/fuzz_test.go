@@ -39,7 +39,7 @@ func FuzzDecodeEntry(f *testing.F) {
 		e := EncodeEntry(nil, Stamp{Term: 1, Now: 1 << 40}, 1, sampleProposal(c).Encode(nil))
 		f.Add(e[:len(e)-4])
 	}
-	states := [][]byte{newestSampleState(f).Image().Encode(), newHarness(f).s.Image().Encode(), level1SampleState(f).Image().Encode()}
+	states := [][]byte{sampleState(f, Newest).Image().Encode(), newHarness(f).s.Image().Encode(), level1SampleState(f).Image().Encode()}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		data := appendChecksum(body)
 		e, err := DecodeEntry(data)
@@ -73,7 +73,7 @@ func FuzzDecodeEntry(f *testing.F) {
 
 // A snapshot with a valid checksum must either be rejected, or produce a valid state that encodes to the same bytes.
 func FuzzRestore(f *testing.F) {
-	for _, s := range []*State{newestSampleState(f), level1SampleState(f), New()} {
+	for _, s := range []*State{sampleState(f, Newest), level1SampleState(f), New()} {
 		good := s.Image().Encode()
 		f.Add(good[:len(good)-sha256.Size])
 	}
@@ -146,7 +146,7 @@ func buildSnapshot(level uint64, bodies [][]byte, which int, section []byte) []b
 
 // FuzzRestoreSection restores snapshots in which one section is fuzzed and all other sections are valid.
 func FuzzRestoreSection(f *testing.F) {
-	oldest, newest := encodeSections(level1SampleState(f)), encodeSections(newestSampleState(f))
+	oldest, newest := encodeSections(level1SampleState(f)), encodeSections(sampleState(f, Newest))
 	for i, body := range newest {
 		f.Add(false, byte(i), body)
 	}

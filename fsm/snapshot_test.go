@@ -34,7 +34,7 @@ func readSection(p table.Part, data []byte) error {
 
 // The restored state does not depend on how the snapshot is split into chunks.
 func TestSnapshotCanBeReadInChunksOfAnySize(t *testing.T) {
-	s := newestSampleState(t)
+	s := sampleState(t, Newest)
 	data := s.Image().Encode()
 	for _, size := range []int{1, 31, 32, 33, 1000, len(data) - 1} {
 		pieces := slices.Collect(slices.Chunk(data, size))
@@ -52,7 +52,7 @@ func TestSnapshotCanBeReadInChunksOfAnySize(t *testing.T) {
 
 // A corrupt snapshot must be reported as damaged, and not with the decoding error that the corruption causes.
 func TestSnapshotErrorReportsRootCause(t *testing.T) {
-	good := newestSampleState(t).Image().Encode()
+	good := sampleState(t, Newest).Image().Encode()
 	flip := func(at int) []byte { b := bytes.Clone(good); b[at] ^= 1; return b }
 	for name, c := range map[string]struct {
 		data []byte

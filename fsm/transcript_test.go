@@ -16,9 +16,7 @@ import (
 )
 
 // TestStories runs the scripts in testdata/stories against the state machine. Unindented lines are commands, and the
-// indented lines below them are the expected results. To regenerate the results, run:
-//
-//	go test ./fsm -run TestStories -update
+// indented lines below them are the expected results. .ci/run update regenerates the results.
 //
 // testdata/stories/README.txt describes the script language. Every script runs a second time with a snapshot restore
 // after each entry, and must produce the same results. An observer checks the invariants in both runs.
