@@ -89,49 +89,12 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 	return ""
 }
 
-// OfferRefusal returns the reason why bots may not offer a command with the given name, or "" if the name is allowed.
-// Built-in command names are reserved, except for those in namesSharedWithBots. A name that is one typo away from a
-// private command such as /msg is also refused, because that typo would send private text to the bot.
-func OfferRefusal(name string) string { return offerRefusal(name, privateCommandNames()) }
-
-func offerRefusal(name string, private []string) string {
-	if BuiltIn(name) && !slices.Contains(namesSharedWithBots, name) {
-		return "/" + name + " is reserved by moniker. Choose another name."
-	}
-	if intended, near := words.CorrectTypo(name, private); near {
-		return "/" + name + " is one typo from /" + intended + ", which takes private text. Choose another name."
-	}
-	return ""
-}
-
-// namesSharedWithBots lists the built-in command names that were added after release 0.2.0. Existing bots may already
-// use these names, so bots may still offer them. Users invoke a bot's version as /NAME@BOT. Add the name of every new
-// command here.
-var namesSharedWithBots = []string{
-	"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
-	"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",
-}
-
-// allowsSimilarBotNames reports whether a built-in name is exempt from the checks for typos. The alias /q is exempt,
-// because existing bots may offer commands such as /qa.
-func allowsSimilarBotNames(name string) bool { return name == "q" }
-
-// privateCommandNames returns the names that are checked for typos because they take private text or a secret.
-func privateCommandNames() (all []string) {
-	for _, cmd := range commandTable {
-		if cmd.Private {
-			all = slices.Concat(all, []string{cmd.Name}, cmd.Also, cmd.Synonyms)
-		}
-	}
-	return slices.DeleteFunc(all, allowsSimilarBotNames)
-}
-
 // runnableCommandNames returns the names and aliases of built-in commands that are checked for typos.
 func runnableCommandNames() (all []string) {
 	for _, cmd := range commandTable {
 		all = append(append(all, cmd.Name), cmd.Also...)
 	}
-	return slices.DeleteFunc(all, allowsSimilarBotNames)
+	return slices.DeleteFunc(all, func(name string) bool { return name == "q" }) // bots may offer commands such as /qa
 }
 
 // BuiltIn reports whether name is the name, an alias or a synonym of a built-in command.
@@ -169,9 +132,9 @@ func (b botCommand) helpEntry(c Call) Command {
 // suffix if invoking it requires one.
 func completeBotCommand(c Call, word string) (found []string) {
 	prefix := strings.ToLower(strings.TrimPrefix(word, "/"))
-	private, working := privateCommandNames(), runnableCommandNames()
+	working := runnableCommandNames()
 	for _, o := range slices.CompactFunc(listBotCommands(c), func(a, b botCommand) bool { return a.Name == b.Name }) {
-		if !strings.HasPrefix(o.Name, prefix) || offerRefusal(o.Name, private) != "" {
+		if !strings.HasPrefix(o.Name, prefix) || OfferRefusal(o.Name) != "" {
 			continue
 		}
 		name := o.Name

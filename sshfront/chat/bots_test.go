@@ -217,7 +217,10 @@ func TestSlashOpReportsThatSoleOperatorHasLeft(t *testing.T) {
 func TestBotCanShareCommandNameWithNewerBuiltIn(t *testing.T) {
 	w := newBotCluster(t)
 	w.connectBot("queue", "next")
-	for _, name := range namesSharedWithBots {
+	for _, name := range []string{
+		"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
+		"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",
+	} {
 		if reason := OfferRefusal(name); reason != "" || !BuiltIn(name) {
 			t.Errorf("/%s: built in: %t; %s", name, BuiltIn(name), reason)
 		}

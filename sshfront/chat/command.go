@@ -162,7 +162,7 @@ type Command struct {
 	Here    bool // posts to the current place
 	Points  bool // acts on the selected message
 	Moves   bool // may switch the user to another place, whatever the arguments are
-	Private bool // the arguments are private or secret, so bots may not offer a similar name
+	Private bool // the arguments are private or secret, so the command also runs if it is indented
 
 	// Also holds the command's aliases. They are the names that other chat programs use with the same arguments.
 	Also []string

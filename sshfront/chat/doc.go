@@ -30,13 +30,13 @@
 //
 // To change the state, call a method of ops.Actor and pass its results to c.toOutcome, as /away does. Then:
 //
-//  1. Add the name to namesSharedWithBots in bots.go, so that bots that offer it keep working. It must not be a
-//     synonym of another command, and TestComplete may need to list it.
-//  2. Translate Help, Usage and the answers, as package lang describes.
+//  1. Run .ci/run update, and review the changes in testdata/story.golden and docs/commands.md.
+//  2. Translate Help, Usage and the answers as package lang describes, and update again.
 //  3. Test the command with newTestCluster. A test that needs SSH belongs in package session, because here it would
-//     make go test compile the whole front end again.
-//  4. Run go test ./sshfront/chat -update, and review the changes in testdata/story.golden and docs/commands.md.
-//  5. Add a step to chatSteps in test/e2e/commands_test.go.
+//     make go test compile the whole front end again. TestComplete may need to list the name.
+//  4. Add a step to chatSteps in test/e2e/commands_test.go.
+//
+// Bots that offer the new name keep it, and users then call them with /NAME@BOT. Say that in the changelog.
 //
 // A command for `ssh HOST` belongs in sshfront/internal/exec instead, and needs a row in fronttest.Interfaces.
 //

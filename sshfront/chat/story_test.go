@@ -141,7 +141,7 @@ func TestStory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(s.out, want) {
-		t.Errorf("the screens have changed; if that is right, run the test with -update:\n%s", s.out)
+		t.Errorf("the screens have changed; if that is right, run .ci/run update:\n%s", s.out)
 	}
 }
 
