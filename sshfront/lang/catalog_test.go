@@ -36,7 +36,7 @@ func formatPO(entries []poEntry) string {
 	return strings.Join(blocks, "\n")
 }
 
-// The test compares parsed entries instead of bytes, because each translation tool formats the file differently.
+// The catalog must be in the form that -update writes, so that an update changes only the entries of changed texts.
 func TestCatalogMatchesSourceStrings(t *testing.T) {
 	entries, err := parsePO(chinesePO)
 	if err != nil {
@@ -58,19 +58,23 @@ func TestCatalogMatchesSourceStrings(t *testing.T) {
 	for _, key := range slices.Compact(keys) {
 		e, found := unused[key]
 		if !found && !*update {
-			t.Errorf("%s lacks %q: run go test ./sshfront/lang -update, and fill in the blanks", catalogFile, key)
+			t.Errorf("%s lacks %q: run .ci/run update, and fill in the blanks", catalogFile, key)
 		}
 		e.english = key
 		want = append(want, e)
 		delete(unused, key)
 	}
-	for key, e := range unused { // report each unused entry with its translation, which the developer can reuse if the English text was only reworded
-		t.Errorf("the program no longer says %q: %q", key, e.translation)
-	}
 	if *update {
 		if err := os.WriteFile(catalogFile, []byte(formatPO(want)), 0o644); err != nil {
 			t.Error(err)
 		}
+		return
+	}
+	for key, e := range unused { // the developer can reuse the translation if the English text was only reworded
+		t.Errorf("the program no longer says %q: %q", key, e.translation)
+	}
+	if strings.ReplaceAll(chinesePO, "\r\n", "\n") != formatPO(want) {
+		t.Errorf("%s has other entries, or another order or wrapping, than an update writes: run .ci/run update", catalogFile)
 	}
 }
 
