@@ -37,7 +37,7 @@ func (p Page) Want(t *testing.T, name, header string, rows []string) {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("the table %q of %s is out of date: run this test with -update\nonly on the page:\n%s\nonly in the program:\n%s",
+		t.Errorf("the table %q of %s is out of date: run .ci/run update\nonly on the page:\n%s\nonly in the program:\n%s",
 			name, p.Path, linesMissingFrom(want, got), linesMissingFrom(got, want))
 	}
 }

@@ -22,5 +22,5 @@
 //  4. Run the tests of this package. A new kind of argument needs an example in forEachCommand. A new group must be
 //     listed in TestUsageErrorMessages and TestCompletionWorksWithoutNode.
 //  5. Run the command in a script in cmd/moniker/testdata/script.
-//  6. Run go test ./cmd/moniker/app -run Reference -update.
+//  6. Run .ci/run update.
 package admin

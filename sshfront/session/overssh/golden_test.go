@@ -9,7 +9,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-// checkGolden compares screens with a file in testdata.
+// checkGolden compares screens with a file in testdata. .ci/run update writes the file if the test has "Golden" in its
+// name.
 func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	file := filepath.Join("testdata", name+".golden")
