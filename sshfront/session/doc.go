@@ -38,6 +38,29 @@
 // The components build on the packages timeline (renders events), queue (holds unsent input), screen, host and texts.
 // exports.go re-exports the parts of those packages that callers need.
 //
+// # Kinds of client
+//
+// A session serves one of four kinds of client (clientKind). A terminal is an SSH client with a pty. A resumable client
+// is "moniker chat". A script has a pty with neither size nor modes, as `ssh -tt` with piped input does. A pipe has no
+// pty. Released scripts depend on these differences, so the kinds cannot be merged.
+//
+//	                                    terminal      resumable     script           pipe          decided by
+//	must confirm risky actions          yes           yes           yes              no            Client.IsHuman
+//	gives receipts                      yes           yes           yes              no            Screen.IsPipe
+//	a pause ends the doubt              yes (1)       no            yes (1)          no            Queue.MayBeScript
+//	a line in doubt is                  held          held          refused (1)      refused       Queue.HoldIfRoom
+//	unbracketed pastes are detected     yes           yes           no               no            clientKind.isProgram
+//	drafts are saved and restored       yes           yes           no               no            clientKind.isProgram
+//	printing marks a message as read    no (2)        no (2)        yes              yes           Screen.HasViewer
+//	if the queue is full, input         stays typed   pauses        pauses           pauses        canAcceptInput
+//	after an outage, waiting lines are  held          sent          held             refused       returnQueuedLinesToPrompt
+//	at EOF, an unfinished line is       refused       a draft       refused (3)      sent          handleEOF
+//	a failed node's session             ends          resumes       ends             ends          shutdown.run
+//	refusals go to                      the screen    the screen    the screen       stderr        Screen.ShowRefusal
+//
+// (1) Until the client answers the probe of character widths, which shows that it is a person's terminal. (2) Yes, if
+// the client names no terminal type. (3) Sent, if the script has ended its lines only with line feeds.
+//
 // # The path of a typed line
 //
 // keyboard.handleInput feeds the editor, and keyboard.handleEnter queues the line. lineRunner.runQueuedLines dequeues

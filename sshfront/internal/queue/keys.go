@@ -36,12 +36,12 @@ func (q *Queue) newLine() Unsent {
 		q.sight.endDoubtAfterPause()
 	}
 	a := q.destination()
-	a.unseen = (q.sight.unreceived() | q.sight.doubt) &^ (refilled | pasted)
+	a.unseen = (q.sight.unreceived() | q.sight.doubt) &^ (refilled | pasted) // Rules 3 and 4. A refill changes no audience.
 	if a.behind != 0 {
-		a.unseen &^= ofPlace
+		a.unseen &^= ofPlace // Rule 2: the switch decides the place.
 	}
 	if q.isInPaste() {
-		a.unseen |= pasted
+		a.unseen |= pasted // See paste.go.
 	}
 	return Unsent{Audience: a, Target: q.view.Target()}
 }
