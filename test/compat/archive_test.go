@@ -19,7 +19,7 @@ const secretEnvVar = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF
 
 // recordedNodes returns the three nodes of a release's recorded cluster. The recorded data contains the nodes'
 // addresses, so only one test at a time can run these nodes. recordedNodes waits until the addresses are free and
-// reserves them until the test ends.
+// reserves them until the test ends. From feature level 5 on, it starts the push server that the nodes have stored.
 func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
 	var addrLock net.Listener
@@ -29,11 +29,16 @@ func recordedNodes(t *testing.T, r release) []*node {
 		return err == nil
 	})
 	t.Cleanup(func() { addrLock.Close() })
+	var push *pushServer
+	if r.level >= 5 {
+		push = startPushServer(t, r.network+"1:7643")
+	}
 	var nodes []*node
 	base := t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		host := r.network + name[1:]
 		n := newNodeAt(base, name, host+":7641", host+":7642")
+		n.push = push
 		if r.level >= 3 {
 			n.env = []string{secretEnvVar}
 		}

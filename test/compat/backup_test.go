@@ -43,13 +43,15 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 	})
 }
 
-// restoreCluster creates a one-node cluster from a backup file with the given binary, and returns the running node.
+// restoreCluster creates a one-node cluster from a backup file with the given binary, and returns the running node. A
+// backup has no options of serve, so the node gets a new push server.
 func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
 	if r := run(t, program, "restore", "--from", file, "--dir", n.Dir, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer); r.Exit != 0 {
 		t.Fatalf("restore: %s", r)
 	}
+	n.enablePush(t)
 	n.start(t, program)
 	return n
 }

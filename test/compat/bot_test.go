@@ -141,7 +141,7 @@ func (b *botTranscript) recordEvents(step string, events ...string) (last map[st
 // recordLine adds a line to the transcript. It substitutes placeholders for human-readable texts and for values that
 // differ between runs.
 func (b *botTranscript) recordLine(step string, line map[string]any) {
-	if _, explains := line["text"].(string); explains && (line["error"] != nil || line["event"] == "done") {
+	if _, explains := line["text"].(string); explains && (line["error"] != nil || line["event"] == "done" || line["event"] == "hello") {
 		line["text"] = "TEXT"
 	}
 	data, _ := json.Marshal(line)

@@ -145,7 +145,7 @@ func startWebhook(t *testing.T, program string, nodes ...*node) (url string) {
 
 // postAlert posts a text to a webhook, and returns the response.
 func postAlert(url, text string) (status int, body string, err error) {
-	client := http.Client{Timeout: waitTimeout}
+	client := http.Client{Timeout: 2 * waitTimeout} // The response to a retry can take a minute.
 	answer, err := client.Post(url, "application/json", strings.NewReader(`{"text":"`+text+`"}`))
 	if err != nil {
 		return 0, "", err

@@ -35,6 +35,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	t.Helper()
 	base := t.TempDir()
 	c := &callRecorder{t: t, n1: newNode(t, base, "n1"), calls: listing{}, fields: jsonFieldTypes{}}
+	c.n1.enablePush(t)
 	c.n1.start(t, program, "--init")
 	c.callLocalAdmin("operator add", "$alice --note her")
 	c.callSSHAdmin("setting set", "rate.burst 10000") // Avoid rate limiting.
@@ -50,6 +51,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.recordMembershipCalls(newNode(t, base, "n2"))
 	c.recordTeamSyncCalls()
 	endWatch()
+	c.recordLevel5Calls()
 	c.callLocalAdmin("status", "")
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")
@@ -499,6 +501,8 @@ func (c *callRecorder) recordOfflineCalls() {
 		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2",
 		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --from $dir/node.json", "restore --check $dir.backup",
 		"chat alice@127.0.0.1:1", "chat --print-config alice@127.0.0.1:1,127.0.0.1:2", "irc", "webhook",
+		"chat --print-config -4 -J 127.0.0.1:2 -o ConnectTimeout=5 alice@127.0.0.1:1", "chat --print-config -6 alice@[::1]:1",
+		"serve --dir $dir --push http://127.0.0.1:1/topic",
 	} {
 		c.recordResult("moniker", args, "", run(c.t, program, strings.Fields(c.expandArgs(args))...))
 	}

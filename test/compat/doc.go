@@ -37,6 +37,12 @@
 // repaired a damaged row in the archive of n1, and a destroyed page in the archive of n3. record_level4_test.go
 // generates that data.
 //
+// From 0.5.0 on, the team has users with certificates, some users have push, and there are default rooms. accounts.txt
+// lists those users' identities and push topics. The nodes have stored a loopback address as their push server, where
+// the tests run a stand-in. A test user of the form NICK@AUTHORITY gets a new certificate without an expiry for each
+// login. The files inherited.* hold a single server with inherited keys, which the release has upgraded from 0.3.0.
+// record_level5_test.go generates that data.
+//
 // Other tests build the releases from the git history. TestRollingUpgrade upgrades and rolls back the nodes of a
 // cluster one at a time while users chat. TestChatClientResumesOnNodesOfAnotherRelease runs each release's `moniker
 // chat` against current nodes, and the current client against each release's nodes.
@@ -55,7 +61,7 @@
 //
 //	-short          reads the recorded data of all releases, and starts no program
 //	by default      also starts nodes on the newest release's data and backup, and compares bots and Go names
-//	MONIKER_LONG=1  also starts nodes on older data, compares the other listings, and builds and runs the releases
+//	MONIKER_LONG=1  also starts nodes on the other data, compares the other listings, and builds and runs the releases
 //
 // To record a release, change only this package after the release commit. Add the release to the releases table, and
 // add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run

@@ -12,7 +12,7 @@ import (
 	"moniker/test/rig"
 )
 
-// Exit statuses from the manuals of 0.3.0 and 0.4.0.
+// Exit statuses from the manuals of 0.3.0 to 0.5.0.
 const (
 	exitRefused      = 1 // or the node is stopping
 	exitNoQuorum     = 3
@@ -47,6 +47,12 @@ func (j *job) nextNode() *node {
 // ssh runs `ssh USER@NODE command < input` on one node after another while the result is retryable. It returns an error
 // unless the last attempt succeeds.
 func (j *job) ssh(user, command, input string) error {
+	_, err := j.sshOutput(user, command, input)
+	return err
+}
+
+// sshOutput runs a command with the same retries as ssh, and returns the standard output of the last attempt.
+func (j *job) sshOutput(user, command, input string) (string, error) {
 	var n *node
 	var r rig.Result
 	rig.WaitUntil(2*waitTimeout, func() bool { // The cluster may take waitTimeout to recover after a burst.
@@ -58,9 +64,9 @@ func (j *job) ssh(user, command, input string) error {
 		return !isRetryable(r) || j.t.Context().Err() != nil
 	})
 	if r.Exit != 0 {
-		return fmt.Errorf("%s answers %q of %s with %s", n.Name, command, user, r)
+		return "", fmt.Errorf("%s answers %q of %s with %s", n.Name, command, user, r)
 	}
-	return nil
+	return r.Out, nil
 }
 
 // runSSH runs a session on a new connection, which it closes when ctx is done. Like OpenSSH, it reports a failed

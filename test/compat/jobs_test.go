@@ -17,7 +17,7 @@ import (
 	"moniker/test/rig"
 )
 
-// jobs runs the scripts and jobs that the manuals of 0.3.0 and 0.4.0 describe. They stand for existing installations,
+// jobs runs the scripts and jobs that the manuals of 0.3.0 to 0.5.0 describe. They stand for existing installations,
 // so do not adapt them to a later release.
 type jobs struct {
 	t         *testing.T
@@ -78,6 +78,9 @@ func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile s
 	s.schedule("sync", 500*time.Millisecond, func(j *job) error { return j.ssh("alice", syncCommand, s.keyFile.Load().(string)) })
 	s.schedule("backup", time.Second, func(j *job) error { return s.backUp(j, backupDir) })
 	s.schedule("monitor", 500*time.Millisecond, s.monitor)
+	if from.level >= 5 {
+		s.schedule("members", time.Second, auditReaders)
+	}
 	return s
 }
 
@@ -143,8 +146,8 @@ func (s *jobs) sendFile(j *job) error {
 	return nil
 }
 
-// sendAlert posts the next alert. The webhook of 0.3.0 recognizes a retry. A later webhook keeps a delayed post in its
-// queue, so a retry would duplicate the post.
+// sendAlert posts the next alert. A retry would duplicate a delayed post in the queue of the webhook of 0.4.0. The
+// webhooks of the other releases recognize a retry.
 func (s *jobs) sendAlert() error {
 	text := fmt.Sprint("alert ", len(s.alerts))
 	status, body, err := postAlert(s.webhook, text)
@@ -157,10 +160,32 @@ func (s *jobs) sendAlert() error {
 	case s.from.name == "0.3.0" && (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests):
 		return errPostponed
 	case status == http.StatusServiceUnavailable && strings.Contains(body, "The post waits"):
-		s.alerts = append(s.alerts, text)
+		if s.from.name == "0.4.0" {
+			s.alerts = append(s.alerts, text)
+		}
 		return errPostponed
 	}
 	return fmt.Errorf("the webhook answers %d: %s", status, body)
+}
+
+// auditReaders checks who can read the private room that staff.setUp has created.
+func auditReaders(j *job) error {
+	out, err := j.sshOutput("alice", "members --json ops", "")
+	if err != nil {
+		return err
+	}
+	var readers []string
+	for line := range strings.Lines(out) {
+		var reader struct{ Nick, Status string }
+		if err := json.Unmarshal([]byte(line), &reader); err != nil {
+			return err
+		}
+		readers = append(readers, reader.Nick+" "+reader.Status)
+	}
+	if !slices.Equal(readers, []string{"alice offline", "bob invited"}) {
+		return fmt.Errorf("the readers of #ops are %s", out)
+	}
+	return nil
 }
 
 // runOn runs the binary that is installed on a node's machine.

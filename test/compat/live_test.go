@@ -87,6 +87,11 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	if rel.level >= 4 {
 		checkRecordedTeam(t, nodes[2])
 	}
+	if rel.level >= 5 {
+		checkRecordedCertificates(t, rel, nodes[0])
+		checkRecordedDefaultRooms(t, nodes[1])
+		checkRecordedPush(t, rel, nodes[2])
+	}
 }
 
 // startNodesFromRecordedData starts the given binary on copies of a release's data directories.

@@ -11,8 +11,9 @@ import (
 // node is a rig.Node that can run another release at each start.
 type node struct {
 	rig.Node
-	metrics string   // listen address; may be empty
-	env     []string // additional environment variables of serve, which admin does not get
+	metrics string      // listen address; may be empty
+	env     []string    // additional environment variables of serve, which admin does not get
+	push    *pushServer // receives the node's pushes; may be nil
 }
 
 // newNode returns a node on free ports that is not started yet.

@@ -14,15 +14,15 @@ import (
 // repairedLine is the filler message that n1 and n3 lose to damage and then regain.
 const repairedLine = "box 4711"
 
-// writeTeamFile writes a file for `admin team sync` and returns its path. Each member is a nickname, which is also
-// the name of its first test key, followed by the names of any further keys.
+// writeTeamFile writes a file for `admin team sync` and returns its path. Each member is a list of test keys and
+// principals, of which the first gives the nickname.
 func writeTeamFile(t *testing.T, members ...string) string {
 	t.Helper()
 	var text strings.Builder
 	for _, member := range members {
 		keys := strings.Fields(member)
 		for _, key := range keys {
-			text.WriteString(keys[0] + " " + publicKeyLine(key))
+			text.WriteString(nickOf(keys[0]) + " " + publicKeyLine(key))
 		}
 	}
 	file := filepath.Join(t.TempDir(), "team")

@@ -25,9 +25,10 @@ func recordData(t *testing.T, rel release) {
 	}
 	released, nodes := buildRelease(t, rel), recordedNodes(t, rel)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.launch(t, released, "--peers", peersFlagValue(nodes))
-	n2.launch(t, released, "--peers", peersFlagValue(nodes), "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
-	n3.launch(t, released, "--peers", peersFlagValue(nodes), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
+	peers, push := "--peers="+peersFlagValue(nodes), "--push="+n1.push.url
+	n1.launch(t, released, peers, push)
+	n2.launch(t, released, peers, push, "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
+	n3.launch(t, released, peers, push, "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
 	for _, n := range nodes {
 		n.awaitServing(t)
 	}
@@ -40,6 +41,7 @@ func recordData(t *testing.T, rel release) {
 	r.createLevel3Data("early")
 	r.createErasures("early")
 	team := r.createLevel4Data("early", []string{"alice laptop", "frank"})
+	team = r.createLevel5Data("early", team)
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
@@ -50,7 +52,8 @@ func recordData(t *testing.T, rel release) {
 	r.createLevel3Data("late")
 	r.expireRoomMessages()
 	r.createErasures("late")
-	r.createLevel4Data("late", team)
+	team = r.createLevel4Data("late", team)
+	r.createLevel5Data("late", team)
 	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")
@@ -60,6 +63,7 @@ func recordData(t *testing.T, rel release) {
 	}
 	must(t, os.MkdirAll(rel.dataPath(""), 0o755))
 	r.recordQueries(rel.dataPath("reads.json"), end)
+	r.recordAccounts(rel.dataPath("accounts.txt"))
 	r.writeBackup(rel.dataPath("backup"))
 	index := awaitAllApplied(t, n1)
 	for _, n := range nodes {
@@ -75,6 +79,7 @@ func recordData(t *testing.T, rel release) {
 	state = readBackup(t, rel.dataPath("backup"))
 	recordAdminOutputs(t, state, uint64(state.Applied()), rel.dataPath("backup.json"))
 	must(t, os.WriteFile(rel.dataPath("archive.txt"), summarizeArchive(t, readBackupArchive(t, rel.dataPath("backup"))).format(), 0o644))
+	recordInheritedKeys(t, rel)
 }
 
 // clusterDriver runs user and admin commands on a node to create test data. It fails the test if a command fails.
@@ -271,6 +276,7 @@ func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path strin
 		"nick list", "session list", "room list", "ban list", "mute list", "allow list", "motd show", "node list", "token list",
 		"operator list", "setting list", "setting get lease.ttl", "audit", "bot list", "nick refused",
 		"key list alice", "key list early-user", "key list late-user", "key list early-mate", "key list late-mate",
+		"key list early-sso", "key list late-sso",
 	}
 	for _, n := range state.Lease().Names() {
 		commands = append(commands, "nick show "+n.Display, "nick history "+n.Display)
@@ -278,6 +284,12 @@ func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path strin
 	for _, room := range state.Rooms().Rooms() {
 		commands = append(commands, "room show "+string(room.Name))
 	}
+	writeAdminOutputs(t, state, index, path, commands)
+}
+
+// writeAdminOutputs writes the digest of state and the output of the commands to path.
+func writeAdminOutputs(t *testing.T, state *fsm.State, index uint64, path string, commands []string) {
+	t.Helper()
 	recorded := recordedOutputs{Index: index, Digest: fmt.Sprintf("%x", state.Digest()), Answers: map[string]json.RawMessage{}}
 	for _, command := range commands {
 		recorded.Answers[command] = runAdminOnState(t, state, command)

@@ -9,11 +9,12 @@ import (
 )
 
 // recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature levels
-// 3 and 4. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// 3 to 5. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
 // appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
+	n.enablePush(t)
 	n.start(t, program, "--init")
 	r := clusterDriver{t, n}
 	r.runLocalAdmin("setting set rate.burst 10000")
@@ -42,6 +43,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordRequest(`{"do":"sync"}`)
 	c.recordRequest(`{"do":"quit"}`)
 	c.recordInteractiveRequests(n)
+	c.recordLevel5Requests(n)
 
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
@@ -114,6 +116,39 @@ func (b *botTranscript) recordInteractiveRequests(n *node) {
 	b.recordRequest(`{"do":"whois","owner":"` + fingerprint("dave") + `"}`)
 	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "dave"))
 	b.recordEvents("carol leaves the team", "bye")
+}
+
+// recordLevel5Requests records what a client with a certificate learns about default rooms, the readers of a private
+// room, and push.
+func (b *botTranscript) recordLevel5Requests(n *node) {
+	t := b.bot.t
+	r := clusterDriver{t, n}
+	const erin = "erin@" + currentAuthority
+	team := []string{erin, "dave", "frank", "grace"}
+	r.runLocalAdmin("room default #welcome")
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, append(team, "heidi")...))
+	b.bot = connectBot(t, n, erin)
+	b.recordRequest(`{"do":"hello","version":1,"person":true}`)
+	b.recordRequest(`{"do":"rooms","room":"#welcome"}`)
+	b.recordRequest(`{"do":"command","text":"/private #board"}`)
+	for _, nick := range []string{"frank", "grace", "heidi"} {
+		b.bot.request(`{"do":"invite","room":"#board","nick":"` + nick + `"}`)
+	}
+	r.sendLines("grace", "/join #board")
+	r.sendLines("heidi", "/join #board")
+	r.runLocalAdmin("bot add grace")
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, team...))
+	awaitOffline(t, n, "grace")
+	awaitOffline(t, n, "heidi")
+	b.recordRequest(`{"do":"members","room":"#board"}`)
+	b.recordRequest(`{"do":"nick","nick":"NickServ"}`)
+
+	b.recordRequest(`{"do":"command","text":"/set push on"}`)
+	r.runLocalAdmin("ban add erin")
+	b.bot.nextEvent("bye")
+	r.runLocalAdmin("ban remove erin")
+	b.bot = connectBot(t, n, erin)
+	b.recordRequest(`{"do":"hello","version":1,"person":true}`) // The text says that push has stopped.
 }
 
 // recordModerationRequests records the requests of a room operator.

@@ -149,7 +149,7 @@ func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
 		}
 	}
 	cases.Wait()
-	logScriptMatrix(t, cells)
+	logScriptMatrix(t, cells, len(servers)+2)
 }
 
 // startScriptServer starts a server with the user bob and his private room #closed.
@@ -269,15 +269,15 @@ func (s script) grade(messages []string) string {
 	return "p"
 }
 
-func logScriptMatrix(t *testing.T, cells []string) {
+func logScriptMatrix(t *testing.T, cells []string, width int) {
 	matrix := fmt.Sprintf("%-28s", "")
 	for _, c := range scriptClients() {
-		matrix += fmt.Sprintf("| %-15s", c.name)
+		matrix += fmt.Sprintf("| %-*s", 3*width, c.name)
 	}
 	for _, s := range scripts() {
 		matrix += fmt.Sprintf("\n%-28s", s.name)
 		for range scriptClients() {
-			matrix += fmt.Sprintf("| %-5s%-5s%-5s", cells[0], cells[1], cells[2])
+			matrix += fmt.Sprintf("| %-*s%-*s%-*s", width, cells[0], width, cells[1], width, cells[2])
 			cells = cells[3:]
 		}
 	}

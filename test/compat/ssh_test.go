@@ -15,8 +15,12 @@ import (
 // fingerprint returns the fingerprint of a test user's key.
 func fingerprint(user string) string { return ssh.FingerprintSHA256(rig.Key(user).PublicKey()) }
 
-// publicKeyLine returns a test user's key as a line of an authorized_keys file.
+// publicKeyLine returns a test user's key as a line of an authorized_keys file. For a principal, the line lists its
+// authority.
 func publicKeyLine(user string) string {
+	if isPrincipal(user) {
+		return `cert-authority,principals="` + user + `" ` + string(ssh.MarshalAuthorizedKey(authorityOf(user).PublicKey()))
+	}
 	return string(ssh.MarshalAuthorizedKey(rig.Key(user).PublicKey()))
 }
 
@@ -27,6 +31,13 @@ const guest = "visitor"
 func dial(addr, user string) (*ssh.Client, error) {
 	if user == guest {
 		return rig.Login{User: user, Timeout: waitTimeout}.Dial(addr)
+	}
+	if isPrincipal(user) {
+		key, err := issueCertificate(user)
+		if err != nil {
+			return nil, err
+		}
+		return rig.Login{User: nickOf(user), Key: key, Timeout: waitTimeout}.Dial(addr)
 	}
 	return rig.Dial(addr, user, waitTimeout)
 }

@@ -21,7 +21,7 @@ func TestJobsOfReleasesSurviveUpgradeDuringBursts(t *testing.T) {
 
 func upgradeWithJobs(r *upgradeTrial, from release) {
 	t := r.t
-	staff := &staff{hasTeam: from.level >= fsm.KeyListLevel}
+	staff := &staff{hasTeam: from.level >= fsm.KeyListLevel, hasAuthority: from.level >= 5}
 	staff.setUp(t, r.nodes)
 	clusterDriver{t, r.nodes[0]}.forceSnapshots(r.nodes)
 	j := startJobs(t, r.nodes, from, staff.syncCommand(), staff.file())
@@ -61,14 +61,21 @@ func upgradeWithJobs(r *upgradeTrial, from release) {
 
 // staff is the group of users whose keys the sync job maintains. It has the permanent users and one colleague.
 type staff struct {
-	hasTeam bool // the release has `team sync`
-	leavers int  // number of colleagues who have left
+	hasTeam      bool // the release has `team sync`
+	hasAuthority bool // the release accepts certificates
+	leavers      int  // number of colleagues who have left
 }
 
-func colleague(number int) string { return fmt.Sprint("colleague", number) }
+// colleague returns the test user with the given number. If possible, every second colleague has only certificates.
+func (s *staff) colleague(number int) string {
+	if s.hasAuthority && number%2 == 1 {
+		return fmt.Sprint("colleague", number, "@", currentAuthority)
+	}
+	return fmt.Sprint("colleague", number)
+}
 
 func (s *staff) users() []string {
-	return []string{"alice", "bob", "carol", "ci", "alerts", "logger", colleague(s.leavers)}
+	return []string{"alice", "bob", "carol", "ci", "alerts", "logger", s.colleague(s.leavers)}
 }
 
 func (s *staff) syncCommand() string {
@@ -84,7 +91,7 @@ func (s *staff) file() string {
 	var file strings.Builder
 	for _, user := range s.users() {
 		if s.hasTeam {
-			file.WriteString(user + " ")
+			file.WriteString(nickOf(user) + " ")
 		}
 		file.WriteString(publicKeyLine(user))
 	}
@@ -109,7 +116,12 @@ func (s *staff) setUp(t *testing.T, nodes []*node) {
 		first.RetryAdmin(t, "key", "add", "carol", fingerprint("phone"))
 		first.RetryAdmin(t, "setting", "set", "allowlist", "1")
 	}
-	must(t, script.ssh(colleague(0), "send lobby hello", ""))
+	if s.hasAuthority {
+		clusterDriver{t, first}.sendLines("bob", "/who")
+		clusterDriver{t, first}.sendLines("alice", "/private #ops", "/invite bob")
+		awaitOffline(t, first, "alice")
+	}
+	must(t, script.ssh(s.colleague(0), "send lobby hello", ""))
 }
 
 // checkAccess checks that each node admits the staff and refuses the colleagues who have left.
@@ -121,9 +133,9 @@ func (s *staff) checkAccess(t *testing.T, nodes []*node) {
 		for _, key := range slices.Concat(s.users(), []string{"phone"}) {
 			must(t, script.ssh(key, "who", ""))
 		}
-		must(t, script.ssh(colleague(s.leavers), "send lobby hello", ""))
+		must(t, script.ssh(s.colleague(s.leavers), "send lobby hello", ""))
 		for i := range s.leavers {
-			sshExec(t, n.SSH, colleague(i), "who").Want(t, 1, "list")
+			sshExec(t, n.SSH, s.colleague(i), "who").Want(t, 1, "list")
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"moniker/test/ports"
 	"moniker/test/rig"
 )
 
@@ -23,17 +24,21 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 	t.Helper()
 	v, base := envVarRecorder{t, listing{}}, t.TempDir()
 	n1, n2, n3, restored := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
+	push := startPushServer(t, ports.FreeAddr(t))
 	options := []string{
 		"MONIKER_ADVERTISE_SSH=localhost:2022", "MONIKER_METRICS=" + n1.metrics, "MONIKER_PROXY_FROM=192.0.2.0/24",
 		"MONIKER_BACKUP_DIR=" + t.TempDir(), "MONIKER_BACKUP_EVERY=5h", "MONIKER_BACKUP_KEEP=11",
 		"MONIKER_LOG_FORMAT=json", "MONIKER_LOG_LEVEL=warn",
-		"MONIKER_PUSH=http://" + n1.metrics, "MONIKER_PUSH_TOKEN=" + rig.TokenFile(t, "tk_unused"),
+		"MONIKER_PUSH=" + push.url, "MONIKER_PUSH_TOKEN=" + rig.TokenFile(t, "tk_file"),
 	}
 	v.recordServeCommand(n1, options, "MONIKER_INIT=yes", secretEnvVar)
 	advertised := "MONIKER_ADVERTISE_PEER=" + strings.Replace(n2.Peer, "127.0.0.1", "localhost", 1)
-	v.recordServeCommand(n2, []string{advertised}, "MONIKER_JOIN="+n1.Peer, "MONIKER_TOKEN="+rig.TokenFile(t, n1.CreateToken(t, "--non-voter")))
+	options = []string{advertised, "MONIKER_PUSH=" + push.url, "MONIKER_PUSH_TOKEN=tk_text"}
+	v.recordServeCommand(n2, options, "MONIKER_JOIN="+n1.Peer, "MONIKER_TOKEN="+rig.TokenFile(t, n1.CreateToken(t, "--non-voter")))
 	v.recordServeCommand(n3, nil, "MONIKER_PEERS="+peersFlagValue([]*node{n1, n3}), secretEnvVar)
 	metrics = readMetrics(t, n1.metrics)
+	v.recordPushToken("@FILE", n1, push)
+	v.recordPushToken("TOKEN", n2, push)
 
 	file := filepath.Join(base, "backup")
 	v.recordExitStatus([]string{"MONIKER_DIR=" + n1.Dir}, "admin", "backup", "--to", file)
@@ -74,6 +79,14 @@ func (v envVarRecorder) recordServeCommand(n *node, options []string, requiredEn
 	n.awaitServing(v.t)
 	v.recordEffect("serve", requiredEnv, "the node serves")
 	v.recordPersistedVars("serve", n, options)
+}
+
+// recordPushToken records how a node authenticates its pushes. form is the form of its MONIKER_PUSH_TOKEN.
+func (v envVarRecorder) recordPushToken(form string, n *node, push *pushServer) {
+	v.t.Helper()
+	d, user := clusterDriver{v.t, n}, "user-of-"+n.Name
+	d.sendLines(user, "/register", "/set push on", "/notify test")
+	v.effects["serve MONIKER_PUSH_TOKEN="+form] = "a push has the authorization " + push.await(v.t, d.pushTopic(user)).authorization
 }
 
 // recordDefaultDataDir records where `serve --init` keeps its data without --dir. It does not run `admin` without

@@ -1,0 +1,80 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"regexp"
+	"sync"
+	"testing"
+
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+// pushServer stands in for an ntfy server.
+type pushServer struct {
+	url    string
+	pushes sync.Map // maps each topic to its last pushRequest
+}
+
+type pushRequest struct {
+	Topic         string
+	authorization string // the HTTP header
+}
+
+// startPushServer listens on a loopback address until the test ends.
+func startPushServer(t *testing.T, addr string) *pushServer {
+	t.Helper()
+	l, err := net.Listen("tcp", addr)
+	must(t, err)
+	p := &pushServer{url: "http://" + addr}
+	server := &http.Server{Handler: p}
+	var serving sync.WaitGroup
+	serving.Go(func() { server.Serve(l) })
+	t.Cleanup(func() {
+		server.Close()
+		serving.Wait()
+	})
+	return p
+}
+
+func (p *pushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	push := pushRequest{authorization: r.Header.Get("Authorization")}
+	if r.Method != http.MethodPost || r.URL.Path != "/" || json.NewDecoder(r.Body).Decode(&push) != nil {
+		http.Error(w, "not a push", http.StatusBadRequest)
+		return
+	}
+	p.pushes.Store(push.Topic, push)
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"id":"standin00001","time":1,"event":"message","topic":%q}`, push.Topic)
+}
+
+// await waits until a topic has received a push, and returns the last one.
+func (p *pushServer) await(t *testing.T, topic string) pushRequest {
+	t.Helper()
+	var push any
+	rig.Eventually(t, waitTimeout, "the topic "+topic+" gets a push", func() (ok bool) {
+		push, ok = p.pushes.Load(topic)
+		return ok
+	})
+	return push.(pushRequest)
+}
+
+// enablePush gives the node a push server of its own from its next start on. Releases before 0.5.0 ignore it.
+func (n *node) enablePush(t *testing.T) {
+	t.Helper()
+	n.push = startPushServer(t, ports.FreeAddr(t))
+	n.env = append(n.env, "MONIKER_PUSH="+n.push.url)
+}
+
+// pushTopic returns the topic in the address that `/set push` shows to a user, or "" if it shows none.
+func (d clusterDriver) pushTopic(user string) string {
+	d.t.Helper()
+	address := regexp.MustCompile(`http://[\d.:]+/(\S+)`).FindStringSubmatch(d.sendLines(user, "/set push").Out)
+	if address == nil {
+		return ""
+	}
+	return address[1]
+}
