@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -143,10 +144,11 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 	expectExactOutput(t, f.run(80, "node demote n2"), 0, "", "")
 	expectExactOutput(t, f.run(80, "node demote n1"), 1, "",
 		"moniker: n1 is the last voter, and the cluster needs one.\n  Make another node a voter first: moniker admin node promote NAME\n")
+	newest := fmt.Sprint(fsm.Newest)
 	expectExactOutput(t, f.run(80, "node list"), 0, ""+
 		"NODE  ROLE       SSH             PEER            LEVEL  KEY              RELEASE\n"+
-		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      5  SHA256:n1n1n1n1  -\n"+
-		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      5  SHA256:n2n2n2n2  -\n"+
+		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      "+newest+"  SHA256:n1n1n1n1  -\n"+
+		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      "+newest+"  SHA256:n2n2n2n2  -\n"+
 		"feature level 2\n", "")
 	expectExactOutput(t, f.run(80, "node promote "+string(node2)), 0, "", "")
 	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
@@ -163,7 +165,7 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 	expectExactOutput(t, f.run(80, "node remove n1"), 1, "",
 		"moniker: n1 is the leader and cannot be removed.\n  Make another node the leader first: moniker admin node lead NAME\n")
 	expectExactOutput(t, f.run(40, "node list --json"), 0,
-		`[{"name":"n1","id":"SHA256:n1n1n1n1n1n1","role":"voter","version":5,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","since":"2026-01-06T10:31:00Z","release":null,"holds_back":false}]`+"\n", "")
+		`[{"name":"n1","id":"SHA256:n1n1n1n1n1n1","role":"voter","version":`+newest+`,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","since":"2026-01-06T10:31:00Z","release":null,"holds_back":false}]`+"\n", "")
 }
 
 func TestTokenSecretIsShownOnce(t *testing.T) {
