@@ -72,6 +72,10 @@
 // new feature level, give it a test like fsm/level4_hash_test.go. Last, raise comingRelease in
 // cmd/moniker/app/version.go, and begin a section for it in the changelog.
 //
+// The command builds the release's binary from its commit, unless -program names one. The Go names and the output of
+// the admin commands come from the checkout, and -source redirects only the names. If other packages have changed
+// since the release, record in a clone of the release commit, into which you have copied this package.
+//
 // # Beside older releases
 //
 // A current node accommodates release 0.1.0 in these ways:

@@ -89,10 +89,10 @@ func checkRecordedCertificates(t *testing.T, r release, n *node) {
 	accounts, d := readListing(t, r.dataPath("accounts.txt")), clusterDriver{t, n}
 	for _, prefix := range []string{"early", "late"} {
 		principal := prefix + "-sso@" + currentAuthority
+		sshExec(t, n.SSH, principal, "history @pete").Want(t, 0, "signed by the first authority")
 		if got, want := d.identityOf(principal), accounts["identity of "+principal]; got != want {
 			t.Errorf("%s logs in as %q, want %q", principal, got, want)
 		}
-		sshExec(t, n.SSH, principal, "history @pete").Want(t, 0, "signed by the first authority")
 		sshExec(t, n.SSH, prefix+"-sso@"+retiredAuthority, "history @pete").Want(t, 1)
 	}
 }
@@ -156,7 +156,7 @@ func TestRecordedDataHasInheritedKeys(t *testing.T) {
 // and on its restored backup.
 func TestAllowSyncKeepsRecordedInheritedKeys(t *testing.T) {
 	skipIfShort(t)
-	long.Only(t, "it starts further nodes")
+	long.Only(t, "it starts two further nodes")
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.5.0"), func(t *testing.T, r release) {
 		recorded := newNode(t, t.TempDir(), "n1")
