@@ -68,9 +68,7 @@
 //
 //	go test ./test/compat -run 'TestInterfaceIsCompatibleWithEveryRelease|TestRecordedDataGives' -record NAME
 //
-// and add the checksum that TestReleaseFixturesAreUnchanged prints to releases. If the release has a
-// new feature level, give it a test like fsm/level4_hash_test.go. Last, raise comingRelease in
-// cmd/moniker/app/version.go, and begin a section for it in the changelog.
+// and add the checksum that TestReleaseFixturesAreUnchanged prints to releases.
 //
 // The command builds the release's binary from its commit, unless -program names one. The Go names and the output of
 // the admin commands come from the checkout, and -source redirects only the names. If other packages have changed
