@@ -72,11 +72,15 @@
 // command that a session issues on its own behalf also has a By method, and its serializeFields calls
 // serializeSessionAndToken first.
 //
-// To add a field to a command, encode it last, with wire.Added or a similar function, so that the encoding of entries
-// without the field does not change. Older releases cannot decode the field, so add a case to RefuseNewer, as for
-// Post.ReplyTo. Append a second sample that sets the field to sampleCommands. If the command must also succeed at a
-// lower level, its proposer leaves the field zero there, as Form.At does. It must always do so for Attach, Claim and
-// the commands that bypass streams (see Proposal), because nodes propose them without calling RefuseNewer.
+// To add a field to a command, put it last, and add its zero to the tests' literals that have no field names. Then:
+//
+//   - Encode it with wire.Added, so that the encoding of entries without the field does not change. A command can have
+//     only one such call. If it has one already, extend that call to all added fields, as wire.AddedPair does.
+//   - Add a case to RefuseNewer, as for Post.ReplyTo, because older releases cannot decode the field.
+//   - Append a second sample that sets the field to sampleCommands.
+//   - If the command must also succeed at a lower level, let its proposer leave the field zero there, as Form.At does.
+//     This is always necessary for Attach, Claim and the commands that bypass streams (see Proposal). Nodes propose
+//     those without calling RefuseNewer, so only the rolling upgrades in test/compat can find the mistake.
 //
 // To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
 // table shows. List the table in the package's Parts under a new section. Code that stores or deletes a row must also
@@ -93,7 +97,11 @@
 //
 // To add a setting, add its name to setting/setting.go. Insert its definition, with its feature level, into
 // definitions, which is sorted by name. The admin commands, the help and the checks read the definition. Below its
-// level a setting has the value zero and not its default, so code that reads it needs a condition on the level.
+// level a setting has the value zero and not its default, so code that reads it needs a condition on the level. The
+// default and the bounds of a released setting cannot change, so add another setting instead.
+//
+// To add a preference, list it with its feature level in profile/definition.go. A new value of a released preference
+// needs a case in RefuseNewer, and SetOwn.run must refuse that value below its level as it does today.
 //
 // To add an event, add its kind before endOfKinds in turn/turn.go, and emit it where the state changes. A new field
 // of turn.Event must not change the hash of existing events. Route the event in sshfront/internal/host/routes.go.
@@ -106,6 +114,6 @@
 // # Freezing a level
 //
 // A release with a new level freezes it before the tag. Write a test like level5_hash_test.go, whose logs reach every
-// rule that the level adds. Put the hash that it prints into its constant, and append that constant to the list in
-// frozenLevel. From then on, the level's lines in the golden files cannot change either.
+// rule that the level adds, and which pins its new bounds. Put the hash that it prints into its constant, and append
+// that constant to the list in frozenLevel. From then on, the level's lines in the golden files cannot change.
 package fsm

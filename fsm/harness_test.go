@@ -146,7 +146,7 @@ func (st *harness) mustApply(from id.Incarnation, c Command) Answer {
 	st.t.Helper()
 	a := st.applyCommand(from, c)
 	if a.Code != OK {
-		st.t.Fatalf("%T was refused with %d", c, a.Code)
+		st.t.Fatalf("%T was refused at level %d: %v", c, st.s.Level(), a.Code)
 	}
 	return a
 }

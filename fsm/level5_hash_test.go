@@ -8,13 +8,21 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/fsm/audit"
 	"moniker/fsm/ban"
+	"moniker/fsm/draft"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/internal/forgotten"
 	"moniker/fsm/lease"
+	"moniker/fsm/member"
+	"moniker/fsm/origin"
+	"moniker/fsm/people"
 	"moniker/fsm/presence"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/fsm/stream"
 )
 
 // hashOfLevel5 is the hash that release 0.5.0 computes for the test logs. A code change that alters it would halt
@@ -58,6 +66,26 @@ func TestLevel5ReplayHashIsStable(t *testing.T) {
 	wantAnswersSeen(t, 5, seen, append(level4Refusals(), level5Refusals()...))
 	if !inherited {
 		t.Error("no log has an inherited key")
+	}
+}
+
+// The replayed logs do not reach all bounds. TestWhatEachLevelMayProposeIsStable pins those of commands, and this test
+// pins those of rows and entries.
+func TestLevel5BoundsAreStable(t *testing.T) {
+	for name, bound := range map[string]struct{ got, want int64 }{
+		"MaxBatch": {MaxBatch, 256}, "MaxCommand": {MaxCommand, 32 << 10}, "MaxEntry": {MaxEntry, 1 << 20},
+		"TickBudget": {TickBudget, 1000}, "MaxBan": {int64(MaxBan / id.Day), 3650}, "MaxSlow": {int64(MaxSlow / id.Second), 86400},
+		"audit.MaxActs": {audit.MaxActs, 10_000}, "audit.MaxBytes": {audit.MaxBytes, 4 << 20}, "audit.MaxByUsers": {audit.MaxByUsers, 1000},
+		"draft.MaxEach": {draft.MaxEach, 72}, "draft.MaxAll": {draft.MaxAll, 4 << 20},
+		"forgotten.MaxErasures": {forgotten.MaxErasures, 1000}, "origin.MaxAll": {origin.MaxAll, 5 << 20},
+		"history.MaxReactions": {history.MaxReactions, 8}, "history.MaxReactors": {history.MaxReactors, 50},
+		"member.MaxBarred": {member.MaxBarred, 256}, "member.KeepRemoved": {int64(member.KeepRemoved / id.Day), 30},
+		"people.Lines": {people.Lines, 64}, "people.News": {people.News, 8},
+		"presence.MaxText": {presence.MaxText, 120}, "stream.Window": {stream.Window, 1024},
+	} {
+		if bound.got != bound.want {
+			t.Errorf("%s is %d, in release 0.5.0 it was %d: keep it, and add another bound for a newer level", name, bound.got, bound.want)
+		}
 	}
 }
 

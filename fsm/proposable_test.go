@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
+	"moniker/fsm/wire"
 )
 
 // At a frozen level, a node may propose only what the release of that level can decode and apply in the same way. The
@@ -17,7 +18,7 @@ func TestWhatEachLevelMayProposeIsStable(t *testing.T) {
 	var lines []goldenLine
 	for kind := KindLeaderStart; kind < kindEnd; kind++ {
 		empty, _ := kind.spec()
-		lines = append(lines, fieldLines(empty)...)
+		lines = append(lines, fieldLines(t, empty)...)
 	}
 	for _, d := range setting.Definitions() {
 		text := fmt.Sprintf("setting %s, default %s, from %s to %s",
@@ -25,7 +26,7 @@ func TestWhatEachLevelMayProposeIsStable(t *testing.T) {
 		lines = append(lines, goldenLine{requiredLevel(SetSetting{Name: d.Name}), text})
 	}
 	for _, d := range profile.Definitions() {
-		text := fmt.Sprintf("preference %s, default %q, token %t, length %d", d.Name, d.Default, d.Token, d.Most)
+		text := fmt.Sprintf("preference %s, token %t, length %d", d.Name, d.Token, d.Most)
 		lines = append(lines, goldenLine{requiredLevel(SetOwn{Name: d.Name}), text})
 		for _, word := range d.Words {
 			text := fmt.Sprintf("preference %s may be %s", d.Name, word)
@@ -42,42 +43,60 @@ func requiredLevel(c Command) uint64 {
 }
 
 // fieldLines returns a line for each field of a command, with the level that it requires if no other field is set.
-func fieldLines(empty Command) (lines []goldenLine) {
+func fieldLines(t *testing.T, empty Command) (lines []goldenLine) {
 	value := reflect.New(reflect.TypeOf(empty)).Elem()
-	command := func() Command { return value.Interface().(Command) }
-	longest := strings.Repeat("a", MaxCommand)
 	forEachField(value.Type().Name(), value, func(path string, field reflect.Value) {
-		switch {
-		case field.Kind() == reflect.String:
-			withLength := func(n int) Command {
-				field.SetString(longest[:n])
-				return command()
-			}
-			lines = append(lines, stringFieldLines(path, withLength)...)
-			return
-		case field.Kind() == reflect.Bool:
-			field.SetBool(true)
-		default:
-			field.Set(reflect.ValueOf(1).Convert(field.Type()))
+		withSize := func(n int) Command {
+			setSize(field, n)
+			return value.Interface().(Command)
 		}
-		lines = append(lines, goldenLine{requiredLevel(command()), fmt.Sprint("field ", path, " ", field.Kind())})
+		wantRoundTrip(t, path, withSize(1))
+		text := fmt.Sprint("field ", path, " ", field.Kind())
+		if field.Kind() == reflect.String || field.Kind() == reflect.Slice {
+			lines = append(lines, lengthLines(text, withSize)...)
+		} else {
+			lines = append(lines, goldenLine{requiredLevel(withSize(1)), text})
+		}
 	})
 	return lines
 }
 
-// stringFieldLines returns a line for each level that allows a longer string in a field than the level before it.
-func stringFieldLines(path string, withLength func(int) Command) (lines []goldenLine) {
+// setSize sets a number to n, and a flag to true. It gives a string or a list the length n.
+func setSize(field reflect.Value, n int) {
+	switch field.Kind() {
+	case reflect.String:
+		field.SetString(strings.Repeat("a", n))
+	case reflect.Slice:
+		field.Set(reflect.MakeSlice(field.Type(), n, n))
+	case reflect.Bool:
+		field.SetBool(true)
+	default:
+		field.Set(reflect.ValueOf(n).Convert(field.Type()))
+	}
+}
+
+// wantRoundTrip checks that a command in which only one field is set decodes to the same command.
+func wantRoundTrip(t *testing.T, field string, c Command) {
+	t.Helper()
+	d := wire.NewDecoder(sampleProposal(c).Encode(nil))
+	if got := DecodeProposal(d).Command; d.Done() != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("a command with only %s decodes as %+v: %v. Encode all added fields of a command in one call, as doc.go describes",
+			field, got, d.Done())
+	}
+}
+
+// lengthLines returns a line for each level that allows a longer string or list than the level before it.
+func lengthLines(text string, withLength func(int) Command) (lines []goldenLine) {
 	readable := sort.Search(MaxCommand, func(n int) bool { return !Readable(withLength(n + 1)) })
-	readable = max(readable, 1) // a field that is valid only together with others needs a line too
 	for allowed := 0; allowed < readable; {
 		level := requiredLevel(withLength(allowed + 1))
 		allowed = sort.Search(readable, func(n int) bool { return requiredLevel(withLength(n+1)) > level })
-		lines = append(lines, goldenLine{level, fmt.Sprintf("field %s string of %d bytes", path, allowed)})
+		lines = append(lines, goldenLine{level, fmt.Sprint(text, " up to ", allowed)})
 	}
 	return lines
 }
 
-// forEachField visits each number, string and flag in v, and clears it afterwards. It visits one element of a list.
+// forEachField visits each number, string, flag and list in v, and clears it afterwards. It visits one element of a list.
 func forEachField(path string, v reflect.Value, visit func(path string, field reflect.Value)) {
 	defer v.SetZero()
 	switch v.Kind() {
@@ -88,7 +107,8 @@ func forEachField(path string, v reflect.Value, visit func(path string, field re
 	case reflect.Array:
 		forEachField(fmt.Sprintf("%s[%d]", path, v.Len()), v.Index(0), visit)
 	case reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		visit(path, v)
+		setSize(v, 1)
 		forEachField(path+"[]", v.Index(0), visit)
 	default:
 		visit(path, v)
