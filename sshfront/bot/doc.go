@@ -37,4 +37,6 @@
 // sshfront/internal/suite/rules/actions_test.go. These tests fail until all four agree:
 //
 //	go test ./sshfront/bot/... ./sshfront/internal/suite/rules -run 'Schema|InterfaceTable'
+//
+// Also send the request in test/compat/requests_test.go, so that the next release records it.
 package bot

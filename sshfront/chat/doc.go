@@ -34,9 +34,11 @@
 //  2. Translate Help, Usage and the answers as package lang describes, and update again.
 //  3. Test the command with newTestCluster. A test that needs SSH belongs in package session, because here it would
 //     make go test compile the whole front end again. TestComplete may need to list the name.
-//  4. Add a step to chatSteps in test/e2e/commands_test.go.
+//  4. Add a step to chatSteps in test/e2e/commands_test.go, and a call to recordChatCalls in
+//     test/compat/calls_test.go. Only long runs check these two.
 //
-// Bots that offer the new name keep it, and users then call them with /NAME@BOT. Say that in the changelog.
+// A bot that offers the new name, or a name one typo away, keeps it. Users then call the bot's command as /NAME@BOT, so
+// say that in the changelog.
 //
 // A command for `ssh HOST` belongs in sshfront/internal/exec instead, and needs a row in fronttest.Interfaces.
 //

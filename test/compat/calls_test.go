@@ -98,12 +98,12 @@ func (c *callRecorder) assertAllCommandsCalled(commands, slashCommands listing) 
 	for command, typ := range commands {
 		group := strings.Contains(strings.Join(slices.Collect(maps.Keys(commands)), "\n"), command+" ")
 		if admin, ok := strings.CutPrefix(command, "moniker "); ok && typ == "command" && !group && strings.HasPrefix(admin, "admin ") && !called(admin) {
-			c.t.Errorf("%s: no call of it is recorded", command)
+			c.t.Errorf("%s: no call of it is recorded: add one to calls_test.go", command)
 		}
 	}
 	for command := range slashCommands {
 		if !called(command) {
-			c.t.Errorf("%s: no call of it is recorded", command)
+			c.t.Errorf("%s: no call of it is recorded: add one to calls_test.go", command)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
 		if !strings.Contains(sent, fmt.Sprintf(`"do":%q`, request)) {
-			t.Errorf("%s: no such request of a bot is recorded", request)
+			t.Errorf("%s: no such request of a bot is recorded: add one to requests_test.go", request)
 		}
 	}
 	return c.lines

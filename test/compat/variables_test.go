@@ -57,7 +57,7 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 		flag, ok := strings.CutPrefix(command, "moniker serve --")
 		name := "serve MONIKER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 		if ok && v.effects[name] == "" {
-			t.Errorf("%s: no effect of it is recorded", name)
+			t.Errorf("%s: no effect of it is recorded: add one to variables_test.go", name)
 		}
 	}
 	return v.effects, metrics

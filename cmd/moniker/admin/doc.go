@@ -21,6 +21,6 @@
 //     the audit log before it takes effect, so that it is on record even if its node dies.
 //  4. Run the tests of this package. A new kind of argument needs an example in forEachCommand. A new group must be
 //     listed in TestUsageErrorMessages and TestCompletionWorksWithoutNode.
-//  5. Run the command in a script in cmd/moniker/testdata/script.
+//  5. Run the command in a script in cmd/moniker/testdata/script, and call it in test/compat/calls_test.go.
 //  6. Run .ci/run update.
 package admin
