@@ -53,13 +53,14 @@
 //	drafts are saved and restored       yes           yes           no               no            clientKind.isProgram
 //	printing marks a message as read    no (2)        no (2)        yes              yes           Screen.HasViewer
 //	if the queue is full, input         stays typed   pauses        pauses           pauses        canAcceptInput
-//	after an outage, waiting lines are  held          sent          held             refused       returnQueuedLinesToPrompt
-//	at EOF, an unfinished line is       refused       a draft       refused (3)      sent          handleEOF
+//	after an outage, unsent text is     held          sent          held             refused       returnQueuedLinesToPrompt
+//	at EOF, an unfinished line is       a draft (3)   a draft       refused (4)      sent          handleEOF
 //	a failed node's session             ends          resumes       ends             ends          shutdown.run
 //	refusals go to                      the screen    the screen    the screen       stderr        Screen.ShowRefusal
 //
 // (1) Until the client answers the probe of character widths, which shows that it is a person's terminal. (2) Yes, if
-// the client names no terminal type. (3) Sent, if the script has ended its lines only with line feeds.
+// the client names no terminal type. (3) Refused, if the pty lacks a size or modes. (4) Sent, if the script has ended
+// its lines only with line feeds.
 //
 // # The path of a typed line
 //
