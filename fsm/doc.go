@@ -60,7 +60,7 @@
 // settings, defaults, bounds, refusals, events and bug fixes. The levels of all releases are frozen. A change belongs
 // to the level after frozenLevel (frozen_test.go), and takes these steps:
 //
-//  1. If Newest equals frozenLevel, increment it. Add a row to the table of levels in docs/upgrade.md.
+//  1. If Newest equals frozenLevel, increment it, and add a row to the table of levels in docs/upgrade.md.
 //  2. Make the change as described below, and list it in the comment on Newest and in the changelog.
 //  3. Run .ci/run update. It records the change in the golden files in testdata, and refuses to alter a line of a
 //     frozen level.
@@ -82,6 +82,8 @@
 //     This is always necessary for Attach, Claim and the commands that bypass streams (see Proposal). Nodes propose
 //     those without calling RefuseNewer, so only the rolling upgrades in test/compat can find the mistake.
 //
+// A higher bound of a field needs a case in RefuseNewer for the longer values, too.
+//
 // To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
 // table shows. List the table in the package's Parts under a new section. Code that stores or deletes a row must also
 // write that change to the journal. A new package needs a field in State, its constructor in New and a line in
@@ -101,7 +103,8 @@
 // default and the bounds of a released setting cannot change, so add another setting instead.
 //
 // To add a preference, list it with its feature level in profile/definition.go. A new value of a released preference
-// needs a case in RefuseNewer, and SetOwn.run must refuse that value below its level as it does today.
+// needs a case in RefuseNewer for the command that sets it, SetOwn or SetPush. Below the level of the value, that
+// command must still answer BadValue.
 //
 // To add an event, add its kind before endOfKinds in turn/turn.go, and emit it where the state changes. A new field
 // of turn.Event must not change the hash of existing events. Route the event in sshfront/internal/host/routes.go.

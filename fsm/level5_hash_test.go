@@ -20,6 +20,7 @@ import (
 	"moniker/fsm/people"
 	"moniker/fsm/presence"
 	"moniker/fsm/profile"
+	"moniker/fsm/refused"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
@@ -81,6 +82,8 @@ func TestLevel5BoundsAreStable(t *testing.T) {
 		"history.MaxReactions": {history.MaxReactions, 8}, "history.MaxReactors": {history.MaxReactors, 50},
 		"member.MaxBarred": {member.MaxBarred, 256}, "member.KeepRemoved": {int64(member.KeepRemoved / id.Day), 30},
 		"people.Lines": {people.Lines, 64}, "people.News": {people.News, 8},
+		"maxEvictedRows": {maxEvictedRows, 256}, "maxEvictedUsers": {maxEvictedUsers, 16},
+		"MinKeeps": {int64(MinKeeps / id.Second), 60}, "refused.Max": {refused.Max, 1000},
 		"presence.MaxText": {presence.MaxText, 120}, "stream.Window": {stream.Window, 1024},
 	} {
 		if bound.got != bound.want {

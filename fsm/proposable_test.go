@@ -29,8 +29,11 @@ func TestWhatEachLevelMayProposeIsStable(t *testing.T) {
 		text := fmt.Sprintf("preference %s, token %t, length %d", d.Name, d.Token, d.Most)
 		lines = append(lines, goldenLine{requiredLevel(SetOwn{Name: d.Name}), text})
 		for _, word := range d.Words {
-			text := fmt.Sprintf("preference %s may be %s", d.Name, word)
-			lines = append(lines, goldenLine{requiredLevel(SetOwn{Name: d.Name, Value: word}), text})
+			var set Command = SetOwn{Name: d.Name, Value: word}
+			if d.Name == profile.Push {
+				set = SetPush{Value: word}
+			}
+			lines = append(lines, goldenLine{requiredLevel(set), fmt.Sprintf("preference %s may be %s", d.Name, word)})
 		}
 	}
 	checkGolden(t, "proposable.golden", lines)

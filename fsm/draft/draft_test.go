@@ -37,8 +37,9 @@ func TestOldestDraftsAreEvictedAtMemoryLimit(t *testing.T) {
 	}
 }
 
+// The bound in bytes is a literal, because released feature levels depend on it.
 func TestDraftsPerUserAreBounded(t *testing.T) {
-	for size, want := range map[int]int{1: MaxEach, MaxBytes: maxBytesPerUser / (draftOverhead + MaxBytes)} {
+	for size, want := range map[int]int{1: MaxEach, MaxBytes: (256 << 10) / (draftOverhead + MaxBytes)} {
 		tab, tn := New(), &turn.Turn{Index: 1000}
 		for n := range 100 {
 			tab.Add(tn, "alice", Text{fmt.Sprint("#", n), []string{strings.Repeat("x", size)}})

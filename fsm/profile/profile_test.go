@@ -52,6 +52,13 @@ func TestPreferencesAcceptOnlyValidValues(t *testing.T) {
 	}
 }
 
+// The state machine lets every user write to a user who has not set the preference, whatever its default says.
+func TestPrivateDefaultsToEveryone(t *testing.T) {
+	if got := (Row{}).Get(Private); got != Everyone {
+		t.Errorf("the default is %q, but the state machine treats it as %q", got, Everyone)
+	}
+}
+
 // After random operations, both the table and a restored copy must match a model made of plain maps.
 func TestProfilesAgreeWithModel(t *testing.T) {
 	users := []id.Identity{"a", "b", "c", id.Guest("g")}
