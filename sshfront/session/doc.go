@@ -53,14 +53,14 @@
 //	drafts are saved and restored       yes           yes           no               no            clientKind.isProgram
 //	printing marks a message as read    no (2)        no (2)        yes              yes           Screen.HasViewer
 //	if the queue is full, input         stays typed   pauses        pauses           pauses        canAcceptInput
-//	after an outage, unsent text is     held          sent          held             refused       returnQueuedLinesToPrompt
-//	at EOF, an unfinished line is       a draft (3)   a draft       refused (4)      sent          handleEOF
+//	after an outage, unsent text is     held          sent          held             refused       Queue.HoldWaiting
+//	at EOF, an unfinished line is       refused (3)   a draft       refused (4)      sent          handleEOF
 //	a failed node's session             ends          resumes       ends             ends          shutdown.run
 //	refusals go to                      the screen    the screen    the screen       stderr        Screen.ShowRefusal
 //
 // (1) Until the client answers the probe of character widths, which shows that it is a person's terminal. (2) Yes, if
-// the client names no terminal type. (3) Refused, if the pty lacks a size or modes. (4) Sent, if the script has ended
-// its lines only with line feeds.
+// the client names no terminal type. (3) Also saved as a draft, if the pty has a size and modes. (4) Sent, if the
+// script has ended its lines only with line feeds.
 //
 // # The path of a typed line
 //
