@@ -142,7 +142,7 @@ func TestRecordedDataHasInheritedKeys(t *testing.T) {
 		replayed, err := autopsy.Replay(dir, recorded.Index)
 		must(t, err)
 		checkRecordedOutputs(t, replayed, recorded)
-		for source, state := range map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("inherited.backup"))} {
+		for source, state := range map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("inherited-backup"))} {
 			for key, want := range map[string]bool{"heir": true, "heir-phone": true, "heir-listed": false, "bob": false} {
 				if entry, listed := state.Listing(id.Fingerprint(fingerprint(key))); !listed || entry.Inherited != want {
 					t.Errorf("%s lists the key %q: %t, as inherited: %t, want %t", source, key, listed, entry.Inherited, want)
@@ -164,7 +164,7 @@ func TestAllowSyncKeepsRecordedInheritedKeys(t *testing.T) {
 		recorded.start(t, program, "--init") // With a flag, the node also gets its new addresses.
 		file := filepath.Join(t.TempDir(), "authorized_keys")
 		must(t, os.WriteFile(file, []byte(publicKeyLine("heir")), 0o600))
-		for _, n := range []*node{recorded, restoreCluster(t, program, r.dataPath("inherited.backup"))} {
+		for _, n := range []*node{recorded, restoreCluster(t, program, r.dataPath("inherited-backup"))} {
 			n.RetryAdmin(t, "allow", "sync", file)
 			expectedAccess{listed: []string{"heir", "heir-phone"}, refused: []string{"heir-listed", "bob"}}.check(t, n)
 		}

@@ -83,7 +83,7 @@ func recordInheritedKeys(t *testing.T, rel release) {
 	n.start(t, buildRelease(t, rel))
 	n.RetryAdmin(t, "upgrade")
 	d.runLocalAdmin("allow add " + fingerprint("heir-listed"))
-	d.writeBackup(rel.dataPath("inherited.backup"))
+	d.writeBackup(rel.dataPath("inherited-backup"))
 	index := awaitAllApplied(t, n)
 	n.Stop(t, syscall.SIGKILL)
 	packDataDir(t, n.Dir, rel.dataPath("inherited.tar.gz"))
