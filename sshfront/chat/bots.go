@@ -97,13 +97,6 @@ func runnableCommandNames() (all []string) {
 	return slices.DeleteFunc(all, func(name string) bool { return name == "q" }) // bots may offer commands such as /qa
 }
 
-// BuiltIn reports whether name is the name, an alias or a synonym of a built-in command.
-func BuiltIn(name string) bool {
-	_, ok := findCommand(name)
-	_, alias := resolveSynonym(name)
-	return ok || alias
-}
-
 // invoke sends the command to its bot and shows the user which bot received it. typed is the command name as the user
 // entered it. If the name could be a mistyped built-in command, the user must write NAME@BOT.
 func (b botCommand) invoke(c Call, typed, args string) Outcome {

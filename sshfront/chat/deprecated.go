@@ -306,3 +306,12 @@ func ToldApart(st *fsm.State, who id.Identity, name string) string {
 //
 // Deprecated: Use DescribeRoom.
 func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string { return DescribeRoom(l, st, r, false) }
+
+// BuiltIn reports whether name is the name, an alias or a synonym of a built-in command.
+//
+// Deprecated: This function exists only for programs that were written against earlier releases.
+func BuiltIn(name string) bool {
+	_, ok := findCommand(name)
+	_, alias := resolveSynonym(name)
+	return ok || alias
+}
