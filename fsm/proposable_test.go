@@ -9,7 +9,6 @@ import (
 
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
-	"moniker/fsm/wire"
 )
 
 // At a frozen level, a node may propose only what the release of that level can decode and apply in the same way. The
@@ -53,7 +52,7 @@ func fieldLines(t *testing.T, empty Command) (lines []goldenLine) {
 			setSize(field, n)
 			return value.Interface().(Command)
 		}
-		wantRoundTrip(t, path, withSize(1))
+		wantRoundTrip(t, withSize(1))
 		text := fmt.Sprint("field ", path, " ", field.Kind())
 		if field.Kind() == reflect.String || field.Kind() == reflect.Slice {
 			lines = append(lines, lengthLines(text, withSize)...)
@@ -75,16 +74,6 @@ func setSize(field reflect.Value, n int) {
 		field.SetBool(true)
 	default:
 		field.Set(reflect.ValueOf(n).Convert(field.Type()))
-	}
-}
-
-// wantRoundTrip checks that a command in which only one field is set decodes to the same command.
-func wantRoundTrip(t *testing.T, field string, c Command) {
-	t.Helper()
-	d := wire.NewDecoder(sampleProposal(c).Encode(nil))
-	if got := DecodeProposal(d).Command; d.Done() != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("a command with only %s decodes as %+v: %v. Encode all added fields of a command in one call, as doc.go describes",
-			field, got, d.Done())
 	}
 }
 
