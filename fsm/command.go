@@ -95,6 +95,8 @@ const (
 	KindLeaveTeam
 	KindSetDefaultRoom
 	KindSetPush
+	KindRetireKey
+	KindDisownKey
 	kindEnd // the number of kinds plus one; keep it last
 )
 
@@ -197,6 +199,8 @@ var commandSpecs = [...]struct {
 	KindLeaveTeam:      {LeaveTeam{}, 4},
 	KindSetDefaultRoom: {SetDefaultRoom{}, 5},
 	KindSetPush:        {SetPush{}, 5},
+	KindRetireKey:      {RetireKey{}, 6},
+	KindDisownKey:      {DisownKey{}, 6},
 }
 
 // spec returns an empty command of kind k and its feature level, or nil if this version does not know k.

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"fmt"
+
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
@@ -197,31 +199,52 @@ func (c RemoveKey) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	return t.removeKey(s.Identity, c.Key, keyring.Change{Session: c.Session})
+	return t.revokeKey(s.Identity, c.Key, keyring.Change{Session: c.Session})
 }
 
-// removeKey removes a key from an identity, and ends the sessions that authenticated with it. It refuses if the
-// identity does not have the key or has no other key. From level 3 it also cancels the identity's pending code for
-// adding a key, because the code may have been created with a stolen key. From level 4 it also removes the key from
-// the allowlist, and from level 5 it revokes the push topic.
-func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
+// revokeKey locks out a key of an identity together with its certificates, even if RetireKey has already removed it.
+func (t *tx) revokeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
+	k, _ := t.keys.Key(key)
+	if retired := k.Who == who && k.Removed && !k.IsRevoked(); !retired {
+		if a, ok := t.checkKeyRemovable(who, key); !ok {
+			return a
+		}
+	}
+	return t.removeKey(key, keyring.Revoked, by)
+}
+
+// checkKeyRemovable reports whether an identity has the key and another key, and returns the refusal if not.
+func (t *tx) checkKeyRemovable(who id.Identity, key id.Fingerprint) (Answer, bool) {
 	if owner, admitted := t.keys.Who(key); !admitted || owner != who {
-		return refuse(NotThere)
+		return refuse(NotThere), false
 	}
 	if len(t.keys.Of(who)) == 1 {
-		return refuse(LastKey)
+		return refuse(LastKey), false
 	}
-	if t.meta.level >= 3 {
-		t.keys.Close(t.Turn, who)
-	}
+	return Answer{}, true
+}
+
+// removeKey removes a key from its identity. From level 3 it also cancels the identity's pending code for adding a
+// key, because the code may have been created with a stolen key.
+func (t *tx) removeKey(key id.Fingerprint, cause keyring.Cause, by keyring.Change) Answer {
 	k, _ := t.keys.Key(key)
-	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
-	t.lease.Drop(t.Turn, who, key, t.nickExpiryPeriods())
-	if t.hasPerKeyAllowlist() && t.isAllowlisted(key) {
-		t.removeFromAllowlist(key, who, by.By)
+	k.Cause = cause
+	if t.meta.level >= 3 {
+		t.keys.Close(t.Turn, k.Who)
 	}
-	t.revokePushTopic(who)
+	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
+	t.endKeyAccess(k, by.By)
 	return okWithEvent(at)
+}
+
+// endKeyAccess ends the sessions that authenticated with a key. From level 4 it also removes the key from the
+// allowlist, and from level 5 it revokes the user's push topic.
+func (t *tx) endKeyAccess(k keyring.Key, by id.Identity) {
+	t.lease.Drop(t.Turn, k.Who, k.Print, t.nickExpiryPeriods())
+	if t.hasPerKeyAllowlist() && t.isAllowlisted(k.Print) {
+		t.removeFromAllowlist(k.Print, k.Who, by)
+	}
+	t.revokePushTopic(k.Who)
 }
 
 // AssignKey adds a key to a known identity on behalf of an operator, so that a user who lost their key can log in
@@ -291,5 +314,18 @@ func (c RevokeKey) serializeFields(x *wire.Coder) Command {
 }
 
 func (c RevokeKey) run(t *tx) Answer {
-	return t.removeKey(c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By})
+	return t.revokeKey(c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By})
+}
+
+// checkKeysLeft returns an error if a user has no key, which only DisownKey can cause.
+func (s *State) checkKeysLeft() error {
+	if s.meta.level >= KindDisownKey.Level() {
+		return nil
+	}
+	for _, k := range s.keys.Moved() {
+		if len(s.keys.Of(k.Who)) == 0 {
+			return fmt.Errorf("fsm: %s has no key left", k.Who)
+		}
+	}
+	return nil
 }

@@ -66,6 +66,9 @@ func (o *observer) checkEvents(t *observedEntry) {
 		case turn.KeyAdded, turn.KeyRemoved:
 			print := id.Fingerprint(e.Key)
 			o.keys[print] = keyring.Key{Print: print, Who: e.Identity, Removed: e.Kind == turn.KeyRemoved}
+			if t.isDisowning(e) {
+				delete(o.keys, print)
+			}
 		case turn.Forgotten:
 			o.checkUserErasure(t, e)
 		}

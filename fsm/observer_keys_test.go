@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm/keyring"
 	"moniker/fsm/stream"
+	"moniker/fsm/turn"
 )
 
 // checkPairingCodes checks that each code for adding a key is redeemed at most once and before it expires. It also
@@ -40,4 +41,14 @@ func (o *observer) checkSessionKeys(t *observedEntry) {
 			o.recordViolation(fenced, "%v is here as %s by %s, which is %s's; removed: %v", s.ID, s.Identity, by, k.Who, k.Removed)
 		}
 	}
+}
+
+// isDisowning reports whether an event is the result of DisownKey.
+func (t *observedEntry) isDisowning(e turn.Event) bool {
+	for i, p := range t.entry.Proposals {
+		if p.Command.Kind() == KindDisownKey && t.out.Answers[i].Event == e.ID {
+			return true
+		}
+	}
+	return false
 }

@@ -45,6 +45,7 @@ type modelSettings struct {
 type modelKey struct {
 	who     id.Identity
 	removed bool
+	retired bool // can still be revoked
 }
 
 type modelPairingCode struct {
@@ -289,10 +290,16 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 			o.addKey(c.Who, c.Key)
 		}
 	case RevokeKey:
-		o.removeKey(c.Who, c.Key)
+		o.revokeKey(c.Who, c.Key)
+	case RetireKey:
+		if o.canRemoveKey(c.Who, c.Key) {
+			o.removeKey(c.Who, c.Key, true)
+		}
+	case DisownKey:
+		o.disownKey(c.Who, c.Key)
 	case RemoveKey:
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token {
-			o.removeKey(row.who, c.Key)
+			o.revokeKey(row.who, c.Key)
 		}
 	case Register:
 		if m, ok := o.nodes[c.Node]; ok && m == c.Replaces && c.Incarnation != 0 && o.incs[c.Incarnation] == nil {
@@ -379,19 +386,38 @@ func (o *ownershipModel) addKey(who id.Identity, key id.Fingerprint) (added bool
 		}
 		o.deleteUser(own)
 	}
-	if o.countValidKeys(who) == 0 {
+	if _, bound := o.keys[who.First()]; !bound {
 		o.keys[who.First()] = modelKey{who: who}
 	}
 	o.keys[key] = modelKey{who: who}
 	return true
 }
 
-// removeKey removes a key from an identity, unless it is the last key.
-func (o *ownershipModel) removeKey(who id.Identity, key id.Fingerprint) {
-	if owner, admitted := o.keyOwner(key); !admitted || owner != who || o.countValidKeys(who) < 2 {
+// canRemoveKey reports whether an identity has the key and another key.
+func (o *ownershipModel) canRemoveKey(who id.Identity, key id.Fingerprint) bool {
+	owner, admitted := o.keyOwner(key)
+	return admitted && owner == who && o.countValidKeys(who) >= 2
+}
+
+func (o *ownershipModel) revokeKey(who id.Identity, key id.Fingerprint) {
+	if k := o.keys[key]; (k.retired && k.who == who) || o.canRemoveKey(who, key) {
+		o.removeKey(who, key, false)
+	}
+}
+
+func (o *ownershipModel) disownKey(who id.Identity, key id.Fingerprint) {
+	k, bound := o.keys[key]
+	if !bound || k.who != who || key == who.First() {
 		return
 	}
-	o.keys[key] = modelKey{who, true}
+	if !k.removed {
+		o.removeKey(who, key, false)
+	}
+	delete(o.keys, key)
+}
+
+func (o *ownershipModel) removeKey(who id.Identity, key id.Fingerprint, retired bool) {
+	o.keys[key] = modelKey{who, true, retired}
 	if o.level >= 3 {
 		delete(o.codes, who)
 	}

@@ -394,15 +394,25 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	return RevokeToken{"t"}
 }
 
+func (g *logGenerator) randomKeyRemoval(who id.Identity, key id.Fingerprint) Command {
+	switch {
+	case g.s.Level() < 6 || g.oneIn(3):
+		return RevokeKey{who, key, alice}
+	case g.oneIn(2):
+		return RetireKey{who, key, g.oneIn(2), alice}
+	}
+	return DisownKey{who, key, alice}
+}
+
 // randomLevel2Command returns a random command that requires level 2 or higher.
 func (g *logGenerator) randomLevel2Command(from id.Incarnation) Command {
 	if g.mix == mixKeys || g.oneIn(4) {
 		if who, key := g.randomIdentity(), g.randomIdentity().First(); g.oneIn(2) {
 			return AssignKey{who, key, alice}
 		} else if keys := g.s.Keys().Of(who); len(keys) > 1 && !g.oneIn(4) {
-			return RevokeKey{who, keys[g.intN(len(keys), "key")].Print, alice}
+			return g.randomKeyRemoval(who, keys[g.intN(len(keys), "key")].Print)
 		} else {
-			return RevokeKey{who, key, alice}
+			return g.randomKeyRemoval(who, key)
 		}
 	}
 	if g.oneIn(3) {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"moniker/fsm/id"
+	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
@@ -9,8 +10,7 @@ import (
 
 // The team is the set of users that an operator lists in the team file. Each member has one team nickname, which does
 // not expire. Commands that would remove a team nickname from its owner are refused with OfTeam, unless they erase
-// the user. The state stores no other team-specific data. Members' keys and access use the ordinary mechanisms in
-// keys.go and allowlist.go.
+// the user. Members' keys and access use the ordinary mechanisms in keys.go and allowlist.go.
 
 // TeamName returns a user's team nickname, and false if the user is not a team member.
 func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
@@ -90,4 +90,69 @@ func (c LeaveTeam) run(t *tx) Answer {
 	t.disallowUserKeys(c.Who, c.By)
 	RemoveOperator{Identity: c.Who}.run(t) // has no effect if the user is not an operator
 	return Answer{Code: OK}
+}
+
+// RetireKey removes a key that the team file no longer lists for a user. The rules of RevokeKey apply, but the key can
+// still be the key inside a listed authority's certificate.
+type RetireKey struct {
+	Who      id.Identity
+	Key      id.Fingerprint
+	Misfiled bool        // the file lists the key under another nickname
+	By       id.Identity // the operator; empty if the command came through the node's admin socket
+}
+
+// Kind implements Command.
+func (RetireKey) Kind() Kind { return KindRetireKey }
+
+func (c RetireKey) serializeFields(x *wire.Coder) Command {
+	wire.String(x, &c.Who, lease.MaxIdentity)
+	wire.String(x, &c.Key, lease.MaxIdentity)
+	x.Bool(&c.Misfiled)
+	wire.String(x, &c.By, lease.MaxIdentity)
+	return c
+}
+
+func (c RetireKey) run(t *tx) Answer {
+	if a, newer := RefuseNewer(c, t.meta.level); newer {
+		return a
+	}
+	if a, ok := t.checkKeyRemovable(c.Who, c.Key); !ok {
+		return a
+	}
+	cause := keyring.Retired
+	if c.Misfiled {
+		cause = keyring.Misfiled
+	}
+	return t.removeKey(c.Key, cause, keyring.Change{Why: turn.ByOperator, By: c.By})
+}
+
+// DisownKey takes a current or removed key from a user and keeps no record of it, so that it can become another
+// user's key. It can take the last key, because two users may have each other's. The first key is refused with
+// KeyTaken, because it is the user's identity. The proposer must not disown a key that may be stolen.
+type DisownKey RevokeKey
+
+// Kind implements Command.
+func (DisownKey) Kind() Kind { return KindDisownKey }
+
+func (c DisownKey) serializeFields(x *wire.Coder) Command {
+	return DisownKey(RevokeKey(c).serializeFields(x).(RevokeKey))
+}
+
+func (c DisownKey) run(t *tx) Answer {
+	if a, newer := RefuseNewer(c, t.meta.level); newer {
+		return a
+	}
+	k, known := t.keys.Key(c.Key)
+	switch {
+	case c.Key == c.Who.First():
+		return refuse(KeyTaken)
+	case !known || k.Who != c.Who:
+		return refuse(NotThere)
+	}
+	at := t.keys.Disown(t.Turn, k, keyring.Change{Why: turn.ByOperator, By: c.By})
+	if !k.Removed {
+		t.keys.Close(t.Turn, c.Who)
+		t.endKeyAccess(k, c.By)
+	}
+	return okWithEvent(at)
 }

@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"fmt"
 	"testing"
 
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
+	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 )
 
@@ -112,5 +114,88 @@ func TestLeavingTeamRevokesAccessButRetainsAccount(t *testing.T) {
 	st.wantStoredRoomOperators(alice)
 	if keys := st.s.Keys().Of(alice); len(keys) != 2 {
 		t.Errorf("her keys are %v", keys)
+	}
+}
+
+// newHarnessWithPhone returns a closed cluster in which alice is connected with her second key, and has push.
+func newHarnessWithPhone(t *testing.T, level uint64) *harness {
+	st, s := newHarnessAtLevel(t, level), sessionID(upgradedIncA, 1)
+	st.mustApply(upgradedIncA, JoinTeam{Nick: nick("alice"), Owner: alice})
+	st.enableAllowlistFor(testUser{who: alice})
+	st.mustApply(upgradedIncA, AssignKey{Who: alice, Key: phone})
+	token := st.mustApply(upgradedIncA, attachWithKey(s, alice, phone, "alice")).Token
+	st.mustApply(upgradedIncA, SetPush{s, token, profile.On, "topic"})
+	st.mustApply(upgradedIncA, OpenCode{s, token, keyring.Proof{1}})
+	return st
+}
+
+func TestRetiredOrDisownedKeyLosesAllAccess(t *testing.T) {
+	for _, c := range []Command{RetireKey{Who: alice, Key: phone}, DisownKey{Who: alice, Key: phone}} {
+		st := newHarnessWithPhone(t, 6)
+		st.mustApply(upgradedIncA, c)
+		st.reloadFromSnapshot()
+		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || st.s.Profiles().Of(alice).PushTopic != "" || st.s.Keys().Codes() > 0 {
+			t.Errorf("%T has left a session, a listing, a push topic or a code", c)
+		}
+		st.wantRefused(upgradedIncA, c, NotThere)
+		newHarnessWithPhone(t, 5).wantRefused(upgradedIncA, c, NeedsLevel)
+	}
+}
+
+func TestRetiredKeyCanBeRevokedButNotTheReverse(t *testing.T) {
+	st := newHarnessWithPhone(t, 6)
+	for _, step := range []struct {
+		command Command
+		code    Code
+		revoked bool
+	}{
+		{RetireKey{Who: alice, Key: phone}, OK, false},
+		{RetireKey{Who: alice, Key: alice.First()}, LastKey, false},
+		{RevokeKey{Who: bob, Key: phone}, NotThere, false},
+		{RevokeKey{Who: alice, Key: phone}, OK, true},
+		{RetireKey{Who: alice, Key: phone}, NotThere, true},
+		{RevokeKey{Who: alice, Key: phone}, NotThere, true},
+	} {
+		code := st.applyCommand(upgradedIncA, step.command).Code
+		st.reloadFromSnapshot()
+		if k, _ := st.s.Keys().Key(phone); code != step.code || !k.Removed || k.IsRevoked() != step.revoked {
+			t.Fatalf("%#v: %v, and the key is %+v", step.command, code, k)
+		}
+	}
+}
+
+func TestRetiredKeysDoNotEvictRevokedKey(t *testing.T) {
+	st := newHarnessWithPhone(t, 6)
+	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: phone})
+	limit := int(st.s.Settings().Get(setting.LimitKeys))
+	for i := range 2 * limit {
+		key := id.Fingerprint(fmt.Sprint("SHA256:wrong", i))
+		st.advanceTime(1)
+		st.mustApply(upgradedIncA, AssignKey{Who: alice, Key: key})
+		st.mustApply(upgradedIncA, RetireKey{Who: alice, Key: key})
+	}
+	if k, _ := st.s.Keys().Key(phone); !k.IsRevoked() || st.s.Keys().Len() != limit+2 {
+		t.Errorf("the key is %+v, among %d", k, st.s.Keys().Len())
+	}
+}
+
+func TestDisownKeyTakesLastKeyButNeverFirstKey(t *testing.T) {
+	st := newHarnessWithPhone(t, 6)
+	st.mustApply(upgradedIncA, RetireKey{Who: alice, Key: alice.First()})
+	st.wantRefused(upgradedIncA, DisownKey{Who: alice, Key: alice.First()}, KeyTaken)
+	st.wantRefused(upgradedIncA, DisownKey{Who: bob, Key: phone}, NotThere)
+	st.mustApply(upgradedIncA, DisownKey{Who: alice, Key: phone})
+	st.reloadFromSnapshot()
+	st.wantRefused(upgradedIncA, attachWithKey(sessionID(upgradedIncA, 2), alice, "", "alice"), KeyDenied)
+	st.wantRefused(upgradedIncA, attachWithKey(sessionID(upgradedIncA, 2), alice, phone, "alice"), NotByKey)
+}
+
+func TestUserWithoutKeyBreaksInvariantBelowLevel6(t *testing.T) {
+	st := newHarnessWithPhone(t, 5)
+	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: phone})
+	st.mustApply(upgradedIncA, Disallow{Identity: alice})
+	st.s.keys.Remove(&st.s.turn, st.s.keys.Of(alice)[0], 1, keyring.Change{})
+	if st.s.Invariants() == nil {
+		t.Error("the state counts as valid")
 	}
 }

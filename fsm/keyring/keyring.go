@@ -27,7 +27,21 @@ type Key struct {
 	Wall    id.Wall // the wall-clock time at which the key was added or removed, for display
 	Used    id.Wall // time of the key's last login, for display
 	Removed bool    // the key is rejected until its identity adds it again
+	Cause   Cause   // why the key was removed; zero unless Removed is set
 }
+
+// Cause is the reason for the removal of a key. Below feature level 6 it is always Revoked.
+type Cause uint16
+
+// The causes. Existing values must not be renumbered.
+const (
+	Revoked  Cause = iota // the key may be stolen, so certificates for it are rejected too
+	Retired               // the team file no longer lists the key
+	Misfiled              // the team file lists the key under another nickname
+)
+
+// IsRevoked reports whether the key was removed together with its certificates.
+func (k Key) IsRevoked() bool { return k.Removed && k.Cause == Revoked }
 
 // Key returns the fingerprint.
 func (k Key) Key() id.Fingerprint { return k.Print }
@@ -46,6 +60,8 @@ func (k *Key) Code(x *wire.Coder) {
 	wire.Int(x, &k.Used)
 	x.Bool(&k.Removed)
 }
+
+func (k *Key) serializeCause(x *wire.Coder) { wire.Uint(x, &k.Cause) }
 
 // Proof is the value that the state stores in place of a one-time code. The code cannot be recovered from it.
 type Proof [32]byte
@@ -110,7 +126,7 @@ func (t *Table) Who(fingerprint id.Fingerprint) (id.Identity, bool) {
 func (t *Table) Key(fingerprint id.Fingerprint) (Key, bool) { return t.keys.Get(fingerprint) }
 
 // Of returns the keys that authenticate an identity, in the order in which they were added. The identity's first key
-// comes first, unless it was removed.
+// comes first, unless it was removed. The result is empty if Disown has taken the last key.
 func (t *Table) Of(who id.Identity) []Key {
 	if len(t.keysByIdentity[who]) == 0 {
 		return []Key{{Print: who.First(), Who: who}}
@@ -245,7 +261,7 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, 
 	k, _ := t.keys.Get(fingerprint)
 	k.Print = fingerprint
 	k.Who = who
-	k.Removed = false
+	k.Removed, k.Cause = false, 0
 	if !k.First() {
 		k.Since, k.Wall = tn.Now, tn.Wall
 	}
@@ -256,19 +272,30 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, 
 	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(fingerprint), Session: by.Session, Why: by.Why, By: by.By})
 }
 
-// Remove removes a key from an identity, which must have another key. The table keeps a record of the removed key in
-// order to reject its logins. It keeps at most maxRemoved such records per identity, and never evicts the record of
-// the identity's first key. A key whose record was evicted logs in as a new identity.
+// Remove removes a key from an identity, which must have another key. The table keeps a record of the removed key, with
+// k.Cause, in order to reject its logins. It keeps at most maxRemoved such records per identity and cause, so that
+// changes of the team file cannot evict a stolen key. It never evicts the record of the identity's first key. A key
+// whose record was evicted logs in as a new identity.
 func (t *Table) Remove(tn *turn.Turn, k Key, maxRemoved int, by Change) id.Event {
 	k.Removed = true
 	if !k.First() {
 		k.Since, k.Wall = tn.Now, tn.Wall
 	}
 	t.putKey(tn, k)
-	removed := t.keysWhere(k.Who, func(k Key) bool { return k.Removed && !k.First() })
+	removed := t.keysWhere(k.Who, func(old Key) bool { return old.Removed && old.Cause == k.Cause && !old.First() })
 	for _, old := range removed[:max(0, len(removed)-maxRemoved)] {
 		t.deleteKey(tn, old)
 	}
+	return emitRemoval(tn, k, by)
+}
+
+// Disown deletes the record of a key, which must not be a first key. The key then logs in as a new identity.
+func (t *Table) Disown(tn *turn.Turn, k Key, by Change) id.Event {
+	t.deleteKey(tn, k)
+	return emitRemoval(tn, k, by)
+}
+
+func emitRemoval(tn *turn.Turn, k Key, by Change) id.Event {
 	return tn.Emit(turn.Event{Kind: turn.KeyRemoved, Identity: k.Who, Key: string(k.Print), Session: by.Session, Why: by.Why, By: by.By})
 }
 
@@ -311,6 +338,9 @@ func (t *Table) putKey(tn *turn.Turn, k Key) {
 	t.keys.Put(k)
 	t.indexKey(k)
 	k.Code(tn.Journal.Put(table.Keys))
+	if k.Cause != 0 {
+		k.serializeCause(tn.Journal.Put(table.RemovalCauses))
+	}
 }
 
 func (t *Table) indexKey(k Key) {
@@ -335,23 +365,18 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		table.RowsPart(table.Keys, t.keys, t.indexKey),
 		table.RowsPart(table.Codes, t.codes, t.indexPairingCode),
+		table.ColumnPart(table.RemovalCauses, t.keys, (*Key).serializeCause, nil),
 	}
 }
 
 // Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error {
-	activeKeys := map[id.Identity]int{}
 	for _, k := range t.keys.Sorted() {
-		if !k.Removed {
-			activeKeys[k.Who]++
+		if k.Cause > Misfiled || (k.Cause != 0 && !k.Removed) {
+			return fmt.Errorf("keyring: the cause of removal is invalid in %+v", k)
 		}
 		if first, ok := t.keys.Get(k.Who.First()); !ok || first.Who != k.Who {
 			return fmt.Errorf("keyring: %s is %s's, whose first key is %+v", k.Print, k.Who, first)
-		}
-	}
-	for _, k := range t.keys.Sorted() {
-		if activeKeys[k.Who] == 0 {
-			return fmt.Errorf("keyring: %s has no key left of %d", k.Who, len(t.keysByIdentity[k.Who]))
 		}
 	}
 	for _, c := range t.codes.Sorted() {

@@ -63,13 +63,8 @@ func TestKeysAreInOrderOfAddition(t *testing.T) {
 
 func TestCheckDetectsViolatedInvariants(t *testing.T) {
 	for name, corrupt := range map[string]func(*Table){
-		"no key left": func(tab *Table) {
-			for _, k := range tab.Of(alice) {
-				k.Removed = true
-				tab.keys.Put(k)
-			}
-		},
-		"no first key": func(tab *Table) { tab.keys.Delete(alice.First()) },
+		"a valid key with a cause of removal": func(tab *Table) { tab.keys.Put(Key{Print: "SHA256:k", Who: alice, Cause: Retired}) },
+		"no first key":                        func(tab *Table) { tab.keys.Delete(alice.First()) },
 		"a code of somebody whose key is another's": func(tab *Table) {
 			tab.Open(&turn.Turn{}, "SHA256:k", Proof{7}, true)
 		},

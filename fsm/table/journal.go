@@ -59,6 +59,7 @@ const (
 	DefaultRooms // first section of feature level 5
 	InheritedKeys
 	PushTopics
+	RemovalCauses // first section of feature level 6
 )
 
 // Level returns the lowest feature level whose snapshots include the section.
@@ -72,8 +73,10 @@ func (s Section) Level() uint64 {
 		return 3
 	case s <= MembersLastHere:
 		return 4
+	case s <= PushTopics:
+		return 5
 	}
-	return 5
+	return 6
 }
 
 // Journal collects the row changes made by one log entry, which are added to the rolling hash. Hashing the changes

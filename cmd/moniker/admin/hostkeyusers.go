@@ -63,11 +63,11 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 // It considers only the keys that were recently used or added, and the key that was used last.
 func (h *hostKeyAdoption) addUser(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
-	sessions := s.Lease().Of(p.ID)
-	if p.ID.Guest() || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
+	sessions, keys := s.Lease().Of(p.ID), s.Keys().Of(p.ID)
+	if p.ID.Guest() || len(keys) == 0 || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
 		return
 	}
-	keys, before := s.Keys().Of(p.ID), len(h.pending)
+	before := len(h.pending)
 	last := slices.MaxFunc(keys, func(a, b keyring.Key) int { return cmp.Compare(a.Used, b.Used) })
 	_, bot := s.Bots().Get(p.ID)
 	for _, k := range keys {
