@@ -20,8 +20,9 @@ type credential struct {
 	// authority, because the key would outlive the certificate.
 	bareKey id.Fingerprint
 
-	cert *ssh.Certificate // nil unless the login goes through a listed authority
-	pair authority.Pair   // valid if cert is not nil
+	cert         *ssh.Certificate // nil unless the login goes through a listed authority
+	pair         authority.Pair   // valid if cert is not nil
+	certifiedKey id.Fingerprint   // the key inside cert
 }
 
 // newCredential returns what a key counts as. If it is a certificate that counts only as its inner key, the fault may
@@ -36,7 +37,7 @@ func newCredential(view func(func(*fsm.State)), key ssh.PublicKey, user string, 
 	pair, fault := authority.Resolve(view, cert, known, user, now)
 	switch {
 	case pair.Key != "":
-		return credential{key: pair.Key, cert: cert, pair: pair}, nil
+		return credential{key: pair.Key, cert: cert, pair: pair, certifiedKey: known}, nil
 	case known != shown.Print:
 		return credential{key: known, bareKey: shown.Print}, fault
 	}

@@ -37,6 +37,13 @@ func authorityPairs(k Key, pub ssh.PublicKey, options []string) (pairs []Key) {
 	return pairs
 }
 
+// IsAuthorityNote reports whether a note on the allowlist describes a pair of an authority and a principal. Any key's
+// comment can look like that, so the result must not decide on access.
+func IsAuthorityNote(note string) bool {
+	_, _, ok := authority.ParseNote(note)
+	return ok
+}
+
 func (k Key) isAuthority() bool { return slices.Contains(k.options, "cert-authority") }
 
 // acceptAuthority makes Check accept a pair of an authority and a principal. Only a line with a name can list a pair.

@@ -48,16 +48,24 @@ func parseNamedEntry(lines []string) (name string, keys []Key, used int, err *Er
 	}
 	name = firstWord(line)
 	if name == "" || startsWithKey(line) {
-		return "", nil, 0, &Error{What: "this line does not begin with a nickname", Do: namedKeyFormatHint}
+		return "", nil, 0, &Error{What: "this line does not begin with a nickname", Do: formatHint(line)}
 	}
 	lines[0] = strings.TrimLeftFunc(line[len(name):], isNameTerminator)
 	keys, used, err = parseEntry(lines)
 	if err != nil {
-		err.Do = namedKeyFormatHint
+		err.Do = formatHint(line)
 	} else if len(keys) == 0 {
 		keys = []Key{{}}
 	}
 	return name, keys, used, err
+}
+
+// formatHint shows the form that a damaged line was meant to have.
+func formatHint(line string) string {
+	if lower := strings.ToLower(line); strings.Contains(lower, "cert-authority") || strings.Contains(lower, "principals=") {
+		return authorityLineHint
+	}
+	return namedKeyFormatHint
 }
 
 func isNameTerminator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(":,;", r) }

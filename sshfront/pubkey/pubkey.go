@@ -105,10 +105,11 @@ func (k Key) Check() error {
 		// The "restrict" option is acceptable if "pty" follows it. A node satisfies every restriction that "restrict"
 		// implies except no-pty, and "pty" lifts that restriction.
 		if !slices.Contains(harmlessOptions, name) && (name != "restrict" || !slices.Contains(k.options[i:], "pty")) {
-			return &Error{
-				What: fmt.Sprintf("%s has the option %s, which moniker does not enforce", label, name),
-				Do:   "To use the key without this limit, delete the option from its line.",
+			advice := "To use the key without this limit, delete the option from its line."
+			if name == "principals" { // the key is an authority's
+				advice = authorityLineHint
 			}
+			return &Error{What: fmt.Sprintf("%s has the option %s, which moniker does not enforce", label, name), Do: advice}
 		}
 	}
 	return nil

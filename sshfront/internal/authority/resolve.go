@@ -121,15 +121,21 @@ func keepOwned(st *fsm.State, pairs []Pair) (owned []Pair) {
 	return owned
 }
 
-// judgeInnerKey reports whether a key is an admitted user's, and whether it was removed or banned.
+// judgeInnerKey reports whether a key is an admitted user's, and whether it was revoked or banned.
 func judgeInnerKey(st *fsm.State, key id.Fingerprint) (wins, refused bool) {
 	who, valid := st.Keys().Who(key)
-	if _, banned := st.Barred("", ban.Out, who); banned || !valid {
+	if _, banned := st.Barred("", ban.Out, who); banned || IsRevoked(st, key) {
 		return false, true
 	}
 	_, isUser := st.People().Get(who)
 	_, listed := st.Listing(key)
-	return (isUser || listed || st.IsOperator(who)) && !st.UnlistedKey(key) && !st.Unregistered(who), false
+	return valid && (isUser || listed || st.IsOperator(who)) && !st.UnlistedKey(key) && !st.Unregistered(who), false
+}
+
+// IsRevoked reports whether a key was removed together with its certificates.
+func IsRevoked(st *fsm.State, key id.Fingerprint) bool {
+	row, _ := st.Keys().Key(key)
+	return row.IsRevoked()
 }
 
 // checkForm refuses certificates that name no user. ssh.CertChecker.CheckCert would accept them.

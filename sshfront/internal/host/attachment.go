@@ -11,7 +11,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/texts"
@@ -322,18 +321,17 @@ func (a *Attachment) WhyEnded() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
 	var why turn.Why
-	var open, erased, replaced bool
+	var open, erased bool
 	c.host.View(func(st *fsm.State) {
 		v = c.checkAdmission(st)
 		why = sessionEndReason(st, c.who, holds.Session, a.name.Key)
 		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
-		replaced = v.removed && c.certified && authority.IsListedFor(st, v.who)
 	})
 	switch {
 	case erased:
 		return a.erasedError()
-	case replaced: // A session outlives its certificate, so the client probably has one from the new authority.
+	case v.usesAuthority && c.certifiedKey != "": // A session outlives its certificate, so the client probably has one from the new authority.
 		text := c.Lang().Text("The certificate of this session is no longer accepted. Connect again with a new one.")
 		return &End{Cause: Unreachable, Text: text, logReason: v.rejectionReason()}
 	case v.removed:

@@ -34,7 +34,7 @@ type Client struct {
 	listed atomic.Bool  // at the last admission, the key was on the allowlist or belonged to an operator
 	lang   atomic.Value // holds a lang.Lang
 
-	certified        bool             // the client has logged in through a certificate authority
+	certifiedKey     id.Fingerprint   // the key inside the certificate, if the client has logged in through an authority
 	certificateFault *authority.Fault // may be nil
 
 	// Bare is the fingerprint of the public key inside the client's certificate. It is empty if Key returns the
@@ -50,10 +50,15 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
 
-// SetCertificate records whether the client has logged in through a certificate authority, or else why its certificate
-// did not admit it. Refusals name the fault.
-func SetCertificate(c *Client, accepted bool, fault *authority.Fault) {
-	c.certified, c.certificateFault = accepted, fault
+// SetCertificate records the key inside the certificate with which the client has logged in through an authority, or
+// else why its certificate did not admit it. Refusals name the fault.
+func SetCertificate(c *Client, certifiedKey id.Fingerprint, fault *authority.Fault) {
+	c.certifiedKey, c.certificateFault = certifiedKey, fault
+}
+
+// hasRevokedCertificate reports whether the key inside the client's certificate was revoked after the login.
+func (c *Client) hasRevokedCertificate(st *fsm.State) bool {
+	return c.certifiedKey != "" && authority.IsRevoked(st, c.certifiedKey)
 }
 
 // Key returns the fingerprint of the key that the client authenticated with. For a guest it returns a placeholder.
@@ -112,6 +117,8 @@ type admissionResult struct {
 	ban     ban.Ban
 	now     id.Time
 
+	usesAuthority bool // the key was removed, but a certificate may still admit its user
+
 	delisted bool // the allowlist is enabled and the key was removed from it
 
 	// These conditions reject new sessions and commands, but do not end open sessions.
@@ -146,9 +153,10 @@ func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
 	operator := st.IsOperator(who)
 	v := admissionResult{
-		who: who, removed: !admitted, now: st.Time(),
+		who: who, removed: !admitted || c.hasRevokedCertificate(st), now: st.Time(),
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
+	v.usesAuthority = v.removed && !c.hasRevokedCertificate(st) && authority.IsListedFor(st, who)
 	v.ban, v.banned = st.Barred("", ban.Out, who)
 	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
 		if a, ok := gate.AddressOf(c.addr); ok {
@@ -180,6 +188,8 @@ func (c *Client) NotAdmitted() string {
 func (c *Client) loginDeniedText(v admissionResult) string {
 	u := texts.User{Key: c.key, Lang: c.Lang(), CertificateFault: c.certificateFault}
 	switch {
+	case v.removed && v.usesAuthority && c.certificateFault == nil:
+		return c.accessRevokedText(v) + "\n" + u.RenewCertificate()
 	case v.removed:
 		return u.WithCertificateFault(c.accessRevokedText(v))
 	case !v.canStayConnected():

@@ -144,10 +144,17 @@ func (u User) NotListed() string {
 	switch fault := u.CertificateFault; {
 	case fault == nil:
 		text += "\n" + u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
+		text += "\n" + u.RenewCertificate()
 	case !fault.Listed:
 		text += "\n" + u.Lang.Text("To get in, send your nickname and this message to an operator of this server.")
 	}
 	return text
+}
+
+// RenewCertificate returns advice for a refused client that has offered no certificate. An agent drops a certificate
+// when it expires.
+func (u User) RenewCertificate() string {
+	return u.Lang.Text("If you usually log in with a certificate, renew it instead.")
 }
 
 // WithCertificateFault puts the fault of the user's certificate, if there is one, before the refusal of a login.

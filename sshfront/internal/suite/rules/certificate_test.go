@@ -29,7 +29,35 @@ var (
 		prepare: useCertificate(), apply: adminAction(fsm.RevokeKey{Who: testkey.ID("alice"), Key: fronttest.PairKey("alice")}),
 	}
 	certifiedUserBanned = restriction{logged: userBan.logged, reason: userBan.reason, prepare: useCertificate(), apply: userBan.apply}
+	certifiedKeyRevoked = restriction{
+		logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: certifyRetiredKey, apply: keyRemoved.apply,
+	}
 )
+
+// certifyRetiredKey moves alice from her plain key to certificates for that key.
+func certifyRetiredKey(s *fronttest.Fixture) {
+	s.ApplyAdmin(fronttest.CertifiedTeamCommands("alice")...)
+	s.ApplyAdmin(fsm.RetireKey{Who: testkey.ID("alice"), Key: aliceKey})
+	s.Signer = fronttest.Certify(s, testkey.Signer("alice"))
+}
+
+func TestRefusalWithoutCertificateAdvisesToRenewIt(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		certifyRetiredKey(s)
+		for _, key := range []string{"alice", "personal"} {
+			s.Signer = testkey.Signer(key)
+			s.RunCommand("who").AssertExited(1, "certificate, renew it")
+		}
+	})
+}
+
+func TestForgedCertificateIsRefused(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		useCertificate(func(c *ssh.Certificate) { c.ValidPrincipals = []string{"mallory@example.org"} })(s)
+		s.Signer.PublicKey().(*ssh.Certificate).ValidPrincipals[0] = "alice@example.org"
+		s.RunCommand("who").AssertExited(1, "signature of your certificate is not valid")
+	})
+}
 
 func checkCertificateLogsInAndItsKeyDoesNot(s *fronttest.Fixture) {
 	useCertificate()(s)

@@ -103,6 +103,8 @@ var rules = []rule{
 	{"certificate/expired", anyInterface, checkExpiredCertificateIsRefused},
 	{"certificate/banned user", anyInterface, certifiedUserBanned.checkNewClientIsRefused},
 	{"certificate/line removed", withAbilities(fronttest.StaysOpen), pairRemoved.checkRunningClientIsStopped},
+	{"certificate/revoked key is refused", anyInterface, certifiedKeyRevoked.checkNewClientIsRefused},
+	{"certificate/revoked key is stopped", withAbilities(fronttest.StaysOpen), certifiedKeyRevoked.checkRunningClientIsStopped},
 
 	{"team/name at the login", withoutAbilities(fronttest.OnlyPosts|fronttest.IsBotRequest, fronttest.CanPost), checkLoginUsesTeamNickname},
 	{"team/reader without access", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkSenderIsWarnedIfRecipientHasNoAccess},
