@@ -37,7 +37,7 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if len(h.rooms) == 0 {
 			return cli.UsageErrorf(cmd, "--room is missing.")
 		}
-		if o.Key == "" {
+		if o.Key() == "" {
 			return &cli.Error{
 				Exit: cli.Usage, What: "-i KEY is missing. The webhook needs a key of its own, because its user becomes a bot.",
 				Do: "To create one: ssh-keygen -t ed25519 -N '' -f alerts.key",

@@ -130,7 +130,7 @@ func TestExplicitKeyNeverFallsBackToOtherKeys(t *testing.T) {
 		writeFile(t, dir, "putty.ppk", "PuTTY-User-Key-"):         "is no key in OpenSSH's format",
 		dir + "/gone": "no such file",
 	} {
-		nodes, err := Resolve(n.address, Options{Config: config, Key: path})
+		nodes, err := Resolve(n.address, Options{Config: config, Keys: []string{path}})
 		must(t, err)
 		got := ""
 		d, err := nodes.Dialer(&fakePrompter{})

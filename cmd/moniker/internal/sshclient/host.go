@@ -87,7 +87,7 @@ func fallbackConfig(t target, o Options) config {
 		"userknownhostsfile": {"~/.ssh/known_hosts ~/.ssh/known_hosts2"}, "globalknownhostsfile": {globalHosts + " " + globalHosts + "2"},
 		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
-	if o.Key == "" { // try the default keys in the order of release 0.2.0, not OpenSSH's order, so that upgraded users log in with the same key as before
+	if o.Key() == "" { // try the default keys in the order of release 0.2.0, not OpenSSH's order, so that upgraded users log in with the same key as before
 		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
 	}
 	return c
@@ -133,7 +133,7 @@ func queryOpenSSHConfig(ssh string, t target, o Options) (config, error) {
 			args = append(args, option[:]...)
 		}
 	}
-	if o.Key != "" {
+	if o.Key() != "" {
 		args = append(args, "-o", "IdentityFile=none") // as with ssh -i, skip the default key files
 	}
 	args = append(args, o.sshArgs()...)

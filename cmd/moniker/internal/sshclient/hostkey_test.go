@@ -166,7 +166,7 @@ func TestWithoutOpenSSHDialerUsesDefaultFiles(t *testing.T) {
 	t.Setenv("PATH", "")
 	t.Setenv("SSH_AUTH_SOCK", "")
 	for _, c := range []struct{ key, want string }{{"~/id", "ann with b"}, {"", "ann with a"}} {
-		nodes, err := Resolve("ann@"+n.address, Options{Key: c.key})
+		nodes, err := Resolve("ann@"+n.address, Options{Keys: []string{c.key}})
 		must(t, err)
 		u := &fakePrompter{answers: []string{"yes"}}
 		d, err := nodes.Dialer(u)

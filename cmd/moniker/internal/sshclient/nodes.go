@@ -19,10 +19,11 @@ import (
 type Nodes struct {
 	Lang lang.Lang // language of the Dialer's prompts and warnings
 
-	hosts   []*host
-	options Options
-	key     string // the absolute path of Options.Key
-	config  string // path of the user's ssh_config
+	hosts       []*host
+	options     Options
+	key         string   // the absolute path of Options.Key
+	earlierKeys []string // the absolute paths of the other values of -i
+	config      string   // path of the user's ssh_config
 }
 
 // Resolve parses a comma-separated list of nodes and gets each node's configuration from OpenSSH. The returned errors
@@ -39,16 +40,16 @@ func Resolve(list string, o Options) (*Nodes, error) {
 	if o.Config != "" {
 		n.config, _ = filepath.Abs(o.Config) // the error is ignored, because only SSHConfig uses the path
 	}
-	if o.Key != "" {
-		if n.key, err = filepath.Abs(expandHome(o.Key, "")); err != nil {
-			return nil, cli.Failf("", "%s cannot be used: %s.", o.Key, err)
-		}
+	n.key, n.earlierKeys, err = o.keyPaths()
+	if err != nil {
+		return nil, err
 	}
 	for _, t := range targets {
 		h, err := resolveHost(t, o)
 		if err != nil {
 			return nil, err
 		}
+		h.keys = slices.Concat(n.earlierKeys, h.keys)
 		n.hosts = append(n.hosts, h)
 	}
 	return n, nil

@@ -88,7 +88,7 @@ func TestGeneratedSSHConfigPreservesLoginOptions(t *testing.T) {
 		o                  Options
 		host, option, want string
 	}{
-		{Options{Key: "key"}, "chat1", "identitiesonly", "yes"},
+		{Options{Keys: []string{"key"}}, "chat1", "identitiesonly", "yes"},
 		{Options{}, "chat1", "identitiesonly", "no"},
 		{Options{}, "chat1", "identityfile", "none"},
 		{Options{}, "chat1", "pubkeyauthentication", "false"},

@@ -1,6 +1,7 @@
 package sshclient
 
 import (
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,9 +13,9 @@ import (
 
 // Options holds the SSH command-line options. Every field may be empty.
 type Options struct {
-	Key    string // path of the key file (-i)
-	Config string // path of the ssh_config (-F)
-	Port   string // default port for nodes given without one (-p)
+	Keys   []string // paths of key and certificate files (-i)
+	Config string   // path of the ssh_config (-F)
+	Port   string   // default port for nodes given without one (-p)
 	User   string
 
 	// OnlyKey forbids offering anything but Key and its certificates, so that a bot whose key is refused cannot log in
@@ -28,7 +29,7 @@ type Options struct {
 
 // AddFlags registers the options as flags. Their short forms are the same as in ssh.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVarP(&o.Key, "identity", "i", "", "key file to log in with")
+	flags.StringArrayVarP(&o.Keys, "identity", "i", nil, "key or certificate `file` to log in with; can be repeated")
 	flags.StringVarP(&o.Config, "config", "F", "", "ssh_config to use in place of ~/.ssh/config")
 	flags.StringVarP(&o.Port, "port", "p", "", "port of each HOST that has no :PORT")
 	flags.StringVarP(&o.User, "login", "l", "", "nickname to log in as, in place of USER@")
@@ -40,6 +41,33 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 		flags.BoolP(name, short, false, "has no effect")
 		flags.Lookup(name).Hidden = true
 	}
+}
+
+// Key returns the file that is offered first, which is the last value of -i. It is empty if there is none.
+func (o Options) Key() string {
+	if len(o.Keys) == 0 {
+		return ""
+	}
+	return o.Keys[len(o.Keys)-1]
+}
+
+// keyPaths returns the absolute paths of Key and of the earlier values of -i.
+func (o Options) keyPaths() (key string, earlier []string, err error) {
+	if o.Key() == "" {
+		return "", nil, nil
+	}
+	var paths []string
+	for _, given := range o.Keys {
+		path, err := filepath.Abs(expandHome(given, ""))
+		if err != nil {
+			return "", nil, cli.Failf("", "%s cannot be used: %s.", given, err)
+		}
+		if given != "" {
+			paths = append(paths, path)
+		}
+	}
+	last := len(paths) - 1
+	return paths[last], paths[:last], nil
 }
 
 // harmlessFlags are flags of ssh that are accepted without effect. Nodes neither forward nor compress.

@@ -75,7 +75,7 @@ func (n *Nodes) SSHConfig() string {
 	if h.config.isOff("pubkeyauthentication") {
 		line("  PubkeyAuthentication no")
 	}
-	for _, option := range h.fileOptions(n.key) {
+	for _, option := range h.fileOptions(n.key, n.earlierKeys) {
 		line("  %s", option)
 	}
 	line("  # A node that is offline is noticed within seconds.")
@@ -95,9 +95,9 @@ func quoteConfigArg(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
-// fileOptions returns the ssh_config lines for the host's non-default file options. The key argument is the file
-// given with -i, or "".
-func (h *host) fileOptions(key string) (lines []string) {
+// fileOptions returns the ssh_config lines for the host's non-default file options. The arguments are the files
+// given with -i, and may be empty.
+func (h *host) fileOptions(key string, earlierKeys []string) (lines []string) {
 	add := func(option string, hasTokens bool, paths ...string) {
 		for _, path := range paths {
 			if hasTokens {
@@ -132,6 +132,9 @@ func (h *host) fileOptions(key string) (lines []string) {
 	}
 	if key != "" {
 		add("IdentityFile", true, key)
+		for _, path := range earlierKeys {
+			add("IdentityFile", true, path)
+		}
 		return lines
 	}
 	if !slices.Contains(h.keys, expandHome("~/.ssh/id_ed25519", h.home)) && !slices.ContainsFunc(h.keys, fileExists) {
