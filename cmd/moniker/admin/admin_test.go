@@ -206,7 +206,7 @@ func TestSettingValuesAreChecked(t *testing.T) {
 
 func TestOperatorsAreAddedAndRemovedByKey(t *testing.T) {
 	f := newEmptyCluster(t)
-	expectExactOutput(t, f.run(80, "operator list"), 0, "KEY  NOTE  SINCE (UTC)  BY\n", "")
+	expectExactOutput(t, f.run(80, "operator list"), 0, "KEY  NOTE  SINCE (UTC)  BY  NAME\n", "")
 	expectExactOutput(t, f.run(0, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
 	expectExactOutput(t, f.run(0, "operator add --note x "+string(alice)), 0, "", "")
 	got := f.run(80, "operator list -o json")

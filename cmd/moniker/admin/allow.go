@@ -24,7 +24,7 @@ type allowedKeyJSON struct {
 
 func (c *call) allowCommand() *cobra.Command {
 	list := keyList{
-		entryFormat: "%s on the allowlist", limit: setting.LimitAllowed,
+		entryFormat: "%s on the allowlist", limit: setting.LimitAllowed, parse: c.parseKeyOperand,
 		len:      func(s *fsm.State) int { return s.Bans().AllowedLen() },
 		isPerKey: isAllowlistPerKey, warnings: allowlistChangeWarnings,
 		note: func(s *fsm.State, who id.Identity) (string, bool) {

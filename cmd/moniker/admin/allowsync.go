@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +29,8 @@ type allowSyncJSON struct {
 type allowSyncPlan struct {
 	allowSyncJSON
 	warnings []string
-	hasTeam  bool // `team sync` maintains the allowlist
+	leftOut  []string // the keys of skipped lines that are removed
+	hasTeam  bool     // `team sync` maintains the allowlist
 }
 
 func (c *call) allowSyncCommand(l keyList) *cobra.Command {
@@ -43,7 +45,8 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 		"The file has keys in any form that `allow add` takes. Their comments become the\n" +
 		"notes. Nothing is changed if the file has no key, if one line is damaged, or if\n" +
 		"the list would exceed its limit. A run that finds no difference is not in the\n" +
-		"audit log."
+		"audit log. A line that can admit nobody is skipped, and the exit status is 1 if\n" +
+		"its key leaves the list."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
 	return c.withYesFlag(cmd)
 }
@@ -57,8 +60,7 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	if err != nil {
 		return err
 	}
-	keys, err = c.skipUnusableKeys(keys)
-	if err != nil {
+	if err := c.warnOfUnusableKeys(keys); err != nil {
 		return err
 	}
 	plan, err := c.planAllowSync(ctx, l, keys)
@@ -88,7 +90,28 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	}
 	c.printWarnings(plan.warnings)
 	c.warnIfAllowlistOff()
-	return cmp.Or(err, c.showAllowSyncResult(answer))
+	return cmp.Or(err, c.showAllowSyncResult(answer), plan.leftOutError())
+}
+
+func (p allowSyncPlan) leftOutError() error {
+	if len(p.leftOut) == 0 {
+		return nil
+	}
+	return cli.Failf("Correct or delete the skipped lines.", "the key of a skipped line leaves the allowlist: %s.", strings.Join(p.leftOut, ", "))
+}
+
+// findLeftOut returns the keys in a file whose entries the changes remove, because their lines are skipped.
+func findLeftOut(s *fsm.State, l keyList, keys []pubkey.Key, changes []changeJSON) (leftOut []string) {
+	removed := map[id.Identity]bool{}
+	for _, ch := range changes {
+		removed[ch.entry] = ch.Change == changeRemoved
+	}
+	for _, k := range keys {
+		if k.Check() != nil && removed[l.entryForKey(s, k.In(s))] {
+			leftOut = append(leftOut, string(k.Print))
+		}
+	}
+	return leftOut
 }
 
 // planAllowSync reads the current state and returns the plan for the given keys, or the reason to refuse them.
@@ -96,7 +119,8 @@ func (c *call) planAllowSync(ctx context.Context, l keyList, keys []pubkey.Key) 
 	var refused error
 	err = c.readState(ctx, func(s *fsm.State) {
 		plan.hasTeam = len(s.Lease().Team()) > 0
-		plan.allowSyncJSON, plan.warnings = diffAllowlist(s, l, keys)
+		plan.allowSyncJSON, plan.warnings = diffAllowlist(s, l, usableKeys(keys))
+		plan.leftOut = findLeftOut(s, l, keys, plan.Changes)
 		refused = l.checkLimit(s, plan.Changes)
 		if plan.Unchanged+len(plan.Changes) == countChanges(plan.Changes, changeRemoved) {
 			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its user, and cannot log in.")

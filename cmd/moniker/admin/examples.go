@@ -90,10 +90,10 @@ var examples = map[string][]string{
 	"node promote":    {"moniker admin node promote chat3"},
 	"node remove":     {"moniker admin node remove chat3"},
 	"operator add": {
-		"moniker admin operator add alice.pub",
+		"moniker admin operator add alice",
 		"ssh -T -p 2222 chat1 admin operator add < bob.pub",
 	},
-	"operator remove": {"moniker admin operator remove alice.pub"},
+	"operator remove": {"moniker admin operator remove alice", "moniker admin operator remove bob.pub"},
 	"person export":   {"moniker admin person export alice > alice.jsonl"},
 	"person forget":   {"moniker admin person forget mallory"},
 	"room default": {

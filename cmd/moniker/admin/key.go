@@ -43,7 +43,8 @@ func (c *call) keyCommand() *cobra.Command {
 		"the allowlist is listed too. To lock out a lost key, remove it afterwards." + userArgHelp + "\n" + keyFormatsHelp
 	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a user who has another one", c.runKeyRemove))
 	remove.Long = "Remove a key from a user. Its sessions end, and it cannot log in any more,\n" +
-		"unless the user gets it again." + userArgHelp + "\n" + keyFormatsHelp
+		"even with a certificate, unless the user gets it again. This also works for a\n" +
+		"key that `team sync` has removed." + userArgHelp + "\n" + keyFormatsHelp
 	return cli.Group("key", "list, add and remove a user's keys", withOperand(Person, queryCommand("list NAME", "list the keys of a user", c.runKeyList)), add, remove)
 }
 
@@ -177,10 +178,14 @@ func (c *call) changeKey(
 // keyWarnings returns the warnings for a user whose keys have changed.
 func keyWarnings(s *fsm.State, who id.Identity) []string {
 	warnings := teamFileReminder(s, who)
-	if s.Unlisted(who) {
-		warnings = append(warnings, userLabel(s, who)+" cannot log in, because none of their keys is on the allowlist. To add one: moniker admin allow add KEY")
+	if !s.Unlisted(who) {
+		return warnings
 	}
-	return warnings
+	advice := "To add one: moniker admin allow add KEY"
+	if name, member := s.TeamName(who); member {
+		advice = "Sync the team file with: --confirm " + cli.QuoteArg(name.Display)
+	}
+	return append(warnings, userLabel(s, who)+" cannot log in, because none of their keys is on the allowlist. "+advice)
 }
 
 // keyAnswerToError converts the state machine's rejection of `key add` or `key remove` into an error. It returns nil

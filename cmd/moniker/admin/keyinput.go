@@ -118,25 +118,24 @@ func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubke
 	return keys, nil
 }
 
-// skipUnusableKeys returns the keys that can log in, and warns of the others. It returns an error if no key is left.
-func (c *call) skipUnusableKeys(keys []pubkey.Key) (usable []pubkey.Key, err error) {
-	var skipped []*pubkey.Error
+func usableKeys(keys []pubkey.Key) []pubkey.Key {
+	return slices.DeleteFunc(slices.Clone(keys), func(k pubkey.Key) bool { return k.Check() != nil })
+}
+
+// warnOfUnusableKeys warns of the keys that cannot log in. It returns an error if no other key is left.
+func (c *call) warnOfUnusableKeys(keys []pubkey.Key) error {
+	usable := usableKeys(keys)
+	if len(usable) == 0 {
+		return keyError("", keys[0].Check())
+	}
 	for _, k := range keys {
-		var unusable *pubkey.Error
-		if errors.As(k.Check(), &unusable) {
-			skipped = append(skipped, unusable)
-		} else {
-			usable = append(usable, k)
+		var reason *pubkey.Error
+		if errors.As(k.Check(), &reason) {
+			c.warnOfSkippedLine("A line", reason)
 		}
 	}
-	if len(usable) == 0 {
-		return nil, keyError("", skipped[0])
-	}
-	for _, reason := range skipped {
-		c.warnOfSkippedLine("A line", reason)
-	}
 	c.warnOfCertificates(usable)
-	return usable, nil
+	return nil
 }
 
 func (c *call) warnOfSkippedLine(line string, reason *pubkey.Error) {

@@ -22,6 +22,7 @@ import (
 type keyList struct {
 	entryFormat string // describes an entry in error messages; %s is the key
 	limit       setting.Name
+	parse       func(cmd *cobra.Command, args []string) ([]pubkey.Key, error)
 	len         func(*fsm.State) int
 	isPerKey    func(*fsm.State) bool // reports whether entries are single keys rather than users with all their keys
 	note        func(s *fsm.State, entry id.Identity) (note string, listed bool)
@@ -169,7 +170,7 @@ func countChanges(changes []changeJSON, change string) (n int) {
 func (c *call) addKeysCommand(l keyList, short, long string, afterAdd func()) *cobra.Command {
 	var note string
 	cmd := markAsAccessGranting(withOperand(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
-		keys, err := c.parseKeyOperand(cmd, args)
+		keys, err := l.parse(cmd, args)
 		if err != nil {
 			return err
 		}
@@ -201,7 +202,7 @@ const multipleKeysHelp = "\n\nThere may be several keys. Nothing is changed if o
 // the list.
 func (c *call) removeKeysCommand(l keyList, short, long string, warn func()) *cobra.Command {
 	cmd := withOperand(Keys, cli.Command("remove KEY", short, func(cmd *cobra.Command, args []string) error {
-		keys, err := c.parseKeyOperand(cmd, args)
+		keys, err := l.parse(cmd, args)
 		if err != nil {
 			return err
 		}

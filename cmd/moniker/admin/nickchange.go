@@ -26,7 +26,8 @@ func (c *call) nickReleaseCommand() *cobra.Command {
 	cmd := cli.Command("release NAME", "end a nickname's sessions and free it", c.runNickRelease)
 	cmd.Long = "End all sessions with this nickname and free it at once, without a grace period.\n" +
 		"The next user who asks for it gets it. To end a single session:\n" +
-		"moniker admin session kick ID"
+		"moniker admin session kick ID\n\n" +
+		"A nickname of the team is refused while its user has a key that can log in."
 	return cmd
 }
 
@@ -36,11 +37,20 @@ func (c *call) runNickRelease(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	var before nickLookup
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { before = lookupNick(s, name) }); err != nil {
+	var lockedOutMember bool
+	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+		before = lookupNick(s, name)
+		lockedOutMember = before.Team && s.Unlisted(before.Owner)
+	}); err != nil {
 		return err
 	}
 	if before.State == lease.Free {
 		return before.notInUseError()
+	}
+	if lockedOutMember { // no sync removes a wrong account whose nickname is in the file
+		if err := c.propose(cmd.Context(), fsm.LeaveTeam{Who: before.Owner, By: c.Who}, before.Display); err != nil {
+			return err
+		}
 	}
 	if err := c.propose(cmd.Context(), fsm.FreeName{Key: before.Key, By: c.Who}, before.Display); err != nil {
 		return err

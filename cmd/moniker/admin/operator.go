@@ -3,13 +3,17 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/nick"
+	"moniker/sshfront/pubkey"
 )
 
 // operatorJSON describes a cluster operator in JSON output.
@@ -18,11 +22,12 @@ type operatorJSON struct {
 	Note     nullString  `json:"note"`
 	By       nullString  `json:"by"`
 	Since    timestamp   `json:"since"`
+	Nick     nullString  `json:"nick"` // the team nickname, or else the latest nickname; null if there is none
 }
 
 func (c *call) operatorCommand() *cobra.Command {
 	list := keyList{
-		entryFormat: "operator %s", limit: setting.LimitOperators,
+		entryFormat: "operator %s", limit: setting.LimitOperators, parse: c.parseOperatorOperand,
 		len:      func(s *fsm.State) int { return s.Members().OperatorsLen() },
 		isPerKey: func(*fsm.State) bool { return false },
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
@@ -37,16 +42,51 @@ func (c *call) operatorCommand() *cobra.Command {
 	}
 	return cli.Group("operator", "manage the operators, who may use admin over SSH",
 		queryCommand("list", "list the keys of all operators", c.runOperatorList),
-		c.addKeysCommand(list, "give operator rights to keys", "Give operator rights to keys, so that they may use admin over SSH.", func() {}),
-		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys.", func() {}))
+		c.addKeysCommand(list, "give operator rights to users or keys", "Give operator rights to keys, so that they may use admin over SSH."+teamNickHelp, func() {}),
+		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys."+teamNickHelp, func() {}))
+}
+
+const teamNickHelp = "\nFor a member of the team, give the nickname in place of KEY."
+
+// parseOperatorOperand returns a key of each member if all arguments are nicknames of the team, and otherwise the keys
+// that the arguments give. A word that can name a key or a file is not a nickname.
+func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey.Key, error) {
+	var names []nick.Name
+	for _, word := range args {
+		name, err := parseNick(word)
+		if path, isFile := FileIn(Keys, word); err == nil && path != "" && !isFile {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 || len(names) < len(args) {
+		return c.parseKeyOperand(cmd, args)
+	}
+	var members []lease.Name
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { members = s.Lease().Team() }); err != nil {
+		return nil, err
+	}
+	if len(members) == 0 {
+		return c.parseKeyOperand(cmd, args)
+	}
+	var keys []pubkey.Key
+	for _, name := range names {
+		i := slices.IndexFunc(members, func(m lease.Name) bool { return m.Nick.Key == name.Key })
+		if i < 0 {
+			return nil, &cli.Error{Exit: cli.Usage, What: name.Display + " is neither a key nor a nickname of the team.",
+				Do: "To see a user's key: moniker admin nick show " + cli.QuoteArg(name.Display)}
+		}
+		keys = append(keys, pubkey.Key{Print: members[i].Owner.First()})
+	}
+	return keys, nil
 }
 
 // operatorWarnings warns about the other keys of a user who becomes an operator. Operators bypass the allowlist, so a
 // key that the allowlist was blocking, such as a lost key, can log in again.
 func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
+		_, member := s.TeamName(ch.Identity) // a member's first key may only stand for the nickname
 		for _, k := range s.Keys().Of(ch.Identity) {
-			if !ch.shared && !givenKeys[k.Print] && s.UnlistedKey(k.Print) {
+			if !ch.shared && (member || !givenKeys[k.Print]) && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
 					"To lock it out: moniker admin key remove NAME KEY", k.Print, userLabel(s, ch.Identity)))
 			}
@@ -69,6 +109,9 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 		now = timestamp(s.Clock())
 		for _, o := range s.Members().Operators() {
 			j := operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall)}
+			name, _ := s.TeamName(o.ID)
+			person, _ := s.People().Get(o.ID)
+			j.Nick = nullString(cmp.Or(name.Display, person.Nick))
 			operators = append(operators, j)
 			for _, k := range s.Keys().Of(o.ID) {
 				entry, _ := s.Listing(k.Print)
@@ -84,5 +127,6 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 		{title: "NOTE", cell: func(r row) string { return cmp.Or(r.Note, r.keyNote).orDash() }},
 		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.format(now) }},
 		{title: "BY", cell: func(r row) string { return formatActor(r.By) }},
+		{title: "NAME", cell: func(r row) string { return r.Nick.orDash() }},
 	})
 }

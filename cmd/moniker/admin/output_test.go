@@ -354,7 +354,7 @@ func TestEmptyListHasOnlyHeader(t *testing.T) {
 	for line, want := range map[string]string{
 		"nick list":     "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n",
 		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
-		"operator list": "KEY  NOTE  SINCE (UTC)  BY\n",
+		"operator list": "KEY  NOTE  SINCE (UTC)  BY  NAME\n",
 	} {
 		expectExactOutput(t, f.run(80, line), 0, want, "")
 		expectExactOutput(t, f.run(80, line+" --json"), 0, "[]\n", "")

@@ -40,19 +40,21 @@ The file has a nickname and a key on each line:
   carol cert-authority,principals="carol@example.org" ssh-ed25519 AAAA...
 
 The last line admits that authority's certificates for that principal. A line
-that can admit nobody, such as a DSA key, is skipped with a warning.
+that can admit nobody, such as a DSA key, is skipped with a warning. The exit
+status is then 1 if its user has no other line or loses a key.
 
 The command turns the allowlist on. A key that is removed from the file is
 locked out at once. A user whose keys are replaced keeps their nickname, rooms
 and DMs. A user who is removed from the file loses access and operator rights,
-but their messages stay. A user who is named without a usable key is not
-changed.
+but their messages stay. A user who is named without a usable key keeps their
+keys, except those that the file has under another nickname.
 
 The command asks before it gives an account from outside the team to a new key,
-renames a user, or lets a user back in. An account with an open question or a
-conflict gains nothing, and the exit status is 1. All other changes are made,
-including every removal. Nothing is changed if the file cannot be parsed, or if
-you answer no. Over SSH, give the file as < FILE.`
+renames a user, lets a user back in, or moves a key to another user. --yes moves
+no key. An account with an open question or a conflict gains nothing, and the
+exit status is 1. All other changes are made, including every removal. Nothing
+is changed if the file cannot be parsed, or if you answer no. Over SSH, give the
+file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")
 	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
@@ -87,14 +89,14 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []
 	}
 	caller := team.Caller{Identity: c.Who, Key: c.Key, Yes: c.yes, Confirmed: confirmed}
 	plan, err := c.planTeamSync(ctx, users, caller, nil)
-	if err == nil && !dry {
+	if err == nil && !dry && !c.yes {
 		plan, err = c.askTeamQuestions(ctx, users, caller, plan)
 	}
 	if err != nil {
 		return err
 	}
 	c.printWarnings(plan.Warnings)
-	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, dry: dry}
+	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, leftOut: plan.LeftOut, dry: dry}
 	if dry || (len(result.changes) == 0 && len(c.findSessionsNotOnAllowlist()) == 0) {
 		return c.showTeamResult(result)
 	}
@@ -176,11 +178,15 @@ func (c *call) askTeamQuestions(ctx context.Context, users []*team.User, caller 
 // have failed. It also ends the sessions whose keys are not on the allowlist. Such sessions may have begun before the
 // allowlist was enabled.
 func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
-	r := teamResult{users: users}
-	addErr := c.proposeTeamChanges(ctx, &r, plan.Names)
-	if addErr == nil { // an account whose nickname was refused gets no keys
-		additions := slices.DeleteFunc(plan.Additions, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
-		addErr = c.proposeTeamChanges(ctx, &r, additions)
+	r := teamResult{users: users, leftOut: plan.LeftOut}
+	var addErr error
+	for _, group := range [][]team.Change{plan.Moves, plan.Names, plan.Additions} {
+		// an account gains nothing more after a refusal
+		group = slices.DeleteFunc(group, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
+		addErr = c.proposeTeamChanges(ctx, &r, group)
+		if addErr != nil {
+			break
+		}
 	}
 	r.addDoubts(plan.Doubts...)
 	if err := c.awaitReadBarrier(ctx, statusHint); err != nil {

@@ -127,12 +127,12 @@ func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
 
 func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 	for wantMessage, pairs := range map[string][]string{
-		"belongs to ben, and ann is another account": {"ann desk"},
-		"would be one account":                       {"ann phone", "anna laptop"},
-		"line 2 is banned":                           {"ann banned"},
-		"the key of an operator":                     {"ann root"},
-		"limit.keys 3":                               {"ann one", "ann two"},
-		"limit.allowed 6":                            {"cat one", "dan two", "eve three"},
+		"belongs to ben, and ann is another account":  {"ann desk"},
+		"belongs to ann, and anna is another account": {"ann phone", "anna laptop"},
+		"line 2 is banned":                            {"ann banned"},
+		"the key of an operator":                      {"ann root"},
+		"limit.keys 3":                                {"ann one", "ann two"},
+		"limit.allowed 6":                             {"cat one", "dan two", "eve three"},
 	} {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann laptop", "ben desk")
@@ -413,5 +413,102 @@ func TestAllowSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
 	expectOutputContains(t, f.runRequest(request()), 0, "1 added, 2 removed")
 	if got := f.lastAuditedCommand(); !strings.Contains(got, "1 added, 2 removed") {
 		t.Errorf("the audit log lacks the confirmed difference: %s", got)
+	}
+}
+
+func TestSkippedLineFailsTeamSyncOnlyIfUserIsLeftOut(t *testing.T) {
+	restricted := func(name, key string) string { return name + ` from="192.0.2.0/24" ` + generateKey(key).line + "\n" }
+	for name, c := range map[string]struct {
+		lines string
+		exit  int
+	}{
+		"dead line":               {teamFile("ann phone") + restricted("ann", "other"), 0},
+		"newcomer with a key":     {teamFile("ann phone", "cy new") + restricted("cy", "other"), 0},
+		"restricted newcomer":     {teamFile("ann phone") + restricted("cy", "other"), 1},
+		"newcomer without a key":  {teamFile("ann phone") + "cy\n", 1},
+		"key becomes restricted":  {restricted("ann", "phone"), 1},
+		"nickname replaces a key": {"ann\n", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, file := newAuditedCluster(t), teamFile("ann laptop")+c.lines
+			f.syncTeam("", "ann laptop", "ann phone", "eve desk")
+			f.expectNoChange(teamRequest("--dry-run", file), c.exit, "is skipped")
+			expectOutputContains(t, f.runRequest(teamRequest("--json", file)), c.exit, "is skipped", `"change":"left"`)
+		})
+	}
+}
+
+func TestSkippedLineFailsAllowSyncOnlyIfItsKeyIsRemoved(t *testing.T) {
+	for _, level := range []uint64{3, fsm.Newest} {
+		f, ann, bob := newAuditedClusterAtLevel(t, level), generateKey("ann").line, generateKey("bob").line
+		request := func(options string) Request {
+			return Request{Args: strings.Fields("allow sync - " + options), Stdin: strings.NewReader(ann + "\nno-pty " + bob)}
+		}
+		f.runArgs("allow", "add", ann, bob)
+		f.expectNoChange(request("--dry-run"), 1, "1 removed", "skipped line leaves the allowlist")
+		expectOutputContains(t, f.runRequest(request("")), 1, "1 removed")
+		f.expectNoChange(request(""), 0, "is skipped")
+	}
+}
+
+func TestWrongAuthorityLineIsAnsweredWithItsForm(t *testing.T) {
+	f := newAuditedCluster(t)
+	for _, start := range []string{`bob principals="bob" cert-authority `, "bob @cert-authority * ", `bob principals="bob" `, `cert-authority,principals="bob" `} {
+		f.expectNoChange(teamRequest("", start+generateKey("ca").line), 2, `alice cert-authority,principals="alice@example.org"`)
+	}
+}
+
+func TestOperatorsAreNamedByTeamNickname(t *testing.T) {
+	f, ann := newAuditedCluster(t), keyFingerprint("lost").Own()
+	f.syncTeam("", "ann lost")
+	f.syncTeam("", "ann laptop", "x.pub desk")
+	expectExactOutput(t, f.run(0, "operator add Ann"), 0, "", "")
+	expectOutputContains(t, f.run(0, "operator list"), 0, "NAME\n", " ann\n")
+	expectOutputContains(t, f.run(0, "operator list --json"), 0, string(ann), `"nick":"ann"`)
+	expectOutputContains(t, f.run(0, "operator add mallory"), 2, "nor a nickname of the team")
+	expectOutputContains(t, f.run(0, "operator add x.pub"), 2, "looks like a file")
+	expectOutputContains(t, f.run(0, "allow add ann"), 2, "not a key")
+	expectExactOutput(t, f.run(0, "operator remove ann"), 0, "", "")
+	if f.State.IsOperator(ann) || f.loginIdentity("lost") != "" {
+		t.Error("ann is still an operator, or her lost key logs in")
+	}
+}
+
+func TestRefusedMoveDoesNotRenameOldOwner(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop", "ann desk")
+	f.refusedKind = fsm.KindDisownKey
+	expectOutputContains(t, f.syncTeam("--confirm ben", "ann laptop", "ben desk"), 1, "a change was refused")
+	if name, _ := f.State.TeamName(f.loginIdentity("laptop")); name.Key != "ann" || f.loginIdentity("desk") != "" {
+		t.Errorf("ann has the nickname %q, and the list is %v", name.Key, f.State.ListedKeys())
+	}
+}
+
+func TestUserWhoseLastKeyHasMovedCanBeShown(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann lost", "ben desk")
+	f.syncTeam("", "ann phone", "ben desk")
+	expectOutputContains(t, f.syncTeam("--confirm ben", "ben desk", "ben phone"), 0, "key moved", "from ann")
+	for _, line := range []string{"key list ann", "nick show ann", "person export ann"} {
+		expectOutputContains(t, f.run(0, line), 0)
+	}
+	var adoption hostKeyAdoption
+	ann, _ := f.State.People().Get(keyFingerprint("lost").Own())
+	adoption.addUser(f.State, ann, "SHA256:host")
+	if adoption.recentUsers != 0 {
+		t.Error("a rotation of the host key waits for a user without a key")
+	}
+}
+
+func TestNickOfWrongAccountCanBeReleasedOnceItIsLockedOut(t *testing.T) {
+	f, right := newAuditedCluster(t), "mallory "+string(mallory)
+	f.runRequest(teamRequest("", right))
+	f.runRequest(teamRequest("--confirm malory", "malory "+string(mallory)))
+	f.syncTeam("", "mallory wrong")
+	expectOutputContains(t, f.runRequest(teamRequest("", right)), 1, "moniker admin nick release mallory")
+	expectOutputContains(t, f.run(0, "nick release mallory"), 0)
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm mallory", right)), 0)
+	if name, _ := f.State.TeamName(mallory); name.Key != "mallory" || f.State.Unlisted(mallory) {
+		t.Errorf("the account has the nickname %q, and the list is %v", name.Key, f.State.ListedKeys())
 	}
 }

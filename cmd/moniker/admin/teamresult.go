@@ -37,6 +37,7 @@ type teamResult struct {
 	users   []*team.User
 	changes []team.Change
 	doubts  []team.Doubt // at most one for each nickname
+	leftOut []string     // the nicknames that have a skipped line and lose a key
 	dry     bool
 }
 
@@ -70,7 +71,7 @@ func (r *teamResult) toJSON() teamSyncJSON {
 }
 
 // showTeamResult prints the result of a sync or dry run that has run to its end. It returns an error if an account is
-// in doubt, except for the questions of a dry run.
+// left out or in doubt, except for the questions of a dry run.
 func (c *call) showTeamResult(r teamResult) error {
 	j := r.toJSON()
 	if err := c.showTeamChanges(j); err != nil {
@@ -90,6 +91,10 @@ func (c *call) showTeamResult(r teamResult) error {
 		fmt.Fprintf(c.Stdout, "The team has %s.\n", size)
 	}
 	err := c.reportTeamDoubts(r)
+	if len(r.leftOut) > 0 {
+		cli.Print(c.Stderr, err)
+		return cli.Failf("Correct or delete the skipped lines.", "a user with a skipped line loses a key: %s.", strings.Join(r.leftOut, ", "))
+	}
 	if r.dry && !slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return !d.Question }) {
 		cli.Print(c.Stderr, err)
 		return nil

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/nick"
@@ -15,69 +16,113 @@ import (
 
 // account is a user from the team file, resolved to an existing or new identity in the cluster.
 type account struct {
-	identity id.Identity
+	identity id.Identity // empty if the user's nickname, or every key, belongs to another account
 	name     lease.Nick
 	keys     []pubkey.NamedKey // the user's keys from the file, with the fingerprints under which the cluster stores them
 
-	ambiguous  []pubkey.NamedKey // keys that another nickname has too; they are not in keys
-	sharedWith string            // another nickname in the file that resolves to the same identity
+	ambiguous      []pubkey.NamedKey // keys that another nickname has too; they are not in keys
+	hasSkippedLine bool
 }
 
-// findAccounts resolves each user to an account. It omits users who have no key and are not in the team.
-func findAccounts(s *fsm.State, users []*User) (all []account) {
+// findAccounts resolves each user to a different account. An existing account goes to the user with the best claim.
+func findAccounts(s *fsm.State, users []*User) []account {
 	uses := map[id.Fingerprint]int{}
 	for _, user := range users {
 		for _, k := range user.Keys {
 			uses[k.Print]++
 		}
 	}
-	for _, user := range users {
-		if a := findAccount(s, user, uses); len(user.Keys) > 0 || a.isInTeam(s) {
-			all = append(all, a)
-		}
+	all := make([]account, len(users))
+	var claims []claim
+	for i, user := range users {
+		all[i] = newAccount(s, user, uses)
+		claims = append(claims, claimsOf(s, &all[i])...)
 	}
-	byIdentity := map[id.Identity]*account{}
-	for i := range all {
-		a := &all[i]
-		if a.isOnlyAnotherNick(s) {
-			continue
+	slices.SortStableFunc(claims, func(a, b claim) int {
+		return cmp.Or(cmp.Compare(a.basis, b.basis), cmp.Compare(a.keySince, b.keySince))
+	})
+	taken := map[id.Identity]bool{}
+	for _, c := range claims {
+		if c.by.identity == "" && !taken[c.identity] {
+			c.by.identity, taken[c.identity] = c.identity, true
+			c.by.name = chat.Comparable(s, c.identity, nick.Name(c.by.name))
 		}
-		if other := byIdentity[a.identity]; other != nil {
-			a.sharedWith, other.sharedWith = other.name.Display, a.name.Display
-		}
-		byIdentity[a.identity] = a
 	}
 	return all
 }
 
-// findAccount returns the account that owns the user's nickname, or else the account that owns one of the user's
-// keys, or else a new account. If one of the user's keys is an operator key, a new account uses that key's identity,
-// because an operator key cannot be assigned to any other account. uses counts the nicknames that list each key.
-func findAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account {
-	var a account
-	var existing, operator, first id.Identity
+// newAccount returns a user's account without its identity. uses counts the nicknames that list each key.
+func newAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account {
+	a := account{name: lease.Nick(user.Name), hasSkippedLine: len(user.Skipped) > 0}
 	for _, k := range user.Keys {
 		// A copy of a member's key must not lock the member out. A principal may have passed to the other user.
 		owner, _ := s.Keys().Who(k.Print)
-		if uses[k.Print] > 1 && (k.Principal != "" || owner != s.Lease().Row(user.Name.Key).Owner) {
+		if uses[k.Print] > 1 && (k.Principal != "" || owner != a.nickOwner(s)) {
 			a.ambiguous = append(a.ambiguous, k)
 			continue
 		}
 		k.Print = k.In(s)
-		first = cmp.Or(first, k.Print.Own())
 		a.keys = append(a.keys, k)
-		identity, _ := s.Keys().Who(k.Print)
-		if accountExists(s, identity) {
-			existing = cmp.Or(existing, identity)
-		}
-		if s.IsOperator(identity) {
-			operator = cmp.Or(operator, identity)
-		}
 	}
-	a.identity = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, first)
-	a.name = chat.Comparable(s, a.identity, user.Name)
 	return a
 }
+
+// claim is a reason to resolve a user from the file to an identity.
+type claim struct {
+	by       *account
+	identity id.Identity
+	basis    basis
+	keySince id.Time // of two claims by key, the older key wins
+}
+
+// basis ranks claims. The lowest value wins.
+type basis int
+
+const (
+	byTeamNick basis = iota
+	byNickAndKey
+	byNick
+	byKey
+	byAnotherNick // always a conflict, so that the account is not taken for a leaver's
+	byOperatorKey // a new account, because an operator's key cannot be added to another account
+	byNewKey
+)
+
+// claimsOf returns a user's claim to the owner of their nickname. If the nickname is free, it returns their claims to
+// the owners of their keys, and to the new accounts that these keys can begin.
+func claimsOf(s *fsm.State, a *account) (claims []claim) {
+	if owner := a.nickOwner(s); owner != "" {
+		return []claim{{by: a, identity: owner, basis: a.nickBasis(s)}}
+	}
+	for _, k := range a.keys {
+		if who, _ := s.Keys().Who(k.Print); accountExists(s, who) {
+			row, _ := s.Keys().Key(k.Print)
+			claims = append(claims, claim{by: a, identity: who, basis: byKey, keySince: row.Since})
+		}
+		fresh := claim{by: a, identity: k.Print.Own(), basis: byNewKey}
+		if s.IsOperator(fresh.identity) {
+			fresh.basis = byOperatorKey
+		}
+		claims = append(claims, fresh)
+	}
+	return claims
+}
+
+// nickBasis returns the basis of a user's claim to the owner of their nickname.
+func (a account) nickBasis(s *fsm.State) basis {
+	owner := a.nickOwner(s)
+	switch _, member := s.TeamName(owner); {
+	case a.isInTeam(s):
+		return byTeamNick
+	case a.listsKeyOf(s, owner):
+		return byNickAndKey
+	case member: // the member has taken a further nickname, as with /nick
+		return byAnotherNick
+	}
+	return byNick
+}
+
+func (a account) nickOwner(s *fsm.State) id.Identity { return s.Lease().Row(a.name.Key).Owner }
 
 // hasNoUsableLine reports whether the file names the account without any key that the cluster can use. The likely
 // cause is a failed download or a mistake in the file, so such lines do not say that the account's keys have left.
@@ -87,13 +132,6 @@ func (a account) hasNoUsableLine(s *fsm.State) bool {
 
 func needsUpgrade(s *fsm.State, k pubkey.NamedKey) bool {
 	return k.Principal != "" && s.Level() < authorityLevel
-}
-
-// isOnlyAnotherNick reports whether the file's nickname is a further nickname of a member, as after /nick, and has
-// none of that member's keys.
-func (a account) isOnlyAnotherNick(s *fsm.State) bool {
-	_, member := s.TeamName(a.identity)
-	return member && !a.isInTeam(s) && !a.ownsAnyListedKey(s)
 }
 
 // isNew reports whether the account counts as new. An account is new if it does not exist yet, or if it may be left
@@ -108,7 +146,7 @@ func (a account) isRenamed(s *fsm.State) bool {
 		return name.Key != a.name.Key
 	}
 	last, err := nick.Parse(lastNick(s, a.identity))
-	return err == nil && last.Key != a.name.Key && s.Lease().Row(a.name.Key).Owner != a.identity
+	return err == nil && last.Key != a.name.Key && a.nickOwner(s) != a.identity
 }
 
 // isInTeam reports whether the account is already a team member under the nickname in the file.
@@ -120,21 +158,32 @@ func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	return valid && owner == a.identity
 }
 
-// ownsAnyListedKey reports whether the account already owns any of the keys that the team file lists for it,
-// including keys that were revoked.
-func (a account) ownsAnyListedKey(s *fsm.State) bool {
+// listsKeyOf reports whether the account's lines have a current or removed key of a user.
+func (a account) listsKeyOf(s *fsm.State, who id.Identity) bool {
 	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool {
 		owner, _ := s.Keys().Who(k.Print)
-		return owner == a.identity
+		return owner == who
 	})
+}
+
+// otherOwner returns the owner of a current or removed key, and reports whether that is another existing account.
+func (a account) otherOwner(s *fsm.State, key id.Fingerprint) (id.Identity, bool) {
+	owner, _ := s.Keys().Who(key)
+	return owner, owner != a.identity && accountExists(s, owner)
+}
+
+// mayBeLost reports whether a key was removed in a way that can mean its loss. A principal cannot be lost.
+func mayBeLost(s *fsm.State, k pubkey.NamedKey) bool {
+	row, _ := s.Keys().Key(k.Print)
+	return k.Principal == "" && row.Removed && row.Cause != keyring.Misfiled
 }
 
 // accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or
 // has several keys.
 func accountExists(s *fsm.State, identity id.Identity) bool {
 	_, known := s.People().Get(identity)
-	_, hasKeys := s.Keys().Key(identity.First())
-	return known || hasKeys
+	first, hasKeys := s.Keys().Key(identity.First())
+	return known || (hasKeys && first.First())
 }
 
 func lastNick(s *fsm.State, identity id.Identity) string {

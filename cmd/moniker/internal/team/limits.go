@@ -24,7 +24,7 @@ func (a account) demands(s *fsm.State) []demand {
 	if _, known := s.People().Get(a.identity); !known {
 		users++
 	}
-	if s.Lease().Row(a.name.Key).Owner == "" {
+	if a.nickOwner(s) == "" {
 		names++
 	}
 	for _, k := range a.keys {

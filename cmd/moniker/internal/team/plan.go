@@ -23,6 +23,7 @@ const (
 	Renamed         Kind = "renamed"
 	Left            Kind = "left"
 	KeyAdded        Kind = "key added"
+	KeyMoved        Kind = "key moved"
 	KeyRemoved      Kind = "key removed"
 	NoteChanged     Kind = "note changed"
 	OperatorRemoved Kind = "operator removed"
@@ -40,22 +41,23 @@ type Change struct {
 
 // Plan lists all differences between the cluster and the team file.
 type Plan struct {
-	// The three groups must be applied in this order. The changes within a group can be applied in any order.
+	// The four groups must be applied in this order. The changes within a group can be applied in any order.
 	// Removals is a forecast that assumes that all other changes succeed. To apply it, call the function Removals.
-	Names, Additions, Removals []Change
+	Moves, Names, Additions, Removals []Change
 
 	Doubts   []Doubt  // the accounts that gain nothing, in the order of the file
+	LeftOut  []string // the nicknames that have a skipped line and lose a key
 	Warnings []string // access and privileges that are not apparent from the file
 }
 
 // Changes returns all changes in the order in which they are applied.
-func (p Plan) Changes() []Change { return slices.Concat(p.Names, p.Additions, p.Removals) }
+func (p Plan) Changes() []Change { return slices.Concat(p.Moves, p.Names, p.Additions, p.Removals) }
 
 // Caller is the operator who runs the command.
 type Caller struct {
 	Identity  id.Identity    // the operator's identity; empty if the command came through the node's local socket
 	Key       id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes       bool           // the --yes flag: confirm all, readmit revoked keys, and remove operators outside the file
+	Yes       bool           // the --yes flag: confirm all but moves, readmit removed keys, and remove operators outside the file
 	Confirmed []string       // the nicknames whose questions the operator has answered with yes
 }
 
@@ -74,9 +76,12 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) Plan {
 	}
 	room := newBudget(s, p.accounts)
 	for _, a := range p.accounts {
-		if doubt := p.admit(a, caller.Yes || confirmed[a.name.Key], room); doubt != nil {
+		if doubt := p.admit(a, confirmed[a.name.Key], room); doubt != nil {
 			p.Doubts = append(p.Doubts, *doubt)
 			p.preserveAccess(a, room)
+		}
+		if a.hasSkippedLine && p.losesKey(a.identity) {
+			p.LeftOut = append(p.LeftOut, a.name.Display)
 		}
 	}
 	p.planRemovals()
@@ -89,6 +94,7 @@ type planner struct {
 	caller   Caller
 	accounts []account
 	inFile   map[id.Fingerprint]bool // under any nickname
+	named    map[id.Identity]string  // the nickname that the file has for each account
 
 	// These fields describe the cluster after the additions that are planned so far.
 	joining  map[id.Identity]lease.Nick // new team nicknames
@@ -98,46 +104,59 @@ type planner struct {
 
 func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 	p := &planner{
-		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{},
+		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{}, named: map[id.Identity]string{},
 		joining: map[id.Identity]lease.Nick{}, stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{},
 	}
 	for _, a := range p.accounts {
-		if a.isInTeam(s) && a.hasNoUsableLine(s) {
-			for _, k := range s.Keys().Of(a.identity) {
-				p.stays[k.Print], p.keepsKey[a.identity] = true, true
+		p.named[a.identity] = a.name.Display
+		for _, k := range slices.Concat(a.keys, a.ambiguous) {
+			p.inFile[k.Print] = true
+		}
+	}
+	for _, a := range p.accounts {
+		spared := a.isInTeam(s) && a.hasNoUsableLine(s)
+		for _, k := range s.Keys().Of(a.identity) {
+			if spared && !p.inFile[k.Print] {
+				p.keep(a, k.Print)
 			}
 		}
-		for _, k := range a.ambiguous {
-			p.inFile[k.Print] = true
-		}
 		for _, k := range a.keys {
-			p.inFile[k.Print] = true
 			if a.hasKey(s, k.Print) {
-				p.stays[k.Print], p.keepsKey[a.identity] = true, true
+				p.keep(a, k.Print)
 			}
 		}
 	}
 	return p
 }
 
+func (p *planner) keep(a account, key id.Fingerprint) {
+	p.stays[key], p.keepsKey[a.identity] = true, true
+}
+
 // admit plans the account's nickname and keys, or returns a doubt and plans nothing.
-func (p *planner) admit(a account, consent bool, room budget) *Doubt {
-	if doubt := a.conflict(p.state); doubt != nil {
+func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
+	if doubt := p.conflict(a); doubt != nil {
 		return doubt
 	}
 	a.keys = p.keysToAdmit(a)
-	if len(a.keys) == 0 {
-		return a.doubtf("List another key, or delete the user's lines.", "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
-	}
-	question := a.question(p.state)
-	if question != nil && !consent {
-		return question
+	q := p.question(a)
+	consent := confirmed || (p.caller.Yes && !q.takesKey && !q.takesOver)
+	switch {
+	case len(a.keys) == 0:
+		return a.doubtf(joinLines("List another key, or admit a removed key again.", a.confirmHint()),
+			"the file has only keys that were removed from %s", describeUser(p.state, a.identity))
+	case q.takesKey && p.state.Level() < fsm.KindDisownKey.Level():
+		return a.doubtf(joinLines(append(q.advice, "A move needs a higher feature level. "+upgradeHint, a.confirmHint())...), "%s", q.reason())
+	case len(q.reasons) > 0 && !consent:
+		doubt := a.doubtf(joinLines(q.advice...), "%s", q.reason())
+		doubt.Question = true
+		return doubt
 	}
 	if doubt := room.reserve(p.state, a); doubt != nil {
 		return doubt
 	}
-	if question != nil {
-		p.warnf("%s needs consent, because %s. You have agreed.", question.Nick, question.Reason)
+	if len(q.reasons) > 0 {
+		p.warnf("%s needs consent, because %s. You have agreed.", a.name.Display, q.reason())
 	}
 	p.planNickChanges(a)
 	p.planKeyChanges(a)
@@ -156,27 +175,20 @@ func (p *planner) preserveAccess(a account, room budget) {
 	}
 }
 
-// keysToAdmit returns the account's keys that belong on the allowlist. Without --yes it skips revoked keys with a
-// warning, so that consent cannot readmit a lost key.
-func (p *planner) keysToAdmit(a account) []pubkey.NamedKey {
-	var keys, revoked []pubkey.NamedKey
-	for _, k := range a.keys {
-		if _, valid := p.state.Keys().Who(k.Print); valid {
-			keys = append(keys, k)
-		} else {
-			revoked = append(revoked, k)
-		}
-	}
-	if p.caller.Yes {
-		return a.keys
-	}
+// keysToAdmit returns the account's keys that belong on the allowlist. Without --yes it skips the keys that may be lost
+// with a warning, so that consent cannot readmit them.
+func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 	owner := string(a.identity)
 	if a.isInTeam(p.state) {
 		owner = cli.QuoteArg(a.name.Display)
 	}
-	for _, k := range revoked {
+	for _, k := range a.keys {
+		if p.caller.Yes || !mayBeLost(p.state, k) {
+			keys = append(keys, k)
+			continue
+		}
 		p.warnf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
-			"To admit it again: moniker admin key add %s %s", k.Line, a.name.Display, owner, k.Print)
+			"To admit it again: moniker admin key add %s %s", k.Line, describeUser(p.state, a.identity), owner, k.Print)
 	}
 	return keys
 }
@@ -198,10 +210,17 @@ func (p *planner) planNickChanges(a account) {
 
 func (p *planner) planKeyChanges(a account) {
 	for _, k := range a.keys {
-		p.stays[k.Print], p.keepsKey[a.identity] = true, true
+		p.keep(a, k.Print)
+		owner, moves := a.otherOwner(p.state, k.Print)
+		if moves {
+			move := Change{Kind: KeyMoved, Nick: a.name.Display, Key: k.Print, Note: "from " + describeUser(p.state, owner)}
+			p.Moves = append(p.Moves, move.withCommands(fsm.DisownKey{Who: owner, Key: k.Print, By: p.caller.Identity}))
+		}
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
 		switch entry, listed := p.state.Listing(k.Print); {
+		case moves && k.Print == a.identity.First(): // the key begins a new account
+			p.Additions = append(p.Additions, change.withCommands(allow))
 		case !a.hasKey(p.state, k.Print):
 			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}, allow))
 			if p.state.IsOperator(a.identity) {

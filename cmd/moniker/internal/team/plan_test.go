@@ -113,7 +113,7 @@ func (c testCluster) apply(changes []Change) {
 func (c testCluster) sync(line string) Plan {
 	users, caller := c.parseSync(line)
 	before, plan := c.logins(), NewPlan(c.State, users, caller)
-	c.apply(slices.Concat(plan.Names, plan.Additions))
+	c.apply(slices.Concat(plan.Moves, plan.Names, plan.Additions))
 	if removals := Removals(c.State, users, caller); !reflect.DeepEqual(removals, plan.Removals) {
 		c.t.Fatalf("%s: the removals are %v, and the forecast was %v", line, removals, plan.Removals)
 	}
@@ -131,7 +131,7 @@ func (c testCluster) sync(line string) Plan {
 		name, member := c.State.TeamName(who)
 		switch {
 		case !member && c.State.IsOperator(who):
-		case before[letter] == who && keyless[name.Display]:
+		case before[letter] == who && keyless[name.Display] && len(names) == 0:
 		case before[letter] == who && letter != 'p' && slices.Contains(names, name.Display):
 		case len(names) != 1:
 			c.t.Fatalf("%s: the key %c logs in", line, letter)
@@ -194,10 +194,10 @@ var scenarios = []struct {
 	{name: "old file confirmed", past: "ann:a; ann:b; ann:a", sync: "ann:a +ann", doubts: "ann"},
 	{name: "old file corrected", past: "ann:a; login a ann; ann:b; ann:a", sync: "ann:b +ann", access: "ann:b"},
 	{name: "leaver's key under a member", past: "ann:a eve:e; operator e", sync: "ann:ae --yes", access: "ann:a", doubts: "ann", text: "belongs to eve"},
-	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b", access: "ann:a ben:b", doubts: "ann"},
+	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b", access: "ann:a ben:b", doubts: "ann?", text: "would move from ben"},
 	{name: "member's further nickname", past: "ann:a eve:e; login a zoe", sync: "zoe:c ann:ab", access: "ann:ab", doubts: "zoe", text: "nick release zoe"},
 	{name: "leaver's further nickname", past: "eve:e; login e zoe; operator e", sync: "zoe:c --yes", doubts: "zoe", text: "nick release zoe"},
-	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a --yes", access: "ann:a", doubts: "ann anna", text: "one account"},
+	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a --yes", doubts: "ann? anna", text: "nick release ann"},
 	{name: "look-alike", past: "bill:b", sync: "bi1l:c", doubts: "bi1l", text: "looks like"},
 	{name: "banned key", past: "ann:a; ban b", sync: "ann:b", doubts: "ann", text: "ban remove"},
 	{name: "operator's key", past: "ann:a; operator b", sync: "ann:ab --yes", access: "-*:b ann:a", doubts: "ann", text: "key of an operator"},
@@ -205,7 +205,7 @@ var scenarios = []struct {
 	{name: "full allowlist", past: "limit.allowed 2", sync: "ann:a ben:bc dan:d", access: "ann:a dan:d", doubts: "ben", text: "limit.allowed 4"},
 	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "-:a", doubts: "ann? ben?"},
 	{name: "first sync confirmed", past: "login a ann; ann:ac", sync: "ann:ac +ann", access: "ann:ac"},
-	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a"},
+	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a", doubts: "ben eve"},
 	{name: "member without a key", past: "ben:bc eve:e; operator b", sync: "ben: --yes", access: "ben*:bc", doubts: "ben", text: "no usable key"},
 	{name: "keys are back", past: "ben:bc; login b ben; ben:", sync: "ben:b", access: "ben:b"},
 	{name: "member's key copied", past: "ann:a ben:b eve:e", sync: "ben:ba ann:a", access: "ann:a ben:b", doubts: "ben", text: "another nickname"},
@@ -218,6 +218,17 @@ var scenarios = []struct {
 	{name: "operator's principal twice", past: "ann:ap; operator a", sync: "ann:ap ben:p", access: "ann*:a", doubts: "ann ben"},
 	{name: "principal corrected", past: "ann:ap; login a ann; ann:ap ben:p", sync: "ann:ap ben:b +ann", access: "ann:ap ben:b"},
 	{name: "only principal corrected", past: "ann:p; login p ann; ann:p ben:p", sync: "ann:p +ann", access: "ann:p"},
+	{name: "misfiled", past: "ann:ap", sync: "ann:a ben:p", access: "ann:a", doubts: "ben?", text: "from ann to a new account"},
+	{name: "misfiled, confirmed", past: "ann:ap", sync: "ann:a ben:p +ben", access: "ann:a ben:p"},
+	{name: "misfiled at level 4", level: 4, past: "ann:ab", sync: "ann:a ben:b +ben", access: "ann:a", doubts: "ben", text: "admin upgrade"},
+	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben?"},
+	{name: "misfiled under an operator", past: "ann:ab; operator a; ann:a ben:b", sync: "ann:a ben:b +ben", access: "ann*:a ben:b"},
+	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", access: "ben:p", doubts: "ann"},
+	{name: "yes moves no key", past: "ann:ac ben:bd", sync: "ann:ad ben:bc --yes", access: "ann:a ben:b", doubts: "ann? ben?"},
+	{name: "last keys swapped", past: "ann:a ben:b; ann:d ben:c", sync: "ann:c ben:d +ann +ben", access: "ann:c ben:d"},
+	{name: "removed key does not move", past: "ann:ab; ann:a", sync: "ann:a ben:b +ben", access: "ann:a", doubts: "ben", text: "new key"},
+	{name: "revoked after it was misfiled", past: "ann:ab; operator a; ann:a ben:b; revoke b", sync: "ann:a ben:b +ben", access: "ann*:a", doubts: "ben"},
+	{name: "removed principal", level: 5, past: "ann:ap; ann:a", sync: "ann:ap", access: "ann:a", doubts: "ann?", text: "was removed"},
 }
 
 func TestDoubtHoldsUpOnlyItsAccount(t *testing.T) {

@@ -3,10 +3,12 @@ package team
 import (
 	"slices"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
+	"moniker/sshfront/pubkey"
 )
 
 // Removals returns the changes that lock out all users and keys that are not in the file. They can be applied in any
@@ -24,9 +26,9 @@ func (p *planner) planRemovals() {
 		if joined, joins := p.joining[a.identity]; joins {
 			name, member = joined, true
 		}
-		if member && !done[a.identity] {
+		if member {
 			done[a.identity] = true
-			p.removeKeys(a.identity, name.Display)
+			p.removeKeys(a, name.Display)
 		}
 	}
 	for _, name := range p.state.Lease().Team() {
@@ -57,12 +59,13 @@ func (p *planner) planRemovals() {
 	}
 }
 
-// removeKeys locks out the keys that the file no longer lists for a member. It revokes them, so that an old copy of
+// removeKeys locks out the keys that the file no longer lists for a member. It removes them, so that an old copy of
 // the file cannot readmit a lost key. It only takes a key off the allowlist if the member would have no key left, or
-// if the file has the key under another nickname. Consent then readmits the key once the file is corrected.
+// if the file has the key under another nickname. Consent then readmits or moves the key.
 //
 // An operator bypasses the allowlist, and therefore loses either the key or the rights.
-func (p *planner) removeKeys(who id.Identity, name string) {
+func (p *planner) removeKeys(a account, name string) {
+	who := a.identity
 	operator := p.state.IsOperator(who)
 	for _, k := range p.state.Keys().Of(who) {
 		entry, listed := p.state.Listing(k.Print)
@@ -71,7 +74,8 @@ func (p *planner) removeKeys(who id.Identity, name string) {
 		case p.stays[k.Print]:
 			continue
 		case p.keepsKey[who] && (operator || !p.inFile[k.Print]):
-			p.remove(change, fsm.RevokeKey{Who: who, Key: k.Print, By: p.caller.Identity})
+			p.remove(change, p.retire(k))
+			p.warnOfCertificates(a, name, k)
 		case listed:
 			p.remove(change, fsm.DisallowKey{Key: k.Print, By: p.caller.Identity})
 		}
@@ -81,25 +85,61 @@ func (p *planner) removeKeys(who id.Identity, name string) {
 	}
 	if operator && !p.keepsKey[who] {
 		p.remove(Change{Kind: OperatorRemoved, Nick: name, Key: who.First(), Note: "has no key left"}, fsm.RemoveOperator{Identity: who})
-		p.warnf("%s has no key left, and is no longer an operator. Once %[1]s can log in again: moniker admin operator add %s", name, who)
+		p.warnOfLostRights(who, name)
 	}
+}
+
+func (p *planner) canRetire() bool { return p.state.Level() >= fsm.KindRetireKey.Level() }
+
+// retire returns the command that removes a key, and spares its certificates if the feature level allows that.
+func (p *planner) retire(k keyring.Key) fsm.Command {
+	if p.canRetire() {
+		return fsm.RetireKey{Who: k.Who, Key: k.Print, Misfiled: p.inFile[k.Print], By: p.caller.Identity}
+	}
+	return fsm.RevokeKey{Who: k.Who, Key: k.Print, By: p.caller.Identity}
+}
+
+// warnOfCertificates explains what the removal of a plain key means for a member with an authority. The file does not
+// tell whether the key was lost, or is now certified.
+func (p *planner) warnOfCertificates(a account, name string, k keyring.Key) {
+	hasAuthority := slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" })
+	entry, listed := p.state.Listing(k.Print)
+	neverUsed := !listed && !k.First() && k.Used == 0 // such as a wrong authority, whose note went with its listing
+	switch {
+	case !hasAuthority || p.inFile[k.Print] || pubkey.IsAuthorityNote(entry.Note) || neverUsed:
+	case p.canRetire():
+		p.warnf("A removed key of %s still logs in with a certificate. If it was lost: moniker admin key remove %s %s", name, cli.QuoteArg(name), k.Print)
+	default:
+		p.warnf("At this feature level, a removed key of %s cannot log in even with a certificate. If it should, run these commands, and sync again:\n"+
+			"  moniker admin upgrade\n  moniker admin key add %s %s", name, cli.QuoteArg(name), k.Print)
+	}
+}
+
+func (p *planner) warnOfLostRights(who id.Identity, name string) {
+	p.warnf("%s is no longer an operator. To undo that, once %[1]s can log in again: moniker admin operator add %s", name, who)
+}
+
+// losesKey reports whether a key that logs in as a user does not stay.
+func (p *planner) losesKey(who id.Identity) bool {
+	return accountExists(p.state, who) &&
+		slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return !p.stays[k.Print] && !p.state.UnlistedKey(k.Print) })
 }
 
 func (p *planner) removeMember(who id.Identity, name string) {
 	change := Change{Kind: Left, Nick: name}
 	if p.state.IsOperator(who) {
 		change.Note = "was an operator"
+		p.warnOfLostRights(who, name)
 	}
 	p.remove(change, fsm.LeaveTeam{Who: who, By: p.caller.Identity})
 	if who == p.caller.Identity {
-		p.warnf("Your own nickname is not in the file, so you are locked out and are no longer an operator.")
+		p.warnf("Your own nickname is not in the file, so you are locked out.")
 	}
 }
 
 // mentions reports whether the file has a nickname or a key of a user.
 func (p *planner) mentions(who id.Identity) bool {
-	return slices.ContainsFunc(p.accounts, func(a account) bool { return a.identity == who }) ||
-		slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return p.inFile[k.Print] })
+	return p.named[who] != "" || slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return p.inFile[k.Print] })
 }
 
 func (p *planner) remove(change Change, command fsm.Command) {

@@ -1,0 +1,76 @@
+package team
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/fsm/id"
+)
+
+const lockedOutHint = "If a key was lost, replace it. If the user was erased, as by /forget, delete their lines."
+
+// question holds the reasons why the changes to an account need consent. Each change could give one user access to
+// another user's messages.
+type question struct {
+	reasons, advice []string
+
+	// --yes does not answer a question with one of these flags, because a job would swap accounts unnoticed.
+	takesKey  bool // a key would move from another account
+	takesOver bool // only new keys would log in, while the file has an old key under another nickname
+}
+
+func (q *question) addf(hint, format string, args ...any) {
+	if reason := fmt.Sprintf(format, args...); !slices.Contains(q.reasons, reason) {
+		q.reasons = append(q.reasons, reason)
+	}
+	if !slices.Contains(q.advice, hint) {
+		q.advice = append(q.advice, hint)
+	}
+}
+
+func (q *question) reason() string { return strings.Join(q.reasons, ", and because ") }
+
+// question returns the question about an account. It has no reasons if the changes need no consent.
+func (p *planner) question(a account) *question {
+	s, q := p.state, &question{}
+	user := describeUser(s, a.identity)
+	if a.isRenamed(s) {
+		hint := fmt.Sprintf("Until you agree, the account's keys in the file log in under the old nickname.\n"+
+			"If %s is another user, add a line with the old nickname, even without a key.", a.name.Display)
+		q.addf(hint, "the account of %s would get the nickname %s, and keep its rooms and direct messages", user, a.name.Display)
+	}
+	_, member := s.TeamName(a.identity)
+	exists := accountExists(s, a.identity)
+	target := "a new account"
+	if exists {
+		target = "the existing account of " + user + ", with its rights, rooms and direct messages"
+	}
+	q.takesOver = exists && !a.listsKeyOf(s, a.identity) &&
+		slices.ContainsFunc(s.Keys().Prints(a.identity), func(key id.Fingerprint) bool { return p.inFile[key] })
+	for _, k := range a.keys {
+		_, valid := s.Keys().Who(k.Print)
+		owner, foreign := a.otherOwner(s, k.Print)
+		unlisted := owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s)
+		switch {
+		case foreign:
+			q.takesKey = true
+			q.addf(p.renameHint(a, owner), "the key on line %d would move from %s to %s", k.Line, describeUser(s, owner), target)
+		case !valid:
+			q.addf("", "the key on line %d was removed and could log in again", k.Line)
+		case unlisted && member:
+			q.addf(lockedOutHint, "the key on line %d is locked out and could log in again", k.Line)
+		case unlisted:
+			q.addf(lockedOutHint, "%s had left and would get the old direct messages back", a.name.Display)
+		case owner != a.identity && exists && (q.takesOver || !a.isInTeam(s)):
+			q.addf(a.nickOwnerHint(s), "the new key on line %d would get %s", k.Line, target)
+		}
+	}
+	return q
+}
+
+// confirmHint returns the last line of advice for a doubt that becomes a question after another command.
+func (a account) confirmHint() string {
+	return "Then repeat the command with: --confirm " + cli.QuoteArg(a.name.Display)
+}
