@@ -1,0 +1,179 @@
+package team
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/test/long"
+)
+
+var (
+	seeds = flag.Uint64("seeds", 0, "the number of seeds for each feature level")
+	from  = flag.Uint64("from", 1, "the first seed")
+)
+
+func TestFileDecidesWhoIsWhoAndThereIsAWayBack(t *testing.T) {
+	n := *seeds
+	if n == 0 {
+		n = long.Size[uint64](3, 20, 500)
+	}
+	for level := uint64(5); level <= fsm.Newest; level++ {
+		var exempt uint64
+		for seed := *from; seed < *from+n; seed++ {
+			t.Run(fmt.Sprintf("level %d seed %d", level, seed), func(t *testing.T) {
+				r := rand.New(rand.NewPCG(seed, level))
+				c := newCompany(startNode(t, level), r)
+				output := c.syncWrongFiles(r)
+				if c.hasFirstKeyUnderWrongNick() {
+					exempt++
+					c.checkedSync(c.right)
+					return
+				}
+				c.replaceRemovedKeysOfOthers()
+				c.repair(output)
+				c.checkAllAreBack(level)
+			})
+		}
+		t.Logf("level %d: the second law covers %d of %d seeds", level, n-exempt, n)
+		if n >= 20 && exempt > n/2 {
+			t.Error("too few seeds have checked the second law")
+		}
+	}
+}
+
+// syncWrongFiles syncs a few wrong files, and returns the output.
+func (c *company) syncWrongFiles(r *rand.Rand) (output string) {
+	for range 1 + r.IntN(3) {
+		f := withSlips(r, c.right, 1+r.IntN(2))
+		if r.IntN(5) == 0 {
+			f = withSlips(r, c.old, r.IntN(2))
+		}
+		_, out := c.checkedSync(f)
+		output += out
+		if r.IntN(2) == 0 {
+			confirmed := slices.DeleteFunc(findAll(printedConsent, out), func(string) bool { return r.IntN(4) == 0 })
+			_, out = c.checkedSync(f, confirmed...)
+			output += out
+		}
+		if r.IntN(2) == 0 {
+			c.work()
+		}
+	}
+	return output
+}
+
+// checkedSync syncs a file, and checks all that holds after every sync.
+func (c *company) checkedSync(f file, confirmed ...string) (int, string) {
+	c.learn(f)
+	before := c.state().Lease().Team()
+	hadLeft := map[id.Identity]bool{}
+	for _, who := range c.accounts {
+		_, member := c.state().TeamName(who)
+		hadLeft[who] = !member
+	}
+	exit, out := c.sync(f, confirmed...)
+	for _, m := range slices.Concat(before, c.state().Lease().Team()) {
+		for _, l := range f {
+			if f.names(m.Display) && !slices.Contains(f, line{m.Display, l.credential}) && c.accountOf(l.credential) == m.Owner {
+				c.Fatalf("first law: %v logs in as %s", l, m.Display)
+			}
+		}
+	}
+	for _, k := range c.known {
+		who := c.accountOf(k)
+		name, _ := c.state().TeamName(who)
+		switch inFile := slices.ContainsFunc(f, func(l line) bool { return l.credential == k }); {
+		case who == "":
+		case hadLeft[who] && !slices.Contains(confirmed, name.Display):
+			c.Fatalf("%s logs in to a leaver's account without consent", k.name)
+		case !inFile && !slices.Contains(f, line{nick: name.Display}):
+			c.Fatalf("%s has left the file, and logs in", k.name)
+		case k == c.stolen, k.holder == victim && k.authority != "" && c.certifiedAccount(k, c.stolen) != "":
+			c.Fatalf("the stolen key logs in through %s", k.name)
+		}
+	}
+	return exit, out
+}
+
+// hasFirstKeyUnderWrongNick reports whether the first exception to the second law applies: a colleague's key has begun
+// a second account for them, or their account has another colleague's nickname. It also applies if an account has a
+// misspelled nickname and none of the right file's keys, because nothing in that file refers to it.
+func (c *company) hasFirstKeyUnderWrongNick() bool {
+	for _, l := range c.right {
+		owner := c.state().Lease().Row(l.nick).Owner
+		if owner != "" && !slices.Contains([]string{l.nick, ""}, c.founderOf(owner)) {
+			return true
+		}
+		if own := c.accounts[l.nick]; own != "" && own != owner && !c.rightFileHasKeyOf(l.nick, own) {
+			return true
+		}
+		_, isFirstKey := c.state().People().Get(l.print.Own())
+		if isFirstKey && slices.ContainsFunc(c.accountsOf(l.nick), func(who id.Identity) bool { return who != l.print.Own() }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *company) rightFileHasKeyOf(name string, who id.Identity) bool {
+	return slices.ContainsFunc(c.right, func(l line) bool {
+		owner, _ := c.state().Keys().Who(l.print)
+		return l.nick == name && owner == who
+	})
+}
+
+// accountsOf returns a colleague's own account, or else the accounts that have a newcomer's nickname or first keys.
+func (c *company) accountsOf(name string) (all []id.Identity) {
+	if own := c.accounts[name]; own != "" {
+		return []id.Identity{own}
+	}
+	for _, k := range c.known {
+		if p, exists := c.state().People().Get(k.print.Own()); exists && (k.holder == name || p.Nick == name) {
+			all = append(all, p.ID)
+		}
+	}
+	return all
+}
+
+// replaceRemovedKeysOfOthers applies the second exception: a colleague creates a new key if theirs was removed from
+// another account. At level 5 the right file itself removes such a key from an operator.
+func (c *company) replaceRemovedKeysOfOthers() {
+	s := c.state()
+	for i, l := range c.right {
+		k, known := s.Keys().Key(l.print)
+		removed := k.Removed || (s.Level() == 5 && s.IsOperator(k.Who))
+		if known && removed && l.authority == "" && !slices.Equal(c.accountsOf(l.nick), []id.Identity{k.Who}) {
+			c.right[i].credential = plainKey(l.nick, fmt.Sprint("replacement", i))
+		}
+	}
+}
+
+// checkAllAreBack checks the second law. From level 6 on, authorities certify a key that earlier files have listed.
+func (c *company) checkAllAreBack(firstLevel uint64) {
+	device := "daily"
+	if firstLevel >= 6 {
+		device = "laptop"
+	}
+	for _, l := range c.right {
+		who := c.accountOf(l.credential)
+		if l.authority != "" {
+			who = c.certifiedAccount(l.credential, plainKey(l.nick, device))
+		}
+		if name, _ := c.state().TeamName(who); name.Display != l.nick || !c.mayHave(l.nick, who) {
+			c.Errorf("second law: %v logs in to the account %q of %q", l, who, name.Display)
+		}
+		if is := c.state().IsOperator(who); is != slices.Contains(c.operators, l.nick) {
+			c.Errorf("second law: %s is an operator: %v", l.nick, is)
+		}
+	}
+	for name, who := range c.accounts {
+		if c.state().History().Said("#lobby", who) != 1 || !c.state().Rooms().In("#lobby", who) {
+			c.Errorf("second law: %s has lost a message or a room", name)
+		}
+	}
+}
