@@ -118,6 +118,38 @@ func TestColleagueKeepsAccountWithDailyKeysAndNewAuthority(t *testing.T) {
 	s.runSSH("carol", "n1", "who").Want(t, exitRefused)
 }
 
+// Vault signs a user's usual key, and tells the user to give the certificate and the key with one -i each.
+func TestUsualKeyLogsInWithSeparateCertificateUntilItIsLost(t *testing.T) {
+	d := startDemo(t)
+	s, key, signed := signOn{t, d}, d.keyPath(t, "carol"), filepath.Join(d.base, "signed.pub")
+	s.issue("carol", "vault", validToday)
+	if err := os.Rename(key+"-cert.pub", signed); err != nil {
+		t.Fatal(err)
+	}
+	s.trust("vault")
+	d.mustAdmin(t, "key", "add", "carol", key+".pub")
+	s.trust("vault")
+	s.runSSH("carol", "n1", "who").Want(t, exitRefused, "renew it")
+
+	options := []string{"-F", d.keylessConfig(t), "-i", signed, "-i", key, "carol@n1"}
+	printed := filepath.Join(d.base, "printed")
+	config := runMoniker(t, d.env, append([]string{"chat", "--print-config"}, options...)...).Want(t, exitOK).Out
+	if err := os.WriteFile(printed, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var terminals []*terminal
+	for _, command := range [][]string{append([]string{"ssh"}, options...), append([]string{program, "chat"}, options...), {"ssh", "-F", printed, "n1"}} {
+		carol := newTerminal(t, "carol", d.env, command...)
+		carol.waitForPrompt("#lobby carol>")
+		terminals = append(terminals, carol)
+	}
+	d.mustAdmin(t, "key", "remove", "carol", key+".pub")
+	for _, carol := range terminals {
+		carol.waitForExit()
+	}
+	run(t, d.env, "", "ssh", append(options, "who")...).Want(t, exitRefused, "certificate for a new key")
+}
+
 func TestClientsReconnectWithRenewedCertificate(t *testing.T) {
 	d := startDemo(t)
 	s := signOn{t, d}

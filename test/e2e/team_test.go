@@ -104,7 +104,7 @@ func (s *teamScenario) replaceLostKey() {
 
 // offboardOperator removes alice, who is an operator of the cluster and the only operator of #team.
 func (s *teamScenario) offboardOperator() {
-	s.makeOperator("alice-laptop")
+	s.makeOperator("alice")
 	s.runSSH("alice-phone", "n1", "admin allow list").Want(s.t, exitOK)
 	s.removeDevices("alice-laptop", "alice-phone")
 	s.syncTeam().Want(s.t, exitOK, "left")
@@ -140,7 +140,7 @@ func (s *teamScenario) syncOverSSH() {
 		host := strings.Join(s.d.sshArgs(s.t, device, deviceOwner(device), "n3"), " ")
 		return s.runShell(strings.Replace(s.documentedCommand("ssh -p 2222 chat1 admin team sync < team"), "-p 2222 chat1", host, 1) + " " + options)
 	}
-	s.makeOperator("alice-laptop")
+	s.makeOperator("alice")
 	s.awaitCaughtUp("n3")
 	s.addDevices("grace-laptop")
 	sync("bob-spare", "").Want(s.t, exitRefused, "operator")
@@ -201,10 +201,10 @@ func (s *teamScenario) syncTeam(options ...string) rig.Result {
 	return s.runShell(s.documentedCommand("moniker admin team sync team") + " " + strings.Join(options, " "))
 }
 
-func (s *teamScenario) makeOperator(device string) {
+func (s *teamScenario) makeOperator(nick string) {
 	s.t.Helper()
-	line := s.documentedCommand("moniker admin operator add alice.pub")
-	s.runShell(strings.Replace(line, "alice", s.d.keyPath(s.t, device), 1)).Want(s.t, exitOK)
+	line := s.documentedCommand("moniker admin operator add alice")
+	s.runShell(strings.Replace(line, "alice", nick, 1)).Want(s.t, exitOK)
 }
 
 // awaitCaughtUp waits until a node has applied all changes so far.
