@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"fmt"
-
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
@@ -315,17 +313,4 @@ func (c RevokeKey) serializeFields(x *wire.Coder) Command {
 
 func (c RevokeKey) run(t *tx) Answer {
 	return t.revokeKey(c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By})
-}
-
-// checkKeysLeft returns an error if a user has no key, which only DisownKey can cause.
-func (s *State) checkKeysLeft() error {
-	if s.meta.level >= KindDisownKey.Level() {
-		return nil
-	}
-	for _, k := range s.keys.Moved() {
-		if len(s.keys.Of(k.Who)) == 0 {
-			return fmt.Errorf("fsm: %s has no key left", k.Who)
-		}
-	}
-	return nil
 }

@@ -134,6 +134,11 @@ func (t *Table) Of(who id.Identity) []Key {
 	return t.keysWhere(who, func(k Key) bool { return !k.Removed })
 }
 
+// RetiredOf returns the removed keys of an identity that can still be revoked, oldest first.
+func (t *Table) RetiredOf(who id.Identity) []Key {
+	return t.keysWhere(who, func(k Key) bool { return k.Removed && !k.IsRevoked() })
+}
+
 // keysWhere returns the identity's keys for which match returns true, oldest first.
 func (t *Table) keysWhere(who id.Identity, match func(Key) bool) []Key {
 	var all []Key
@@ -386,6 +391,16 @@ func (t *Table) Check() error {
 	}
 	if len(t.identityByProof) != t.codes.Len() || t.codeExpiries.Len() != t.codes.Len() {
 		return fmt.Errorf("keyring: %d codes have %d proofs, and %d expire", t.codes.Len(), len(t.identityByProof), t.codeExpiries.Len())
+	}
+	return nil
+}
+
+// CheckKeysLeft returns an error if an identity has no key, which only Disown can cause.
+func (t *Table) CheckKeysLeft() error {
+	for _, k := range t.keys.Sorted() {
+		if k.Removed && len(t.Of(k.Who)) == 0 {
+			return fmt.Errorf("keyring: %s has no key left of %d", k.Who, len(t.keysByIdentity[k.Who]))
+		}
 	}
 	return nil
 }

@@ -61,8 +61,12 @@ type userKey struct {
 
 func userKeys(c Call) (all []userKey) {
 	c.View(func(st *fsm.State) {
-		for _, k := range st.Keys().Of(c.Who) {
-			own := userKey{Key: k, unlisted: st.UnlistedKey(k.Print)}
+		keys := st.Keys().Of(c.Who)
+		if authority.IsListedFor(st, c.Who) { // a retired key may log in with a certificate, so the user can revoke it
+			keys = append(keys, st.Keys().RetiredOf(c.Who)...)
+		}
+		for _, k := range keys {
+			own := userKey{Key: k, unlisted: k.Removed || st.UnlistedKey(k.Print)}
 			entry, _ := st.Listing(k.Print)
 			if principal, issuer, ok := authority.ParseNote(entry.Note); ok {
 				own.certificates = c.Lang.Text("certificates for %s from %s", principal, issuer)
@@ -106,6 +110,9 @@ func listKeys(c Call) Outcome {
 		}
 		if k.unlisted {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))
+		}
+		if k.Removed {
+			facts = []string{c.Lang.Text("no longer in the team file"), c.Lang.Text("if it is lost, remove it here too")}
 		}
 		prefix := string(k.Print) + "  "
 		if c.hasTerminal() && len(prefix+facts[0]) >= c.Width {

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/sshfront/internal/authority"
 )
 
@@ -37,12 +39,9 @@ func authorityPairs(k Key, pub ssh.PublicKey, options []string) (pairs []Key) {
 	return pairs
 }
 
-// IsAuthorityNote reports whether a note on the allowlist describes a pair of an authority and a principal. Any key's
-// comment can look like that, so the result must not decide on access.
-func IsAuthorityNote(note string) bool {
-	_, _, ok := authority.ParseNote(note)
-	return ok
-}
+// IsListedAuthority reports whether the allowlist has a fingerprint as a pair of an authority and a principal. It goes
+// by the entry's note, which any key's comment can imitate, so it must not decide on access.
+func IsListedAuthority(st *fsm.State, key id.Fingerprint) bool { return authority.IsListed(st, key) }
 
 func (k Key) isAuthority() bool { return slices.Contains(k.options, "cert-authority") }
 

@@ -2,6 +2,7 @@ package team
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"moniker/fsm"
@@ -40,6 +41,9 @@ func TestMoveToCertificatesKeepsUsualKeyUntilItIsLost(t *testing.T) {
 				}
 				if exit != 0 || n.certifiedAccount(certified, key) != ann || n.accountOf(key) != "" {
 					t.Fatal("the certificate does not log in, or the bare key does")
+				}
+				if _, list := n.admin("key list ann", ""); !strings.Contains(list, string(key.print)) {
+					t.Error("an operator cannot find the key")
 				}
 				follow(advice) // the key is lost
 				if n.certifiedAccount(certified, key) != "" || n.certifiedAccount(certified, plainKey("ann", "new")) != ann {

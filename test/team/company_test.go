@@ -21,11 +21,12 @@ type company struct {
 	operators  []string
 	stolen     credential
 	known      []credential // from all files so far
+	mayBeLost  map[id.Fingerprint]bool
 }
 
 // newCompany syncs two files. The right file is the third, and has new keys and two newcomers.
 func newCompany(n *node, r *rand.Rand) *company {
-	c := &company{node: n, accounts: map[string]id.Identity{}, stolen: plainKey(victim, "stolen")}
+	c := &company{node: n, accounts: map[string]id.Identity{}, mayBeLost: map[id.Fingerprint]bool{}, stolen: plainKey(victim, "stolen")}
 	var current file
 	for _, name := range []string{"ann", "bob", "cy", victim, leaver, "fay", "gus"} {
 		first, second, third := randomCareer(r, name)
@@ -82,6 +83,16 @@ func (c *company) learn(f file) {
 	for _, l := range f {
 		if l.print != "" && !slices.Contains(c.known, l.credential) {
 			c.known = append(c.known, l.credential)
+		}
+	}
+}
+
+// recordRemovals records the removed plain keys that a synced file does not list. Level 5 does not store why a key was
+// removed, so all of them count there.
+func (c *company) recordRemovals(synced file) {
+	for _, k := range c.known {
+		if _, valid := c.state().Keys().Who(k.print); !valid && k.authority == "" && (!synced.lists(k) || c.state().Level() == 5) {
+			c.mayBeLost[k.print] = true
 		}
 	}
 }

@@ -74,4 +74,8 @@ func (f file) names(nick string) bool {
 	return slices.ContainsFunc(f, func(l line) bool { return l.nick == nick })
 }
 
+func (f file) lists(c credential) bool {
+	return slices.ContainsFunc(f, func(l line) bool { return l.credential == c })
+}
+
 func (f file) without(drop func(line) bool) file { return slices.DeleteFunc(slices.Clone(f), drop) }

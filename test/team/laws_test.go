@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"moniker/fsm"
@@ -77,6 +78,7 @@ func (c *company) checkedSync(f file, confirmed ...string) (int, string) {
 		hadLeft[who] = !member
 	}
 	exit, out := c.sync(f, confirmed...)
+	c.recordRemovals(f)
 	for _, m := range slices.Concat(before, c.state().Lease().Team()) {
 		for _, l := range f {
 			if f.names(m.Display) && !slices.Contains(f, line{m.Display, l.credential}) && c.accountOf(l.credential) == m.Owner {
@@ -87,11 +89,11 @@ func (c *company) checkedSync(f file, confirmed ...string) (int, string) {
 	for _, k := range c.known {
 		who := c.accountOf(k)
 		name, _ := c.state().TeamName(who)
-		switch inFile := slices.ContainsFunc(f, func(l line) bool { return l.credential == k }); {
+		switch {
 		case who == "":
 		case hadLeft[who] && !slices.Contains(confirmed, name.Display):
 			c.Fatalf("%s logs in to a leaver's account without consent", k.name)
-		case !inFile && !slices.Contains(f, line{nick: name.Display}):
+		case !f.lists(k) && !slices.Contains(f, line{nick: name.Display}):
 			c.Fatalf("%s has left the file, and logs in", k.name)
 		case k == c.stolen, k.holder == victim && k.authority != "" && c.certifiedAccount(k, c.stolen) != "":
 			c.Fatalf("the stolen key logs in through %s", k.name)
@@ -141,13 +143,11 @@ func (c *company) accountsOf(name string) (all []id.Identity) {
 }
 
 // replaceRemovedKeysOfOthers applies the second exception: a colleague creates a new key if theirs was removed from
-// another account. At level 5 the right file itself removes such a key from an operator.
+// another account, and may be lost.
 func (c *company) replaceRemovedKeysOfOthers() {
-	s := c.state()
 	for i, l := range c.right {
-		k, known := s.Keys().Key(l.print)
-		removed := k.Removed || (s.Level() == 5 && s.IsOperator(k.Who))
-		if known && removed && l.authority == "" && !slices.Equal(c.accountsOf(l.nick), []id.Identity{k.Who}) {
+		owner, _ := c.state().Keys().Who(l.print)
+		if c.mayBeLost[l.print] && !slices.Equal(c.accountsOf(l.nick), []id.Identity{owner}) {
 			c.right[i].credential = plainKey(l.nick, fmt.Sprint("replacement", i))
 		}
 	}
@@ -174,6 +174,23 @@ func (c *company) checkAllAreBack(firstLevel uint64) {
 	for name, who := range c.accounts {
 		if c.state().History().Said("#lobby", who) != 1 || !c.state().Rooms().In("#lobby", who) {
 			c.Errorf("second law: %s has lost a message or a room", name)
+		}
+	}
+}
+
+func TestKeyUnderOperatorsNickMovesByOneRoundOfAdvice(t *testing.T) {
+	ann, bob := plainKey("ann", "laptop"), plainKey("bob", "laptop")
+	for level := uint64(5); level <= fsm.Newest; level++ {
+		n := startNode(t, level)
+		n.sync(file{{"ann", ann}, {"ann", bob}})
+		n.mustAdmin("operator add ann")
+		_, advice := n.sync(fileOf(ann, bob))
+		for _, command := range findAll(printedCommand, advice) {
+			n.mustAdmin(command)
+		}
+		_, out := n.sync(fileOf(ann, bob), findAll(printedConsent, advice)...)
+		if n.accountOf(bob) != bob.print.Own() || !n.state().IsOperator(n.accountOf(ann)) || !strings.Contains(out, "rights of ann do not move") {
+			t.Errorf("level %d: bob has no account, or the rights of ann are lost or not named", level)
 		}
 	}
 }

@@ -64,8 +64,9 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 	}
 	keys := []keyJSON{}
 	var now timestamp
+	var warnings []string
 	if _, err := who.resolve(cmd.Context(), c.readState, func(s *fsm.State, user id.Identity) {
-		now = timestamp(s.Clock())
+		now, warnings = timestamp(s.Clock()), retiredKeyWarnings(s, user)
 		for _, k := range s.Keys().Of(user) {
 			keys = append(keys, keyToJSON(s, k))
 		}
@@ -86,7 +87,19 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 	if slices.ContainsFunc(keys, func(k keyJSON) bool { return k.Note != "" }) {
 		columns = append(columns, column[keyJSON]{title: "NOTE", cell: func(k keyJSON) string { return k.Note.orDash() }})
 	}
+	defer c.printWarnings(warnings)
 	return showList(c, keys, columns)
+}
+
+// retiredKeyWarnings names the removed keys of a user that may still log in with a certificate.
+func retiredKeyWarnings(s *fsm.State, who id.Identity) (warnings []string) {
+	if !slices.ContainsFunc(s.ListedKeysOf(who), func(key id.Fingerprint) bool { return pubkey.IsListedAuthority(s, key) }) {
+		return nil
+	}
+	for _, k := range s.Keys().RetiredOf(who) {
+		warnings = append(warnings, string(k.Print)+" is no longer in the team file. If it is a lost key, `key remove` locks out its certificates.")
+	}
+	return warnings
 }
 
 func keyToJSON(s *fsm.State, k keyring.Key) keyJSON {

@@ -85,10 +85,14 @@ func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey
 func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
 		_, member := s.TeamName(ch.Identity) // a member's first key may only stand for the nickname
+		remedy := "key remove NAME KEY"
+		if member {
+			remedy = "team sync FILE"
+		}
 		for _, k := range s.Keys().Of(ch.Identity) {
 			if !ch.shared && (member || !givenKeys[k.Print]) && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
-					"To lock it out: moniker admin key remove NAME KEY", k.Print, userLabel(s, ch.Identity)))
+					"To lock it out: moniker admin %s", k.Print, userLabel(s, ch.Identity), remedy))
 			}
 		}
 	}

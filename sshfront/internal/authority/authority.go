@@ -42,12 +42,15 @@ func Note(authority ssh.PublicKey, principal string) string {
 
 var notePattern = regexp.MustCompile(`^(.+) by authority (SHA256:\S+)$`)
 
-// IsListedFor reports whether a user has a pair on the allowlist. It goes by the notes, so it must not decide on access.
+// IsListed reports whether a key is a pair on the allowlist. It goes by the note, so it must not decide on access.
+func IsListed(st *fsm.State, key id.Fingerprint) bool {
+	entry, _ := st.Listing(key)
+	return notePattern.MatchString(entry.Note)
+}
+
+// IsListedFor reports whether a user has a pair on the allowlist. It must not decide on access either.
 func IsListedFor(st *fsm.State, who id.Identity) bool {
-	return slices.ContainsFunc(st.ListedKeysOf(who), func(key id.Fingerprint) bool {
-		entry, _ := st.Listing(key)
-		return notePattern.MatchString(entry.Note)
-	})
+	return slices.ContainsFunc(st.ListedKeysOf(who), func(key id.Fingerprint) bool { return IsListed(st, key) })
 }
 
 // ParseNote returns the principal and the authority's fingerprint in a result of Note. It returns false for the note of

@@ -337,7 +337,11 @@ func (a *Attachment) WhyEnded() *End {
 	case v.removed:
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
 	case v.who != c.who:
-		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
+		cause := KeyMoved
+		if c.who != c.key.Own() { // the key was disowned, and a terminal must not take the old account's drafts along
+			cause = KeyRemoved
+		}
+		return &End{Cause: cause, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
 	case !v.canStayConnected():
 		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.delisted, logReason: v.rejectionReason()}
 	case why == turn.ByOperator && v.unlisted: // the user cannot connect again

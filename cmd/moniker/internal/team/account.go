@@ -158,6 +158,10 @@ func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	return valid && owner == a.identity
 }
 
+func (a account) lists(key id.Fingerprint) bool {
+	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Print == key })
+}
+
 // listsKeyOf reports whether the account's lines have a current or removed key of a user.
 func (a account) listsKeyOf(s *fsm.State, who id.Identity) bool {
 	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool {

@@ -85,21 +85,13 @@ func (p *planner) keyConflict(a account) *Doubt {
 func (p *planner) keyConflictHint(a account, owner id.Identity) string {
 	const correct = "An account keeps its first key and its removed keys. Correct the line, or use a new key."
 	erase := "If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
-	switch _, named := p.named[owner]; {
+	switch {
 	case !isInAnyRoom(p.state, owner):
 		return joinLines(correct, erase, "That account has never logged in, or has left all its rooms.")
-	case named:
+	case p.named[owner]:
 		erase = ""
 	}
-	return joinLines(correct, p.renameHint(a, owner), erase)
-}
-
-// renameHint returns advice for the case that the account's lines mean the owner of one of their keys. It may be empty.
-func (p *planner) renameHint(a account, owner id.Identity) string {
-	if name, named := p.named[owner]; named && a.nickOwner(p.state) == "" {
-		return fmt.Sprintf("To rename %s to %s instead, first sync the file without the nickname %[1]s.", name, a.name.Display)
-	}
-	return a.nickOwnerHint(p.state)
+	return joinLines(correct, a.nickOwnerHint(p.state), erase)
 }
 
 // nickOwnerHint returns advice on releasing the account's nickname if its lines have no key of the nickname's owner.

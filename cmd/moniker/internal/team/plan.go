@@ -94,7 +94,7 @@ type planner struct {
 	caller   Caller
 	accounts []account
 	inFile   map[id.Fingerprint]bool // under any nickname
-	named    map[id.Identity]string  // the nickname that the file has for each account
+	named    map[id.Identity]bool    // the identities of the accounts
 
 	// These fields describe the cluster after the additions that are planned so far.
 	joining  map[id.Identity]lease.Nick // new team nicknames
@@ -104,11 +104,11 @@ type planner struct {
 
 func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 	p := &planner{
-		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{}, named: map[id.Identity]string{},
+		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{}, named: map[id.Identity]bool{},
 		joining: map[id.Identity]lease.Nick{}, stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{},
 	}
 	for _, a := range p.accounts {
-		p.named[a.identity] = a.name.Display
+		p.named[a.identity] = true
 		for _, k := range slices.Concat(a.keys, a.ambiguous) {
 			p.inFile[k.Print] = true
 		}
@@ -140,7 +140,7 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 	}
 	a.keys = p.keysToAdmit(a)
 	q := p.question(a)
-	consent := confirmed || (p.caller.Yes && !q.takesKey && !q.takesOver)
+	consent := confirmed || (p.caller.Yes && !q.takesKey && !q.contested)
 	switch {
 	case len(a.keys) == 0:
 		return a.doubtf(joinLines("List another key, or admit a removed key again.", a.confirmHint()),
@@ -213,8 +213,7 @@ func (p *planner) planKeyChanges(a account) {
 		p.keep(a, k.Print)
 		owner, moves := a.otherOwner(p.state, k.Print)
 		if moves {
-			move := Change{Kind: KeyMoved, Nick: a.name.Display, Key: k.Print, Note: "from " + describeUser(p.state, owner)}
-			p.Moves = append(p.Moves, move.withCommands(fsm.DisownKey{Who: owner, Key: k.Print, By: p.caller.Identity}))
+			p.planMove(k.Print, owner, a)
 		}
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
@@ -232,6 +231,16 @@ func (p *planner) planKeyChanges(a account) {
 			change.Kind = NoteChanged
 			p.Additions = append(p.Additions, change.withCommands(allow))
 		}
+	}
+}
+
+// planMove takes a key from its owner, so that it counts as a new key of another account.
+func (p *planner) planMove(key id.Fingerprint, from id.Identity, to account) {
+	owner := describeUser(p.state, from)
+	change := Change{Kind: KeyMoved, Nick: to.name.Display, Key: key, Note: "from " + owner}
+	p.Moves = append(p.Moves, change.withCommands(fsm.DisownKey{Who: from, Key: key, By: p.caller.Identity}))
+	if p.state.IsOperator(from) {
+		p.warnf("The operator rights of %s do not move with the key. To check them: moniker admin operator list", owner)
 	}
 }
 

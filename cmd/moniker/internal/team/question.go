@@ -18,7 +18,7 @@ type question struct {
 
 	// --yes does not answer a question with one of these flags, because a job would swap accounts unnoticed.
 	takesKey  bool // a key would move from another account
-	takesOver bool // only new keys would log in, while the file has an old key under another nickname
+	contested bool // the file has a key of the account under another nickname
 }
 
 func (q *question) addf(hint, format string, args ...any) {
@@ -43,12 +43,11 @@ func (p *planner) question(a account) *question {
 	}
 	_, member := s.TeamName(a.identity)
 	exists := accountExists(s, a.identity)
-	target := "a new account"
+	target, targetHint := "a new account", "Check the nickname, because a new account keeps its first key for good."
 	if exists {
-		target = "the existing account of " + user + ", with its rights, rooms and direct messages"
+		target, targetHint = "the existing account of "+user+", with its rights, rooms and direct messages", a.nickOwnerHint(s)
+		q.contested = slices.ContainsFunc(s.Keys().Prints(a.identity), func(key id.Fingerprint) bool { return p.inFile[key] && !a.lists(key) })
 	}
-	q.takesOver = exists && !a.listsKeyOf(s, a.identity) &&
-		slices.ContainsFunc(s.Keys().Prints(a.identity), func(key id.Fingerprint) bool { return p.inFile[key] })
 	for _, k := range a.keys {
 		_, valid := s.Keys().Who(k.Print)
 		owner, foreign := a.otherOwner(s, k.Print)
@@ -56,15 +55,15 @@ func (p *planner) question(a account) *question {
 		switch {
 		case foreign:
 			q.takesKey = true
-			q.addf(p.renameHint(a, owner), "the key on line %d would move from %s to %s", k.Line, describeUser(s, owner), target)
+			q.addf(targetHint, "the key on line %d would move from %s to %s", k.Line, describeUser(s, owner), target)
 		case !valid:
-			q.addf("", "the key on line %d was removed and could log in again", k.Line)
+			q.addf("Do not agree if a thief could use it.", "the key on line %d was removed and could log in again", k.Line)
 		case unlisted && member:
 			q.addf(lockedOutHint, "the key on line %d is locked out and could log in again", k.Line)
 		case unlisted:
 			q.addf(lockedOutHint, "%s had left and would get the old direct messages back", a.name.Display)
-		case owner != a.identity && exists && (q.takesOver || !a.isInTeam(s)):
-			q.addf(a.nickOwnerHint(s), "the new key on line %d would get %s", k.Line, target)
+		case owner != a.identity && exists && (q.contested || !a.isInTeam(s)):
+			q.addf(targetHint, "the new key on line %d would get %s", k.Line, target)
 		}
 	}
 	return q

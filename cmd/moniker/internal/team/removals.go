@@ -75,12 +75,12 @@ func (p *planner) removeKeys(a account, name string) {
 			continue
 		case p.keepsKey[who] && (operator || !p.inFile[k.Print]):
 			p.remove(change, p.retire(k))
-			p.warnOfCertificates(a, name, k)
+			p.warnOfRemoval(a, name, k)
 		case listed:
 			p.remove(change, fsm.DisallowKey{Key: k.Print, By: p.caller.Identity})
 		}
 		if k.Print == p.caller.Key {
-			p.warnf("Your own key is not in the file, and is locked out.")
+			p.warnf("Your own key is not in the file under your nickname, and is locked out.")
 		}
 	}
 	if operator && !p.keepsKey[who] {
@@ -99,18 +99,21 @@ func (p *planner) retire(k keyring.Key) fsm.Command {
 	return fsm.RevokeKey{Who: k.Who, Key: k.Print, By: p.caller.Identity}
 }
 
-// warnOfCertificates explains what the removal of a plain key means for a member with an authority. The file does not
-// tell whether the key was lost, or is now certified.
-func (p *planner) warnOfCertificates(a account, name string, k keyring.Key) {
-	hasAuthority := slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" })
-	entry, listed := p.state.Listing(k.Print)
+// warnOfRemoval names the commands that the removal of a plain key may need. The file does not tell whether the key was
+// lost, or is now certified.
+func (p *planner) warnOfRemoval(a account, name string, k keyring.Key) {
+	_, listed := p.state.Listing(k.Print)
 	neverUsed := !listed && !k.First() && k.Used == 0 // such as a wrong authority, whose note went with its listing
+	hasAuthority := slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" })
+	certified := hasAuthority && !neverUsed && !p.inFile[k.Print]
+	moving := p.inFile[k.Print] && !k.First()
 	switch {
-	case !hasAuthority || p.inFile[k.Print] || pubkey.IsAuthorityNote(entry.Note) || neverUsed:
-	case p.canRetire():
+	case pubkey.IsListedAuthority(p.state, k.Print):
+	case p.canRetire() && certified:
 		p.warnf("A removed key of %s still logs in with a certificate. If it was lost: moniker admin key remove %s %s", name, cli.QuoteArg(name), k.Print)
-	default:
-		p.warnf("At this feature level, a removed key of %s cannot log in even with a certificate. If it should, run these commands, and sync again:\n"+
+	case !p.canRetire() && (certified || moving):
+		p.warnf("At this feature level, a key that is removed from %s can neither log in with a certificate nor move to another user. "+
+			"If it should, upgrade, return the key, and sync again at once:\n"+
 			"  moniker admin upgrade\n  moniker admin key add %s %s", name, cli.QuoteArg(name), k.Print)
 	}
 }
@@ -139,7 +142,7 @@ func (p *planner) removeMember(who id.Identity, name string) {
 
 // mentions reports whether the file has a nickname or a key of a user.
 func (p *planner) mentions(who id.Identity) bool {
-	return p.named[who] != "" || slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return p.inFile[k.Print] })
+	return p.named[who] || slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return p.inFile[k.Print] })
 }
 
 func (p *planner) remove(change Change, command fsm.Command) {

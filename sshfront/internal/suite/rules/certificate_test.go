@@ -28,6 +28,10 @@ var (
 		logged: keyRemoved.logged, reason: keyRemoved.reason,
 		prepare: useCertificate(), apply: adminAction(fsm.RevokeKey{Who: testkey.ID("alice"), Key: fronttest.PairKey("alice")}),
 	}
+	pairDisowned = restriction{
+		logged: keyMoved.logged, reason: keyMoved.reason + "|" + allowlistOn.reason,
+		prepare: useCertificate(), apply: adminAction(fsm.DisownKey{Who: testkey.ID("alice"), Key: fronttest.PairKey("alice")}),
+	}
 	certifiedUserBanned = restriction{logged: userBan.logged, reason: userBan.reason, prepare: useCertificate(), apply: userBan.apply}
 	certifiedKeyRevoked = restriction{
 		logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: certifyRetiredKey, apply: keyRemoved.apply,
@@ -48,6 +52,20 @@ func TestRefusalWithoutCertificateAdvisesToRenewIt(t *testing.T) {
 			s.Signer = testkey.Signer(key)
 			s.RunCommand("who").AssertExited(1, "certificate, renew it")
 		}
+	})
+}
+
+func TestUserFindsAndRevokesRetiredKey(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		certifyRetiredKey(s)
+		lost := s.Signer
+		s.Signer = fronttest.Certify(s, testkey.Signer("new laptop"))
+		v := s.Open(s.Interface, s.MustDial(), "ops")
+		assertCommandOutput(v, "/key", "no longer in the team file")
+		assertCommandOutput(v, "/key remove "+string(fronttest.PairKey("alice")), "your only key")
+		assertCommandOutput(v, "/key remove "+string(aliceKey), "can no longer log in")
+		s.Signer = lost
+		s.RunCommand("who").AssertExited(1, "certificate for a new key")
 	})
 }
 

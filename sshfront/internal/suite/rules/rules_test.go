@@ -103,6 +103,7 @@ var rules = []rule{
 	{"certificate/expired", anyInterface, checkExpiredCertificateIsRefused},
 	{"certificate/banned user", anyInterface, certifiedUserBanned.checkNewClientIsRefused},
 	{"certificate/line removed", withAbilities(fronttest.StaysOpen), pairRemoved.checkRunningClientIsStopped},
+	{"certificate/moved to another user", withAbilities(fronttest.StaysOpen), pairDisowned.checkRunningClientIsStopped},
 	{"certificate/revoked key is refused", anyInterface, certifiedKeyRevoked.checkNewClientIsRefused},
 	{"certificate/revoked key is stopped", withAbilities(fronttest.StaysOpen), certifiedKeyRevoked.checkRunningClientIsStopped},
 
