@@ -123,7 +123,7 @@ func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
 
 	const staying = "# the team\r\n\r\nalice a\r\nbob b # on call\ncarol c"
 	job.writeFile("colleagues", staying+"\ndave d\nerin e\nfrank f")
-	job.writeFile("others", "Alice: "+key("alice-spare")+"\nalerts "+key("alerts"))
+	job.writeFile("others", "\ufeffAlice: "+key("alice-spare")+"\nalerts "+key("alerts"))
 	forge.publish("a", key("alice-1"), key("alice-2"))
 	forge.publish("b", "ssh-ed25519 AAAAdamaged", key("bob-1"))
 	for _, device := range []string{"carol-1", "dave-1", "erin-1", "frank-1"} {
