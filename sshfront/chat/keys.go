@@ -96,6 +96,9 @@ func listKeys(c Call) Outcome {
 		if !k.First() {
 			facts = []string{c.Lang.Text("added %s", c.formatTime(k.Wall))}
 		}
+		if k.Removed {
+			facts = []string{c.Lang.Text("removed by a team sync"), c.Lang.Text("if it is a lost key, remove it here too")}
+		}
 		nodes := strings.Join(k.nodes, ", ")
 		switch {
 		case k.Print == c.Key:
@@ -108,11 +111,8 @@ func listKeys(c Call) Outcome {
 		if k.certificates != "" {
 			facts = append(facts, k.certificates)
 		}
-		if k.unlisted {
+		if k.unlisted && !k.Removed {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))
-		}
-		if k.Removed {
-			facts = []string{c.Lang.Text("no longer in the team file"), c.Lang.Text("if it is lost, remove it here too")}
 		}
 		prefix := string(k.Print) + "  "
 		if c.hasTerminal() && len(prefix+facts[0]) >= c.Width {

@@ -97,7 +97,7 @@ func retiredKeyWarnings(s *fsm.State, who id.Identity) (warnings []string) {
 		return nil
 	}
 	for _, k := range s.Keys().RetiredOf(who) {
-		warnings = append(warnings, string(k.Print)+" is no longer in the team file. If it is a lost key, `key remove` locks out its certificates.")
+		warnings = append(warnings, "A sync has removed the key or principal "+string(k.Print)+". If it is a lost key, `key remove` locks out its certificates.")
 	}
 	return warnings
 }

@@ -50,10 +50,12 @@ but their messages stay. A user who is named without a usable key keeps their
 keys, except those that the file has under another nickname.
 
 The command asks before it gives an account from outside the team to a new key,
-renames a user, lets a user back in, or moves a key to another user. --yes moves
-no key. An account with an open question or a conflict gains nothing, and the
-exit status is 1. All other changes are made, including every removal. Nothing
-is changed if the file cannot be parsed, or if you answer no. Over SSH, give the
+renames a user, lets a user back in, or moves a key to another user. --yes does
+not answer for accounts whose keys are mixed up.
+
+An account with an open question or a conflict gains nothing, and the exit
+status is 1. All other changes are made, including every removal. Nothing is
+changed if the file cannot be parsed, or if you answer no. Over SSH, give the
 file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")

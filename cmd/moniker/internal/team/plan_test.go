@@ -225,7 +225,7 @@ var scenarios = []struct {
 	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben?"},
 	{name: "misfiled under an operator", past: "ann:ab; operator a; ann:a ben:b", sync: "ann:a ben:b +ben", access: "ann*:a ben:b"},
 	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", access: "ben:p", doubts: "ann"},
-	{name: "key swapped with a newcomer's", past: "ann:ab", sync: "ann:ac ben:b --yes", access: "ann:a", doubts: "ann? ben?"},
+	{name: "key swapped with a newcomer's", past: "ann:ab", sync: "ann:ac ben:b --yes", access: "ann:a", doubts: "ann? ben?", text: "swapped"},
 	{name: "two new nicknames for one account", past: "ann:ab; ann:b", sync: "anne:b ben:ac --yes", doubts: "anne? ben?"},
 	{name: "yes moves no key", past: "ann:ac ben:bd", sync: "ann:ad ben:bc --yes", access: "ann:a ben:b", doubts: "ann? ben?"},
 	{name: "last keys swapped", past: "ann:a ben:b; ann:d ben:c", sync: "ann:c ben:d +ann +ben", access: "ann:c ben:d"},

@@ -48,6 +48,9 @@ func (p *planner) question(a account) *question {
 		target, targetHint = "the existing account of "+user+", with its rights, rooms and direct messages", a.nickOwnerHint(s)
 		q.contested = slices.ContainsFunc(s.Keys().Prints(a.identity), func(key id.Fingerprint) bool { return p.inFile[key] && !a.lists(key) })
 	}
+	if q.contested {
+		q.advice = append(q.advice, "The file has a key of "+user+" under another nickname. Check that no lines are swapped.")
+	}
 	for _, k := range a.keys {
 		_, valid := s.Keys().Who(k.Print)
 		owner, foreign := a.otherOwner(s, k.Print)
@@ -57,7 +60,7 @@ func (p *planner) question(a account) *question {
 			q.takesKey = true
 			q.addf(targetHint, "the key on line %d would move from %s to %s", k.Line, describeUser(s, owner), target)
 		case !valid:
-			q.addf("Do not agree if a thief could use it.", "the key on line %d was removed and could log in again", k.Line)
+			q.addf("After a theft, first lock out the stolen key, or ban the user until its certificate expires.", "the key on line %d was removed and could log in again", k.Line)
 		case unlisted && member:
 			q.addf(lockedOutHint, "the key on line %d is locked out and could log in again", k.Line)
 		case unlisted:

@@ -113,7 +113,7 @@ func (p *planner) warnOfRemoval(a account, name string, k keyring.Key) {
 		p.warnf("A removed key of %s still logs in with a certificate. If it was lost: moniker admin key remove %s %s", name, cli.QuoteArg(name), k.Print)
 	case !p.canRetire() && (certified || moving):
 		p.warnf("At this feature level, a key that is removed from %s can neither log in with a certificate nor move to another user. "+
-			"If it should, upgrade, return the key, and sync again at once:\n"+
+			"If it should, upgrade, return the key, and sync again at once, because until then it logs in as %[1]s:\n"+
 			"  moniker admin upgrade\n  moniker admin key add %s %s", name, cli.QuoteArg(name), k.Print)
 	}
 }

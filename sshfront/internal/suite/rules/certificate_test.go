@@ -61,7 +61,7 @@ func TestUserFindsAndRevokesRetiredKey(t *testing.T) {
 		lost := s.Signer
 		s.Signer = fronttest.Certify(s, testkey.Signer("new laptop"))
 		v := s.Open(s.Interface, s.MustDial(), "ops")
-		assertCommandOutput(v, "/key", "no longer in the team file")
+		assertCommandOutput(v, "/key", "removed by a team sync")
 		assertCommandOutput(v, "/key remove "+string(fronttest.PairKey("alice")), "your only key")
 		assertCommandOutput(v, "/key remove "+string(aliceKey), "can no longer log in")
 		s.Signer = lost
