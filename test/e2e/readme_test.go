@@ -64,6 +64,8 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		}
 		team.runAdmin(t, "team", "sync", team.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
 		return "admin"
+	case l == "moniker admin operator add alice": // It needs a team, so TestYearOfTeamChangesKeepsAccessCorrect runs it.
+		return "admin"
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
 		return "admin"

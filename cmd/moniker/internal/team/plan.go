@@ -57,7 +57,7 @@ func (p Plan) Changes() []Change { return slices.Concat(p.Moves, p.Names, p.Addi
 type Caller struct {
 	Identity  id.Identity    // the operator's identity; empty if the command came through the node's local socket
 	Key       id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes       bool           // the --yes flag: confirm (but see question), readmit removed keys, and remove operators outside the file
+	Yes       bool           // the --yes flag: confirm most questions, readmit removed keys, and remove outside operators
 	Confirmed []string       // the nicknames whose questions the operator has answered with yes
 }
 
