@@ -188,7 +188,7 @@ func (c *Client) NotAdmitted() string {
 func (c *Client) loginDeniedText(v admissionResult) string {
 	u := texts.User{Key: c.key, Lang: c.Lang(), CertificateFault: c.certificateFault}
 	switch {
-	case v.removed && v.usesAuthority && c.certificateFault == nil:
+	case v.usesAuthority && c.certificateFault == nil:
 		return c.accessRevokedText(v) + "\n" + u.RenewCertificate()
 	case v.removed:
 		return u.WithCertificateFault(c.accessRevokedText(v))
