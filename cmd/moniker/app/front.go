@@ -36,7 +36,7 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: clusterAdapter{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
-			PushURL: p.record.Push, PushToken: p.pushToken,
+			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport,
 			Health: func() session.Health { return toSessionHealth(n.Health()) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},

@@ -42,6 +42,7 @@ type nodeDeps struct {
 	ssh             net.Listener        // SSH listener; if nil, it is opened once the node admits users
 	secret          config.SharedSecret // the cluster's shared secret; may be zero
 	pushToken       string              // access token for the server of --push; may be empty
+	pushTransport   pushTransport
 	metrics         *metrics.Exporter
 	metricsListener net.Listener // nil unless --metrics is set
 	out             *nodelog.Reporter
@@ -127,7 +128,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	defer network.Close()
 	p := nodeDeps{
 		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
-		pushToken: c.LoadPushToken(r, out.Log), out: out, log: out.Log,
+		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
 	if err != nil {
@@ -255,6 +256,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 			stopSSH()
 		}
 	})
+	wg.Go(func() { p.pushTransport.keepResolving(sshCtx, p.record.Push) })
 	wg.Go(func() { backups.RunSchedule(sshCtx) })
 	wg.Go(func() { resources.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	wg.Go(func() { saveAncestorClusters(sshCtx, node, p) })

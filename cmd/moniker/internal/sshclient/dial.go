@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/safe"
@@ -70,6 +71,7 @@ type Dialer struct {
 	keys          *keyring
 	proxyLimiters map[proxyOption]*proxyLimiter
 	refused       recentRefusals
+	addresses     *dnscache.Cache
 
 	running sync.WaitGroup
 
@@ -83,6 +85,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
 		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
+	d.addresses = dnscache.New(net.DefaultResolver)
 	d.proxyLimiters = newProxyLimiters(n.hosts)
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
@@ -153,11 +156,13 @@ func (d *Dialer) connect(ctx context.Context, h *host, offer *keyOffer) (*ssh.Cl
 	if o, ok := h.proxy(); ok {
 		return d.dialProxy(ctx, h, o, offer)
 	}
-	tcp := net.Dialer{Timeout: connectTimeout}
+	var tcp net.Dialer
 	if h.referrer != nil {
 		tcp.Control = h.referrer.checkDialAddress
 	}
-	nc, err := tcp.DialContext(ctx, h.network(), h.address())
+	connectCtx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	nc, err := d.addresses.Dial(connectCtx, &tcp, h.network(), h.address())
 	if err != nil {
 		return nil, simplifyNetError(err)
 	}
@@ -275,8 +280,11 @@ func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <
 }
 
 // Wait blocks until all connections are closed, their proxies have exited, and all writes to known_hosts have
-// finished.
-func (d *Dialer) Wait() { d.running.Wait() }
+// finished. It aborts the lookups of names.
+func (d *Dialer) Wait() {
+	d.running.Wait()
+	d.addresses.Stop()
+}
 
 // hostKeyAlgorithms returns the host key algorithms that c allows. It omits certificate algorithms, because nodes
 // have no host certificates.

@@ -19,6 +19,7 @@
 //     in as a different user.
 //   - USER@, :PORT, -l and -p override -o, wherever they stand. The first node's SetEnv applies to all nodes.
 //   - AddressFamily, Ciphers, MACs and KexAlgorithms count only on the command line.
+//   - While a name does not resolve, its last addresses are used (package dnscache).
 //   - Lines are never removed from known_hosts.
 //
 // The files are:

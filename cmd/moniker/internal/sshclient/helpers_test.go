@@ -16,6 +16,8 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/sshfront/resume"
 	"moniker/test/rig"
 )
@@ -272,6 +274,7 @@ func newTestDialer(t *testing.T, u Prompter, dir, list string, options ...string
 	must(t, err)
 	d, err := nodes.Dialer(u)
 	must(t, err)
+	d.addresses = dnscache.New(new(cmdtest.Resolver))
 	return d
 }
 

@@ -67,10 +67,21 @@ func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) bool {
 			learned = append(learned, h)
 		}
 	}
+	d.resolveNames(slices.Concat(d.verifier.hosts, learned))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.learned = learned
 	return true
+}
+
+// resolveNames looks up the hosts in the background, so that a failover works without DNS. It leaves the names behind a
+// proxy to the proxy.
+func (d *Dialer) resolveNames(hosts []*host) {
+	for _, h := range hosts {
+		if _, proxied := h.proxy(); !proxied {
+			d.addresses.Refresh(h.name)
+		}
+	}
 }
 
 // refreshNodesLoop refreshes the learned nodes periodically until done is closed.

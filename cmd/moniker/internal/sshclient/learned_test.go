@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/sshfront/resume"
 )
 
@@ -93,5 +95,25 @@ func TestHostnameLearnedFromRemoteNodeMustNotResolveToLoopback(t *testing.T) {
 	d.learned = []*host{(&referringNode{host: d.hostByName("chat"), key: testPublicKey("host")}).newLearnedHost("localhost:" + n.port)}
 	if _, err := d.Dial(t.Context(), "localhost:"+n.port); err == nil || err.Error() != "is no address of a node" {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestNodesThatWereNeverDialedAreReachedWithoutDNS(t *testing.T) {
+	listed, learned, impostor := fakeNode{key: "host"}.start(t), fakeNode{key: "host"}.start(t), fakeNode{key: "other"}.start(t)
+	first := fakeNode{key: "host", peers: []string{"learned:" + learned.port, "impostor:" + impostor.port}}.start(t)
+	d := newTestDialer(t, &fakePrompter{answers: []string{"yes"}}, t.TempDir(), first.address+",listed:"+listed.port)
+	var dns cmdtest.Resolver
+	d.addresses = dnscache.New(&dns)
+	_, err := dialAndClose(t, d, first.address, first)
+	must(t, err)
+	d.Settle()
+	dns.Down.Store(true)
+	for name, n := range map[string]*fakeNode{"listed": listed, "learned": learned} {
+		if _, err := dialAndClose(t, d, name+":"+n.port, n); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if _, err := d.Dial(t.Context(), "impostor:"+impostor.port); !errors.Is(err, errHostKey) {
+		t.Errorf("another host key at a remembered address: %v", err)
 	}
 }

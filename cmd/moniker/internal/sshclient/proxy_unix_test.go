@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/test/rig"
 )
 
@@ -88,6 +90,13 @@ func TestProxyReachesHostsThatDoNotResolveLocally(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "known_hosts", "*,!*.invalid "+formatKey(testPublicKey("other"))+"\n")
 	d := newTestDialer(t, &fakePrompter{}, dir, "one.invalid", relayProxyCommand(t, n), acceptNew, "CheckHostIP yes")
+	var dns cmdtest.Resolver
+	d.addresses = dnscache.New(&dns)
+	defer func() {
+		if dns.HasResolved("one.invalid") || dns.HasResolved("two.invalid") {
+			t.Error("a name behind the proxy was resolved")
+		}
+	}()
 	for _, name := range []string{"one.invalid", "two.invalid:22"} {
 		_, err := dialAndClose(t, d, name, n)
 		must(t, err)

@@ -1,0 +1,53 @@
+package app
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"time"
+
+	"moniker/cmd/moniker/internal/dnscache"
+)
+
+const (
+	pushDialTimeout     = 10 * time.Second
+	pushResolveInterval = time.Minute
+)
+
+// pushTransport carries a node's requests to its ntfy server, also while DNS is down.
+type pushTransport struct {
+	*http.Transport
+	addresses *dnscache.Cache
+}
+
+func newPushTransport(r dnscache.Resolver) pushTransport {
+	t := pushTransport{http.DefaultTransport.(*http.Transport).Clone(), dnscache.New(r)}
+	t.MaxIdleConnsPerHost = t.MaxIdleConns // a call has many requests in flight, all to one server
+	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		return t.addresses.Dial(ctx, &net.Dialer{Timeout: pushDialTimeout}, network, address)
+	}
+	return t
+}
+
+// keepResolving looks up the ntfy server, or the proxy that leads to it, until ctx ends. Followers do so too, because
+// they may become the leader when DNS is already down. It does nothing if serverURL is empty.
+func (t pushTransport) keepResolving(ctx context.Context, serverURL string) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, serverURL, nil)
+	if serverURL == "" || err != nil {
+		return
+	}
+	host := request.URL.Hostname()
+	if proxy, _ := t.Proxy(request); proxy != nil { // each push reports an invalid proxy
+		host = proxy.Hostname()
+	}
+	defer t.CloseIdleConnections()
+	defer t.addresses.Stop()
+	for {
+		t.addresses.Refresh(host)
+		select {
+		case <-time.After(pushResolveInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
