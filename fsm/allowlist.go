@@ -182,11 +182,16 @@ func (t *tx) disallowUserKeys(who, by id.Identity) Answer {
 }
 
 // removeFromAllowlist removes the allowlist entry of a key. It also cancels the owner's pending one-time code for
-// adding another key, and revokes their push topic. The removed key may have been stolen, and the thief may know both.
+// adding another key, and distrusts their push topic. The removed key may have been stolen, and the thief may know both.
+// A user loses the topic together with their last entry.
 func (t *tx) removeFromAllowlist(key id.Fingerprint, owner, by id.Identity) id.Event {
 	t.keys.Close(t.Turn, owner)
 	at := t.bans.DisallowKey(t.Turn, key, owner, by)
-	t.revokePushTopic(owner)
+	if len(t.ListedKeysOf(owner)) == 0 {
+		t.revokePushTopic(owner)
+	} else {
+		t.distrustPushTopic(owner)
+	}
 	return at
 }
 

@@ -67,7 +67,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.WaitingRooms: 0, table.Writers: 0, table.LearnedHostKeys: 0,
 		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0, table.TeamNames: 0,
 		table.RoomsLastHere: 0, table.MembersLastHere: 0, table.DefaultRooms: 0, table.InheritedKeys: 0, table.PushTopics: 0,
-		table.RemovalCauses: 0,
+		table.RemovalCauses: 0, table.CalledRooms: 0, table.ExposedPushTopics: 0,
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 

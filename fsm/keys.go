@@ -236,13 +236,13 @@ func (t *tx) removeKey(key id.Fingerprint, cause keyring.Cause, by keyring.Chang
 }
 
 // endKeyAccess ends the sessions that authenticated with a key. From level 4 it also removes the key from the
-// allowlist, and from level 5 it revokes the user's push topic.
+// allowlist, and from level 5 it distrusts the user's push topic.
 func (t *tx) endKeyAccess(k keyring.Key, by id.Identity) {
 	t.lease.Drop(t.Turn, k.Who, k.Print, t.nickExpiryPeriods())
 	if t.hasPerKeyAllowlist() && t.isAllowlisted(k.Print) {
 		t.removeFromAllowlist(k.Print, k.Who, by)
 	}
-	t.revokePushTopic(k.Who)
+	t.distrustPushTopic(k.Who)
 }
 
 // AssignKey adds a key to a known identity on behalf of an operator, so that a user who lost their key can log in

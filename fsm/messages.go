@@ -40,12 +40,16 @@ const (
 	Markdown Form = 0
 	Verbatim Form = 1 // the text is code or program output and has no markup; requires level 3
 	Here     Form = 2 // the text contains @here, which alerts the room if State.MayAlert allows it; requires level 3
+	Call     Form = 4 // the message calls the room if State.MayCall allows it, and otherwise Here applies; requires level 6
 )
 
 // At returns f without the flags that the given feature level does not support.
 func (f Form) At(level uint64) Form {
-	if level < 3 {
+	switch {
+	case level < 3:
 		return Markdown
+	case level < callLevel:
+		return f &^ Call
 	}
 	return f
 }
@@ -99,7 +103,8 @@ func (c Post) run(t *tx) Answer {
 	if a, ok := t.admitPost(s.Identity, e.Place); !ok {
 		return a
 	}
-	e.Here = t.tryAlertForHereMention(c, s.Identity)
+	e.Call = t.tryCall(c, s.Identity)
+	e.Here = e.Call || t.tryAlertForHereMention(c, s.Identity)
 	t.lease.Touch(t.Turn, s)
 	at := t.appendMessage(e, c.Line)
 	if t.presence.ClearIdle(t.Turn, s.ID) { // posting clears the session's idle status
@@ -156,7 +161,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 	m := history.Message{
 		ReplyTo: e.Of, Answers: e.Answers,
 		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
-		Here: e.Here,
+		Here: e.Here, Call: e.Call,
 	}
 	if r.Keeps == room.KeepsNothing { // the room retains no messages, but the Raft log contains the text, so record an erasure
 		t.archiveErasure(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
@@ -283,7 +288,7 @@ func (c Amend) run(t *tx) Answer {
 func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount int) (a Answer) {
 	e := turn.Event{
 		Kind: turn.Amended, Emote: m.Emote, Verbatim: m.Verbatim, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
-		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text, Here: m.Here,
+		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text, Here: m.Here, Call: m.Call,
 	}
 	switch {
 	case c.Text != "" && t.isPostingDenied(c.Place, s.Identity, &a):

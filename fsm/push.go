@@ -15,7 +15,7 @@ type SetPush struct {
 	Session id.Session
 	Token   id.Token
 	Value   string // as in SetOwn
-	Topic   string // a random topic, which is used only if the user has none
+	Topic   string // a random topic, which is used only if the user has none or an exposed one
 }
 
 // Kind implements Command.
@@ -52,6 +52,8 @@ func (c SetPush) run(t *tx) Answer {
 		return refuse(NotAllowed)
 	case t.isUserDataFull():
 		return refuse(Full)
+	case t.profiles.Of(s.Identity).PushExposed:
+		t.profiles.SetPush(t.Turn, s.Identity, c.Value, c.Topic)
 	default:
 		t.profiles.SetPush(t.Turn, s.Identity, c.Value, cmp.Or(t.profiles.Of(s.Identity).PushTopic, c.Topic))
 	}
@@ -60,8 +62,19 @@ func (c SetPush) run(t *tx) Answer {
 	}))
 }
 
-// revokePushTopic deletes the topic of a user who has lost a key or is banned, because the thief of a key or
-// certificate may know the topic. The preference stays, so that the user can be told that push has stopped.
+// distrustPushTopic marks the topic of a user who has lost a key as exposed, because the thief of a key or certificate
+// may know it. Below level 6 it deletes the topic.
+func (t *tx) distrustPushTopic(who id.Identity) {
+	switch prefs := t.profiles.Of(who); {
+	case t.meta.level < 6:
+		t.revokePushTopic(who)
+	case prefs.PushTopic != "" && !prefs.PushExposed:
+		t.profiles.SetPushExposed(t.Turn, who, true)
+		t.Emit(turn.Event{Kind: turn.ProfileChanged, Identity: who, Key: string(profile.Push), Text: prefs.Get(profile.Push)})
+	}
+}
+
+// revokePushTopic deletes a user's topic. The preference stays, so that the user can be told that push has stopped.
 func (t *tx) revokePushTopic(who id.Identity) {
 	prefs := t.profiles.Of(who)
 	if prefs.PushTopic == "" { // always true below level 5

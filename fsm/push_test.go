@@ -38,7 +38,7 @@ func TestPushNeedsLevel5(t *testing.T) {
 	newHarnessAtLevel(t, 4).logIn("alice", ForUser).wantRefused(SetPush{Value: profile.On, Topic: "first"}, NeedsLevel)
 }
 
-func TestEveryLossOfKeyRevokesPushTopic(t *testing.T) {
+func TestEveryLossOfKeyRevokesPushTopicAtLevel5(t *testing.T) {
 	const laptop = "SHA256:laptop"
 	for _, c := range []struct {
 		loss      Command
@@ -53,7 +53,7 @@ func TestEveryLossOfKeyRevokesPushTopic(t *testing.T) {
 		{LeaveTeam{Who: alice}, true, NotAllowed},
 	} {
 		t.Run(fmt.Sprintf("%T", c.loss), func(t *testing.T) {
-			st := newUpgradedHarness(t)
+			st := newHarnessAtLevel(t, 5)
 			u := st.logInTeamMember("alice")
 			if c.allowlist {
 				st.enableAllowlistFor(u)
@@ -67,5 +67,41 @@ func TestEveryLossOfKeyRevokesPushTopic(t *testing.T) {
 				t.Errorf("a new topic was answered %v, want %v", got, c.again)
 			}
 		})
+	}
+}
+
+func TestPushTopicOutlivesKeyButNotAccess(t *testing.T) {
+	const laptop = "SHA256:laptop"
+	for _, c := range []struct {
+		losses []Command
+		topic  string
+	}{
+		{[]Command{RemoveKey{Key: laptop}}, "first"},
+		{[]Command{RevokeKey{Who: alice, Key: laptop}}, "first"},
+		{[]Command{RetireKey{Who: alice, Key: laptop}}, "first"},
+		{[]Command{DisownKey{Who: alice, Key: laptop}}, "first"},
+		{[]Command{DisallowKey{Key: laptop}}, "first"},
+		{[]Command{DisallowKey{Key: laptop}, DisallowKey{Key: alice.First()}}, ""},
+		{[]Command{RemoveKey{Key: laptop}, Ban{What: ban.Out, Subject: string(alice)}}, ""},
+		{[]Command{Disallow{Identity: alice}}, ""},
+		{[]Command{LeaveTeam{Who: alice}}, ""},
+	} {
+		st := newUpgradedHarness(t)
+		u := st.logInTeamMember("alice")
+		st.enableAllowlistFor(u)
+		u.mustApply(SetPush{Value: profile.Text, Topic: "first"})
+		u.mustApplyWithOutcome(AssignKey{Who: alice, Key: laptop})
+		for _, loss := range c.losses {
+			u.mustApplyWithOutcome(loss)
+		}
+		st.reloadFromSnapshot()
+		if got := st.s.Profiles().Of(alice); got.PushTopic != c.topic || got.PushExposed != (c.topic != "") {
+			t.Errorf("after %#v: %+v", c.losses, got)
+		}
+		if c.topic != "" {
+			u.mustApply(SetPush{Value: profile.On, Topic: "second"})
+			u.mustApply(SetPush{Value: profile.Text, Topic: "third"})
+			u.wantPush(profile.Text, "second")
+		}
 	}
 }

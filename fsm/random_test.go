@@ -341,7 +341,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	case k < 31:
 		p := Post{Session: s, Token: g.randomToken(s), Room: g.randomRoom(), Text: "text"}
 		if g.s.Level() >= 3 && g.oneIn(4) {
-			p.Form = Here
+			p.Form = []Form{Here, Here | Call}[g.intN(2, "call")]
 		}
 		if last := g.s.history.Last(p.Room, 3); g.s.Level() >= 3 && len(last) > 0 && g.oneIn(4) {
 			p.ReplyTo = last[0].ID

@@ -109,6 +109,12 @@ func (s *State) Unregistered(who id.Identity) bool {
 	return s.setting.Get(setting.Registered) == 1 && !s.hasRegisteredNick(who) && !s.isClusterOperator(who)
 }
 
+// MayLogIn reports whether the bans, the allowlist and the "registered" setting admit a user with at least one key.
+func (s *State) MayLogIn(who id.Identity) bool {
+	_, banned := s.Barred("", ban.Out, who)
+	return !banned && !s.Unlisted(who) && !s.Unregistered(who)
+}
+
 // RegistersNames reports whether nicknames are registered automatically when they are claimed. It returns false while
 // only registered users may log in, because in that mode operators decide who is registered.
 func (s *State) RegistersNames() bool {
@@ -313,62 +319,4 @@ func (s *State) PartDeletes(name string, who id.Identity) int {
 		return 0
 	}
 	return len(s.history.After(name, id.Event{}))
-}
-
-// MayAlert checks whether an @here from a user would currently alert a room. The answer's code is OK, NeedsLevel,
-// NotAllowed (the "here" setting is off), NotOperator (the room has more than Refusal.Limit members) or TooSoon.
-func (s *State) MayAlert(name string, who id.Identity) Answer {
-	r, _ := s.rooms.Room(name)
-	members, wait := s.setting.Get(setting.HereMembers), r.Alerted.Add(s.setting.Span(setting.HereInterval)).Sub(s.Time())
-	switch {
-	case s.meta.level < 3:
-		return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: 3}}
-	case s.setting.Get(setting.Here) == 0:
-		return refuse(NotAllowed)
-	case int64(s.rooms.Size(name)) > members && !s.Runs(name, who):
-		return Answer{Code: NotOperator, Refusal: &Refusal{Limit: members}}
-	case r.Alerted > 0 && wait > 0:
-		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait}}
-	}
-	return Answer{Code: OK}
-}
-
-// tryAlertForHereMention reports whether a post contains an @here that is allowed to alert its room. If so, it
-// records the time of the alert.
-func (t *tx) tryAlertForHereMention(c Post, who id.Identity) bool {
-	if c.Form&Here == 0 || c.Room == "" || t.MayAlert(c.Room, who).Code != OK {
-		return false
-	}
-	t.rooms.SetAlerted(t.Turn, c.Room)
-	if t.meta.level >= 4 {
-		t.rooms.SetLastHere(t.Turn, c.Room)
-	}
-	return true
-}
-
-// HereMentions reports whether the @here message at the given event counts as a mention of a room member. The message
-// is a mention if the member was connected when the message was posted. Below level 4, the mention lapses when the
-// member disconnects. From level 4, the mention outlasts the disconnect, and all older @here messages in the room
-// then count as mentions too.
-func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
-	if s.meta.level < 4 {
-		return s.ConnectedSince(who, at)
-	}
-	m, _ := s.rooms.Member(room.Participant{Place: name, Who: who})
-	return at.Index <= m.LastHere || s.anyConnectedSince(s.lease.AllOf(who), at)
-}
-
-// ConnectedSince reports whether a user has a live session that began before the given event. Sessions of exec
-// commands do not count.
-func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
-	return s.anyConnectedSince(s.lease.Of(who), at)
-}
-
-func (s *State) anyConnectedSince(sessions []id.Session, at id.Event) bool {
-	for _, sid := range sessions {
-		if row, _ := s.lease.Session(sid); row.For != lease.ForCommand && row.Began <= at.Index {
-			return true
-		}
-	}
-	return false
 }

@@ -134,8 +134,8 @@ func TestRetiredOrDisownedKeyLosesAllAccess(t *testing.T) {
 		st := newHarnessWithPhone(t, 6)
 		st.mustApply(upgradedIncA, c)
 		st.reloadFromSnapshot()
-		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || st.s.Profiles().Of(alice).PushTopic != "" || st.s.Keys().Codes() > 0 {
-			t.Errorf("%T has left a session, a listing, a push topic or a code", c)
+		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || !st.s.Profiles().Of(alice).PushExposed || st.s.Keys().Codes() > 0 {
+			t.Errorf("%T has left a session, a listing, a trusted push topic or a code", c)
 		}
 		st.wantRefused(upgradedIncA, c, NotThere)
 		newHarnessWithPhone(t, 5).wantRefused(upgradedIncA, c, NeedsLevel)

@@ -34,6 +34,7 @@ type Message struct {
 
 	Verbatim bool // the text is rendered without markup; requires feature level 3
 	Here     bool // the message alerted the room with @here; requires feature level 3
+	Call     bool // the message mentions every member of the room, and Here is set too; requires feature level 6
 
 	// ReplyTo is the ID of the earlier message, in the same place, to which this message replies. The earlier text is
 	// not copied. Replies require feature level 3.
@@ -75,7 +76,7 @@ func (m *Message) Code(x *wire.Coder) {
 	wire.String(x, &m.To, maxName)
 	wire.String(x, &m.ToNick, maxName)
 	reply := !m.ReplyTo.IsZero()
-	x.Flags(&m.Emote, &m.Verbatim, &m.Here, &reply)
+	x.Flags(&m.Emote, &m.Verbatim, &m.Here, &reply, &m.Call)
 	wire.String(x, &m.Text, MaxText)
 	x.Bool(&m.Edited)
 	wire.List(x, &m.Reactions, MaxReactions, func(x *wire.Coder, r *Reaction) {

@@ -121,6 +121,18 @@ func (t *Table) SetAlerted(tn *turn.Turn, name string) {
 	r.serializeAlertTime(tn.Journal.Put(table.AlertedRooms))
 }
 
+// SetCalled records the current time as the time of the room's last call by a bot or by a person. The room must exist.
+func (t *Table) SetCalled(tn *turn.Turn, name string, byBot bool) {
+	r, _ := t.rooms.Get(name)
+	if byBot {
+		r.Called.ByBot = max(tn.Now, 1)
+	} else {
+		r.Called.ByPerson = max(tn.Now, 1)
+	}
+	t.rooms.Put(r)
+	r.serializeCallTimes(tn.Journal.Put(table.CalledRooms))
+}
+
 // SetLastHere records the current log index as the index of the room's last @here alert. The room must exist.
 func (t *Table) SetLastHere(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)

@@ -101,6 +101,8 @@ type Room struct {
 	Keeps id.Duration
 	// Default is set if new users join the room. It requires feature level 5, and is never set for the lobby.
 	Default bool
+	// Called holds the times of the room's last calls, or zeros. It requires feature level 6.
+	Called struct{ ByPerson, ByBot id.Time }
 }
 
 // KeepsNothing is the value of Room.Keeps for a room whose messages are delivered but not stored.
@@ -133,6 +135,11 @@ func (r *Room) serializeDepartedOperator(x *wire.Coder) { wire.String(x, &r.Awai
 func (r *Room) serializeAlertTime(x *wire.Coder) { wire.Int(x, &r.Alerted) }
 
 func (r *Room) serializeLastHereMention(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
+
+func (r *Room) serializeCallTimes(x *wire.Coder) {
+	wire.Int(x, &r.Called.ByPerson)
+	wire.Int(x, &r.Called.ByBot)
+}
 
 func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 

@@ -21,5 +21,6 @@ func (t *Table) Parts() []table.Part {
 		table.ColumnPart(table.RoomsLastHere, t.rooms, (*Room).serializeLastHereMention, nil),
 		table.ColumnPart(table.MembersLastHere, t.members, (*Member).serializeLastHereMention, nil),
 		table.ColumnPart(table.DefaultRooms, t.rooms, (*Room).serializeDefault, t.indexDefault),
+		table.ColumnPart(table.CalledRooms, t.rooms, (*Room).serializeCallTimes, nil),
 	}
 }

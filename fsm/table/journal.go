@@ -60,6 +60,8 @@ const (
 	InheritedKeys
 	PushTopics
 	RemovalCauses // first section of feature level 6
+	CalledRooms
+	ExposedPushTopics
 )
 
 // Level returns the lowest feature level whose snapshots include the section.

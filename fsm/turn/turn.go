@@ -160,6 +160,7 @@ type Event struct {
 	Emote    bool // sent with /me
 	Verbatim bool // the text is rendered without markup
 	Here     bool // the message alerted the room with @here
+	Call     bool // the message mentions every member of the room, and Here is set too
 	Command  bool // in a Detached event, whether the session is known to be an exec command; not hashed
 	At       id.Time
 	Wall     id.Wall
@@ -195,7 +196,7 @@ func (e Event) OfOwnership() bool {
 func (e Event) Encode(enc *wire.Encoder) {
 	enc.Byte(byte(e.Kind))
 	enc.Byte(byte(e.Why))
-	enc.Coder().Flags(&e.Emote, &e.Verbatim, &e.Here)
+	enc.Coder().Flags(&e.Emote, &e.Verbatim, &e.Here, &e.Call)
 	enc.Uint(uint64(e.Token))
 	enc.Fixed64(uint64(e.Session.Incarnation))
 	enc.Uint(e.Session.Number)

@@ -179,7 +179,7 @@ func (b *botConn) buildGreeting(at id.Event, first *request) greeting {
 	}
 	b.host.View(func(st *fsm.State) {
 		g.Motd = st.Settings().Motd().Text
-		g.Text = texts.PushStopped(b.client.Lang(), st.Profiles().Of(g.Owner))
+		g.Text = texts.PushRenewal(b.client.Lang(), st.Profiles().Of(g.Owner))
 		g.MaxTopic = int(st.Settings().Get(setting.LimitTopic))
 	})
 	return g

@@ -50,6 +50,7 @@ func (r *request) fields(offered any) []field {
 		{"text", &r.Text, aString},
 		{"emote", &r.Emote, aBool},
 		{"verbatim", &r.Verbatim, aBool},
+		{"call", &r.Call, aBool},
 		{"reply_to", &r.ReplyTo, aMessage},
 		{"of", &r.Of, aMessage},
 		{"nick", (*trimmedString)(&r.Nick), aString},

@@ -26,7 +26,7 @@ func requestKinds() []requestKind {
 	)
 	return []requestKind{
 		{doHello, "version after nick person", host.CostWrite, (*requestJob).refuseRepeatedHello},
-		{doSay, inPlace + "text emote verbatim reply_to", host.CostWrite, (*requestJob).postMessage},
+		{doSay, inPlace + "text emote verbatim call reply_to", host.CostWrite, (*requestJob).postMessage},
 		{"edit", inPlace + "of text", host.CostWrite, (*requestJob).edit},
 		{"delete", inPlace + "of", host.CostWrite, (*requestJob).deleteMessage},
 		{"react", inPlace + "of text", host.CostWrite, reactionHandler(true)},

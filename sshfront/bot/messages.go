@@ -53,6 +53,11 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 			j.recordIgnoredField("verbatim")
 		}
 	}
+	m.IsRelayed = j.Verbatim && !c.IsHuman
+	m.Call = j.Call
+	if j.Call && c.PartnerNick != "" {
+		j.recordIgnoredField("call")
+	}
 	change, err := c.Post(m)
 	if err != nil {
 		return requestPlan{}, err

@@ -39,6 +39,7 @@ type request struct {
 	Text     string
 	Emote    bool
 	Verbatim bool
+	Call     bool
 	ReplyTo  record.ID // message being replied to
 	Of       record.ID // message that the request targets
 

@@ -17,7 +17,8 @@ func CallOf(a ops.Actor) Call {
 // actor returns the calling user as an ops.Actor.
 func (c Call) actor() ops.Actor {
 	return ops.Actor{
-		View: c.View, Archive: c.Archive, Node: c.Self, Stale: c.Trouble != "", Who: c.Who, Key: c.Key, Nick: c.Nick, Lang: c.Lang, Clock: c.Clock,
+		View: c.View, Archive: c.Archive, Node: c.Self, PushURL: c.pushURL, Stale: c.Trouble != "",
+		Who: c.Who, Key: c.Key, Nick: c.Nick, Lang: c.Lang, Clock: c.Clock,
 		Place: c.Place, Room: c.Room, PartnerNick: c.With, IsHuman: c.Person, PendingConfirmation: c.Warned,
 		Screen: ops.Screen{Target: c.Target, LastSent: c.Sent, LastDeletion: c.Deleted, LastDirectMessage: c.Wrote, Seen: c.Seen},
 	}

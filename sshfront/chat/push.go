@@ -10,6 +10,9 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
+// topicPrefix lets the access rules of an ntfy server name the topics of moniker.
+const topicPrefix = "moniker-"
+
 // setPush implements /set push VALUE.
 func setPush(c Call, d profile.Definition, value string) Outcome {
 	if value == "" || value == profile.Off {
@@ -23,7 +26,7 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 		return c.refusef("Push needs a registered nickname, which stays yours while you are away: /register")
 	}
 	return Outcome{
-		Propose: fsm.SetPush{Value: value, Topic: strings.ToLower(rand.Text())}.By,
+		Propose: fsm.SetPush{Value: value, Topic: topicPrefix + strings.ToLower(rand.Text())}.By,
 		Done:    func() string { return describeSubscription(c) },
 	}
 }
@@ -35,10 +38,13 @@ func describeSubscription(c Call) string {
 	case c.pushURL == "":
 		return texts.NoPush(c.Lang, c.Self)
 	case prefs.PushTopic == "":
-		return texts.PushStopped(c.Lang, prefs)
+		return texts.PushRenewal(c.Lang, prefs)
 	}
 	effect := c.Lang.Text("It shows who wrote to you. /set push text adds the message. /notify test tries it.")
-	if prefs.Get(profile.Push) == profile.Text {
+	switch {
+	case prefs.PushExposed:
+		effect = texts.PushRenewal(c.Lang, prefs)
+	case prefs.Get(profile.Push) == profile.Text:
 		effect = c.Lang.Text("It shows the message, so the ntfy server can read it. /notify test tries it.")
 	}
 	return c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic + "\n" + effect

@@ -60,6 +60,7 @@ type Event struct {
 	Text      string      `json:"text,omitempty"`
 	Emote     bool        `json:"emote,omitempty"` // sent with /me
 	Here      bool        `json:"here,omitempty"`  // an @here in the message alerted the room
+	Call      bool        `json:"call,omitempty"`  // the message called every member of the room; Here is set too
 	Edited    bool        `json:"edited,omitempty"`
 	Deleted   bool        `json:"deleted,omitempty"`
 	Reactions []Reaction  `json:"reactions,omitempty"`
@@ -103,7 +104,7 @@ type Reaction struct {
 func OfMessage(place string, m history.Message) Event {
 	e := Event{
 		Event: Message, ID: ID(m.ID), Time: Time(m.Wall), Nick: m.Nick, Owner: m.From, To: m.ToNick, ToOwner: m.To,
-		Text: m.Text, Emote: m.Emote, Here: m.Here, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
+		Text: m.Text, Emote: m.Emote, Here: m.Here, Call: m.Call, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
 	}
 	e.setPlace(place)
 	if !m.Deleted() {
@@ -125,7 +126,7 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	}
 	r := Event{
 		Event: name, ID: ID(e.ID), Time: Time(e.Wall), Nick: e.Nick, Owner: e.Identity, To: e.ToNick, ToOwner: e.To,
-		Text: e.Text, Emote: e.Emote, Here: e.Here, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
+		Text: e.Text, Emote: e.Emote, Here: e.Here, Call: e.Call, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
 	}
 	r.setPlace(e.Place)
 	switch e.Kind {

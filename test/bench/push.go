@@ -11,7 +11,10 @@ import (
 	"time"
 )
 
-const pushDelay = 30 * time.Second // how long a mention must stay unread before it is pushed
+const (
+	pushDelay    = 30 * time.Second // how long a mention must stay unread before it is pushed
+	pushAccepted = `{"id":"standin00001"}`
+)
 
 type pushVariant struct {
 	name      string
@@ -51,12 +54,13 @@ func measurePush(b *bench) error {
 // the number of requests to the report, and fails if there were none.
 func (v pushVariant) measure(b *bench, g *processGroup) (cost trafficStats, err error) {
 	var requests atomic.Int64
-	ntfy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	ntfy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
 		_, _ = io.Copy(io.Discard, r.Body) // net/http detects the client's timeout only after the body is read
 		if v.hangs {
 			<-r.Context().Done()
 		}
+		_, _ = io.WriteString(w, pushAccepted)
 	}))
 	defer ntfy.Close()
 	defer ntfy.CloseClientConnections()

@@ -51,7 +51,7 @@ func pipeLines(t *testing.T, n *rig.Node, user, lines, want string) string {
 // findTopic returns the topic in the answer to /set push.
 func findTopic(t *testing.T, server, answer string) string {
 	t.Helper()
-	match := regexp.MustCompile(regexp.QuoteMeta(server) + `/(\w+)`).FindStringSubmatch(answer)
+	match := regexp.MustCompile(regexp.QuoteMeta(server) + `/(moniker-\w+)`).FindStringSubmatch(answer)
 	if match == nil {
 		t.Fatalf("no address at %s in:\n%s", server, answer)
 	}
@@ -82,10 +82,11 @@ func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 	long.SkipIfShort(t, "it starts a node")
 	acquireDemoSlot(t)
 	var requests rig.Output
-	standIn := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	standIn := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var push struct{ Topic string }
 		json.NewDecoder(r.Body).Decode(&push)
 		io.WriteString(&requests, r.Method+" "+r.RequestURI+" "+r.Header.Get("Authorization")+" "+push.Topic+"\n")
+		io.WriteString(w, `{"id":"standin00001"}`)
 	}))
 	defer standIn.Close()
 	d := newDemoWithCleanup(t)

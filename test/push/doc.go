@@ -1,4 +1,4 @@
-// Package push tests that each mention that stays unread is pushed in time, and that nothing else is pushed. Each seed
+// Package push tests that each unread mention or call is pushed in time, and that nothing else is pushed. Each seed
 // runs three nodes with real Raft and the real front end in virtual time. Users chat while leaders fail, the majority
 // is lost, and a stand-in for ntfy refuses, hangs or loses its answers.
 //

@@ -13,6 +13,7 @@ const privateRoom = "#secret"
 type user struct {
 	nick           string
 	push, topic    string // the topic is empty while push is off or revoked
+	exposed        string // the topic that the user had when a key was last removed
 	banned, listed bool
 	in, silenced   map[string]bool // by room
 	ignores        map[*user]bool
@@ -34,12 +35,14 @@ func (u *user) hasRead(from, to time.Time) bool {
 func (u *user) identity() id.Identity { return id.Identity("SHA256:" + u.nick) }
 func (u *user) keyword() string       { return "db" + u.nick }
 
-// mention is a message that was addressed to one user when it was posted. It may be a direct message.
+// mention is a message that was addressed to one user when it was posted. It may be a direct message. A call has
+// a mention for each user.
 type mention struct {
 	id          id.Event
 	from, to    *user
 	place, text string
-	byText      bool // it is neither a reply nor a direct message
+	isCall      bool
+	byText      bool // it is no reply, direct message or call
 	withdrawn   bool // it was deleted, or its text no longer addresses the user
 	posted      time.Time
 	evicted     timeline[bool]
@@ -50,6 +53,14 @@ type mention struct {
 type entry struct{ topic, line string }
 
 func (m *mention) isDirect() bool { return m.place[0] != '#' }
+
+// delay returns the age at which the mention is due.
+func (m *mention) delay() time.Duration {
+	if m.isCall {
+		return 0
+	}
+	return delay
+}
 
 func (m *mention) String() string {
 	return fmt.Sprintf("%q from %s to %s in %s at %s", m.text, m.from.nick, m.to.nick, m.place, stamp(m.posted))
@@ -71,12 +82,20 @@ func (mo *model) entryOf(m *mention) entry {
 	case u.topic == "", !mo.admits(u), u.ignores[m.from], u.silenced[m.place],
 		m.withdrawn, !m.id.After(u.readTo[m.place]), !m.isDirect() && !u.in[m.place]:
 		return entry{}
+	case u.topic == u.exposed && m.isCall:
+		return entry{u.topic, "Everybody is called to the chat."}
+	case u.topic == u.exposed:
+		return entry{u.topic, "A message waits for you."}
 	case u.push == "text" && m.isDirect():
 		return entry{u.topic, "[" + m.from.nick + "] " + m.text}
 	case u.push == "text":
 		return entry{u.topic, m.place + " " + m.from.nick + ": " + m.text}
 	case m.isDirect():
 		return entry{u.topic, m.from.nick + " has sent you a direct message."}
+	case m.isCall && m.place == privateRoom:
+		return entry{u.topic, m.from.nick + " calls everybody in a private room."}
+	case m.isCall:
+		return entry{u.topic, m.from.nick + " calls everybody in " + m.place + "."}
 	case m.place == privateRoom:
 		return entry{u.topic, m.from.nick + " has mentioned you in a private room."}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -30,16 +31,19 @@ type request struct {
 	from         leader
 	outcome      behaviour
 	topic, title string
-	lines        []string // without moreLine
+	lines        []string // without moreLine and renewalLine
+	isCall       bool     // it has the highest priority
 	more         bool
 }
 
 const moreLine = "More messages wait for you."
 
+var renewalLine = regexp.MustCompile(`\nPushes show no details, because a key of yours was removed\. For a new address: /set push (on|text)$`)
+
 func (r request) isDelivered() bool { return r.outcome == accepts || r.outcome == losesAnswer }
 
 func (r request) String() string {
-	return fmt.Sprintf("%s push %v to %s: %q, more: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.outcome)
+	return fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
 }
 
 // ntfy stands in for the server, and records all requests.
@@ -77,14 +81,18 @@ type link struct {
 
 func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer req.Body.Close()
-	var body struct{ Topic, Title, Message string }
+	var body struct {
+		Topic, Title, Message string
+		Priority              int
+	}
 	if err := cmp.Or(req.Context().Err(), json.NewDecoder(req.Body).Decode(&body)); err != nil {
 		return nil, err
 	}
-	text, more := strings.CutSuffix(body.Message, moreLine)
+	text, more := strings.CutSuffix(renewalLine.ReplaceAllString(body.Message, ""), moreLine)
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 	status := http.StatusOK
-	switch l.server.receive(request{at: time.Now(), from: l.sender(), topic: body.Topic, title: body.Title, lines: lines, more: more}) {
+	r := request{at: time.Now(), from: l.sender(), topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5}
+	switch l.server.receive(r) {
 	case accepts:
 	case refuses:
 		return nil, syscall.ECONNREFUSED
@@ -98,5 +106,5 @@ func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
 	case limits:
 		status = http.StatusTooManyRequests
 	}
-	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(`{"id":"sPs71M8A2T"}`))}, nil
 }

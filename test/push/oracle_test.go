@@ -10,7 +10,7 @@ import (
 const (
 	delay       = 30 * time.Second // a message is due at this age
 	giveUp      = 15 * time.Minute
-	minInterval = time.Minute // between two requests for a user
+	minInterval = time.Minute // between two calls, or two other requests, for a user
 	maxInterval = 8 * time.Minute
 	maxLines    = 5
 
@@ -29,6 +29,7 @@ const blur = 100 * time.Millisecond
 const (
 	minCovered    = 20
 	minSuppressed = 10
+	minCalled     = 10
 )
 
 // oracle judges the record of a finished run.
@@ -48,16 +49,20 @@ func (o *oracle) judge() {
 		o.checkRate(r, earlier)
 		o.checkContent(r, earlier)
 	}
-	var covered, suppressed int
+	var covered, called, suppressed int
 	for _, m := range o.mentions {
-		if m.allowed.at(m.posted.Add(delay)).value == (entry{}) {
+		switch {
+		case m.allowed.at(m.posted.Add(max(m.delay(), blur))).value == entry{}:
 			suppressed++
-		} else if o.checkCovered(m) {
+		case !o.checkCovered(m):
+		case m.isCall:
+			called++
+		default:
 			covered++
 		}
 	}
-	o.Logf("%d mentions: %d covered, %d suppressed; %d requests", len(o.mentions), covered, suppressed, len(o.requests))
-	if covered < minCovered || suppressed < minSuppressed {
+	o.Logf("%d mentions: %d covered, %d called, %d suppressed; %d requests", len(o.mentions), covered, called, suppressed, len(o.requests))
+	if covered < minCovered || called < minCalled || suppressed < minSuppressed {
 		o.Error("invalid run: too few mentions were judged")
 	}
 }
@@ -71,19 +76,22 @@ func (o *oracle) checkSender(r request) {
 
 // checkRate compares r with the earlier requests of the same leader.
 func (o *oracle) checkRate(r request, earlier []request) {
-	limited := slices.ContainsFunc(earlier, func(e request) bool { return e.outcome == limits && r.at.Sub(e.at) < slowPeriod })
+	limited := slices.ContainsFunc(earlier, func(e request) bool {
+		together := r.isCall && e.isCall && r.at.Equal(e.at)
+		return e.outcome == limits && r.at.Sub(e.at) < slowPeriod && !together
+	})
 	if limited && r.at.Sub(earlier[len(earlier)-1].at) < slowGap {
 		o.Errorf("too fast after a 429: %v", r)
 	}
 	u := o.owners[r.topic]
-	own := filter(earlier, func(e request) bool { return o.owners[e.topic] == u })
+	own := filter(earlier, func(e request) bool { return o.owners[e.topic] == u && e.isCall == r.isCall })
 	if len(own) > 0 && r.at.Sub(own[len(own)-1].at) < minInterval {
 		o.Errorf("twice in a minute: %v", r)
 	}
 	unheeded := filter(own, func(e request) bool {
 		return e.outcome == accepts && r.at.Sub(e.at) < maxInterval && e.at.After(u.touches.at(r.at).at)
 	})
-	if n := len(unheeded); n > 0 && r.at.Sub(unheeded[n-1].at) < intervalAfter(n) {
+	if n := len(unheeded); n > 0 && !r.isCall && r.at.Sub(unheeded[n-1].at) < intervalAfter(n) {
 		o.Errorf("no backoff: %v", r)
 	}
 }
@@ -134,27 +142,23 @@ func (o *oracle) isSettled(t time.Time) bool {
 
 // isDue reports whether m is old enough that a push at time t must include it.
 func (o *oracle) isDue(m *mention, t time.Time) bool {
-	return t.Sub(m.posted) > delay+blur && o.isSettled(t)
+	return t.Sub(m.posted) > m.delay()+blur && o.isSettled(t)
 }
 
 func (r request) mayInclude(m *mention) bool {
 	age := r.at.Sub(m.posted)
-	return age >= delay && age <= giveUp+poll && m.allowed.near(r.at, blur, func(e entry) bool { return e.topic == r.topic })
+	return r.isCall == m.isCall && age >= m.delay() && age <= giveUp+poll &&
+		m.allowed.near(r.at, blur, func(e entry) bool { return e.topic == r.topic })
 }
 
 func (r request) isLineOf(line string, m *mention) bool {
 	return m.allowed.near(r.at, blur, func(e entry) bool { return e == entry{r.topic, line} })
 }
 
-// covers reports whether r shows m or a later message of its author in its place, or is full and says that more wait.
+// covers reports whether r has the line of m, or is full and says that more wait.
 func (o *oracle) covers(r request, m *mention) bool {
-	if !r.mayInclude(m) {
-		return false
-	}
-	return r.more && len(r.lines) == maxLines || slices.ContainsFunc(o.mentions, func(shown *mention) bool {
-		return shown.from == m.from && shown.place == m.place && !m.id.After(shown.id) &&
-			slices.ContainsFunc(r.lines, func(line string) bool { return r.isLineOf(line, shown) })
-	})
+	isShown := func(line string) bool { return r.isLineOf(line, m) }
+	return r.mayInclude(m) && (r.more && len(r.lines) == maxLines || slices.ContainsFunc(r.lines, isShown))
 }
 
 // isOwedUntil reports whether m was allowed, with one topic, all the time from its post to t. A mention that becomes
@@ -171,7 +175,7 @@ func (m *mention) isOwedUntil(t time.Time) bool {
 func (o *oracle) checkCovered(m *mention) bool {
 	first := slices.IndexFunc(o.requests, func(r request) bool { return r.isDelivered() && o.covers(r, m) })
 	free := 0
-	for t := m.posted.Add(delay); t.Sub(m.posted) < giveUp && t.Before(time.Now()) && m.isOwedUntil(t); t = t.Add(poll) {
+	for t := m.posted.Add(m.delay()); t.Sub(m.posted) < giveUp && t.Before(time.Now()) && m.isOwedUntil(t); t = t.Add(poll) {
 		switch {
 		case first >= 0 && !o.requests[first].at.After(t):
 			return true
@@ -203,11 +207,11 @@ func (o *oracle) mayWait(m *mention, t time.Time) bool {
 		if r.outcome == limits {
 			lastLimited = r
 		}
-		if o.owners[r.topic] != m.to || r.outcome == accepts && o.isDue(m, r.at) && !o.covers(r, m) {
+		if o.owners[r.topic] != m.to || r.isCall != m.isCall || r.outcome == accepts && o.isDue(m, r.at) && !o.covers(r, m) {
 			continue // a push that leaves out a due message is no excuse for it
 		}
 		lastOwn = r
-		if r.outcome == accepts {
+		if r.outcome == accepts && !r.isCall {
 			pushes++
 			if m.to.hasRead(r.at, t) {
 				pushes = 0

@@ -62,6 +62,9 @@ func simulate(r *run, seed uint64) *oracle {
 	plan := newDice(seed, 1) // separate from the users' choices, whose number depends on the scheduling
 	for round, kind := range plan.rng.Perm(len(kinds)) {
 		chatFor(plan.between(time.Minute, 2*time.Minute))
+		users.call() // the second call still waits for its push when the fault begins
+		nodes.wait(poll)
+		users.call()
 		pick(plan, kinds[kind])()
 		chatFor(plan.between(0, 90*time.Second))
 		for plan.oneIn(2) {

@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -115,6 +114,8 @@ func (c *chat) act() {
 		undo := c.undo[0]
 		c.undo = c.undo[1:]
 		undo()
+	case c.oneIn(30):
+		c.call()
 	case len(c.mentions) == 0 || !c.oneIn(3):
 		c.post(pick(c.dice, c.users), pick(c.dice, c.users), pick(c.dice, rooms))
 	default:
@@ -127,6 +128,10 @@ func (c *chat) act() {
 			})(m)
 		}
 	}
+	c.updateTimelines()
+}
+
+func (c *chat) updateTimelines() {
 	c.nodes.awaitLeader().View(func(s *fsm.State) {
 		for _, m := range c.mentions {
 			kept := s.History().Last(m.place, 2*messagesInMemory)
@@ -174,6 +179,26 @@ func (c *chat) post(from, to *user, place string) {
 	c.mentions = append(c.mentions, m)
 }
 
+// call calls a room. A call that comes too soon counts as @here, which mentions none of the users, who are offline.
+func (c *chat) call() {
+	place, text := pick(c.dice, rooms), fmt.Sprint("@all text", c.next())
+	posted := time.Now()
+	at := c.do(c.moderator, fsm.Post{Room: place, Text: text, Form: fsm.Here | fsm.Call})
+	isCall := fsm.Query(c.nodes.awaitLeader().View, func(s *fsm.State) bool { return s.History().Last(place, 1)[0].Call })
+	if !isCall {
+		return
+	}
+	for _, u := range c.users {
+		c.mentions = append(c.mentions, &mention{id: at, from: c.moderator, to: u, place: place, text: text, isCall: true, posted: posted})
+	}
+	c.updateTimelines()
+}
+
+// ofSameMessage returns m and, for a call, the mentions of the other users.
+func (c *chat) ofSameMessage(m *mention) []*mention {
+	return filter(c.mentions, func(other *mention) bool { return other.id == m.id })
+}
+
 func (c *chat) read(m *mention) {
 	if m.id.After(m.to.readTo[m.place]) {
 		c.record("%s reads %v", m.to.nick, m)
@@ -192,13 +217,17 @@ func (c *chat) delete(m *mention) {
 		command.To, command.ToNick = m.to.identity(), m.to.nick
 	}
 	c.do(m.from, command)
-	m.withdrawn = true
+	for _, m := range c.ofSameMessage(m) {
+		m.withdrawn = true
+	}
 }
 
 func (c *chat) edit(m *mention) {
 	if !m.withdrawn && !m.evicted.at(time.Now()).value {
-		m.text = fmt.Sprint("edited", c.next())
-		m.withdrawn = m.byText
+		text := fmt.Sprint("edited", c.next())
+		for _, m := range c.ofSameMessage(m) {
+			m.text, m.withdrawn = text, m.byText
+		}
 		c.do(m.from, fsm.Amend{Place: m.place, Of: m.id, Text: m.text})
 	}
 }
@@ -280,7 +309,7 @@ func (c *chat) removeKey(m *mention) {
 	key := id.Fingerprint(fmt.Sprint("SHA256:key", c.next()))
 	c.admin(fsm.AssignKey{Who: m.to.identity(), Key: key})
 	c.do(m.to, fsm.RemoveKey{Key: key})
-	m.to.topic = ""
+	m.to.exposed = m.to.topic
 	c.later(m.to, func() { c.turnPushOn(m.to) })
 }
 
@@ -320,6 +349,8 @@ func (c *chat) turnPushOn(u *user) {
 	topic := fmt.Sprint(u.nick, "-", c.next())
 	u.push = pick(c.dice, []string{"on", "text"})
 	c.do(u, fsm.SetPush{Value: u.push, Topic: topic})
-	u.topic = cmp.Or(u.topic, topic)
+	if u.topic == "" || u.topic == u.exposed {
+		u.topic = topic
+	}
 	c.owners[u.topic] = u
 }

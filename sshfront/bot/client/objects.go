@@ -16,6 +16,7 @@ type Request struct {
 	Text     string `json:"text,omitempty"`
 	Emote    bool   `json:"emote,omitempty"`
 	Verbatim bool   `json:"verbatim,omitempty"`
+	Call     bool   `json:"call,omitempty"`
 	ReplyTo  string `json:"reply_to,omitempty"`
 	Of       string `json:"of,omitempty"`
 
@@ -66,6 +67,7 @@ type Event struct {
 	Emote        bool       `json:"emote"`
 	Verbatim     bool       `json:"verbatim"`
 	Here         bool       `json:"here"`
+	Call         bool       `json:"call"`
 	Mention      bool       `json:"mention"`
 	Edited       bool       `json:"edited"`
 	Deleted      bool       `json:"deleted"`

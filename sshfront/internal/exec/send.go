@@ -234,7 +234,7 @@ func (s *sendCommand) sendMessage(text string) error {
 		return nil
 	}
 	// ordinary piped text gets no warnings about mentions, because mentions in program output are accidental
-	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() {
+	if s.text != "" || c.Client.Actor().WithPlace(s.place).AddressesRoom(text, s.sender.Form) || s.partnerHasNoAccess() {
 		for note := range strings.Lines(s.sender.Note()) {
 			if err := s.warnOnce(strings.TrimSpace(note)); err != nil {
 				return err

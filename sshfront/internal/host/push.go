@@ -46,7 +46,7 @@ func PushTest(c *Client, l lang.Lang) func(context.Context) (text string, ok boo
 		case h.pusher == nil:
 			return texts.NoPush(l, h.NodeName), false
 		case prefs.PushTopic == "":
-			return texts.PushStopped(l, prefs), false
+			return texts.PushRenewal(l, prefs), false
 		}
 		if err := h.pusher.Test(ctx, prefs.ID, l); err != nil {
 			return l.Text("No push was sent: %s.", l.Error(err)), false

@@ -204,7 +204,9 @@ func MessageOf(view func(func(*fsm.State)), e *turn.Event) history.Message {
 		if m, found := st.History().Find(e.Place, at); found {
 			return m
 		}
-		return history.Message{ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
+		return history.Message{
+			ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Call: e.Call, Answers: e.Answers,
+		}
 	})
 }
 

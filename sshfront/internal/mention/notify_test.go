@@ -110,8 +110,8 @@ func TestRoomWideMentionAlertsOnlyConnectedMembers(t *testing.T) {
 		typeLines(carol, "/join #ops")
 		checkOutput(t, carol.WaitForText("10:30    alice  @here lunch"), "!>   alice", "!#ops 3>")
 
-		checkOutput(t, captureOutput(bob, func() { typeLines(alice, "@here again", "@all look", "plain", "/edit @here look") }), "!@here", "!@all")
-		checkOutput(t, alice.Out.String(), "because it was used in #ops", "@all alerts nobody.", "@here in an edit alerts nobody.")
+		checkOutput(t, captureOutput(bob, func() { typeLines(alice, "@here again", "plain", "/edit @here look") }), "!@here")
+		checkOutput(t, alice.Out.String(), "because it was used in #ops", "@here in an edit alerts nobody.")
 		w.Set(setting.HereInterval, 0)
 		w.Set(setting.HereMembers, 2)
 		checkOutput(t, captureOutput(bob, func() { typeLines(bob, "/join #ops", "@here me too") }), "more than 2 members")

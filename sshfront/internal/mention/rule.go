@@ -94,12 +94,13 @@ func (r *Rule) CanCountAsUnread(m *history.Message) bool {
 }
 
 // Mentions reports whether a message mentions the user, regardless of the room's notification level. A mention is one
-// of the user's nicknames or keywords, a reply to the user, or an @here that was posted while the user was connected.
+// of the user's nicknames or keywords, a reply to the user, a call, or an @here that was posted while the user was
+// connected.
 func (r *Rule) Mentions(place string, m *history.Message) bool {
 	if m.From == r.who {
 		return r.isSelfAddressed(m)
 	}
-	if !m.Deleted() && (m.Answers == r.who || (m.Here && r.isMentionedByAtHere(place, m.ID))) {
+	if !m.Deleted() && (m.Answers == r.who || m.Call || (m.Here && r.isMentionedByAtHere(place, m.ID))) {
 		return true
 	}
 	if place != r.place { // so that a busy room does not exhaust the search budget of the next room

@@ -23,7 +23,8 @@
 //	users.go       resolves a nickname to a user; departed.go explains why it has no owner
 //	places.go      resolves an argument to a place
 //	lists.go       lists users, rooms and bans as records; readers.go decides who is listed as a reader of a room
-//	messages.go    post, edit, delete, react; notes.go and here.go report who will not see a message
+//	messages.go    post, edit, delete, react; notes.go reports who will not see a message
+//	alerts.go      finds @here and @all, and says why they had no effect; reach.go says whom a call can reach
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room
 //	moderation.go  kick, ban, mute, appoint an operator

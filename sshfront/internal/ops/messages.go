@@ -25,6 +25,9 @@ type Message struct {
 	Emote   bool
 	Form    fsm.Form
 	ReplyTo id.Event // may be zero
+
+	Call      bool // the message asks for a call, whatever its text is
+	IsRelayed bool // a bot passes on the text of others, so no word in it asks for a call
 }
 
 // buildPost returns the command that posts m. The caller sets the destination.
@@ -68,10 +71,9 @@ func (a Actor) LookUpPartner() (to lease.Status, named bool) {
 }
 
 func (a Actor) postToRoom(m Message) Change {
-	word := a.findRoomWideMention(m.Text, m.Form)
-	if word == hereWord {
-		m.Form |= fsm.Here
-	}
+	alert := a.findAlert(m)
+	m.Form |= alert.form
+	alertNote := a.alertNoteFunc(alert, m.Text)
 	post := a.buildPost(m)
 	post.Room = a.Place
 	return Change{Command: post.By, Note: func() string {
@@ -79,7 +81,7 @@ func (a Actor) postToRoom(m Message) Change {
 		if !m.ReplyTo.IsZero() {
 			posted.Answers = a.recentMessage(m.ReplyTo).From
 		}
-		return strings.TrimSpace(a.ineffectiveGroupMentionWarning(word, m.Text) + "\n" + a.absentMentionNotes(posted, history.Message{}))
+		return strings.TrimSpace(alertNote() + "\n" + a.absentMentionNotes(posted, history.Message{}))
 	}}
 }
 
@@ -111,7 +113,7 @@ func (a Actor) Edit(of id.Event, text string) (Change, error) {
 		edited := before
 		edited.Text = text
 		change.Note = func() string {
-			return strings.TrimSpace(a.atHereEditWarning(before, text) + "\n" + a.absentMentionNotes(edited, before))
+			return strings.TrimSpace(a.alertEditWarning(before, text) + "\n" + a.absentMentionNotes(edited, before))
 		}
 	}
 	return change, cmp.Or(a.CheckNoKeyCodeLeak(text), a.checkStillPrivate())

@@ -6,7 +6,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
-	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
@@ -26,10 +25,7 @@ const (
 // their rooms, so the right to read a place is not enough.
 func topicOf(st *fsm.State, who id.Identity) string {
 	topic := st.Profiles().Of(who).PushTopic
-	if topic == "" {
-		return ""
-	}
-	if _, banned := st.Barred("", ban.Out, who); banned || st.Unlisted(who) || st.Unregistered(who) {
+	if topic == "" || !st.MayLogIn(who) {
 		return ""
 	}
 	return topic
@@ -63,30 +59,58 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 			open[row.Place] = texts.IsOpenRoom(st, row.Place)
 		}
 	})
-	l := lang.Choose(prefs.Get(profile.Lang), nil)
-	withText := prefs.Get(profile.Push) == profile.Text
-	var lines []string
-	for _, row := range selectNewest(rows) {
-		lines = append(lines, shorten(texts.Notification(l, row.Place, &row.Message, open[row.Place], withText)))
+	if n.topic == "" || len(rows) == 0 {
+		return n, false
 	}
-	if partial || len(lines) < len(rows) {
+	n.isCall = rows[0].Call
+	l := lang.Choose(prefs.Get(profile.Lang), nil)
+	if prefs.PushExposed {
+		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.PushRenewal(l, prefs)
+		return n, true
+	}
+	lines, more := selectLines(rows, func(row archival.Row) string {
+		return shorten(texts.Notification(l, row.Place, &row.Message, open[row.Place], prefs.Get(profile.Push) == profile.Text))
+	})
+	if partial || more {
 		lines = append(lines, l.Text("More messages wait for you."))
 	}
 	n.text = strings.Join(lines, "\n")
-	return n, n.topic != "" && len(rows) > 0
+	return n, true
 }
 
-// selectNewest returns the newest message of each author in each place, so that a storm of alerts does not crowd out a
-// colleague. It returns at most maxLines messages, newest first.
-func selectNewest(rows []archival.Row) (selected []archival.Row) {
+func describeWithoutDetails(l lang.Lang, isCall bool) string {
+	if isCall {
+		return l.Text("Everybody is called to the chat.")
+	}
+	return l.Text("A message waits for you.")
+}
+
+// selectLines returns up to maxLines different lines for the messages, and whether there are more. The newest message
+// of each author in each place comes first, so that a storm of alerts does not crowd out a colleague. The other
+// messages follow, newest first.
+func selectLines(rows []archival.Row, format func(archival.Row) string) (lines []string, more bool) {
 	slices.SortFunc(rows, func(a, b archival.Row) int { return b.ID.Compare(a.ID) })
+	var newest, others []archival.Row
+	seen := map[room.Participant]bool{}
 	for _, row := range rows {
-		isSameSource := func(other archival.Row) bool { return other.From == row.From && other.Place == row.Place }
-		if len(selected) < maxLines && !slices.ContainsFunc(selected, isSameSource) {
-			selected = append(selected, row)
+		source := room.Participant{Place: row.Place, Who: row.From}
+		if seen[source] {
+			others = append(others, row)
+		} else {
+			newest = append(newest, row)
+		}
+		seen[source] = true
+	}
+	for _, row := range append(newest, others...) {
+		switch line := format(row); {
+		case slices.Contains(lines, line):
+		case len(lines) == maxLines:
+			return lines, true
+		default:
+			lines = append(lines, line)
 		}
 	}
-	return selected
+	return lines, false
 }
 
 // shorten makes text a single short line, so that it cannot imitate the line of another author.

@@ -5,17 +5,20 @@
 //  3. One push covers all messages that are due. A user causes at most one request a minute, whether it succeeds or
 //     not. The interval doubles with each further push, up to 8 minutes, while the user reads nothing.
 //  4. A message is given up 15 minutes after it was posted.
+//  5. A call is due at once, has the highest priority, and goes before other pushes. Rule 3 counts a user's calls
+//     separately, and their interval does not double.
 //
 // Only the leader sends, and only while it has a majority. It stores nothing. A new leader starts from the messages of
 // the last 15 minutes that are in memory, so a failover may repeat a push.
 //
-// One loop polls the feed and makes one request at a time. It holds the state's lock only for lookups, and nothing waits
-// for it, so a slow ntfy server delays only pushes.
+// One loop polls the feed each second and after each call. It starts one request at a time, or up to 16 for calls. It
+// holds the state's lock only for lookups, and nothing waits for it, so a slow ntfy server delays only pushes.
 //
-//	pusher.go   the loop, and the test that a user asks for
-//	scan.go     finds new messages and the users to whom they are addressed
-//	mailbox.go  one user's waiting messages, and when they are due: rules 1, 3 and 4
-//	compose.go  what a push says: rule 2
-//	ntfy.go     the request
-//	limiter.go  pauses all requests when the server fails or limits the rate
+//	pusher.go    the loop, and the test that a user asks for
+//	scan.go      finds new messages and the users to whom they are addressed
+//	mailbox.go   one user's waiting messages, and when they are due: rules 1, 3, 4 and 5
+//	schedule.go  which mailbox is served next
+//	compose.go   what a push says: rule 2
+//	ntfy.go      the request
+//	limiter.go   pauses all requests when the server fails or limits the rate
 package push

@@ -30,8 +30,8 @@ const token = "tk_secret"
 // request records one HTTP request to the stand-in for ntfy.
 type request struct {
 	*http.Request
-	at     time.Duration // since the start of the test
-	fields map[string]string
+	at     time.Duration     // since the start of the test
+	fields map[string]string // numbers are formatted
 }
 
 // fixture has a leader that pushes to a stand-in for ntfy. alice is offline, and has "push text".
@@ -80,7 +80,7 @@ func (f *fixture) setHealth(leader string, s session.Standing) {
 	f.health = session.Health{Leader: leader, Standing: s}
 }
 
-// answerWith sets how ntfy answers. nil accepts every push.
+// answerWith sets how ntfy answers. A push is accepted if the handler is nil or sends nothing.
 func (f *fixture) answerWith(handler func(http.ResponseWriter, request)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,9 +99,13 @@ func refuseWith(status int) func(http.ResponseWriter, request) {
 }
 
 func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
-	r := request{Request: raw, at: time.Since(f.began)}
-	if err := json.NewDecoder(raw.Body).Decode(&r.fields); err != nil {
+	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
+	var fields map[string]any
+	if err := json.NewDecoder(raw.Body).Decode(&fields); err != nil {
 		f.Error(err)
+	}
+	for name, value := range fields {
+		r.fields[name] = fmt.Sprint(value)
 	}
 	f.mu.Lock()
 	f.requests = append(f.requests, r)
@@ -113,6 +117,9 @@ func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
 	}
 	if err := raw.Context().Err(); err != nil {
 		return nil, err
+	}
+	if w.Code == http.StatusOK && w.Body.Len() == 0 && !w.Flushed {
+		w.WriteString(`{"id":"sPs71M8A2T"}`)
 	}
 	return w.Result(), nil
 }

@@ -31,12 +31,22 @@ type entry struct {
 
 // newEntry returns the entry for a message of the given age.
 func newEntry(m *history.Message, age time.Duration, now time.Time) entry {
-	return entry{id: m.ID, author: m.From, due: now.Add(max(unreadDelay-age, minDelay)), expires: now.Add(maxAge - age)}
+	e := entry{id: m.ID, author: m.From, due: now, expires: now.Add(maxAge - age)}
+	if !m.Call {
+		e.due = now.Add(max(unreadDelay-age, minDelay))
+	}
+	return e
+}
+
+// mailboxKey names one of a user's two mailboxes. Calls have their own, so that other pushes never delay them.
+type mailboxKey struct {
+	who      id.Identity
+	forCalls bool
 }
 
 // mailbox holds the messages that wait for a push to one user.
 type mailbox struct {
-	who     id.Identity
+	mailboxKey
 	waiting map[string][]entry     // by place, oldest first
 	pushed  map[id.Event]time.Time // when recent messages were pushed, so that an edit repeats no push
 
@@ -46,8 +56,8 @@ type mailbox struct {
 	positions map[string]id.Event // the user's read positions at the last push
 }
 
-func newMailbox(who id.Identity) *mailbox {
-	return &mailbox{who: who, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}}
+func newMailbox(key mailboxKey) *mailbox {
+	return &mailbox{mailboxKey: key, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}}
 }
 
 // add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
@@ -151,7 +161,7 @@ func (b *mailbox) recordPush(covered []chathistory.Ref) {
 // startInterval begins the interval from the last attempt, which has succeeded, to the next push.
 func (b *mailbox) startInterval(st *fsm.State) {
 	b.succeeded = b.attempted
-	if b.interval == 0 || b.hasReadSincePush(st) {
+	if b.forCalls || b.interval == 0 || b.hasReadSincePush(st) {
 		b.interval = minInterval
 	} else {
 		b.interval = min(2*b.interval, maxInterval)

@@ -21,10 +21,14 @@ const (
 	requestTimeout = 10 * time.Second
 	maxAnswerBytes = 64 << 10
 
-	title = "moniker" // without a title, ntfy's apps show the topic
+	title        = "moniker" // without a title, ntfy's apps show the topic
+	callPriority = 5         // ntfy's highest, which a phone can let through Do Not Disturb
 )
 
-type notification struct{ topic, text string }
+type notification struct {
+	topic, text string
+	isCall      bool
+}
 
 // ntfyClient publishes to one ntfy server, as https://docs.ntfy.sh/publish/#publish-as-json describes. The topic is in
 // the body, so it appears neither in errors nor in the logs of proxies. Users' text is only in the field "message",
@@ -74,11 +78,12 @@ func (a answer) explain() *lang.Phrase {
 
 // publish makes one request, and records its result in the limiter, the counters and the log.
 func (c *ntfyClient) publish(ctx context.Context, n notification) error {
+	began := time.Now()
 	a, err := c.post(ctx, n)
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	c.limiter.record(a, time.Now())
+	c.limiter.record(a, began, time.Now())
 	if a.accepted {
 		c.sent.Add(1)
 		return nil
@@ -98,7 +103,11 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // an escaped < has six bytes, and ntfy reads only 8 KiB of JSON
-	if err := encoder.Encode(map[string]string{"topic": n.topic, "title": title, "message": n.text}); err != nil {
+	fields := map[string]any{"topic": n.topic, "title": title, "message": n.text}
+	if n.isCall {
+		fields["priority"] = callPriority
+	}
+	if err := encoder.Encode(fields); err != nil {
 		return answer{}, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+"/", &body)
@@ -117,17 +126,20 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 	return readAnswer(response), nil
 }
 
-// readAnswer interprets a response. A web page with status 200, such as a proxy's login form, is a failure.
+// readAnswer interprets a response. Only the ID of a message shows that ntfy has accepted it, because a proxy or a
+// default backend may answer 200 too.
 func readAnswer(response *http.Response) answer {
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes)) // the status is the answer, even if the body is cut
-	var fault struct{ Code int }
-	_ = json.Unmarshal(body, &fault) // a proxy's answer has no code
+	var body struct {
+		ID   string
+		Code int
+	}
+	data, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	_ = json.Unmarshal(data, &body) // a proxy's answer, or one that is cut, has neither field
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
-	isPage := bytes.HasPrefix(bytes.TrimSpace(body), []byte("<"))
 	return answer{
-		accepted:   response.StatusCode == http.StatusOK && !isPage,
+		accepted:   response.StatusCode == http.StatusOK && body.ID != "",
 		status:     response.StatusCode,
-		code:       fault.Code,
+		code:       body.Code,
 		retryAfter: time.Duration(seconds) * time.Second,
 	}
 }

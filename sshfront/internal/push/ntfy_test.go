@@ -159,3 +159,19 @@ func TestNotifyTestExplainsToBotsAndIRCWhyNothingIsSent(t *testing.T) {
 		f.expectWithin(time.Minute)
 	})
 }
+
+func TestStatus200WithoutMessageIDIsFailure(t *testing.T) {
+	for _, body := range []string{"", "OK", "{}", `{"id":7}`, `{"id":"cut`} {
+		t.Run(body, func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.answerWith(func(w http.ResponseWriter, _ request) {
+					fmt.Fprint(w, body)
+					w.(http.Flusher).Flush()
+				})
+				f.Post("bob", "ops", "alice: look")
+				f.AssertEqual("requests", len(f.requestsWithin(100*time.Second)), 2)
+				f.AssertEqual("sent", f.server.Srv.Counts().PushesSent, int64(0))
+			})
+		})
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,73 +67,63 @@ func (p *Pusher) Counts() (sent, failed, dropped int64) {
 
 // Run sends pushes whenever the node is the leader, until ctx ends.
 func (p *Pusher) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	changed := make(chan struct{}, 1)
+	stop := p.config.Feed.Watch(func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	defer stop()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
+	results := make(chan attempt, maxInFlight)
+	pending := newSchedule(p.config.View)
 	var found *scanner
 	for {
 		select {
 		case <-ticker.C:
+			found = p.poll(found, pending)
+		case <-changed:
+			if found != nil && found.hasNewCall() {
+				found = p.poll(found, pending)
+			}
+		case result := <-results:
+			pending.finish(result)
 		case <-ctx.Done():
 			return
 		}
-		switch p.config.Role() {
-		case Follower:
-			found = nil
-		case Leader:
-			if found == nil {
-				found = newScanner(p.config.View, p.config.Feed, p.config.Now)
-			}
-			found.scan()
-			p.sendAll(ctx, found)
+		for pending.hasNext(p.server.limiter.capacity(time.Now())) && p.config.Role() == Leader {
+			next := pending.start()
+			running.Go(func() { results <- p.send(ctx, next) })
 		}
 	}
 }
 
-// selectDue prunes the mailboxes, and returns those that need a push. Users who were served longest ago come first.
-func (p *Pusher) selectDue(all map[id.Identity]*mailbox) (due []*mailbox) {
-	now := time.Now()
-	for who, box := range all {
-		p.config.View(func(st *fsm.State) {
-			p.dropped.Add(box.prune(st, now))
-			switch {
-			case box.isDue(st, now):
-				due = append(due, box)
-			case box.isUnused(now):
-				delete(all, who)
-			}
-		})
-	}
-	slices.SortFunc(due, func(a, b *mailbox) int { return a.attempted.Compare(b.attempted) })
-	return due
-}
-
-// sendAll makes requests until the next poll is due, or the limiter pauses them.
-func (p *Pusher) sendAll(ctx context.Context, found *scanner) {
-	if p.isPaused() {
-		return
-	}
-	due := p.selectDue(found.mailboxes)
-	began := time.Now()
-	for _, box := range due {
-		if p.isPaused() || ctx.Err() != nil || time.Since(began) > pollInterval || p.config.Role() != Leader {
-			return
+// poll schedules the pushes that are due, if the node is the leader. It returns the scanner for the next poll, which
+// is nil on a follower.
+func (p *Pusher) poll(found *scanner, pending *schedule) *scanner {
+	pending.clear()
+	switch p.config.Role() {
+	case Follower:
+		return nil
+	case Leader:
+		if found == nil {
+			found = newScanner(p.config.View, p.config.Feed, p.config.Now)
 		}
-		p.send(ctx, found, box)
+		found.scan()
+		p.dropped.Add(pending.fill(found.mailboxes))
 	}
+	return found
 }
 
-func (p *Pusher) isPaused() bool {
-	wait, _ := p.server.limiter.wait(time.Now())
-	return wait > 0
-}
-
-// send pushes the messages that are due for one user. A message stays in the mailbox if the ntfy server fails, or if it
-// has left memory and the archive is unavailable.
-func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
-	due := box.due(time.Now())
-	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: box.who}
-	rows, missing := reader.Get(due...)
-	covered := due
+// send pushes the messages that are due for one user, and returns the attempt with its result.
+func (p *Pusher) send(ctx context.Context, a attempt) attempt {
+	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: a.box.who}
+	rows, missing := reader.Get(a.due...)
+	covered := a.due
 	if missing.Unavailable != nil {
 		p.archiveWarnings.Do(func() {
 			p.config.Logger.Warn("cannot push older messages: the archive is unavailable", "error", missing.Unavailable)
@@ -144,32 +133,15 @@ func (p *Pusher) send(ctx context.Context, found *scanner, box *mailbox) {
 			covered = append(covered, chathistory.Ref{Place: row.Place, ID: row.ID})
 		}
 	}
-	partial := len(covered) < len(due)
-	n, needed := compose(p.config.View, box.who, rows, partial)
-	if !needed && !partial {
-		box.remove(due)
-		return
+	partial := len(covered) < len(a.due)
+	n, needed := compose(p.config.View, a.box.who, rows, partial)
+	if needed || partial {
+		a.at = time.Now()
 	}
-	box.attempted = time.Now()
-	if needed && p.publishWhileScanning(ctx, found, n) == nil {
-		box.recordPush(covered)
-		p.config.View(box.startInterval)
+	if needed && p.server.publish(ctx, n) == nil {
+		a.pushed = covered
 	}
-}
-
-// publishWhileScanning makes a request, and keeps scanning until it ends. Otherwise the messages of a whole timeout
-// would be scanned in one burst, which takes a core away from the sessions.
-func (p *Pusher) publishWhileScanning(ctx context.Context, found *scanner, n notification) error {
-	result := make(chan error)
-	go func() { result <- p.server.publish(ctx, n) }()
-	for {
-		select {
-		case err := <-result:
-			return err
-		case <-time.After(pollInterval):
-			found.scan()
-		}
-	}
+	return a
 }
 
 // Test sends a user a push from this node, and waits for the server's answer. The error is meant for the user.
@@ -184,7 +156,7 @@ func (p *Pusher) Test(ctx context.Context, who id.Identity, l lang.Lang) error {
 	if wait := p.admitTest(who, time.Now()); wait > 0 {
 		return lang.New("you can send one test a minute. Try again in %s", lang.Span(render.Left(wait)))
 	}
-	return p.server.publish(ctx, notification{topic, l.Text("Push works. Mentions and direct messages that stay unread arrive here.")})
+	return p.server.publish(ctx, notification{topic: topic, text: l.Text("Push works. Mentions and direct messages that stay unread arrive here.")})
 }
 
 // admitTest records a test, or returns how long the user must wait. All users share the server's rate limit.

@@ -102,7 +102,19 @@ func TestStormOf500AlertsMakesFewPushes(t *testing.T) {
 			}
 			f.Wait(100 * time.Millisecond)
 		}
-		f.expectWithin(20*time.Minute, "#ops bob: FIRING 9"+more, "#ops bob: FIRING 499\n#ops carol: alice: call me"+more)
+		f.expectWithin(20*time.Minute,
+			"#ops bob: FIRING 9\n#ops bob: FIRING 8\n#ops bob: FIRING 7\n#ops bob: FIRING 6\n#ops bob: FIRING 5"+more,
+			"#ops bob: FIRING 499\n#ops carol: alice: call me\n#ops bob: FIRING 498\n#ops bob: FIRING 497\n#ops bob: FIRING 496"+more)
+	})
+}
+
+func TestLaterWarningsDoNotHideAlert(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.Post("bob", "ops", "alice: the database is down")
+		for range 6 {
+			f.Post("bob", "ops", "alice: a disk is full")
+		}
+		f.expectWithin(time.Minute, "#ops bob: alice: a disk is full\n#ops bob: alice: the database is down")
 	})
 }
 
@@ -185,13 +197,27 @@ func TestOnlyLeaderWithMajorityPushesAndLooksBack(t *testing.T) {
 	})
 }
 
-func TestIRCUserIsToldThatPushHasStopped(t *testing.T) {
+func TestPushHasNoDetailsFromRemovalOfKeyUntilNewAddress(t *testing.T) {
+	const notice = "Pushes show no details, because a key of yours was removed. For a new address: /set push text"
 	withFixture(t, func(f *fixture) {
 		irc := fronttest.InterfaceByName("irc")
-		f.Open(irc, f.MustDial(), "ops").AssertNotShown("Push has stopped")
+		f.Open(irc, f.MustDial(), "ops").AssertNotShown(notice)
+		f.Post("bob", "ops", "alice: before the removal")
 		alice, laptop := testkey.ID("alice"), testkey.ID("laptop").First()
 		f.ApplyAdmin(fsm.AssignKey{Who: alice, Key: laptop}, fsm.RevokeKey{Who: alice, Key: laptop})
-		f.Open(irc, f.MustDial(), "ops").AssertShown("NOTICE alice :Push has stopped")
+		f.call("bob", "#ops", "secret")
+		f.expectWithin(2*time.Minute, "Everybody is called to the chat.\n"+notice, "A message waits for you.\n"+notice)
+		f.Open(irc, f.MustDial(), "ops").AssertShown("NOTICE alice :" + notice)
+
+		terminal := f.server.LogIn("alice")
+		terminal.WaitForText("Pushes show no details")
+		terminal.Type("/set push text\r")
+		terminal.WaitForText("https://ntfy.example.org/moniker-")
+		f.call("bob", "#spare", "secret")
+		pushes := f.requestsWithin(time.Second)
+		if len(pushes) != 1 || pushes[0].fields["message"] != "#spare bob: secret" || !strings.HasPrefix(pushes[0].fields["topic"], "moniker-") {
+			f.Errorf("after the renewal: %v", pushes)
+		}
 	})
 }
 

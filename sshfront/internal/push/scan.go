@@ -24,6 +24,7 @@ const (
 type Feed interface {
 	Head() uint64
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
+	Watch(wake func()) (stop func())
 }
 
 // scanner sorts the messages that a leader applies into the mailboxes of their recipients.
@@ -33,14 +34,23 @@ type scanner struct {
 	wall      func() time.Time
 	cursor    uint64
 	last      id.Event // the event at the cursor
-	mailboxes map[id.Identity]*mailbox
+	peeked    uint64   // the cursor of hasNewCall
+	mailboxes map[mailboxKey]*mailbox
 }
 
 // newScanner returns a scanner that has scanned the recent messages in memory.
 func newScanner(view func(func(*fsm.State)), feed Feed, wall func() time.Time) *scanner {
-	s := &scanner{view: view, feed: feed, wall: wall, mailboxes: map[id.Identity]*mailbox{}}
+	s := &scanner{view: view, feed: feed, wall: wall, mailboxes: map[mailboxKey]*mailbox{}}
 	s.scanHistory()
 	return s
+}
+
+// hasNewCall reports whether a call has arrived that needs a scan. It reads only a flag of each event, because a scan
+// after every message would cost too much in a large room.
+func (s *scanner) hasNewCall() bool {
+	events, next, _ := s.feed.Next(max(s.peeked, s.cursor), eventsPerRead) // the next poll finds what this leaves out
+	s.peeked = next
+	return slices.ContainsFunc(events, func(e turn.Event) bool { return e.Kind == turn.Said && e.Call })
 }
 
 // scan handles the messages that were posted or edited since the last call.
@@ -104,7 +114,7 @@ func (s *scanner) distribute(place string, messages []history.Message) {
 		})
 		for _, m := range recent {
 			if m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
-				s.mailboxOf(who).add(place, newEntry(m, age(m), now))
+				s.mailboxOf(mailboxKey{who, m.Call}).add(place, newEntry(m, age(m), now))
 			}
 		}
 		runtime.Gosched() // Sessions must not wait for the scan of a large room.
@@ -130,9 +140,9 @@ func (s *scanner) subscribers(place string) (all []id.Identity) {
 	return all
 }
 
-func (s *scanner) mailboxOf(who id.Identity) *mailbox {
-	if s.mailboxes[who] == nil {
-		s.mailboxes[who] = newMailbox(who)
+func (s *scanner) mailboxOf(key mailboxKey) *mailbox {
+	if s.mailboxes[key] == nil {
+		s.mailboxes[key] = newMailbox(key)
 	}
-	return s.mailboxes[who]
+	return s.mailboxes[key]
 }

@@ -23,19 +23,25 @@ func Notification(l lang.Lang, place string, m *history.Message, isOpen, withTex
 		return place + " " + m.Nick + ": " + m.Text
 	case m.To != "":
 		return l.Text("%s has sent you a direct message.", m.Nick)
+	case m.Call && isOpen:
+		return l.Text("%s calls everybody in %s.", m.Nick, place)
+	case m.Call:
+		return l.Text("%s calls everybody in a private room.", m.Nick)
 	case isOpen:
 		return l.Text("%s has mentioned you in %s.", m.Nick, place)
 	}
 	return l.Text("%s has mentioned you in a private room.", m.Nick)
 }
 
-// PushStopped returns the notice for a user whose push topic was revoked, or "" for other users.
-func PushStopped(l lang.Lang, prefs profile.Row) string {
-	value, wanted := prefs.Own(profile.Push)
-	if !wanted || prefs.PushTopic != "" {
-		return ""
+// PushRenewal returns the notice for a user whose push topic was revoked or is exposed, or "" for other users.
+func PushRenewal(l lang.Lang, prefs profile.Row) string {
+	switch value, wanted := prefs.Own(profile.Push); {
+	case prefs.PushExposed:
+		return l.Text("Pushes show no details, because a key of yours was removed. For a new address: /set push %s", value)
+	case wanted && prefs.PushTopic == "":
+		return l.Text("Push has stopped, because a key of yours was removed or banned. For a new address: /set push %s", value)
 	}
-	return l.Text("Push has stopped, because a key of yours was removed or banned. For a new address: /set push %s", value)
+	return ""
 }
 
 // PushOff explains that the user has push off.

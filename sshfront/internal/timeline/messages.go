@@ -48,7 +48,8 @@ func (p *displayMessage) setFromEvent(e *turn.Event) {
 	p.ToNick = e.ToNick
 	p.Emote = e.Emote
 	p.Text = e.Text
-	p.Verbatim, p.Here = e.Verbatim, e.Here
+	p.Verbatim = e.Verbatim
+	p.Here, p.Call = e.Here, e.Call
 	if p.fresh {
 		p.ReplyTo, p.Answers = e.Of, e.Answers
 	}

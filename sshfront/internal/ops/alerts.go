@@ -1,0 +1,169 @@
+package ops
+
+import (
+	"slices"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/render"
+)
+
+const (
+	hereWord = "here"
+
+	// maxHereCheckRoomSize is the largest room size for which an @here is checked for recipients. Up to this size,
+	// the author is warned if no other member is connected.
+	maxHereCheckRoomSize = 1_000
+)
+
+// callWords are the words with which other chat systems address a whole room. With an @, each asks for a call.
+var callWords = []string{"all", "everyone", "channel", "room", "所有人"}
+
+// alert says how a message addresses its whole room.
+type alert struct {
+	form fsm.Form // fsm.Here, with fsm.Call for a call; may be zero
+	word string   // the text's call word without the @, even if it has no effect; may be empty
+}
+
+// findAlert decides whether a message asks for a call or an @here. Logs and source code can contain a call word by
+// chance, so verbatim text calls only if it begins with the word.
+func (a Actor) findAlert(m Message) alert {
+	verbatim := m.Form&fsm.Verbatim != 0
+	word := a.findSignedWord(m.Text, verbatim, callWords...)
+	wordCalls := word != "" && !m.IsRelayed && (!verbatim || a.beginsWithCallWord(m.Text))
+	switch {
+	case m.Call, wordCalls:
+		return alert{fsm.Here | fsm.Call, word}
+	case a.findSignedWord(m.Text, verbatim, hereWord) != "":
+		return alert{fsm.Here, word}
+	}
+	return alert{word: word}
+}
+
+// findSignedWord returns the first of the words that a text has after an @, or "". A member's nickname does not count.
+func (a Actor) findSignedWord(text string, verbatim bool, words ...string) string {
+	if a.PartnerNick != "" || !strings.ContainsAny(text, "@＠") {
+		return ""
+	}
+	present := a.memberNickMatcher()
+	for _, word := range words {
+		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: mention.OtherUsers{View: a.View}}
+		if search.In(text, verbatim, present) && !present(word) {
+			return word
+		}
+	}
+	return ""
+}
+
+// beginsWithCallWord reports whether a text that is not blank begins with a call word.
+func (a Actor) beginsWithCallWord(text string) bool {
+	first := strings.Fields(text)[0]
+	word := a.findSignedWord(first, true, callWords...)
+	return word != "" && strings.HasPrefix(render.Fold(first), "@"+word)
+}
+
+// AddressesRoom reports whether a text has @here, @all or a similar word, even if the word has no effect.
+func (a Actor) AddressesRoom(text string, form fsm.Form) bool {
+	return a.findAlert(Message{Text: text, Form: form}) != alert{}
+}
+
+// alertNoteFunc returns a Change.Note function that tells the author of a text what has become of its alert.
+func (a Actor) alertNoteFunc(asked alert, text string) func() string {
+	switch {
+	case asked == alert{}:
+		return func() string { return "" }
+	case asked.word != "" && asked.form&fsm.Call == 0:
+		return a.fixedNoteFunc("@%s calls nobody inside pasted, piped or relayed text. To call, begin your own message with it.", asked.word)
+	}
+	before := a.roomRow()
+	return func() string {
+		m := a.findPosted(text, before)
+		switch {
+		case asked.form&fsm.Call == 0:
+			return a.hereWarning(m)
+		case m.Call:
+			return a.describeReach()
+		case m.Here:
+			return a.explainRefusedCall() + " " + a.Lang.Text("It counts as @here, which alerts only connected members.")
+		}
+		return a.explainRefusedCall()
+	}
+}
+
+func (a Actor) roomRow() (r room.Room) {
+	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(a.Place) })
+	return r
+}
+
+// findPosted returns the message that the actor has just posted. If the room has not kept it, the result has only Here
+// and Call, which follow from how the room has changed since before the post.
+func (a Actor) findPosted(text string, before room.Room) history.Message {
+	a.Target = Target{} // the message was posted after Target was recorded
+	m, err := a.nthLastMessage(MessageSelector{N: 1, Author: a.Who, Contains: text})
+	if err == nil {
+		return m
+	}
+	after := a.roomRow()
+	return history.Message{Here: after.Alerted != before.Alerted, Call: after.Called != before.Called}
+}
+
+func (a Actor) explainRefusedCall() string {
+	switch may := fsm.Query(a.View, func(st *fsm.State) fsm.Answer { return st.MayCall(a.Place, a.Who) }); {
+	case may.Code == fsm.NeedsLevel:
+		return a.Lang.Text("This called nobody. Calls work once an operator has finished the upgrade of this server.")
+	case may.Code == fsm.NotAllowed:
+		return a.Lang.Text("This called nobody, because calls are turned off on this server.")
+	case may.Code == fsm.NotOperator && may.Refusal == nil:
+		return a.Lang.Text("This called nobody. On a server without an allowlist, only moderators can call.")
+	case may.Code == fsm.NotOperator:
+		return a.Lang.Text("This called nobody. In a room of more than %s members, only moderators can call.", texts.FormatCount(int(may.Refusal.Limit)))
+	case may.Code == fsm.TooSoon:
+		return a.Lang.Text("This called nobody, because %s was called a short time ago. You can call in %s.",
+			a.Place, texts.RoundedDuration(max(may.Refusal.Wait, id.Second)))
+	}
+	return a.Lang.Text("This called nobody. Try it again.")
+}
+
+// hereWarning says why the @here in a message that was just posted has alerted no member, or else returns "".
+func (a Actor) hereWarning(m history.Message) string {
+	var may fsm.Answer
+	alerted := true
+	a.View(func(st *fsm.State) {
+		may = st.MayAlert(a.Place, a.Who)
+		if m.Here && !m.ID.IsZero() && st.Rooms().Size(a.Place) <= maxHereCheckRoomSize {
+			alerted = slices.ContainsFunc(st.Rooms().Crowd(a.Place), func(who id.Identity) bool { return who != a.Who && st.ConnectedSince(who, m.ID) })
+		}
+	})
+	switch {
+	case !alerted:
+		return a.Lang.Text("@here alerted nobody, because no other member of %s is connected.", a.Place)
+	case m.Here:
+		return ""
+	case may.Code == fsm.NeedsLevel:
+		return a.Lang.Text("@here alerted nobody. It works once an operator has finished the upgrade of this server.")
+	case may.Code == fsm.NotAllowed:
+		return a.Lang.Text("@here alerted nobody, because it is turned off on this server.")
+	case may.Code == fsm.NotOperator:
+		return a.Lang.Text("@here alerted nobody. In a room of more than %s members, only its moderators can use it.", texts.FormatCount(int(may.Refusal.Limit)))
+	case may.Code == fsm.TooSoon:
+		return a.Lang.Text("@here alerted nobody, because it was used in %s a short time ago. It works again in %s.",
+			a.Place, texts.RoundedDuration(max(may.Refusal.Wait, id.Second)))
+	}
+	return a.Lang.Text("@here alerted nobody. Try it again.")
+}
+
+// alertEditWarning warns that an alert that is added by an edit has no effect. It returns "" for other edits.
+func (a Actor) alertEditWarning(old history.Message, text string) string {
+	switch added := a.findAlert(Message{Text: text}); {
+	case added.form&^a.findAlert(Message{Text: old.Text}).form == 0:
+		return ""
+	case added.form&fsm.Call != 0:
+		return a.Lang.Text("@%s in an edit calls nobody. Send it in a new message.", added.word)
+	}
+	return a.Lang.Text("@%s in an edit alerts nobody. @here in a new message alerts the members who are connected.", hereWord)
+}

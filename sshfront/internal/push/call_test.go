@@ -1,0 +1,145 @@
+package push_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
+)
+
+const atOnce = time.Millisecond
+
+func (f *fixture) call(name, room, text string) id.Event {
+	return f.ApplyAsUser(name, fsm.Post{Room: room, Text: text, Form: fsm.Here | fsm.Call})
+}
+
+// callUsers calls a new room of n users who have push.
+func (f *fixture) callUsers(n int) {
+	join := fsm.Join{Room: "#team", Skeletons: [2]string{"team", "team"}}
+	f.ApplyAsUser("bob", join)
+	for i := range n {
+		f.subscribe(fmt.Sprint("user", i), "on")
+		f.ApplyAsUser(fmt.Sprint("user", i), join)
+	}
+	f.call("bob", "#team", "outage")
+}
+
+func TestCallIsPushedAtOnceBesideOtherPushes(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.Post("bob", "ops", "alice: before")
+		f.expectWithin(40300*time.Millisecond, "#ops bob: alice: before")
+		f.Post("bob", "ops", "alice: meanwhile")
+		at := f.call("bob", "#ops", "db2 is dwon")
+		pushes := f.requestsWithin(atOnce)
+		if len(pushes) != 1 {
+			f.Fatalf("got %v", pushes)
+		}
+		f.AssertEqual("fields", pushes[0].fields, map[string]string{
+			"topic": "topic-of-alice", "title": "moniker", "message": "#ops bob: db2 is dwon", "priority": "5",
+		})
+		f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "db2 is down"})
+		f.expectWithin(55*time.Second, "#ops bob: alice: meanwhile")
+		f.expectWithin(16 * time.Minute)
+	})
+}
+
+func TestUserGetsOneCallAMinute(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.subscribe("alice", "on")
+		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#spare", On: true})
+		f.call("bob", "#ops", "one")
+		f.expectWithin(time.Second, "bob calls everybody in #ops.")
+		f.call("bob", "#spare", "two")
+		f.expectWithin(58 * time.Second)
+		f.expectWithin(62*time.Second, "bob calls everybody in a private room.")
+		f.Cluster.AdvanceAndRenew(id.Minute)
+		f.call("bob", "#ops", "three")
+		f.expectWithin(atOnce, "bob calls everybody in #ops.")
+		f.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
+		f.call("bob", "#spare", "four")
+		f.expectWithin(16 * time.Minute)
+	})
+}
+
+func TestCallHas16RequestsInFlightAndGoesFirst(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(func(http.ResponseWriter, request) { <-time.After(2 * time.Second) })
+		f.alertUsers(10)
+		f.AssertEqual("mentions", len(f.requestsWithin(31500*time.Millisecond)), 1)
+		f.callUsers(40)
+		f.AssertEqual("beside the mention", len(f.requestsWithin(atOnce)), 15)
+		rest := f.requestsWithin(time.Minute)
+		f.AssertEqual("later requests", len(rest), 25+9)
+		for i, r := range rest {
+			f.AssertEqual("is a call", r.fields["priority"] == "5", i < 25)
+		}
+	})
+}
+
+func TestRequestsThatFailTogetherCauseOnePause(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(hang)
+		f.callUsers(40)
+		f.AssertEqual("at once", len(f.requestsWithin(14*time.Second)), 16)
+		f.AssertEqual("after the shortest pause", len(f.requestsWithin(3*time.Second)), 1)
+		f.answerWith(nil)
+		f.AssertEqual("after the outage", len(f.requestsWithin(time.Minute)), 40)
+	})
+}
+
+func TestCallKeepsDefaultRateOfNtfy(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		limit := rate.NewLimiter(rate.Every(5*time.Second), 60)
+		f.answerWith(func(w http.ResponseWriter, _ request) {
+			if !limit.Allow() {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		})
+		f.callUsers(80)
+		f.Wait(3 * time.Minute)
+		if c := f.server.Srv.Counts(); c.PushesSent != 80 || c.PushesFailed > 16 {
+			f.Errorf("%+v", c)
+		}
+	})
+}
+
+func TestCallerLearnsWhomToPhone(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		others := []string{"dave", "quiet", "ignoring", "robot", "banned", "leaver"}
+		f.ApplyAdmin(fronttest.TeamCommands(append([]string{"alice", "bob", "carol", "newcomer"}, others...)...)...)
+		for _, name := range others {
+			f.JoinRoom(name, "ops")
+		}
+		f.subscribe("quiet", "on")
+		f.subscribe("ignoring", "on")
+		f.ApplyAsUser("quiet", fsm.SetNotify{Room: "#ops", Level: profile.NotifyNothing})
+		f.ApplyAsUser("ignoring", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
+		f.ApplyAsUser("robot", fsm.SetBot{Bot: true})
+		f.ApplyAdmin(fsm.Ban{What: ban.Out, Subject: string(testkey.ID("banned"))}, fsm.LeaveTeam{Who: testkey.ID("leaver")})
+		bot := f.server.LogInBot("bob", "")
+		call := func() string {
+			bot.Send(`{"do":"command","room":"#ops","text":"/me needs @all"}`)
+			return bot.WaitForEvent("done").Text
+		}
+		f.AssertEqual("answer", call(), "Called 5 members: 1 is connected, and 2 more have push. Neither: dave, quiet.\n1 of the team is not in #ops.")
+		f.expectWithin(time.Minute, "#ops bob: needs @all")
+
+		f.Cluster.AdvanceAndRenew(11 * id.Minute)
+		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
+		f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
+		f.AssertEqual("without history", call(), "Called 5 members: 1 is connected, and 0 more have push. Neither: alice, dave, ignoring, quiet.")
+		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)
+		f.expectWithin(time.Minute)
+	})
+}
