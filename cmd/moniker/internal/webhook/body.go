@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -27,9 +28,9 @@ type bodyReader struct {
 
 func newBodyReader() *bodyReader { return &bodyReader{largeSlots: make(chan struct{}, maxLargeBodies)} }
 
-// read reads a request body and returns the post's channel and text. If the body exceeds maxBody, the error wraps an
-// http.MaxBytesError.
-func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel, text string, _ error) {
+// read reads a request body and returns the post's channel and content. If the body exceeds maxBody, the error wraps
+// an http.MaxBytesError.
+func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel string, _ content, _ error) {
 	in := http.MaxBytesReader(w, r.Body, maxBody)
 	body, err := io.ReadAll(io.LimitReader(in, smallBody))
 	if err == nil && len(body) == smallBody {
@@ -38,15 +39,15 @@ func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel, text
 		body, err = readWithNewDeadline(w, io.MultiReader(bytes.NewReader(body), in))
 	}
 	if err != nil {
-		return "", "", fmt.Errorf("the body is incomplete: %w", err)
+		return "", content{}, fmt.Errorf("the body is incomplete: %w", err)
 	}
 	b.decoding.Lock()
 	defer b.decoding.Unlock()
 	p, err := extractPayload(body, r.Header.Get("Content-Type"))
 	if err != nil {
-		return "", "", err
+		return "", content{}, err
 	}
-	return renderSlackMessage(p)
+	return renderSlackMessage(p, strings.HasPrefix(r.URL.Path, mattermostPrefix+"/"))
 }
 
 // readWithNewDeadline resets the read deadline and reads the rest of a large body. The reset ensures that time spent

@@ -17,8 +17,8 @@ import (
 func readBody(body, contentType string) (string, error) {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 	r.Header.Set("Content-Type", contentType)
-	_, text, err := newBodyReader().read(httptest.NewRecorder(), r)
-	return text, err
+	_, c, err := newBodyReader().read(httptest.NewRecorder(), r)
+	return c.text, err
 }
 
 // echoServer is an in-memory listener for an HTTP server that runs in virtual time. The server responds to each post
@@ -29,11 +29,11 @@ func startEchoServer(t *testing.T) echoServer {
 	bodies := newBodyReader()
 	server := &http.Server{ReadTimeout: readTimeout}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, text, err := bodies.read(w, r)
+		_, c, err := bodies.read(w, r)
 		if err != nil {
-			text = err.Error()
+			c.text = err.Error()
 		}
-		fmt.Fprint(w, text)
+		fmt.Fprint(w, c.text)
 	})
 	s := make(echoServer)
 	go server.Serve(s)

@@ -10,7 +10,8 @@
 //   - Each 200 has its own copy of the text in the room, after the posts of all earlier requests.
 //   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
 //     posts.
-//   - Only <!here>, <!channel> and <!everyone> notify all members of a room. With link_names, their @ forms do too.
+//   - Only <!here> alerts a room, and only <!channel> and <!everyone> call it. With link_names or on Mattermost's path,
+//     their @ forms and @all do too.
 //
 // # Input
 //

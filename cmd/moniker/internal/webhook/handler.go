@@ -25,6 +25,8 @@ import (
 )
 
 const (
+	mattermostPrefix = "/hooks"
+
 	maxHeader       = 16 << 10
 	shutdownTimeout = 5 * time.Second // time allowed for the last HTTP responses after the workers have stopped
 )
@@ -72,7 +74,7 @@ func hashPath(path string) [sha256.Size]byte {
 
 // isSecretPath reports whether path is /<secret> or /hooks/<secret>, the form that Mattermost integrations use.
 func (h *Handler) isSecretPath(path string) bool {
-	whole, trimmed := hashPath(path), hashPath(strings.TrimPrefix(path, "/hooks"))
+	whole, trimmed := hashPath(path), hashPath(strings.TrimPrefix(path, mattermostPrefix))
 	return subtle.ConstantTimeCompare(whole[:], h.pathHash[:])|subtle.ConstantTimeCompare(trimmed[:], h.pathHash[:]) == 1
 }
 
@@ -131,7 +133,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
 	}
-	channel, text, err := h.bodies.read(w, r)
+	channel, posted, err := h.bodies.read(w, r)
 	switch {
 	case errors.As(err, new(*http.MaxBytesError)):
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
@@ -145,12 +147,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, r, http.StatusBadRequest, "Not sent, because the channel names a user, and this webhook posts only in rooms.")
 		return
 	}
-	h.enqueueAndRespond(w, r, h.workers[room], text)
+	h.enqueueAndRespond(w, r, h.workers[room], posted)
 }
 
 // enqueueAndRespond queues a post, waits for its result, and writes the HTTP response.
-func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, text string) {
-	p, isRetry, err := s.queue.add(s.limits.Load().truncate(text))
+func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, c content) {
+	c.text = s.limits.Load().truncate(c.text)
+	p, isRetry, err := s.queue.add(c)
 	if err != nil {
 		status, reason := statusForError(err)
 		h.refuse(w, r, status, s.room+": "+reason)

@@ -45,7 +45,7 @@ func (d delayedError) Error() string {
 
 // post is the queued text of one HTTP request and its retries.
 type post struct {
-	text   string
+	content
 	unsent string
 	bytes  int  // size charged against maxQueuedBytes
 	alone  bool // the post must not be combined with others
@@ -59,7 +59,7 @@ type post struct {
 // message is a chat message built from the head of a queue. It contains one or more complete posts, or a part of one
 // post.
 type message struct {
-	text  string
+	content
 	posts int
 	rest  string // the remainder of a post that continues in the next message
 }
@@ -86,8 +86,8 @@ type queue struct {
 
 func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
 
-// add queues a text, or returns errFull or errStopped. For a retry, it returns the existing post.
-func (q *queue) add(text string) (_ *post, isRetry bool, _ error) {
+// add queues a post, or returns errFull or errStopped. For a retry, it returns the existing post.
+func (q *queue) add(c content) (_ *post, isRetry bool, _ error) {
 	defer q.wake()
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -95,7 +95,7 @@ func (q *queue) add(text string) (_ *post, isRetry bool, _ error) {
 		q.unreported++
 		return nil, false, errStopped
 	}
-	if p := q.reuseLocked(text); p != nil {
+	if p := q.reuseLocked(c); p != nil {
 		p.expectsRetry = false
 		q.newest = p
 		return p, true, nil
@@ -104,20 +104,20 @@ func (q *queue) add(text string) (_ *post, isRetry bool, _ error) {
 		q.unreported++
 		return nil, false, errFull
 	}
-	q.newest = q.insertLocked(len(q.posts), text)
+	q.newest = q.insertLocked(len(q.posts), c)
 	return q.newest, false, nil
 }
 
-// reuseLocked returns a post with this text that expects a retry, or nil. The request may also be an alert that fires
+// reuseLocked returns a post with this content that expects a retry, or nil. The request may also be an alert that fires
 // again, so the post must come after all others. It is therefore either the newest post, or an unsent post, which
 // reuseLocked moves to the end of the queue.
-func (q *queue) reuseLocked(text string) *post {
-	matches := func(p *post) bool { return p != nil && p.expectsRetry && p.text == text }
+func (q *queue) reuseLocked(c content) *post {
+	matches := func(p *post) bool { return p != nil && p.expectsRetry && p.content == c }
 	if p := q.newest; matches(p) && p.err == nil && (p.finished.IsZero() || time.Since(p.finished) < retryWindow) {
 		return p
 	}
 	for i, p := range q.posts {
-		if i >= q.inFlight && matches(p) && p.unsent == text {
+		if i >= q.inFlight && matches(p) && p.unsent == c.text {
 			q.posts = append(slices.Delete(q.posts, i, i+1), p)
 			return p
 		}
@@ -139,8 +139,8 @@ func (q *queue) wake() {
 	}
 }
 
-func (q *queue) insertLocked(at int, text string) *post {
-	p := &post{text: text, unsent: text, bytes: len(text) + postOverhead, done: make(chan struct{})}
+func (q *queue) insertLocked(at int, c content) *post {
+	p := &post{content: c, unsent: c.text, bytes: len(c.text) + postOverhead, done: make(chan struct{})}
 	q.posts = slices.Insert(q.posts, at, p)
 	q.bytes += p.bytes
 	return p
@@ -180,7 +180,7 @@ func (q *queue) lengthAndLastPost() (int, *post) {
 
 // peekMessage builds the next message from as many posts as fit, without removing them. It reports false if the queue
 // is empty. The first post after a pause is sent alone, because the cluster may be down, and retries can duplicate
-// every post that is in flight.
+// every post that is in flight. A call begins with the beginning of a post that calls, because a push shows no more.
 func (q *queue) peekMessage(l limits) (message, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -189,13 +189,15 @@ func (q *queue) peekMessage(l limits) (message, bool) {
 	}
 	m := message{posts: 1}
 	q.inFlight = 1
-	m.text, m.rest = l.cutMessage(q.posts[0].unsent)
-	if m.rest != "" || q.posts[0].alone || !q.answered {
+	first := q.posts[0]
+	m.text, m.rest = l.cutMessage(first.unsent)
+	m.calls = first.calls && first.unsent == first.text
+	if m.rest != "" || first.alone || !q.answered {
 		return m, true
 	}
 	for _, p := range q.posts[1:] {
 		joined := m.text + "\n" + p.unsent
-		if !l.fits(joined) {
+		if !l.fits(joined) || (p.calls && !m.calls) {
 			break
 		}
 		m.text = joined
@@ -231,7 +233,8 @@ func (q *queue) addRefusalNoticeLocked() {
 		q.noticeCount = q.unreported
 		// Insert the notice second in the queue, so that it is sent soon but neither interrupts a partly sent post
 		// nor starves the other posts.
-		q.notice = q.insertLocked(min(1, len(q.posts)), fmt.Sprintf("[The webhook has refused %s. Its log says why.]", formatPostCount(q.noticeCount)))
+		text := fmt.Sprintf("[The webhook has refused %s. Its log says why.]", formatPostCount(q.noticeCount))
+		q.notice = q.insertLocked(min(1, len(q.posts)), content{text: text})
 	}
 }
 

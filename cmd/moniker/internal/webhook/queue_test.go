@@ -111,7 +111,7 @@ func TestRefusalNoticesCountEveryRefusalWithoutStarvingPosts(t *testing.T) {
 	refused, reported, sent := 0, 0, 0
 	for round := 0; ; round++ {
 		for round < 100 {
-			if _, _, err := q.add(strings.Repeat("x", minTextLimit)); err != nil {
+			if _, _, err := q.add(content{text: strings.Repeat("x", minTextLimit)}); err != nil {
 				refused++
 				break
 			}

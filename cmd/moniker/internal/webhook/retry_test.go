@@ -72,7 +72,7 @@ func TestFirstPostOfBurstIsSentAlone(t *testing.T) {
 	q := newQueue()
 	for range 2 {
 		for _, text := range []string{"a", "b", "c"} {
-			q.add(text)
+			q.add(content{text: text})
 		}
 		for _, want := range []string{"a", "b\nc"} {
 			m, _ := q.peekMessage(limits{100, 10})
@@ -108,9 +108,9 @@ func TestRetryOfRefusedPostIsSent(t *testing.T) {
 
 func TestRetryNeedsNoSpaceInQueue(t *testing.T) {
 	q, text := newQueue(), strings.Repeat("x", maxQueuedBytes)
-	first, _, _ := q.add(text)
+	first, _, _ := q.add(content{text: text})
 	q.expectRetry(first)
-	if again, _, err := q.add(text); again != first {
+	if again, _, err := q.add(content{text: text}); again != first {
 		t.Errorf("the retry is not matched: %v", err)
 	}
 }

@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	maxDepth     = 8      // deeper blocks follow the main text; Slack uses four levels
-	hereMarker   = "\x00" // placeholder for an intentional @here; sanitized text never contains this byte
-	mentionDelim = "\x01" // surrounds each mention until separateMentions removes it
+	maxDepth     = 8                   // deeper blocks follow the main text; Slack uses four levels
+	hereMarker   = "\x00"              // placeholder for an intentional @here; sanitized text never contains this byte
+	mentionDelim = "\x01"              // surrounds each mention until separateMentions removes it
+	callMarker   = hereMarker + "\x02" // placeholder for an @here that also asks for a call
 )
 
 var (
@@ -28,6 +29,7 @@ var (
 	// senders such as Alertmanager do not escape < and >.
 	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:(?:mailto|tel|sms|sips?|callto|facetime|skype|xmpp|matrix|geo):|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
 	entities         = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
+	markers          = strings.NewReplacer(callMarker, "@here", hereMarker, "@here")
 	atHere           = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
 
 	// codeOrWord matches a code block, an inline code span or a word. In Slack, code fences need not be on their own
@@ -38,16 +40,22 @@ var (
 	emojiWord = regexp.MustCompile(`^[*_~"'(\[>]*(?::\d*[a-z+-][\w+-]*:)+[*_~"')\].,;!?]*$`)
 )
 
-// renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and that text. It returns
+// content is what a post puts into a room.
+type content struct {
+	text  string
+	calls bool // the post calls every member
+}
+
+// renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and its content. It returns
 // an error if there is nothing to show.
-func renderSlackMessage(p payload) (channel, text string, _ error) {
+func renderSlackMessage(p payload, forMattermost bool) (channel string, _ content, _ error) {
 	var m object
 	d := json.NewDecoder(bytes.NewReader(p.json))
 	d.UseNumber()
 	if err := d.Decode(&m); err != nil {
-		return "", "", err
+		return "", content{}, err
 	}
-	var r renderer
+	r := renderer{linksNames: forMattermost || hasLinkNames(m)}
 	blocks, summary := r.renderBlocks(m["blocks"], "\n", 0), r.renderValue("", m["text"])
 	if blocks != "" {
 		r.add(summary)
@@ -56,10 +64,10 @@ func renderSlackMessage(p payload) (channel, text string, _ error) {
 	for _, a := range r.objects(m["attachments"]) {
 		parts = append(parts, r.renderAttachment(a))
 	}
-	text = strings.Trim(joinNonBlank("\n", parts...), "\n")
-	extra := r.renderSupplement(m, text)
+	text := strings.Trim(joinNonBlank("\n", parts...), "\n")
+	extra, calls := r.renderSupplement(m, text)
 	if text == "" && extra == "" {
-		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
+		return "", content{}, errors.New("there is nothing to show in text, blocks or attachments")
 	}
 	if p.charsetGuessed {
 		text += charsetWarning
@@ -69,7 +77,7 @@ func renderSlackMessage(p payload) (channel, text string, _ error) {
 	if list, is := m["channel"].([]any); is { // a list of channels selects no room, but is checked so that a post addressed to a user is refused
 		channel = fmt.Sprint(list)
 	}
-	return channel, strings.ReplaceAll(escapeHereMentions(separateMentions(text)), hereMarker, "@here"), nil
+	return channel, content{markers.Replace(escapeHereMentions(separateMentions(text))), calls}, nil
 }
 
 // object is a decoded JSON object. It is a map rather than a struct, because senders often use the wrong types for
@@ -115,9 +123,18 @@ func resolveReference(found string) string {
 	case strings.HasPrefix(target, "!date^"):
 		return cmp.Or(label, found)
 	case sign == "!":
-		return delimitMention(hereMarker)
+		return delimitMention(markerFor(target[1:]))
 	}
 	return formatLink(label, strings.TrimPrefix(target, "mailto:"))
+}
+
+// markerFor returns the placeholder for a word that addresses a whole channel.
+func markerFor(word string) string {
+	switch strings.ToLower(word) {
+	case "channel", "everyone", "all":
+		return callMarker
+	}
+	return hereMarker
 }
 
 // emojize replaces emoji codes that form separate words outside code spans. It is stricter than package markup,
@@ -230,7 +247,7 @@ func (r *renderer) renderBlock(b object, depth int) string {
 	case "date":
 		return cmp.Or(scalarText(b["fallback"]), scalarText(b["timestamp"]))
 	case "broadcast":
-		return delimitMention(hereMarker)
+		return delimitMention(markerFor(scalarText(b["range"])))
 	case "table":
 		rows, _ := b["rows"].([]any)
 		var lines []string

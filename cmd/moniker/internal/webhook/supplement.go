@@ -26,7 +26,7 @@ var (
 	// controlType matches the types of Slack's interactive elements, which mean nothing outside Slack.
 	controlType = regexp.MustCompile(`(?:select|picker|_input|buttons?|overflow|checkboxes)$`)
 	// roomWord matches a word that addresses a whole channel, but not a link or a package such as @here/maps.
-	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(?:here|channel|everyone)[._]*(?:$|[^\w/.-])`)
+	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(here|channel|everyone|all)[._]*(?:$|[^\w/.-])`)
 
 	linkTarget = regexp.MustCompile(` \(\w+://\S*\)`)
 )
@@ -34,6 +34,7 @@ var (
 // renderer converts one post to text. Its render methods return the main text, and its add methods collect the
 // supplement. The supplement comes last, so that users' filters on the main text do not depend on it.
 type renderer struct {
+	linksNames bool // a plain word such as @channel alerts the room
 	supplement []string
 }
 
@@ -133,8 +134,8 @@ func (r *renderer) renderTopLevelAttachment(m object, mainText string) string {
 
 // renderSupplement returns the lines that follow the main text of m, each with a leading newline. They are a
 // top-level attachment, the parts that are not shown yet, the username, and @here if only a repeated part or link_names
-// asks for it.
-func (r *renderer) renderSupplement(m object, mainText string) string {
+// asks for it. It also reports whether any part of m calls the room.
+func (r *renderer) renderSupplement(m object, mainText string) (lines string, calls bool) {
 	attachment := r.renderTopLevelAttachment(m, mainText)
 	var shown shownText
 	shown.add(mainText)
@@ -149,15 +150,16 @@ func (r *renderer) renderSupplement(m object, mainText string) string {
 		}
 	}
 	if mainText == "" && out.Len() == 0 {
-		return ""
+		return "", false
 	}
 	if name := scalarText(m["username"]); name != "Alertmanager" { // Alertmanager's default identifies no host
 		out.WriteString(usernameLine(name))
 	}
-	if !strings.Contains(mainText+out.String(), hereMarker) && alertsRoom(m, mainText+"\n"+attachment+"\n"+strings.Join(r.supplement, "\n")) {
+	alerts, calls := r.findAlerts(mainText + "\n" + attachment + "\n" + strings.Join(r.supplement, "\n"))
+	if alerts && !strings.Contains(mainText+out.String(), hereMarker) {
 		out.WriteString("\n" + hereMarker)
 	}
-	return out.String()
+	return out.String(), calls
 }
 
 // usernameLine formats a username as a path, because a nickname in a path is not a mention.
@@ -171,17 +173,27 @@ func usernameLine(name string) string {
 	return "\n[from/" + strings.Join(words, "_") + "]"
 }
 
-// alertsRoom reports whether the rendered text of m would alert a whole channel in Slack.
-func alertsRoom(m object, text string) bool {
-	if strings.Contains(text, hereMarker) {
-		return true
+// hasLinkNames reports whether a message asks Slack to treat plain words such as @channel as mentions.
+func hasLinkNames(m object) bool {
+	value := scalarText(m["link_names"])
+	return value == "1" || strings.EqualFold(value, "true") || m["parse"] == "full"
+}
+
+// findAlerts reports whether a rendered text would alert a whole channel in Slack, and whether that includes the
+// members who are offline.
+func (r *renderer) findAlerts(text string) (alerts, calls bool) {
+	alerts = strings.Contains(text, hereMarker)
+	calls = strings.Contains(text, callMarker)
+	if !r.linksNames {
+		return alerts, calls
 	}
-	linkNames := scalarText(m["link_names"])
-	if linkNames != "1" && !strings.EqualFold(linkNames, "true") && m["parse"] != "full" {
-		return false
+	for _, word := range codeOrWord.FindAllString(text[:min(len(text), maxScanned)], -1) {
+		if match := roomWord.FindStringSubmatch(word); match != nil && word[0] != '`' {
+			alerts = true
+			calls = calls || markerFor(match[1]) == callMarker
+		}
 	}
-	words := codeOrWord.FindAllString(text[:min(len(text), maxScanned)], -1)
-	return slices.ContainsFunc(words, func(word string) bool { return word[0] != '`' && roomWord.MatchString(word) })
+	return alerts, calls
 }
 
 // shownText detects repetitions in a post. It ignores case, markup and the punctuation around words.
@@ -212,7 +224,7 @@ func (s *shownText) has(text string) bool {
 func normalizeWords(text string) string {
 	var out strings.Builder
 	for word := range strings.FieldsSeq(strings.ToLower(separateMentions(text))) {
-		if bare := strings.Trim(word, "*_~`\"'()[].,:;!?"+hereMarker); bare != "" {
+		if bare := strings.Trim(word, "*_~`\"'()[].,:;!?"+callMarker); bare != "" {
 			out.WriteString(" " + bare)
 		}
 	}

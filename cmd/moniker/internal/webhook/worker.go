@@ -53,7 +53,7 @@ func (w *roomWorker) run(ctx context.Context) {
 
 // sendMessage makes one attempt to send m and reports the result to the queue.
 func (w *roomWorker) sendMessage(ctx context.Context, m message) {
-	answer, err := w.client.Do(ctx, client.Request{Do: "say", Room: w.room, Text: m.text, Verbatim: true})
+	answer, err := w.client.Do(ctx, client.Request{Do: "say", Room: w.room, Text: m.text, Verbatim: true, Call: m.calls})
 	if err == nil {
 		w.queue.markAccepted(m)
 		if answer.Text != "" { // for example, a warning that an @here notified no users
