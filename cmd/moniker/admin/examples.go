@@ -124,6 +124,10 @@ var examples = map[string][]string{
 		"moniker admin status",
 		"moniker admin status --strict",
 	},
+	"team list": {
+		"moniker admin team list",
+		"moniker admin team list --json",
+	},
 	"team sync": {
 		"moniker admin team sync --dry-run team.txt",
 		"moniker admin team sync team.txt",

@@ -93,7 +93,7 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 
 // retiredKeyWarnings names the removed keys of a user that may still log in with a certificate.
 func retiredKeyWarnings(s *fsm.State, who id.Identity) (warnings []string) {
-	if !slices.ContainsFunc(s.ListedKeysOf(who), func(key id.Fingerprint) bool { return pubkey.IsListedAuthority(s, key) }) {
+	if !slices.Contains(loginMethods(s, who), withCertificate) {
 		return nil
 	}
 	for _, k := range s.Keys().RetiredOf(who) {

@@ -60,7 +60,7 @@ file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")
 	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
-	return cli.Group("team", "manage a closed team from one file", sync)
+	return cli.Group("team", "manage a closed team from one file", c.teamListCommand(), sync)
 }
 
 func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.User, err error) {

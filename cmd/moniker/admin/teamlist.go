@@ -1,0 +1,148 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/profile"
+	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/pubkey"
+	"moniker/sshfront/render"
+)
+
+// teamMemberJSON is a row of `team list`.
+type teamMemberJSON struct {
+	Nick       string      `json:"nick"`
+	Identity   id.Identity `json:"identity"`
+	Connected  bool        `json:"connected"`
+	LastLogin  timestamp   `json:"last_login"`   // when the user was last logged in; null if never
+	Push       string      `json:"push"`         // off, on, text or renew
+	LogsInWith []string    `json:"logs_in_with"` // empty if the user is locked out
+	Operator   bool        `json:"operator"`
+	Bot        bool        `json:"bot"`
+}
+
+// The values of teamMemberJSON.LogsInWith.
+const (
+	withKey         = "key"
+	withCertificate = "certificate"
+)
+
+func (c *call) teamListCommand() *cobra.Command {
+	cmd := queryCommand("list", "show who can be reached, and who can log in, during an outage", c.runTeamList)
+	cmd.Long = `List the team, with each member's last login, push and ways to log in.
+
+PUSH is what the user has chosen with /set push. Only a drill shows whether a
+phone rings. "renew" means that a key was removed, so pushes show no details
+until the user takes a new address. Bots do not count as without push.
+
+A member who logs in only with certificates is locked out if single sign-on
+fails. A new nickname counts as a login.`
+	return cmd
+}
+
+func (c *call) runTeamList(cmd *cobra.Command, _ []string) error {
+	members := []teamMemberJSON{}
+	var now timestamp
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
+		now = timestamp(s.Clock())
+		for _, name := range s.Lease().Team() {
+			members = append(members, teamMemberToJSON(s, name))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if !c.json {
+		defer fmt.Fprintln(c.Stdout, summarizeTeam(members))
+	}
+	return showList(c, members, []column[teamMemberJSON]{
+		{title: "NAME", cell: func(m teamMemberJSON) string { return m.Nick }},
+		{title: "LAST LOGIN", cell: func(m teamMemberJSON) string { return m.formatLastLogin(now) }},
+		{title: "PUSH", cell: func(m teamMemberJSON) string {
+			if m.Bot {
+				return "bot"
+			}
+			return m.Push
+		}},
+		{title: "LOGS IN WITH", cell: func(m teamMemberJSON) string { return cmp.Or(strings.Join(m.LogsInWith, ", "), "nothing") }},
+		{title: "OPERATOR", cell: func(m teamMemberJSON) string {
+			if m.Operator {
+				return "yes"
+			}
+			return ""
+		}},
+	})
+}
+
+func teamMemberToJSON(s *fsm.State, name lease.Name) teamMemberJSON {
+	who := name.Owner
+	m := teamMemberJSON{
+		Nick: name.Display, Identity: who, Connected: s.Lease().Present(who), Push: profile.Off, LogsInWith: []string{}, Operator: s.IsOperator(who),
+	}
+	_, m.Bot = s.Bots().Get(who)
+	switch person, _ := s.People().Get(who); {
+	case m.Connected:
+		m.LastLogin = timestamp(s.Clock())
+	case len(s.Rooms().Of(who)) > 0: // a user is in a room from the first login on
+		m.LastLogin = timestamp(max(person.Wall, name.Wall)) // an exec command changes only the nickname's time
+	}
+	if !s.MayLogIn(who) {
+		return m
+	}
+	m.LogsInWith = loginMethods(s, who)
+	switch prefs := s.Profiles().Of(who); {
+	case prefs.PushExposed:
+		m.Push = "renew"
+	case prefs.PushTopic != "":
+		m.Push = prefs.Get(profile.Push)
+	}
+	return m
+}
+
+// loginMethods returns whether the allowlist admits a user with a plain key, with a certificate, or with both.
+func loginMethods(s *fsm.State, who id.Identity) []string {
+	has := map[string]bool{}
+	for _, k := range s.Keys().Of(who) {
+		if pubkey.IsListedAuthority(s, k.Print) {
+			has[withCertificate] = true
+		} else if !s.UnlistedKey(k.Print) {
+			has[withKey] = true
+		}
+	}
+	return slices.DeleteFunc([]string{withKey, withCertificate}, func(method string) bool { return !has[method] })
+}
+
+func (m teamMemberJSON) formatLastLogin(now timestamp) string {
+	age := id.Duration(now - m.LastLogin)
+	switch {
+	case m.Connected:
+		return "now"
+	case m.LastLogin == 0:
+		return "never"
+	case age > id.Day:
+		age -= age % id.Day
+	}
+	return render.Ago(fsmtime.ToDuration(age)) + " ago"
+}
+
+func summarizeTeam(members []teamMemberJSON) string {
+	var withoutPush, withoutKey int64
+	for _, m := range members {
+		if m.Push == profile.Off && !m.Bot {
+			withoutPush++
+		}
+		if !slices.Contains(m.LogsInWith, withKey) {
+			withoutKey++
+		}
+	}
+	return fmt.Sprintf("%s. Without push: %s. Locked out if single sign-on fails: %s.",
+		render.Plural(len(members), "member"), render.Thousands(withoutPush), render.Thousands(withoutKey))
+}

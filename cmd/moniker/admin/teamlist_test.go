@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+func TestTeamListShowsWhoCanBeReached(t *testing.T) {
+	f := newAuditedCluster(t)
+	expectExactOutput(t, f.run(0, "team list --json"), 0, "[]\n", "")
+	certified := func(name string) string {
+		return name + ` cert-authority,principals="` + name + `" ` + generateKey("ca").line + "\n"
+	}
+	file := teamFile("ann ann", "cron cron", "eve eve", "fay fay") + certified("ann") + certified("ben")
+	expectOutputContains(t, f.runRequest(teamRequest("", file+teamFile("dan old"))), 0)
+	number := uint64(100)
+	logIn := func(name string, purpose fsm.Purpose, build func(id.Session, id.Token) fsm.Command) id.Session {
+		number++
+		s, n := id.Session{Incarnation: inc3, Number: number}, f.State.Lease().Name(name)
+		a := f.apply(s.Incarnation, fsm.Attach{Session: s, Identity: n.Owner, Nick: n.Nick, For: purpose})
+		f.mustApply(s.Incarnation, build(s, a.Token))
+		return s
+	}
+	logIn("ann", fsm.ForUser, fsm.SetPush{Value: "text", Topic: "secret"}.By)
+	for _, name := range []string{"ben", "dan", "eve"} {
+		f.mustApply(inc3, fsm.Detach{Session: logIn(name, fsm.ForUser, fsm.SetPush{Value: "on", Topic: "secret"}.By)})
+	}
+	f.advanceTime(50 * time.Hour)
+	f.mustApply(inc3, fsm.Detach{Session: logIn("cron", fsm.ForCommand, fsm.SetBot{Bot: true}.By)})
+	f.advanceTime(time.Minute)
+	expectOutputContains(t, f.runRequest(teamRequest("", file+teamFile("dan new"))), 0)
+	f.runAndExpectOutput("operator add ann")
+	f.runAndExpectOutput("ban add eve")
+
+	expectExactOutput(t, f.run(0, "team list"), 0, ""+
+		"NAME  LAST LOGIN  PUSH   LOGS IN WITH      OPERATOR\n"+
+		"ann   now         text   key, certificate  yes\n"+
+		"ben   2 d ago     on     certificate\n"+
+		"cron  1 min ago   bot    key\n"+
+		"dan   2 d ago     renew  key\n"+
+		"eve   2 d ago     off    nothing\n"+
+		"fay   never       off    key\n"+
+		"6 members. Without push: 2. Locked out if single sign-on fails: 2.\n", "")
+	f.runAndExpectOutput("team list --json", `"logs_in_with":[],`,
+		`{"nick":"fay","identity":"`+string(keyFingerprint("fay"))+`","connected":false,"last_login":null,"push":"off","logs_in_with":["key"],"operator":false,"bot":false}]`)
+}
