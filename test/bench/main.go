@@ -45,6 +45,10 @@
 // about one push is due for each message. A hanging server gets few requests, because the leader waits for each to time
 // out and then pauses. The scenario fails if the stand-in receives no request during the measurement.
 //
+// The scenario "call" sends @all through a follower to a tenth of -users and to all of them. Every member has push, and
+// one in ten is connected. The stand-in answers after 50 ms. The time runs from the caller's keyboard to the last answer,
+// and its baseline is the same requests from a bare HTTP client, 16 at a time. The room has 25 messages a second.
+//
 // # Comparison with ssh-chat
 //
 // The scenario "compare" needs Linux. It runs three rooms on one node, on three nodes and on an unmodified ssh-chat,
@@ -93,6 +97,7 @@
 //	users.go       logins and messages, on full servers (servers.go, clients.go)
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
 //	push.go        the large room with push off, and with an ntfy server that answers or hangs
+//	call.go        the pushes of an @all
 //	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
@@ -152,6 +157,7 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
+		{"call", measureCalls},
 		{"compare", measureComparison},
 	}
 }

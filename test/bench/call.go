@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
+)
+
+const (
+	ntfyDelay      = 50 * time.Millisecond
+	callsInFlight  = 16
+	rateDuringCall = 25 // messages a second
+)
+
+// slowNtfy stands in for a distant ntfy server.
+type slowNtfy struct {
+	*httptest.Server
+	accepted chan []byte // the body of each request
+}
+
+func startSlowNtfy(capacity int) *slowNtfy {
+	n := &slowNtfy{accepted: make(chan []byte, capacity)}
+	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		<-time.After(ntfyDelay)
+		_, _ = io.WriteString(w, pushAccepted)
+		select {
+		case n.accepted <- body:
+		default:
+		}
+	}))
+	return n
+}
+
+// await returns the set of the next different requests.
+func (n *slowNtfy) await(count int) (map[string]bool, error) {
+	bodies := map[string]bool{}
+	for len(bodies) < count {
+		select {
+		case body := <-n.accepted:
+			bodies[string(body)] = true
+		case <-time.After(defaultTimeout):
+			return nil, fmt.Errorf("%d pushes have arrived instead of %d", len(bodies), count)
+		}
+	}
+	return bodies, nil
+}
+
+// replay returns how long a bare HTTP client takes for the requests.
+func (n *slowNtfy) replay(bodies map[string]bool) (time.Duration, error) {
+	client := &http.Client{Transport: &http.Transport{MaxConnsPerHost: callsInFlight, MaxIdleConnsPerHost: callsInFlight}}
+	defer client.CloseIdleConnections()
+	began := time.Now()
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	for body := range bodies {
+		requests.Go(func() {
+			if response, err := client.Post(n.URL, "application/json", bytes.NewBufferString(body)); err == nil { // await notices a failure
+				_, _ = io.Copy(io.Discard, response.Body)
+				response.Body.Close()
+			}
+		})
+	}
+	_, err := n.await(len(bodies))
+	return time.Since(began), err
+}
+
+func measureCalls(b *bench) error {
+	for _, members := range []int{max(1, b.users/10), b.users} {
+		if err := b.withGroup(func(g *processGroup) error { return measureCall(b, g, members) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func measureCall(b *bench, g *processGroup, members int) error {
+	ntfy := startSlowNtfy(members)
+	defer ntfy.Close()
+	if err := startClusterWithSubscribers(g, ntfy.URL, members); err != nil {
+		return err
+	}
+	c, connected := newClientPool(), max(1, members/10)
+	defer c.disconnect()
+	if err := errors.Join(c.addSpeakers(g.clientAddrs()[1:], speakers, speakerName), c.addListeners(g.clientAddrs(), 0, connected, loginConcurrency)); err != nil {
+		return err
+	}
+	before, err := g.warmUpAndMeasureTraffic(c, rateDuringCall, connected, b.duration)
+	if err != nil {
+		return err
+	}
+
+	began := time.Now()
+	if _, err := io.WriteString(c.speakers[0], "@all the database is down\n"); err != nil {
+		return err
+	}
+	var bodies map[string]bool
+	var took time.Duration
+	during, err := c.postDuring(rateDuringCall, connected, func() (err error) {
+		bodies, err = ntfy.await(members)
+		took = time.Since(began)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	bare, err := ntfy.replay(bodies)
+	b.add(fmt.Sprintf("%d members: the last push is accepted", members), "ms", millis(took)).withBaseline("bare client", millis(bare))
+	b.add(fmt.Sprintf("%d members: delay meanwhile, p50", members), "ms", millis(percentile(during, 50))).withBaseline("before the call", before.p50)
+	b.add(fmt.Sprintf("%d members: delay meanwhile, p99", members), "ms", millis(percentile(during, 99))).withBaseline("before the call", before.p99)
+	return err
+}
+
+// startClusterWithSubscribers starts three nodes whose lobby has offline members with push. The first speaker may call.
+func startClusterWithSubscribers(g *processGroup, ntfy string, members int) error {
+	if err := startMoniker(g, 3, "", "--push", ntfy); err != nil {
+		return err
+	}
+	_, err := g.runAdmin("operator add " + ssh.FingerprintSHA256(rig.Key(speakerName(0)).PublicKey()))
+	if err := errors.Join(err, g.applySettings("registration.auto 1")); err != nil {
+		return err
+	}
+	c := newClientPool()
+	defer c.disconnect()
+	c.onLogin = func(_ string, in io.Writer, out io.Reader) error {
+		_, err := io.WriteString(in, "/set push text\r")
+		return errors.Join(err, readUntil(out, ntfy))
+	}
+	return c.addListeners(g.clientAddrs(), 0, members, loginConcurrency)
+}
