@@ -24,6 +24,7 @@ var firstExamples = []struct {
 	{page: "irc", host: "laptop", output: "Connect your IRC client", quitKeys: "\x03"},
 	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03"},
 	{page: "access", host: "chat1", output: "alice"},
+	{page: "outage", host: "chat1", output: "Without push"},
 	{page: "nodes", host: "chat1", output: "chat3"},
 	{page: "keys", host: "chat1", output: "SHA256:"},
 	{page: "retention", host: "chat1", output: "retention.age"},
@@ -79,11 +80,18 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 	for _, h := range newNamedHosts(t, "chat1", "chat2", "chat3", "laptop") {
 		hosts[h.name] = h
 	}
+	startNodesByManual(t, hosts)
+	return hosts
+}
+
+// startNodesByManual starts the nodes on chat1, chat2 and chat3, and returns the process of chat1.
+func startNodesByManual(t *testing.T, hosts map[string]*namedHost) *rig.Process {
+	t.Helper()
 	single := hosts["chat1"].start(shellLines(installSection(t, "One server"))[0], " is ready")
 	node := restartWithPeers(t, single, hosts["chat1"], " is starting") // A server without users is ready only with its peers.
 	startOtherNodes(t, hosts["chat1"], hosts["chat2"], hosts["chat3"])
 	node.Out.Await(t, " is ready")
-	return hosts
+	return node
 }
 
 // cutFirstExample returns the content of a page's first sh block, and the text after that block.

@@ -20,17 +20,23 @@ import (
 	"moniker/test/rig"
 )
 
-var useNtfy = flag.Bool("ntfy", false, "run the test with a real ntfy server, which takes two minutes")
+var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, which take two minutes")
+
+// readNtfySteps returns the manual's server.yml and its script that writes the file "token".
+func readNtfySteps(t *testing.T, dir string) (config, setup string) {
+	t.Helper()
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Push\n")
+	setup, _ = cutFirstExample(section)
+	_, config, _ = strings.Cut(section, "```yaml\n")
+	config, _, _ = strings.Cut(config, "```")
+	return strings.NewReplacer("/var/cache/ntfy", dir, "/var/lib/ntfy", dir, "192.0.2.", "127.0.0.").Replace(config), setup
+}
 
 // startNtfy starts an ntfy server as the manual says, and returns its URL and a token that may publish.
 func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
 	t.Helper()
 	addr, file := ports.FreeAddr(t), filepath.Join(d.base, "server.yml")
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Push\n")
-	setup, _ := cutFirstExample(section)
-	_, config, _ := strings.Cut(section, "```yaml\n")
-	config, _, _ = strings.Cut(config, "```")
-	config = strings.NewReplacer("/var/cache/ntfy", d.base, "/var/lib/ntfy", d.base, "192.0.2.", "127.0.0.").Replace(config)
+	config, setup := readNtfySteps(t, d.base)
 	if err := os.WriteFile(file, []byte("listen-http: "+addr+"\n"+config), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +45,7 @@ func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
 	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return postJSON(url, "") != 0 })
 	env := append(slices.Clone(d.env), "NTFY_CONFIG_FILE="+file, "NTFY_PASSWORD=unused")
 	words := strings.Fields(run(t, env, "", "sh", "-ec", "cd \"$0\"\n"+setup+"cat token", d.base).Want(t, exitOK, "tk_").Out)
-	if status := postJSON(url, `{"topic":"any"}`); status != http.StatusForbidden {
+	if status := postJSON(url, `{"topic":"moniker-any"}`); status != http.StatusForbidden {
 		t.Fatalf("a push without a token has the status %d", status)
 	}
 	return url, words[len(words)-1]

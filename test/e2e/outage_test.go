@@ -1,0 +1,187 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"moniker/test/rig"
+)
+
+const (
+	outageNtfy   = "http://ntfy:8080"
+	hostsFileTTL = 6 * time.Second // Go reads /etc/hosts again after 5 s
+)
+
+// outageDay plays docs/outage.md with 12 colleagues, who share one laptop. alice calls, bob runs moniker chat, dave has
+// replaced his key, and lena has never logged in.
+type outageDay struct {
+	*testing.T
+	hosts            map[string]*namedHost
+	page             string
+	plain, certified []string
+	phones           map[string]*rig.Output // the subscriptions, by user
+}
+
+func TestDayOfOutageWithNtfy(t *testing.T) {
+	if !*useNtfy {
+		t.Skip("only with -ntfy: it runs ntfy")
+	}
+	rig.RequireTools(t, "ntfy", "curl")
+	d := outageDay{
+		T: t, hosts: map[string]*namedHost{}, page: readRepoFile(t, "docs/outage.md"), phones: map[string]*rig.Output{},
+		plain: strings.Fields("alice bob carol dave erin kim"), certified: strings.Fields("frank gina hugo ines jon lena"),
+	}
+	for _, h := range newNamedHosts(t, "chat1", "chat2", "chat3", "laptop", "ntfy") {
+		d.hosts[h.name] = h
+	}
+	d.startNtfy()
+	leader := startNodesByManual(t, d.hosts)
+	d.setUpTeam()
+	d.runExample("# When all else is down", "").Want(t, exitOK, "renew", "12 members. Without push: 4. Locked out if single sign-on fails: 6.")
+	bob := d.openTerminal("moniker chat -p 2222", "bob", "chat1")
+
+	d.issueCertificates(expired)
+	d.stopDNS()
+	d.mustRun("chat1", "moniker admin node lead chat1")
+	stopNode(t, leader, syscall.SIGKILL)
+	bob.waitFor("reconnected to", waitTimeout)
+
+	d.installCard()
+	alice := d.openTerminal("ssh", "alice", "chat2")
+	alice.sendLine("@all the database is down")
+	alice.waitFor("1 of the team is not in #lobby.", waitTimeout)
+	assertMatches(t, strings.Join(strings.Fields(alice.screenText()), " "), `Called 10 members: 1 is connected, and 7 more have push\. Neither: erin, jon\.`)
+	bob.waitFor("@all the database is down", waitTimeout)
+	d.checkPhones()
+	d.letEverybodyIn()
+
+	d.runExample("## The timeline", "")
+	if timeline := d.mustRun("chat2", "cat timeline.jsonl").Out; strings.Count(timeline, "I am here") != 12 || !strings.Contains(timeline, `"call":true`) {
+		t.Errorf("the timeline is:\n%s", timeline)
+	}
+}
+
+func (d outageDay) mustRun(host, script string) rig.Result {
+	d.Helper()
+	d.hosts[host].writeFile("script", "test ! -d data || export MONIKER_DIR=data\n"+script)
+	return d.hosts[host].run("sh -e script", "").Want(d.T, exitOK)
+}
+
+// runExample runs the first example under a heading on a node. userAndKey replaces the example's colleague.
+func (d outageDay) runExample(heading, userAndKey string) rig.Result {
+	d.Helper()
+	_, section, _ := strings.Cut(d.page, heading)
+	script, _ := cutFirstExample(section)
+	return d.mustRun("chat2", strings.ReplaceAll(script, "frank FINGERPRINT", userAndKey))
+}
+
+func loginLine(client, user, node string) string {
+	return fmt.Sprintf("%s -o IdentitiesOnly=yes -i %s %[2]s@%s", client, user, node)
+}
+
+func (d outageDay) openTerminal(client, user, node string) *terminal {
+	laptop := d.hosts["laptop"]
+	term := newTerminal(d.T, user, laptop.demo.env, laptop.shellCommandLine(loginLine(client, user, node))...)
+	term.waitForPrompt("#lobby " + user + ">")
+	return term
+}
+
+func (d outageDay) startNtfy() {
+	h := d.hosts["ntfy"]
+	config, setup := readNtfySteps(d.T, h.home)
+	h.writeFile("server.yml", "listen-http: :8080\n"+config)
+	h.demo.launch(d.T, h.shellCommandLine("ntfy serve --config server.yml")...)
+	rig.Eventually(d.T, waitTimeout, "ntfy is ready", func() bool { return h.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
+	d.mustRun("ntfy", "export NTFY_CONFIG_FILE=server.yml NTFY_PASSWORD=unused\n"+setup)
+	h.demo.env = append(h.demo.env, "MONIKER_PUSH="+outageNtfy, "MONIKER_PUSH_TOKEN=@"+filepath.Join(h.home, "token"))
+}
+
+// setUpTeam plays the months before the outage. No push is sent, so no node has a connection to ntfy.
+func (d outageDay) setUpTeam() {
+	laptop := d.hosts["laptop"]
+	for _, name := range slices.Concat(d.plain, d.certified, []string{"ca"}) {
+		keygen(d.T, filepath.Join(laptop.home, name))
+	}
+	d.issueCertificates(validToday)
+	d.syncTeam()
+	for _, user := range []string{"alice", "erin", "jon"} {
+		laptop.run(loginLine("ssh -p 2222", user, "chat2"), "hello\n").Want(d.T, exitOK)
+	}
+	for _, user := range strings.Fields("bob carol dave kim frank gina hugo ines") {
+		answer := laptop.run(loginLine("ssh -p 2222", user, "chat2"), "/set push text\n").Want(d.T, exitOK)
+		d.phones[user] = &laptop.start("curl -sSN "+outageNtfy+"/"+findTopic(d.T, outageNtfy, answer.Out)+"/json", `"open"`).Out
+	}
+	d.mustRun("laptop", "rm dave dave.pub")
+	keygen(d.T, filepath.Join(laptop.home, "dave"))
+	d.syncTeam()
+}
+
+func (d outageDay) issueCertificates(validity string) {
+	for _, user := range d.certified {
+		d.mustRun("laptop", fmt.Sprintf("ssh-keygen -s ca -I %s -n %[1]s@example.org -V %s %[1]s.pub", user, validity))
+	}
+}
+
+func (d outageDay) syncTeam() {
+	var file strings.Builder
+	for _, user := range d.plain {
+		fmt.Fprint(&file, user, " ", d.mustRun("laptop", "cat "+user+".pub").Out)
+	}
+	for _, user := range d.certified {
+		fmt.Fprintf(&file, `%s cert-authority,principals="%[1]s@example.org" %s`, user, d.mustRun("laptop", "cat ca.pub").Out)
+	}
+	d.hosts["chat2"].writeFile("team", file.String())
+	d.mustRun("chat2", "moniker admin team sync team")
+}
+
+func (d outageDay) stopDNS() {
+	for _, h := range d.hosts {
+		h.writeFile("hosts", "127.0.0.1 localhost\n")
+	}
+	d.hosts["laptop"].run(loginLine("ssh -p 2222", "alice", "chat2"), "").Want(d.T, 255, "Could not resolve")
+	assertNever(d.T, hostsFileTTL, "a push arrives before the call", func() bool { return d.phones["dave"].Has(`"message"`) })
+}
+
+// installCard makes the laptop trust only the card's addresses and fingerprint.
+func (d outageDay) installCard() {
+	_, card, _ := strings.Cut(d.page, "```ssh_config\n")
+	card, _, _ = strings.Cut(card, "```")
+	laptop := d.hosts["laptop"]
+	for _, n := range []string{"1", "2", "3"} {
+		card = strings.ReplaceAll(card, "192.0.2."+n, d.hosts["chat"+n].machine.ip)
+	}
+	laptop.writeFile(".ssh/config", card)
+	term := newTerminal(d.T, "alice", laptop.demo.env, laptop.shellCommandLine(loginLine("ssh", "alice", "chat3")+" who")...)
+	term.waitFor("[fingerprint])?", waitTimeout)
+	term.sendLine(mustFindInOutput(d.T, d.mustRun("chat2", "moniker admin hostkey show").Out, `SHA256:\S{43}`))
+	if exit := term.waitForExit(); exit != exitOK {
+		d.Fatalf("the first login with the card has the status %d:\n%s", exit, term.transcript())
+	}
+}
+
+func (d outageDay) checkPhones() {
+	for user, phone := range d.phones {
+		phone.Await(d.T, `"priority":5`)
+		if hasText := phone.Has("#lobby alice: @all the database is down"); hasText == (user == "dave") {
+			d.Errorf("%s got:\n%s", user, phone)
+		}
+	}
+}
+
+func (d outageDay) letEverybodyIn() {
+	laptop := d.hosts["laptop"]
+	for _, user := range d.certified {
+		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, "expired")
+		d.runExample("## Let in a colleague", user+" "+mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`))
+		laptop.run(loginLine("ssh", user, "chat2")+" who", "").Want(d.T, exitOK)
+	}
+	d.mustRun("chat2", "moniker admin team sync team") // as a cron job would
+	for _, user := range slices.Concat(d.plain, d.certified) {
+		laptop.run(loginLine("ssh", user, "chat2"), "I am here\n").Want(d.T, exitOK, user+"  I am here")
+	}
+}
