@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -41,6 +42,9 @@ const moreLine = "More messages wait for you."
 var renewalLine = regexp.MustCompile(`\nPushes show no details, because a key of yours was removed\. For a new address: /set push (on|text)$`)
 
 func (r request) isDelivered() bool { return r.outcome == accepts || r.outcome == losesAnswer }
+
+// counts reports whether r uses up its user's request of that minute. A call does so only if it may have arrived.
+func (r request) counts() bool { return !r.isCall || r.isDelivered() || r.outcome == hangs }
 
 func (r request) String() string {
 	return fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
@@ -95,7 +99,7 @@ func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
 	switch l.server.receive(r) {
 	case accepts:
 	case refuses:
-		return nil, syscall.ECONNREFUSED
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	case losesAnswer:
 		return nil, syscall.ECONNRESET
 	case hangs:

@@ -84,7 +84,7 @@ func (o *oracle) checkRate(r request, earlier []request) {
 		o.Errorf("too fast after a 429: %v", r)
 	}
 	u := o.owners[r.topic]
-	own := filter(earlier, func(e request) bool { return o.owners[e.topic] == u && e.isCall == r.isCall })
+	own := filter(earlier, func(e request) bool { return o.owners[e.topic] == u && e.isCall == r.isCall && e.counts() })
 	if len(own) > 0 && r.at.Sub(own[len(own)-1].at) < minInterval {
 		o.Errorf("twice in a minute: %v", r)
 	}
@@ -207,7 +207,7 @@ func (o *oracle) mayWait(m *mention, t time.Time) bool {
 		if r.outcome == limits {
 			lastLimited = r
 		}
-		if o.owners[r.topic] != m.to || r.isCall != m.isCall || r.outcome == accepts && o.isDue(m, r.at) && !o.covers(r, m) {
+		if o.owners[r.topic] != m.to || r.isCall != m.isCall || !r.counts() || r.outcome == accepts && o.isDue(m, r.at) && !o.covers(r, m) {
 			continue // a push that leaves out a due message is no excuse for it
 		}
 		lastOwn = r

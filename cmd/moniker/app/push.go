@@ -11,6 +11,7 @@ import (
 
 const (
 	pushDialTimeout     = 10 * time.Second
+	pushPingTimeout     = 4 * time.Second
 	pushResolveInterval = time.Minute
 )
 
@@ -23,6 +24,8 @@ type pushTransport struct {
 func newPushTransport(r dnscache.Resolver) pushTransport {
 	t := pushTransport{http.DefaultTransport.(*http.Transport).Clone(), dnscache.New(r)}
 	t.MaxIdleConnsPerHost = t.MaxIdleConns // a call has many requests in flight, all to one server
+	// A request that times out does not close an HTTP/2 connection, so without pings every retry would use the dead one.
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pushPingTimeout, PingTimeout: pushPingTimeout}
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		return t.addresses.Dial(ctx, &net.Dialer{Timeout: pushDialTimeout}, network, address)
 	}

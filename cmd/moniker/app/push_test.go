@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -54,4 +56,21 @@ func TestOnlyProxyOfPushServerIsResolved(t *testing.T) {
 	if dns.HasResolved("ntfy.invalid") || !dns.HasResolved("proxy.invalid") {
 		t.Error("the wrong name was resolved")
 	}
+}
+
+func TestSilentHTTP2ConnectionIsClosedBeforePushTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		defer time.AfterFunc(10*time.Second, func() {
+			t.Error("the connection is still open")
+			server.Close()
+		}).Stop()
+		transport := newPushTransport(nil)
+		transport.Proxy = nil
+		transport.Protocols = new(http.Protocols)
+		transport.Protocols.SetUnencryptedHTTP2(true)
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return client, nil }
+		go (&http.Client{Transport: transport}).Get("http://ntfy.invalid")
+		io.Copy(io.Discard, server)
+	})
 }

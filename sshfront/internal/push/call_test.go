@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/session"
 )
 
 const atOnce = time.Millisecond
@@ -141,5 +142,47 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 		f.AssertEqual("without history", call(), "Called 5 members: 1 is connected, and 0 more have push. Neither: alice, dave, ignoring, quiet.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)
 		f.expectWithin(time.Minute)
+	})
+}
+
+func TestCallIsRetriedSoonOnlyIfNtfyHasTurnedItAway(t *testing.T) {
+	for status, want := range map[int]int{429: 1, 502: 1, 503: 1, 200: 0, 403: 0, 504: 0} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.answerWith(refuseWith(status))
+				f.callUsers(1)
+				f.AssertEqual("attempts", len(f.requestsWithin(4*time.Second)), 1)
+				f.answerWith(nil)
+				f.AssertEqual("early retries", len(f.requestsWithin(3*time.Second)), want)
+				f.AssertEqual("late retries", len(f.requestsWithin(time.Minute)), 1-want)
+			})
+		})
+	}
+}
+
+func TestLaterAnswerDoesNotShortenRetryAfter(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(func(w http.ResponseWriter, r request) {
+			<-time.After(time.Second)
+			if r.fields["topic"] == "topic-of-user0" {
+				w.Header().Set("Retry-After", "30")
+			} else {
+				<-time.After(time.Second)
+			}
+			w.WriteHeader(http.StatusServiceUnavailable)
+		})
+		f.callUsers(2)
+		f.AssertEqual("requests", len(f.requestsWithin(30*time.Second)), 2)
+	})
+}
+
+func TestLeaderStopsCallingWhenItLosesMajority(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(func(http.ResponseWriter, request) {
+			<-time.After(atOnce)
+			f.setHealth("", session.Waiting)
+		})
+		f.callUsers(20)
+		f.AssertEqual("requests", len(f.requestsWithin(time.Minute)), 16)
 	})
 }

@@ -51,6 +51,7 @@ type mailbox struct {
 	pushed  map[id.Event]time.Time // when recent messages were pushed, so that an edit repeats no push
 
 	attempted time.Time           // the last attempt to push
+	mayRetry  bool                // the next attempt waits only for the limiter
 	succeeded time.Time           // the last attempt that the server accepted
 	interval  time.Duration       // the time from the last push to the next, if the user reads nothing
 	positions map[string]id.Event // the user's read positions at the last push
@@ -98,7 +99,7 @@ func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 
 // isDue reports whether a message is due and the user may get another push.
 func (b *mailbox) isDue(st *fsm.State, now time.Time) bool {
-	if now.Sub(b.attempted) < minInterval {
+	if now.Sub(b.attempted) < minInterval && !b.mayRetry {
 		return false
 	}
 	for _, all := range b.waiting {

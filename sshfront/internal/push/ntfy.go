@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -56,8 +58,9 @@ func newNtfyClient(c Config) *ntfyClient {
 // answer is the result of a request. It has no text of the server, which might quote the topic.
 type answer struct {
 	accepted   bool
-	status     int // zero if the server did not answer
-	code       int // ntfy's own code, such as 42908 for the daily limit
+	turnedAway bool // ntfy is down or busy, and has not published the message
+	status     int  // zero if the server did not answer
+	code       int  // ntfy's own code, such as 42908 for the daily limit
 	retryAfter time.Duration
 }
 
@@ -77,16 +80,16 @@ func (a answer) explain() *lang.Phrase {
 }
 
 // publish makes one request, and records its result in the limiter, the counters and the log.
-func (c *ntfyClient) publish(ctx context.Context, n notification) error {
+func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 	began := time.Now()
 	a, err := c.post(ctx, n)
 	if errors.Is(err, context.Canceled) {
-		return err
+		return a
 	}
 	c.limiter.record(a, began, time.Now())
 	if a.accepted {
 		c.sent.Add(1)
-		return nil
+		return a
 	}
 	c.failed.Add(1)
 	detail := []any{"code", a.code}
@@ -94,7 +97,7 @@ func (c *ntfyClient) publish(ctx context.Context, n notification) error {
 		detail = []any{"error", err}
 	}
 	c.warnings.Do(func() { c.logger.Warn("cannot push: "+a.explain().Error(), detail...) })
-	return a.explain()
+	return a
 }
 
 func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
@@ -120,10 +123,15 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return answer{}, err
+		return answer{turnedAway: isDialError(err)}, err
 	}
 	defer response.Body.Close()
 	return readAnswer(response), nil
+}
+
+func isDialError(err error) bool {
+	var op *net.OpError
+	return errors.As(err, new(*net.DNSError)) || (errors.As(err, &op) && op.Op == "dial")
 }
 
 // readAnswer interprets a response. Only the ID of a message shows that ntfy has accepted it, because a proxy or a
@@ -138,6 +146,7 @@ func readAnswer(response *http.Response) answer {
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
 	return answer{
 		accepted:   response.StatusCode == http.StatusOK && body.ID != "",
+		turnedAway: slices.Contains([]int{http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable}, response.StatusCode),
 		status:     response.StatusCode,
 		code:       body.Code,
 		retryAfter: time.Duration(seconds) * time.Second,

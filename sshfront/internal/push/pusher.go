@@ -123,23 +123,23 @@ func (p *Pusher) poll(found *scanner, pending *schedule) *scanner {
 func (p *Pusher) send(ctx context.Context, a attempt) attempt {
 	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: a.box.who}
 	rows, missing := reader.Get(a.due...)
-	covered := a.due
+	a.covered = a.due
 	if missing.Unavailable != nil {
 		p.archiveWarnings.Do(func() {
 			p.config.Logger.Warn("cannot push older messages: the archive is unavailable", "error", missing.Unavailable)
 		})
-		covered = nil
+		a.covered = nil
 		for _, row := range rows {
-			covered = append(covered, chathistory.Ref{Place: row.Place, ID: row.ID})
+			a.covered = append(a.covered, chathistory.Ref{Place: row.Place, ID: row.ID})
 		}
 	}
-	partial := len(covered) < len(a.due)
+	partial := len(a.covered) < len(a.due)
 	n, needed := compose(p.config.View, a.box.who, rows, partial)
 	if needed || partial {
 		a.at = time.Now()
 	}
-	if needed && p.server.publish(ctx, n) == nil {
-		a.pushed = covered
+	if needed {
+		a.answer = p.server.publish(ctx, n)
 	}
 	return a
 }
@@ -156,7 +156,11 @@ func (p *Pusher) Test(ctx context.Context, who id.Identity, l lang.Lang) error {
 	if wait := p.admitTest(who, time.Now()); wait > 0 {
 		return lang.New("you can send one test a minute. Try again in %s", lang.Span(render.Left(wait)))
 	}
-	return p.server.publish(ctx, notification{topic: topic, text: l.Text("Push works. Mentions and direct messages that stay unread arrive here.")})
+	a := p.server.publish(ctx, notification{topic: topic, text: l.Text("Push works. Mentions and direct messages that stay unread arrive here.")})
+	if !a.accepted {
+		return a.explain()
+	}
+	return nil
 }
 
 // admitTest records a test, or returns how long the user must wait. All users share the server's rate limit.

@@ -13,8 +13,9 @@ type attempt struct {
 	box *mailbox
 	due []chathistory.Ref
 
-	at     time.Time         // zero if no message needed a push any more
-	pushed []chathistory.Ref // nil unless the server has accepted the push
+	at      time.Time         // zero if no message needed a push any more
+	covered []chathistory.Ref // the due messages, except those in an unavailable archive
+	answer  answer
 }
 
 // schedule decides which mailbox is served next. Only the pusher's loop uses it.
@@ -81,8 +82,9 @@ func (s *schedule) finish(a attempt) {
 		return
 	}
 	a.box.attempted = a.at
-	if a.pushed != nil {
-		a.box.recordPush(a.pushed)
+	a.box.mayRetry = a.box.forCalls && a.answer.turnedAway
+	if a.answer.accepted {
+		a.box.recordPush(a.covered)
 		s.view(a.box.startInterval)
 	}
 }
