@@ -51,7 +51,9 @@ func TestCallWordDoesNotCallByChance(t *testing.T) {
 			{"@all", true, true}, {"@ALL: look\nnow", true, true}, {"＠ａｌｌ look", true, true}, {"@所有人数据库坏了", true, true},
 			{"@everyone", true, true}, {"@channel", true, true}, {"@room, @all", true, true},
 			{"look, @all!", true, false}, {"@here @all", true, false}, {"x\n@room = 1", true, false}, {"(@all)", true, false},
-			{"@allan @all", true, false},
+			{"@allan @all", true, false}, {"  @room = 1", true, false}, {"> db is down\n@all", true, false}, {"db2@所有人", true, false},
+			{"@room,@all", true, true}, {"@all@bob look", true, true}, {"@all/pkg", false, false}, {"ssh root@all", false, false},
+			{"ACL SETUSER x +@all", false, false}, {`\@all`, false, false}, {"> @all db is down\nfixed", false, false},
 			{"`@all`", false, false}, {"```\n@all\n```", false, false}, {"all", false, false}, {"@allan", false, false},
 			{"me@all.org", false, false}, {"https://example.org/@all", false, false}, {"@here", false, false},
 		} {
@@ -89,5 +91,20 @@ func TestCallerIsToldAtMost20Names(t *testing.T) {
 		f.ApplyAsUser("alice", fsm.SetPush{Value: "on", Topic: "unused"}) // the server has no --push
 		_, _, note := fronttest.StartServer(f.T, f.Cluster.N1, nil).Exec("bob", "send ops @all")
 		checkOutput(t, note, "Called 23 members", "Neither: alice, usera,", "users and 2 more.")
+	})
+}
+
+func TestVerbatimTextCallsOnlyFromPerson(t *testing.T) {
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+		const request = `{"do":"say","room":"#ops","text":"@all look\nnow","verbatim":true}` + "\n"
+		bot := f.Open(fronttest.InterfaceByName("bot"), f.MustDial(), "ops")
+		bot.Input(request)
+		f.WaitIdle()
+		bot.AssertShown("verbatim text calls nobody")
+		bot.AssertNotShown(`"here":true`)
+		f.Open(fronttest.InterfaceByName("bot for a person"), f.MustDial(), "ops").Input(request)
+		f.WaitIdle()
+		bot.AssertShown(`"here":true,"call":true`)
 	})
 }

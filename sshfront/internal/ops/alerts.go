@@ -1,8 +1,10 @@
 package ops
 
 import (
+	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
@@ -24,20 +26,21 @@ const (
 // callWords are the words with which other chat systems address a whole room. With an @, each asks for a call.
 var callWords = []string{"all", "everyone", "channel", "room", "所有人"}
 
+// incidentalSign matches text in which an @ addresses nobody: root@all, Redis's +@all, \@all, @all/package and quotations.
+var incidentalSign = regexp.MustCompile(`[[:alnum:]+\\-]@[[:alpha:]]|@\w+/\w|(?m:^>.*)`)
+
 // alert says how a message addresses its whole room.
 type alert struct {
 	form fsm.Form // fsm.Here, with fsm.Call for a call; may be zero
 	word string   // the text's call word without the @, even if it has no effect; may be empty
 }
 
-// findAlert decides whether a message asks for a call or an @here. Logs and source code can contain a call word by
-// chance, so verbatim text calls only if it begins with the word.
+// findAlert decides whether a message asks for a call or an @here.
 func (a Actor) findAlert(m Message) alert {
 	verbatim := m.Form&fsm.Verbatim != 0
 	word := a.findSignedWord(m.Text, verbatim, callWords...)
-	wordCalls := word != "" && !m.IsRelayed && (!verbatim || a.beginsWithCallWord(m.Text))
 	switch {
-	case m.Call, wordCalls:
+	case m.Call, word != "" && !m.IsRelayed && a.isCallIntended(m.Text, verbatim):
 		return alert{fsm.Here | fsm.Call, word}
 	case a.findSignedWord(m.Text, verbatim, hereWord) != "":
 		return alert{fsm.Here, word}
@@ -60,11 +63,16 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	return ""
 }
 
-// beginsWithCallWord reports whether a text that is not blank begins with a call word.
-func (a Actor) beginsWithCallWord(text string) bool {
-	first := strings.Fields(text)[0]
-	word := a.findSignedWord(first, true, callWords...)
-	return word != "" && strings.HasPrefix(render.Fold(first), "@"+word)
+// isCallIntended reports whether a text uses a call word to address the room. Logs and source code can contain one by
+// chance, so verbatim text must begin with it.
+func (a Actor) isCallIntended(text string, verbatim bool) bool {
+	withoutSigns := strings.NewReplacer("@", "#", "＠", "#")
+	text = incidentalSign.ReplaceAllStringFunc(text, withoutSigns.Replace)
+	if verbatim {
+		_, size := utf8.DecodeRuneInString(text)
+		text = text[:size] + withoutSigns.Replace(text[size:])
+	}
+	return a.findSignedWord(text, verbatim, callWords...) != ""
 }
 
 // AddressesRoom reports whether a text has @here, @all or a similar word, even if the word has no effect.
@@ -72,20 +80,17 @@ func (a Actor) AddressesRoom(text string, form fsm.Form) bool {
 	return a.findAlert(Message{Text: text, Form: form}) != alert{}
 }
 
-// alertNoteFunc returns a Change.Note function that tells the author of a text what has become of its alert.
-func (a Actor) alertNoteFunc(asked alert, text string) func() string {
-	switch {
-	case asked == alert{}:
-		return func() string { return "" }
-	case asked.word != "" && asked.form&fsm.Call == 0:
-		return a.fixedNoteFunc("@%s calls nobody inside pasted, piped or relayed text. To call, begin your own message with it.", asked.word)
+// alertNoteFunc returns a Change.Note function that tells the author of a message what has become of its alert.
+func (a Actor) alertNoteFunc(asked alert, sent Message) func() string {
+	if asked.form == 0 {
+		return func() string { return a.explainIdleWord(asked.word, sent) }
 	}
 	before := a.roomRow()
 	return func() string {
-		m := a.findPosted(text, before)
+		m := a.findPosted(sent.Text, before)
 		switch {
 		case asked.form&fsm.Call == 0:
-			return a.hereWarning(m)
+			return strings.TrimSpace(a.hereWarning(m) + "\n" + a.explainIdleWord(asked.word, sent))
 		case m.Call:
 			return a.describeReach()
 		case m.Here:
@@ -93,6 +98,17 @@ func (a Actor) alertNoteFunc(asked alert, text string) func() string {
 		}
 		return a.explainRefusedCall()
 	}
+}
+
+// explainIdleWord says that a call word has not asked for a call. It returns "" if word is empty.
+func (a Actor) explainIdleWord(word string, m Message) string {
+	switch {
+	case word == "":
+		return ""
+	case m.IsRelayed:
+		return a.Lang.Text("@%s in a bot's verbatim text calls nobody.", word)
+	}
+	return a.Lang.Text("This @%s calls nobody. To call, make it the first word of a message.", word)
 }
 
 func (a Actor) roomRow() (r room.Room) {
@@ -131,11 +147,14 @@ func (a Actor) explainRefusedCall() string {
 
 // hereWarning says why the @here in a message that was just posted has alerted no member, or else returns "".
 func (a Actor) hereWarning(m history.Message) string {
+	if m.ID.IsZero() {
+		return ""
+	}
 	var may fsm.Answer
 	alerted := true
 	a.View(func(st *fsm.State) {
 		may = st.MayAlert(a.Place, a.Who)
-		if m.Here && !m.ID.IsZero() && st.Rooms().Size(a.Place) <= maxHereCheckRoomSize {
+		if m.Here && st.Rooms().Size(a.Place) <= maxHereCheckRoomSize {
 			alerted = slices.ContainsFunc(st.Rooms().Crowd(a.Place), func(who id.Identity) bool { return who != a.Who && st.ConnectedSince(who, m.ID) })
 		}
 	})

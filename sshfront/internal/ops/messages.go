@@ -73,7 +73,7 @@ func (a Actor) LookUpPartner() (to lease.Status, named bool) {
 func (a Actor) postToRoom(m Message) Change {
 	alert := a.findAlert(m)
 	m.Form |= alert.form
-	alertNote := a.alertNoteFunc(alert, m.Text)
+	alertNote := a.alertNoteFunc(alert, m)
 	post := a.buildPost(m)
 	post.Room = a.Place
 	return Change{Command: post.By, Note: func() string {

@@ -38,7 +38,8 @@ func main() {
 	remote.onMessage = func(who, text string, emote bool) {
 		text = fromIRC(text)
 		if text != "" {
-			c.Send(client.Request{Do: "say", Room: *room, Text: prefixAuthor(who, text, emote)}, logError)
+			// The text is verbatim, so that an @all from IRC rings no phones.
+			c.Send(client.Request{Do: "say", Room: *room, Text: prefixAuthor(who, text, emote), Verbatim: true}, logError)
 		}
 	}
 	go func() { logError(client.Event{}, c.Run(ctx)) }()
