@@ -177,7 +177,9 @@ func (d outageDay) letEverybodyIn() {
 	laptop := d.hosts["laptop"]
 	for _, user := range d.certified {
 		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, "expired")
-		d.runExample("## Let in a colleague", user+" "+mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`))
+		line := user + " " + mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`)
+		d.mustRun("chat2", "echo "+line+" >> team")
+		d.runExample("## Let in a colleague", line)
 		laptop.run(loginLine("ssh", user, "chat2")+" who", "").Want(d.T, exitOK)
 	}
 	d.mustRun("chat2", "moniker admin team sync team") // as a cron job would
