@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	pushDialTimeout     = 10 * time.Second
+	pushDialTimeout     = 5 * time.Second // less than a request's timeout, so that the pusher knows that nothing was sent
 	pushPingTimeout     = 4 * time.Second
 	pushResolveInterval = time.Minute
 )

@@ -52,6 +52,8 @@ func TestCallWordDoesNotCallByChance(t *testing.T) {
 			{"@everyone", true, true}, {"@channel", true, true}, {"@room, @all", true, true},
 			{"look, @all!", true, false}, {"@here @all", true, false}, {"x\n@room = 1", true, false}, {"(@all)", true, false},
 			{"@allan @all", true, false}, {"  @room = 1", true, false}, {"> db is down\n@all", true, false}, {"db2@所有人", true, false},
+			{"\n@all look", true, true}, {" @all look", true, true}, {"\u3000@所有人 挂了", true, true}, {" > @all look", false, false},
+			{">90% fail @all", true, false}, {"全是502@all 快来", true, false}, {"@bob@all look", true, false}, {"db down--@all", true, false},
 			{"@room,@all", true, true}, {"@all@bob look", true, true}, {"@all/pkg", false, false}, {"ssh root@all", false, false},
 			{"ACL SETUSER x +@all", false, false}, {`\@all`, false, false}, {"> @all db is down\nfixed", false, false},
 			{"`@all`", false, false}, {"```\n@all\n```", false, false}, {"all", false, false}, {"@allan", false, false},

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
@@ -27,7 +26,10 @@ const (
 var callWords = []string{"all", "everyone", "channel", "room", "所有人"}
 
 // incidentalSign matches text in which an @ addresses nobody: root@all, Redis's +@all, \@all, @all/package and quotations.
-var incidentalSign = regexp.MustCompile(`[[:alnum:]+\\-]@[[:alpha:]]|@\w+/\w|(?m:^>.*)`)
+var incidentalSign = regexp.MustCompile(`(?:^|[\s"'=(])(?:[\w.-]*\w|[+\\-])@[[:alpha:]]|@\w+/\w|(?m:^ *> .*)`)
+
+// leadingSign matches an @ at the beginning of a text. A tab or two spaces before it are the indentation of code.
+var leadingSign = regexp.MustCompile(`^(?:\s*\n)?\p{Zs}?[@＠]`)
 
 // alert says how a message addresses its whole room.
 type alert struct {
@@ -69,7 +71,7 @@ func (a Actor) isCallIntended(text string, verbatim bool) bool {
 	withoutSigns := strings.NewReplacer("@", "#", "＠", "#")
 	text = incidentalSign.ReplaceAllStringFunc(text, withoutSigns.Replace)
 	if verbatim {
-		_, size := utf8.DecodeRuneInString(text)
+		size := len(leadingSign.FindString(text))
 		text = text[:size] + withoutSigns.Replace(text[size:])
 	}
 	return a.findSignedWord(text, verbatim, callWords...) != ""
@@ -108,7 +110,7 @@ func (a Actor) explainIdleWord(word string, m Message) string {
 	case m.IsRelayed:
 		return a.Lang.Text("@%s in a bot's verbatim text calls nobody.", word)
 	}
-	return a.Lang.Text("This @%s calls nobody. To call, make it the first word of a message.", word)
+	return a.Lang.Text("This @%s calls nobody. To call, put it at the very start of a message.", word)
 }
 
 func (a Actor) roomRow() (r room.Room) {

@@ -131,7 +131,7 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 
 func isDialError(err error) bool {
 	var op *net.OpError
-	return errors.As(err, new(*net.DNSError)) || (errors.As(err, &op) && op.Op == "dial")
+	return errors.As(err, new(*net.DNSError)) || (errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect"))
 }
 
 // readAnswer interprets a response. Only the ID of a message shows that ntfy has accepted it, because a proxy or a
