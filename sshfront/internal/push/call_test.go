@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -146,7 +147,7 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 }
 
 func TestCallIsRetriedSoonOnlyIfNtfyHasTurnedItAway(t *testing.T) {
-	for status, want := range map[int]int{429: 1, 502: 1, 503: 1, 200: 0, 403: 0, 504: 0} {
+	for status, want := range map[int]int{429: 1, 502: 1, 503: 1, 200: 0, 504: 0} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
 				f.answerWith(refuseWith(status))
@@ -184,5 +185,23 @@ func TestLeaderStopsCallingWhenItLosesMajority(t *testing.T) {
 		})
 		f.callUsers(20)
 		f.AssertEqual("requests", len(f.requestsWithin(time.Minute)), 16)
+	})
+}
+
+func TestCallThatIsDeniedIsRepeatedAFewTimes(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		var requests atomic.Int64
+		f.answerWith(func(w http.ResponseWriter, _ request) {
+			if requests.Add(1) <= 8 {
+				w.WriteHeader(http.StatusForbidden)
+			}
+		})
+		f.callUsers(1)
+		f.AssertEqual("at once", len(f.requestsWithin(atOnce)), 6)
+		f.expectWithin(59 * time.Second)
+		f.AssertEqual("after a minute", len(f.requestsWithin(time.Minute)), 3)
+		if c := f.server.Srv.Counts(); c.PushesSent != 1 || c.PushesFailed != 1 {
+			f.Errorf("%+v", c)
+		}
 	})
 }

@@ -22,6 +22,7 @@ import (
 const (
 	requestTimeout = 10 * time.Second
 	maxAnswerBytes = 64 << 10
+	maxDenials     = 6 // the tries of a call that gets 403
 
 	title        = "moniker" // without a title, ntfy's apps show the topic
 	callPriority = 5         // ntfy's highest, which a phone can let through Do Not Disturb
@@ -79,10 +80,10 @@ func (a answer) explain() *lang.Phrase {
 	return lang.New("the ntfy server has answered with HTTP %d", a.status)
 }
 
-// publish makes one request, and records its result in the limiter, the counters and the log.
+// publish sends one notification, and records its result in the limiter, the counters and the log.
 func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 	began := time.Now()
-	a, err := c.post(ctx, n)
+	a, err := c.postDespiteDenials(ctx, n)
 	if errors.Is(err, context.Canceled) {
 		return a
 	}
@@ -98,6 +99,18 @@ func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 	}
 	c.warnings.Do(func() { c.logger.Warn("cannot push: "+a.explain().Error(), detail...) })
 	return a
+}
+
+// postDespiteDenials repeats a call that gets 403 while other requests may be in flight. ntfy 2.21 keeps the logged-in
+// user in a record that all requests from one address share, so it takes some concurrent requests for anonymous.
+func (c *ntfyClient) postDespiteDenials(ctx context.Context, n notification) (a answer, err error) {
+	for range maxDenials {
+		a, err = c.post(ctx, n)
+		if a.status != http.StatusForbidden || !n.isCall || c.limiter.capacity(time.Now()) < maxInFlight {
+			break
+		}
+	}
+	return a, err
 }
 
 func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
