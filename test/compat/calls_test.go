@@ -414,6 +414,7 @@ func (c *callRecorder) recordTeamSyncCalls() {
 	c.callLocalAdmin("team sync", "$id --dry-run -o json").Want(c.t, 0)
 	c.callLocalAdmin("team sync", "$id --yes -o json").Want(c.t, 0)
 	c.callLocalAdmin("team sync", "$id").Want(c.t, 0)
+	c.callSSHAdmin("team list", "")
 	c.callSSHAdmin("nick show", "yara")
 	c.callSSHAdmin("nick list", "")
 	c.callSSHAdmin("nick release", "yara")
