@@ -39,7 +39,7 @@ func (c *call) teamListCommand() *cobra.Command {
 	cmd := queryCommand("list", "show who can be reached, and who can log in, during an outage", c.runTeamList)
 	cmd.Long = `List the team, with each member's last login, push and ways to log in.
 
-PUSH is what the user has chosen with /set push. Only a drill shows whether a
+PUSH shows the user's value of /set push. Only a drill shows whether a
 phone rings. "renew" means that a key was removed, so pushes show no details
 until the user takes a new address. Bots do not count as without push.
 

@@ -87,7 +87,7 @@ func (a Actor) alertNoteFunc(asked alert, sent Message) func() string {
 	if asked.form == 0 {
 		return func() string { return a.explainIdleWord(asked.word, sent) }
 	}
-	before := a.roomRow()
+	before := a.RoomProperties()
 	return func() string {
 		m := a.findPosted(sent.Text, before)
 		switch {
@@ -113,11 +113,6 @@ func (a Actor) explainIdleWord(word string, m Message) string {
 	return a.Lang.Text("This @%s calls nobody. To call, put it at the very start of a message.", word)
 }
 
-func (a Actor) roomRow() (r room.Room) {
-	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(a.Place) })
-	return r
-}
-
 // findPosted returns the message that the actor has just posted. If the room has not kept it, the result has only Here
 // and Call, which follow from how the room has changed since before the post.
 func (a Actor) findPosted(text string, before room.Room) history.Message {
@@ -126,7 +121,7 @@ func (a Actor) findPosted(text string, before room.Room) history.Message {
 	if err == nil {
 		return m
 	}
-	after := a.roomRow()
+	after := a.RoomProperties()
 	return history.Message{Here: after.Alerted != before.Alerted, Call: after.Called != before.Called}
 }
 

@@ -50,7 +50,7 @@ func (a Actor) describeReach() string {
 }
 
 func (a Actor) measureReach() (r reach) {
-	row := a.roomRow()
+	row := a.RoomProperties()
 	roomPushes := a.PushURL != "" && row.Keeps != room.KeepsNothing
 	var members, outsiders []id.Identity
 	a.View(func(st *fsm.State) {

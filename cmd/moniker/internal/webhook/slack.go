@@ -40,7 +40,7 @@ var (
 	emojiWord = regexp.MustCompile(`^[*_~"'(\[>]*(?::\d*[a-z+-][\w+-]*:)+[*_~"')\].,;!?]*$`)
 )
 
-// content is what a post puts into a room.
+// content holds the rendered text of a post.
 type content struct {
 	text  string
 	calls bool // the post calls every member
