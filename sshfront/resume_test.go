@@ -259,7 +259,9 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	w.ResumeCommits()
 	alice.WaitForText("you were moved to #lobby")
 	alice.Type("\r/quit\r")
-	alice.WaitForText("Not sent: in flight\r\nNot sent: queued\r\nNot sent: a draft")
+	for _, text := range []string{"in flight", "queued", "a draft"} {
+		alice.WaitForText("Not sent: " + text + "\r\n")
+	}
 	alice.WaitForText("Bye.")
 	if all := w.PostedTexts("#lobby"); len(all) != 0 {
 		t.Errorf("said in the lobby: %q", all)

@@ -262,6 +262,13 @@ func Text(dst []byte, st Style, text string) []byte {
 	return st.endRow(w.dst)
 }
 
+// Warning appends wrapped text in bold and in colour. It starts in the first column.
+func Warning(dst []byte, st Style, text string) []byte {
+	w := lineWrapper{st: st, dst: st.appendAccent(dst, warningAccent)}
+	w.writeSystemLines(ExpandTabs(safe.Text(text)))
+	return st.endRow(st.resetSGR(w.dst))
+}
+
 // Raw appends text as it was typed. The text starts in the first column, retains its tabs, and is left for the
 // terminal to wrap. It can therefore imitate any other line, so the caller must show where it begins and ends.
 func Raw(dst []byte, st Style, text string) []byte {

@@ -117,6 +117,33 @@ func (st Style) appendColor(dst []byte, i int) []byte {
 	return st.appendColor256(dst, st.background().colors256()[i%Colors])
 }
 
+// accent is a look with a fixed meaning. Its attribute tells it from a nickname of the same colour, and remains on a
+// terminal without colours.
+type accent struct {
+	attribute int // an SGR parameter
+	color     int // an index into Ground.colors256
+	color16   int // an SGR parameter
+}
+
+var (
+	privateAccent = accent{attribute: 7, color: 7, color16: 35}  // inverse magenta
+	warningAccent = accent{attribute: 1, color: 10, color16: 31} // bold orange or red
+)
+
+func (st Style) appendAccent(dst []byte, a accent) []byte {
+	dst = st.appendSGR(dst, a.attribute)
+	if st.Few && st.Theme != Mono {
+		return st.appendSGR(dst, a.color16)
+	}
+	return st.appendColor(dst, a.color)
+}
+
+// Private returns a prompt with the look of a direct message or a private room.
+func (st Style) Private(prompt string) string {
+	text := strings.TrimRight(prompt, " ")
+	return string(st.resetSGR(append(st.appendAccent(nil, privateAccent), text...))) + prompt[len(text):]
+}
+
 // colors256 returns the nickname colours as indexes into the 256-colour palette. Each entry has a similar hue on
 // every background. The contrast is at least 4.5:1 on a known background, and otherwise at least 3:1 on both black
 // and white.

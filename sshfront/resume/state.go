@@ -95,6 +95,7 @@ type Typed struct {
 
 	Returned bool `json:"returned,omitempty"` // the line in the prompt has returned there, and no key has opened it
 	Held     bool `json:"held,omitempty"`     // that line is held, so typing begins a new line
+	Astray   bool `json:"astray,omitempty"`   // that line is held for its audience
 }
 
 // Ahead determines which typed-ahead lines are returned to the user instead of being sent, because they may be
@@ -134,7 +135,8 @@ type Origin struct {
 	Sum         uint32   `json:"sum"` // CRC-32 of the text
 	Shown       id.Event `json:"shown,omitzero"`
 	PrivateRoom id.Event `json:"private_room,omitzero"`
-	Held        bool     `json:"held,omitempty"` // the text is a held line, not a draft that typing continues
+	Held        bool     `json:"held,omitempty"`   // the text is a held line, not a draft that typing continues
+	Astray      bool     `json:"astray,omitempty"` // the line is held for its audience
 }
 
 // Target identifies the messages that a typed line can refer to. It is the wire form of chat.Target.

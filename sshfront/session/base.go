@@ -148,9 +148,9 @@ func (b *base) returnQueuedLinesToPrompt() {
 		return
 	}
 	if b.screen.Editor.Blank() {
-		b.screen.ShowResponse(b.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", b.host.NodeName))
+		b.screen.ShowUnsent(b.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", b.host.NodeName))
 	} else {
-		b.screen.ShowResponse(b.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", b.host.NodeName))
+		b.screen.ShowUnsent(b.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", b.host.NodeName))
 	}
 }
 

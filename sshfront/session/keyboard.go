@@ -195,7 +195,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 	case line.Clear:
 		k.screen.Clear()
 	case line.Measured:
-		k.queue.RecognizePerson()
+		k.screen.IsPerson = true
 		k.screen.ApplyCharWidths()
 		if k.screen.Editor.NotUTF8() && !k.warnedNotUTF8 {
 			k.warnedNotUTF8 = true

@@ -140,7 +140,7 @@ func (r *lineRunner) postMessage(l chat.Line) {
 	r.pendingConfirmation = ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
-		r.returnRefusedLineToPrompt(l, out.Answer)
+		r.returnRefusedLineToPrompt(l, out.Answer, out.Returns)
 		return
 	}
 	r.updatePartnerNick(out.With)
@@ -155,14 +155,15 @@ func (r *lineRunner) updatePartnerNick(with string) {
 }
 
 // returnRefusedLineToPrompt puts a refused line back into the prompt. The lines queued after it go back too, because
-// the user typed them on the assumption that the refused line had been sent.
-func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string) {
+// the user typed them on the assumption that the refused line had been sent. astray is true if the line was refused
+// because its audience is uncertain.
+func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string, astray bool) {
 	if r.kind == pipe {
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
 		return
 	}
-	r.screen.ShowRefusal(r.screen.Text("%s What you typed is back in your prompt.", explanation))
-	r.queue.HoldRefused(r.selector.isGone(l))
+	r.screen.ShowUnsent(r.screen.Text("%s What you typed is back in your prompt.", explanation))
+	r.queue.HoldRefused(r.selector.isGone(l), astray)
 }
 
 // echoAndRunCommand runs a slash command. It echoes the command first, unless it is a message or a keyboard shortcut.
@@ -221,12 +222,14 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	r.timeline.ShowResults(out)
 	switch {
 	case out.Returns && l.Says():
-		r.returnRefusedLineToPrompt(l, out.Answer)
+		r.returnRefusedLineToPrompt(l, out.Answer, out.Returns)
 	case out.Refused:
 		if l.Says() {
 			r.echoCommand(l.Typed) // Show the user which line was refused.
+			r.screen.ShowUnsent(out.Answer)
+		} else {
+			r.screen.ShowRefusal(out.Answer)
 		}
-		r.screen.ShowRefusal(out.Answer)
 		r.places.handleFailedCommand(l)
 		r.selector.reselect(l)
 	case out.Raw != nil:
@@ -269,7 +272,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	step, ok := ops.Advance(p.Change, a, r.texts())
 	switch reason := host.DeclineReason(err); {
 	case reason != nil && p.message:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("%s", reason))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("%s", reason), false)
 	case reason != nil:
 		r.screen.ShowRefusal(p.ExplainRefusal(r.screen.Text("%s", reason)))
 		r.places.handleFailedCommand(p.line)
@@ -352,14 +355,14 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
 	switch {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
-		r.returnRefusedLineToPrompt(p.line, u.Refused(a))
+		r.returnRefusedLineToPrompt(p.line, u.Refused(a), false)
 	case plain && a.Code == fsm.NeedsLevel:
 		r.returnRefusedLineToPrompt(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. "+
-			"Esc clears the selection."))
+			"Esc clears the selection."), false)
 	case plain && a.Code == fsm.NotThere:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."))
+		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."), false)
 	case p.message:
-		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
+		r.screen.ShowUnsent(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:
 		r.screen.ShowRefusal(p.ExplainRefusal(u.Refused(a)))
 		r.places.handleFailedCommand(p.line)

@@ -111,7 +111,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	if saved != nil {
 		r := &resumeState{base: b, drafts: &s.drafts, login: &s.login, runner: &s.runner, keyboard: &s.keyboard}
 		b.kind, b.screen.Frame = resumable, r.encodeFrames
-		b.queue.RecognizePerson()
+		b.screen.IsPerson = true
 		r.restore(saved)
 	}
 	return s

@@ -197,7 +197,7 @@ func (s *shutdown) exitStatus() int {
 		return exitBroken
 	case s.kind == pipe && s.runner.outcomeUnknown:
 		return exitUnknown
-	case s.screen.HadRefusal(), s.kind == script && s.queue.HasDropped():
+	case s.screen.HadRefusal(), (s.kind == script || s.queue.MayBeScript()) && s.queue.HasDropped:
 		return max(exit, exitRefused)
 	}
 	return exit

@@ -185,7 +185,7 @@ func TestPromptStaysUsableWithManyHeldBackLines(t *testing.T) {
 		for i := range 60 {
 			carol.typeAndWait(fmt.Sprint("line ", i, "\r"), 20*time.Millisecond)
 		}
-		if n := len(carol.session.base.queue.Returned()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
+		if n := len(carol.session.base.queue.Returned()); n > 0 || !strings.Contains(carol.out.String(), "Not sent: line 58") {
 			t.Errorf("%d lines wait\n%s", n, carol.out.String())
 		}
 		carol.typeAndWait("/join #a\r", 0)
@@ -278,7 +278,7 @@ func TestHeldBackLineIsShownBeforeClientAcknowledgesOutput(t *testing.T) {
 	})
 }
 
-func TestLinesAfterRefusedJoinReturnToPromptWithReason(t *testing.T) {
+func TestLastLineAfterRefusedJoinReturnsToPromptWithReason(t *testing.T) {
 	for _, keys := range []string{"/join #a,#b\rone\rtwo\r", "/join #a,#b\r|one\r|two\r"} {
 		withSlowLink(t, verySlowRTT, func(r *testEnv, carol *client) {
 			for read := range strings.SplitSeq(keys, "|") {
@@ -290,7 +290,7 @@ func TestLinesAfterRefusedJoinReturnToPromptWithReason(t *testing.T) {
 			}
 			carol.typeAndWait("\r", settleTime)
 			carol.typeAndWait("\r", settleTime)
-			r.checkPosted(t, carol, "#lobby", "one|two")
+			r.checkPosted(t, carol, "#lobby", "two")
 		})
 	}
 }

@@ -148,7 +148,8 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		items = []string{q.StatusHint}
 	case len(unsent) > 0:
 		item := s.screen.Text("%d unsent", len(unsent))
-		if len(q.Returned()) > 0 && !s.mustHoldInput() {
+		returns := func(u queue.Unsent) bool { return !u.Audience.Astray }
+		if slices.ContainsFunc(q.Returned(), returns) && !s.mustHoldInput() {
 			item = s.screen.Text("%d unsent, next in the prompt", len(unsent))
 		}
 		items = append([]string{item}, items...)

@@ -10,7 +10,7 @@
 //  7. A change holds only the lines that it affects. A doubt about the place holds no direct message.
 //  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it.
 //  9. Other typing begins a new line, and the held line waits above. A restored draft is simply continued.
-//  10. Text for a place that the user has lost or never reached moves to the prompt history when they go elsewhere.
+//  10. A line that is held for its audience moves to the prompt history at the next entered line, switch or Ctrl-C.
 //
 // A receipt is the client's answer to a ping that follows some output. It proves that the client has that output.
 // A user who opens a room, on any of their terminals, needs no receipt for that change.
@@ -25,8 +25,8 @@
 //	queue.go     waiting lines and the line that runs
 //	switches.go  switches and lost places: rule 2
 //	sight.go     receipts and the doubt: rules 3 to 6
-//	hold.go      the decision to hold a line: rule 7
-//	drafts.go    kept lines: rule 10
+//	hold.go      the decision to hold a line: rules 7 and 10
+//	drafts.go    kept lines
 //	paste.go     unbracketed pastes behind /msg, apart from these rules
 //	resume.go    the wire form for "moniker chat"
 package queue

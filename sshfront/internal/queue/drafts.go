@@ -81,7 +81,8 @@ func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt
 // Refill returns the next line of the current place to an empty prompt. NeedsRefill must be true.
 func (q *Queue) Refill() {
 	q.mayRefill = false
-	if q.Prompt.editor.Blank() && q.restoreFirst(q.isHere) {
+	isJustHeld := func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray }
+	if q.Prompt.editor.Blank() && (q.restoreFirst(isJustHeld) || q.restoreFirst(q.isHere)) {
 		q.record(refilled)
 		q.sight.refilledAt = time.Now()
 	}

@@ -17,7 +17,7 @@ const (
 // TestHeldLines types at "moniker chat". In the keys, | is a pause of a second, and ~ is a failover.
 func TestHeldLines(t *testing.T) {
 	for name, c := range map[string]struct{ keys, inLobby, prompt string }{
-		"the doubt lasts":               {failedSwitch + "|one\r|two\r", "", "one"},
+		"the doubt lasts":               {failedSwitch + "|one\r|two\r", "", "two"},
 		"Enter confirms":                {failedSwitch + "|one\r|\r|two\r", "one two", ""},
 		"Ctrl-C drops":                  {failedSwitch + "|one\r|\x03two\r", "two", ""},
 		"a switch ends the doubt":       {failedSwitch + "|/join #lobby\rone\r", "one", ""},
@@ -35,17 +35,17 @@ func TestHeldLines(t *testing.T) {
 		"newest of equal commands":      {"one\r|\x0f/edit\r|\x03two\r|/edit\r|\x03|~|\x10\r", "one two", "/edit two"},
 		"left behind in doubt":          {failedSwitch + "|one\r|/query bob\r|\x1b1", "", ""},
 		"Up has such a line":            {"\x1b2|" + failedSwitch + "|one\r|/join #lobby\r|\x10\r", "one", ""},
-		"Tab is typing":                 {failedSwitch + "|one\r|\ttwo\r", "", "one"},
+		"Tab is typing":                 {failedSwitch + "|one\r|\ttwo\r", "", "two"},
 		"a DM confirms nothing":         {failedSwitch + "|one\r|\x01/msg bob \r|two\r", "", "two"},
 		"yank of other text":            {"onee\r|/edit\r|\x7f\r|two\r|2nd\x15\x19\x01/edit \r", "one 2nd", ""},
 		"history after a failover":      {"one\r|two\r|\x0f\x0f/edit 1st\r|\x1b2|~|\x1b1|\x10!\r", "1st! two", ""},
-		"held across a failover":        {failedSwitch + "|one\r|~|two\r|\r", "one", "two"},
+		"held across a failover":        {failedSwitch + "|one\r|~|two\r|\r", "two", ""},
 		"a draft is continued":          {"on|\x1b2|~|\x1b1|/who\r|e\r", "one", ""},
 		"unless a message followed":     {"one|\x1b2|\x1b1two\r|three\r", "two three", "one"},
-		"or a switch failed":            {"one|\x1b9|two\r", "", "one"},
-		"below a direct message":        {"/msg bob a\rb\r|c\r", "", "/msg bob b"},
-		"a burst below a held line":     {failedSwitch + "|one\r|/join #lobby\r" + strings.Repeat("x\r", 25), strings.Repeat("x ", 25), "one"},
-		"a held line starts a doubt":    {"\x1b2|/part\rone\r|two\r", "", "one"},
+		"or a switch failed":            {"one|\x1b9|two\r", "", "two"},
+		"below a direct message":        {"/msg bob a\rb\r|c\r", "", "c"},
+		"a burst below a held line":     {failedSwitch + "|one\r|/join #lobby\r" + strings.Repeat("x\r", 25), strings.Repeat("x ", 25), ""},
+		"a held line starts a doubt":    {"\x1b2|/part\rone\r|two\r", "", "two"},
 		"so does a garbled switch":      {"/join #caf\xe9\r|one\r", "", "one"},
 		"behind /part":                  {"\x1b2|/part\rone\r", "", "one"},
 	} {

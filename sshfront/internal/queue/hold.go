@@ -74,6 +74,9 @@ func (q *Queue) HoldUncertainLines() {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 		q.hold(l, q.holdReason(l), explain)
 		q.follow(l.number, l.Audience)
+		if i < len(q.waiting) { // The user has entered another line since.
+			q.shelveAstrayLines()
+		}
 	}
 }
 
@@ -83,10 +86,18 @@ func (q *Queue) hold(l Line, why change, explain bool) {
 	if why&ofPlace != 0 && !isEarlyAnswer {
 		q.doubtPlace(why)
 	}
-	l.Audience.astray = why&(moved|stayed|lost) != 0
-	isNext := !slices.ContainsFunc(q.kept, q.isHere) && q.Prompt.editor.Blank()
+	l.Audience.Astray = true
 	if q.HoldIfRoom(q.readdress(l)) && explain {
-		q.screen.ShowRefusal(q.explain(why, isNext))
+		q.screen.ShowUnsent(q.explain(why))
+	}
+}
+
+// shelveAstrayLines moves the lines that are held for their audience to the history, so that no Enter that is meant
+// for a later line can send them.
+func (q *Queue) shelveAstrayLines() {
+	for _, u := range q.takeKept(func(u Unsent) bool { return q.isNear(u) && u.Audience.Astray }) {
+		q.Prompt.remember(u)
+		q.showNotSent(u.Text + "\n" + q.screen.Text("Up brings that line back."))
 	}
 }
 
@@ -101,14 +112,14 @@ func (q *Queue) readdress(l Line) Line {
 	return l
 }
 
-// explain says why a line is held. isNext is false if the prompt has another line, or gets one first.
-func (q *Queue) explain(why change, isNext bool) string {
+// explain says why a line is held.
+func (q *Queue) explain(why change) string {
 	s, title := q.screen, q.view.Title()
 	advice := s.Text("Enter sends it here, Ctrl-C drops it.")
 	if why&ofPlace == 0 {
 		advice = s.Text("Check the nickname. Enter sends it, Ctrl-C drops it.")
 	}
-	if !isNext {
+	if !q.Prompt.editor.Blank() {
 		advice = s.Text("It waits above the prompt, which has another line.")
 	}
 	switch {
@@ -139,27 +150,26 @@ func (q *Queue) HoldIfRoom(l Line) bool {
 }
 
 func (q *Queue) showNotSent(text string) {
-	q.screen.ShowRefusal(q.screen.Text("Not sent: %s", text))
-	q.dropped = true
+	q.screen.ShowUnsent(q.screen.Text("Not sent: %s", text))
+	q.HasDropped = true
 }
 
-// HasDropped reports whether a line was printed as not sent.
-func (q *Queue) HasDropped() bool { return q.dropped }
-
 // HoldRefused holds the running line, which was refused, and the lines that were typed on the assumption that it was
-// sent. deselect is true if its selected message is gone.
-func (q *Queue) HoldRefused(deselect bool) {
+// sent. deselect is true if its selected message is gone, and astray if it was refused for its audience.
+func (q *Queue) HoldRefused(deselect, astray bool) {
 	l := q.readdress(q.running)
+	l.Audience.Astray = astray
 	if deselect && l.Plain() {
 		l.Target = withSelection(l.Target, chat.Target{})
 	}
-	var later []Unsent
+	turn := len(q.kept)
 	if l.WasHeld { // The line keeps its turn.
-		later = q.takeKept(q.isHere)
+		turn = 0
 	}
-	q.keep(l.held())
-	q.kept = append(q.kept, later...)
-	q.HoldWaiting()
+	q.kept = slices.Insert(q.kept, turn, l.held())
+	if q.HoldWaiting() {
+		q.shelveAstrayLines()
+	}
 }
 
 // HoldWaiting holds all waiting messages, and drops the waiting commands, which may be out of date. It reports whether

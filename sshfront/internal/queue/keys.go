@@ -2,6 +2,7 @@ package queue
 
 import (
 	"slices"
+	"time"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
@@ -32,7 +33,7 @@ func (q *Queue) beforeKey(key line.Key, r rune) {
 
 // newLine returns the value of a line whose first key has just arrived.
 func (q *Queue) newLine() Unsent {
-	if q.Idle() { // Otherwise the key may have waited in a buffer, and is no sign of a pause.
+	if q.MayBeScript() && q.Idle() { // A key that has waited behind a busy queue is no sign of a pause.
 		q.sight.endDoubtAfterPause()
 	}
 	a := q.destination()
@@ -49,8 +50,9 @@ func (q *Queue) newLine() Unsent {
 // continuesReturnedLine reports whether a character is appended to the line that has returned to the prompt. Only a
 // draft is continued, and only by a user who can know that it is there.
 func (q *Queue) continuesReturnedLine(r rune) bool {
-	blind := q.newLine().Audience.unseen&ofPlace != 0 || !q.sight.hasSeenRefill()
-	return !q.Prompt.line.Held && !blind && !isSlash(r)
+	blind := q.newLine().Audience.unseen&ofPlace != 0 || q.sight.unreceived()&refilled != 0
+	hasty := q.MayBeScript() && time.Since(q.sight.refilledAt) < q.sight.scriptPause
+	return !q.Prompt.line.Held && !blind && !hasty && !isSlash(r)
 }
 
 func isSlash(r rune) bool { return chat.StartsWithSlash([]byte(string(r))) }
@@ -99,11 +101,18 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 	if u.Held && u.Audience.unseen&ofPlace == 0 && actsOnPlace(chat.Parse(text)) {
 		q.sight.doubt = 0
 	}
+	if u.Audience.unseen&pasted == 0 { // The rows of a pasted direct message stay together.
+		q.shelveAstrayLines()
+	}
 	return u, true
 }
 
 // Interrupt handles Ctrl-C, for which the editor has dropped the text.
 func (q *Queue) Interrupt() {
+	if q.Prompt.line.Audience.Astray {
+		q.withdrawReturnedLine()
+	}
+	q.shelveAstrayLines()
 	q.Prompt.untouched = false
 	q.Prompt.selected = id.Event{}
 	q.mayRefill = true

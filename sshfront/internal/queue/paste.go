@@ -79,7 +79,7 @@ func (q *Queue) holdPastedLine(l Line) bool {
 		return false
 	}
 	if afterPause := time.Now().After(p.until); afterPause || !p.reported {
-		s.ShowRefusal(s.Text("The lines after your direct message were not sent, because they came with it. Enter sends them as a " +
+		s.ShowUnsent(s.Text("The lines after your direct message were not sent, because they came with it. Enter sends them as a " +
 			"direct message, Ctrl-C drops them."))
 	}
 	p.isText, p.reported = true, true

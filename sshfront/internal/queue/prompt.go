@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"strings"
 
 	"moniker/fsm/id"
@@ -163,11 +164,11 @@ func (p *Prompt) UseSelection(l Line) {
 	}
 }
 
-// remember adds lines to the history. Recalling an entry begins a new line, so only a command with a selected message
-// needs its value there.
+// remember moves lines to the end of the history. Recalling an entry begins a new line, so only a command with a
+// selected message needs its value there.
 func (p *Prompt) remember(lines ...Unsent) {
 	p.line.Target = p.Target() // The editor is about to forget which entry it shows.
-	entries := p.editor.Entries()
+	entries := slices.DeleteFunc(p.editor.Entries(), func(e line.Entry) bool { return slices.Contains(Texts(lines), e.Text) })
 	for _, u := range lines {
 		entry := line.Entry{Text: u.Text}
 		if u.Target.Picked() && isMessageCommand(u.Text) {

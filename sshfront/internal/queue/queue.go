@@ -27,6 +27,7 @@ type View interface {
 type Queue struct {
 	Prompt     Prompt
 	StatusHint string // why the last Enter did nothing, for the status row
+	HasDropped bool   // a line was printed as not sent
 
 	screen *screen.Screen
 	view   View
@@ -39,7 +40,6 @@ type Queue struct {
 	request   inFlightRequest
 
 	kept      []Unsent // held lines, and the drafts of all places
-	dropped   bool     // a line could not be kept
 	mayRefill bool     // a kept line may return to the prompt
 
 	here          string // the place that the prompt shows
@@ -49,9 +49,8 @@ type Queue struct {
 
 // inFlightRequest is the request that the cluster has not answered yet.
 type inFlightRequest struct {
-	active    bool
-	slow      bool // the request has taken long enough to appear in the status row
-	since     time.Time
+	slow      bool      // the request has taken long enough to appear in the status row
+	since     time.Time // zero if no request is in flight
 	line      chat.Line // the line that caused the request, or zero
 	isMessage bool      // the line is a message
 }
@@ -60,9 +59,7 @@ type inFlightRequest struct {
 // that may be a script has moved on.
 func New(s *screen.Screen, view View, scriptPause time.Duration) *Queue {
 	q := &Queue{Prompt: Prompt{editor: s.Editor}, screen: s, view: view, lastSwitch: loginSwitch, pendingSwitch: loginSwitch}
-	if !s.IsPipe() {
-		q.sight.scriptPause = scriptPause
-	}
+	q.sight.scriptPause = scriptPause
 	s.Editor.Observe(q.beforeKey)
 	return q
 }
@@ -136,18 +133,18 @@ func (q *Queue) CanAccept(l chat.Line) bool {
 }
 
 // Idle reports whether no line waits or is in flight.
-func (q *Queue) Idle() bool { return !q.request.active && len(q.waiting) == 0 }
+func (q *Queue) Idle() bool { return !q.Busy() && len(q.waiting) == 0 }
 
 // StartRequest records that a request is in flight. l is the line that caused the request, and may be zero.
 func (q *Queue) StartRequest(l chat.Line, message bool) {
-	q.request = inFlightRequest{active: true, line: l, isMessage: message, since: time.Now()}
+	q.request = inFlightRequest{line: l, isMessage: message, since: time.Now()}
 }
 
 // FinishRequest records that the request in flight is answered.
 func (q *Queue) FinishRequest() { q.request = inFlightRequest{} }
 
 // Busy reports whether a request is in flight.
-func (q *Queue) Busy() bool { return q.request.active }
+func (q *Queue) Busy() bool { return !q.request.since.IsZero() }
 
 // InFlightMessage returns the message in flight as it was typed, or "" if there is none.
 func (q *Queue) InFlightMessage() string {
@@ -163,7 +160,7 @@ func (q *Queue) IsRequestSlow() bool { return q.request.slow }
 // NextDeadline returns when the request in flight will count as slow. It returns the zero time if the request is
 // already slow or no request is in flight.
 func (q *Queue) NextDeadline() time.Time {
-	if !q.request.active || q.request.slow {
+	if !q.Busy() || q.request.slow {
 		return time.Time{}
 	}
 	return q.request.since.Add(slowAfter)

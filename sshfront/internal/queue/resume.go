@@ -37,7 +37,8 @@ func (q *Queue) Save(st *resume.State, encode func(chat.Line) resume.Line) {
 		for _, u := range lines {
 			tie(place, u)
 			typed.Pick.Origins = append(typed.Pick.Origins, resume.Origin{
-				In: checksum(place), Sum: checksum(u.Text), Shown: u.Target.Shown, PrivateRoom: u.Target.PrivateRoom, Held: u.mustStayApart(),
+				In: checksum(place), Sum: checksum(u.Text), Shown: u.Target.Shown, PrivateRoom: u.Target.PrivateRoom,
+				Held: u.Held || u.mayBeAstray(), Astray: u.mayBeAstray(),
 			})
 		}
 		return Texts(lines)
@@ -74,6 +75,7 @@ func (q *Queue) Save(st *resume.State, encode func(chat.Line) resume.Line) {
 	typed.Pick.OfText = target.Pick != p.selected
 	typed.Returned = p.untouched
 	typed.Held = p.untouched && p.line.Held
+	typed.Astray = p.line.Audience.Astray
 	typed.Ahead = q.saveSight()
 }
 
@@ -101,25 +103,19 @@ func (q *Queue) saveSight() resume.Ahead {
 // savedValues holds the entries of a resume state that no restored line has used yet.
 type savedValues resume.Pick
 
-// takeSelection returns the selected message of a text in a place.
-func (v *savedValues) takeSelection(place, text string) (t chat.Target) {
-	in, sum := checksum(place), checksum(text)
-	if i := slices.IndexFunc(v.Tied, func(t resume.Tie) bool { return t.Sum == sum && (t.In == in || t.Whole) }); i >= 0 {
-		t.Pick, t.Whole = v.Tied[i].Pick, v.Tied[i].Whole
-		v.Tied = slices.Delete(v.Tied, i, i+1)
-	}
-	return t
-}
-
 // take returns the values of texts in a place.
 func (v *savedValues) take(place string, texts []string) (lines []Unsent) {
 	for _, text := range texts {
-		u := Unsent{Text: safe.Text(text), Audience: Audience{Place: place}, Target: v.takeSelection(place, text)}
+		u := Unsent{Text: safe.Text(text), Audience: Audience{Place: place}}
 		in, sum := checksum(place), checksum(text)
+		if i := slices.IndexFunc(v.Tied, func(t resume.Tie) bool { return t.Sum == sum && (t.In == in || t.Whole) }); i >= 0 {
+			u.Target.Pick, u.Target.Whole = v.Tied[i].Pick, v.Tied[i].Whole
+			v.Tied = slices.Delete(v.Tied, i, i+1)
+		}
 		if i := slices.IndexFunc(v.Origins, func(o resume.Origin) bool { return o.In == in && o.Sum == sum }); i >= 0 {
 			o := v.Origins[i]
 			u.Target.Shown, u.Target.PrivateRoom = o.Shown, o.PrivateRoom
-			u.Held = o.Held
+			u.Held, u.Audience.Astray = o.Held, o.Astray
 			v.Origins = slices.Delete(v.Origins, i, i+1)
 		}
 		lines = append(lines, u)
@@ -176,6 +172,7 @@ func (q *Queue) RestorePrompt(st *resume.State) {
 	p.remember(q.savedHistory(st)...)
 	p.editor.GoOn(*st.Live)
 	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: chat.Target(typed.Pick.Target), Held: typed.Held}
+	p.line.Audience.Astray = typed.Astray
 	p.untouched = typed.Returned
 	if !typed.Pick.OfText {
 		p.selected = typed.Pick.Pick

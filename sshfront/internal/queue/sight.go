@@ -41,7 +41,7 @@ type sight struct {
 	doubt    change    // why the place is in doubt; zero if it is not
 
 	// A script does not read the screen, and shows by a pause that it has moved on.
-	scriptPause time.Duration // zero for a person and for a pipe
+	scriptPause time.Duration
 	doubtSince  time.Time
 	refilledAt  time.Time
 }
@@ -67,13 +67,9 @@ func (s *sight) unreceived() change {
 }
 
 func (s *sight) endDoubtAfterPause() {
-	if s.scriptPause > 0 && s.unreceived()&ofPlace == 0 && time.Since(s.doubtSince) >= s.scriptPause {
+	if s.unreceived()&ofPlace == 0 && time.Since(s.doubtSince) >= s.scriptPause {
 		s.doubt = 0
 	}
-}
-
-func (s *sight) hasSeenRefill() bool {
-	return s.unreceived()&refilled == 0 && time.Since(s.refilledAt) >= s.scriptPause
 }
 
 // settlePlace records that the user knows where they are.
@@ -113,11 +109,8 @@ func (q *Queue) Asked() {
 	}
 }
 
-// RecognizePerson records that the client is "moniker chat", or a terminal that has answered the probe of the screen.
-func (q *Queue) RecognizePerson() { q.sight.scriptPause = 0 }
-
 // MayBeScript reports whether the client has a pty and has not been recognized as a person's.
-func (q *Queue) MayBeScript() bool { return q.sight.scriptPause > 0 }
+func (q *Queue) MayBeScript() bool { return !q.screen.IsPipe() && !q.screen.IsPerson }
 
 // NeedsReceipt reports whether a change needs a receipt, and another one may be requested.
 func (q *Queue) NeedsReceipt() bool { return q.sight.fresh != 0 && len(q.sight.receipts) < maxReceipts }

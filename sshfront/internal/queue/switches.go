@@ -44,7 +44,7 @@ func (q *Queue) follow(number int, to Audience) {
 	}
 	privateRoom := q.view.Target().PrivateRoom
 	q.forEachBehind(number, func(a *Audience, t *chat.Target) {
-		*a = Audience{Place: to.Place, behind: to.behind, unseen: a.unseen | to.unseen&ofPlace}
+		*a = Audience{Place: to.Place, behind: to.behind, Astray: a.Astray, unseen: a.unseen | to.unseen&ofPlace}
 		if to.Place == q.here && !privateRoom.IsZero() && !q.screen.IsPipe() {
 			t.PrivateRoom = privateRoom
 		}
@@ -117,18 +117,10 @@ func (q *Queue) PushShortcut(key string) {
 // room. The caller must call SetPlace next. Leave returns the drafts that no longer fit.
 func (q *Queue) Leave(joined id.Event) (evicted []Draft) {
 	q.withdrawReturnedLine()
-	d := Draft{Place: q.here, Joined: joined}
-	for _, u := range q.takeKept(q.isHere) {
-		switch {
-		case u.Audience.astray:
-			u.Audience.Place = UnknownPlace
-			q.keep(u)
-		case isMessageCommand(u.Text) && !u.Target.Picked(): // Later, the command could act on another message.
-			q.SaveToHistory(q.view.Title(), u)
-		default:
-			d.Lines = append(d.Lines, u)
-		}
-	}
+	q.shelveAstrayLines()
+	mayMissItsMessage := func(u Unsent) bool { return q.isHere(u) && isMessageCommand(u.Text) && !u.Target.Picked() }
+	q.SaveToHistory(q.view.Title(), q.takeKept(mayMissItsMessage)...)
+	d := Draft{Place: q.here, Joined: joined, Lines: q.takeKept(q.isHere)}
 	q.here = ""
 	return q.Stash(d)
 }

@@ -25,7 +25,7 @@ type Audience struct {
 	Place  string
 	joined id.Event // tells the room from a later one with the same name; set when the user leaves the room
 	behind int      // number of the pending switch that decides Place, or zero
-	astray bool     // the line was typed for another place, and is only offered for Place
+	Astray bool     // the line may be meant for other readers, and is only offered for Place
 	unseen change   // the changes that the user may not have seen at the first key
 }
 
@@ -61,12 +61,12 @@ func isMessageCommand(text string) bool {
 	return l.Points() && !l.Plain()
 }
 
-// mustStayApart reports whether typing may not continue the line after another session has restored it.
-func (u Unsent) mustStayApart() bool { return u.Held || u.Audience.unseen&ofPlace != 0 }
+// mayBeAstray reports whether the line is held for its audience, or will be when it is entered.
+func (u Unsent) mayBeAstray() bool { return u.Audience.Astray || u.Audience.unseen&ofPlace != 0 }
 
 // The cluster stores a draft line as text. A line with more to say begins with flags, the ID of its selected message
-// and a space. Each flag is one of two characters that users cannot type. The flags say whether the line is an edit,
-// whether its room was private, and whether it is held. Releases 0.3.0 and 0.4.0 write and read only the first.
+// and a space. Each flag is one of two characters that users cannot type. The flags mean an edit, a private room, a
+// held line and a line that is astray. Releases 0.3.0 and 0.4.0 read only the first flag, and 0.5.0 reads three.
 const (
 	flagOff = "\x01"
 	flagOn  = "\x02"
@@ -75,7 +75,7 @@ const (
 // Encode returns the line as the cluster stores it.
 func (u Unsent) Encode() string {
 	head := ""
-	for _, on := range []bool{u.Target.Whole, !u.Target.PrivateRoom.IsZero(), u.mustStayApart()} {
+	for _, on := range []bool{u.Target.Whole, !u.Target.PrivateRoom.IsZero(), u.Held || u.mayBeAstray(), u.mayBeAstray()} {
 		if on {
 			head += flagOn
 		} else {
@@ -103,7 +103,7 @@ func Decode(saved draft.Draft, joined id.Event) Draft {
 			if isOn(1) {
 				u.Target.PrivateRoom = joined
 			}
-			u.Held = isOn(2)
+			u.Held, u.Audience.Astray = isOn(2), isOn(3)
 		}
 		d.Lines = append(d.Lines, u)
 	}

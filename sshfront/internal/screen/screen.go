@@ -42,6 +42,10 @@ type Screen struct {
 	Prefs  Prefs
 	Title  Title
 
+	// IsPerson is set for "moniker chat", and once a terminal has answered ProbeCharWidths. Any other client with a
+	// pty may be a script.
+	IsPerson bool
+
 	// Frame wraps the rendered output before it is sent. It is nil for ordinary SSH clients.
 	Frame func(drawn []byte) []byte
 
@@ -137,6 +141,16 @@ func (s *Screen) ShowHint(text string) {
 func (s *Screen) ShowRefusal(text string) {
 	s.refused = s.IsPipe()
 	s.ShowHint(text)
+}
+
+// ShowUnsent shows the refusal of a message. For a viewer, it stands out from other responses.
+func (s *Screen) ShowUnsent(text string) {
+	if !s.HasViewer() {
+		s.ShowRefusal(text)
+		return
+	}
+	s.flushCoalescedLines()
+	s.above = render.Warning(s.above, s.style, text)
 }
 
 // HadRefusal reports whether a request from a client without a terminal was refused. The session reflects this in its
