@@ -61,6 +61,7 @@ type Call struct {
 
 	// Session state about the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""
+	Unanswered func(place string) string   // returns the status row's count for a conversation, or ""
 	Drafts     func() []string             // returns the titles of the places that have a draft
 	Round      string                      // place where the user started cycling through unread places with /next
 	Warned     string                      // warning from the previous line that this line may confirm, see Outcome.Warned

@@ -72,6 +72,8 @@ func (s State) oversizedField() string {
 		return "where"
 	case shown != nil && (len(shown.Reads) > maxReads || slices.ContainsFunc(shown.Reads, longRead)):
 		return "shown"
+	case shown != nil && (len(shown.Unanswered) > maxReads || slices.ContainsFunc(shown.Unanswered, longRead)):
+		return "shown"
 	case typed != nil && (anyLongerThan(maxText, typed.Ahead.Address) || len(typed.Lines) > maxLines || slices.ContainsFunc(typed.Lines, longLine) || exceedsLineLimits(maxLines, typed.Back)):
 		return "typed"
 	case live != nil && (anyLongerThan(maxText, live.Prompt, live.Status, live.Draft) || exceedsLineLimits(maxRows, live.Latest) || exceedsLineLimits(maxRows, live.Pending)):

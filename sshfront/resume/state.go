@@ -47,6 +47,8 @@ type Shown struct {
 	Past  id.Event `json:"past"` // the last event shown
 	Reads []Read   `json:"reads"`
 
+	Unanswered []Read `json:"unanswered,omitempty"` // where the status row's count of each conversation starts
+
 	Keyed id.Event `json:"keyed,omitzero"` // the last event shown before the user's last keystroke
 	Sight Target   `json:"sight,omitzero"` // the messages that a command such as /edit or /reply would refer to if the user began typing it now
 }

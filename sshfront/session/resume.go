@@ -22,6 +22,7 @@ import (
 const (
 	maxOwnSessions   = 8    // limit on the session IDs that a terminal remembers as its own
 	maxReadPositions = 1000 // limit on the read positions restored from the client
+	maxUnanswered    = 100  // limit on the conversations whose counts outlast a failover although they are read
 )
 
 // resumeState saves and restores the state with which "moniker chat" resumes a session on another node. See package
@@ -81,11 +82,8 @@ func (r *resumeState) restore(saved *resume.State) {
 	r.timeline.SetLastShownEvent(saved.Shown.Past)
 	r.timeline.EventAtLastKey = saved.Shown.Keyed
 	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
-	var positions screen.Marks
-	for _, read := range firstN(saved.Shown.Reads, maxReadPositions) {
-		positions = positions.WithReadPosition(read.Place, read.At)
-	}
-	r.timeline.SetReadPositions(positions)
+	r.timeline.SetReadPositions(decodeMarks(saved.Shown.Reads))
+	r.timeline.SetUnanswered(decodeMarks(saved.Shown.Unanswered))
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
 	}
@@ -120,6 +118,21 @@ func (r *resumeState) decodeLine(saved resume.Line) (chat.Line, bool) {
 	return l, explainTooLong(lang.English, l, r.host.TextLimit()) == ""
 }
 
+func decodeMarks(saved []resume.Read) (all screen.Marks) {
+	for _, read := range firstN(saved, maxReadPositions) {
+		all = all.WithReadPosition(read.Place, read.At)
+	}
+	return all
+}
+
+func encodeMarks(all screen.Marks) []resume.Read {
+	saved := make([]resume.Read, len(all))
+	for i, m := range all {
+		saved[i] = resume.Read(m)
+	}
+	return saved
+}
+
 func firstN[T any](all []T, n int) []T { return all[:min(len(all), n)] }
 
 // encodeFrames encodes the rendered output and the changed parts of the resume state as frames. It returns nil if
@@ -148,9 +161,9 @@ func (r *resumeState) snapshot() resume.State {
 	if r.lifecycle.isClientAway() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()), Reads: make([]resume.Read, 0, len(t.ReadPositions()))}
-	for _, m := range t.ReadPositions() {
-		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
+	shown := resume.Shown{
+		Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()),
+		Reads: encodeMarks(t.ReadPositions()), Unanswered: encodeMarks(firstN(t.Unanswered(), maxUnanswered)),
 	}
 	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Pick: resume.Pick{Sent: r.selector.sent}}
 	for _, text := range r.login.absence.unconfirmedCommands {

@@ -300,6 +300,7 @@ func (t *Timeline) CommandContext() chat.Call {
 	c.Wrote = t.LastDirectSender
 	c.Seen = t.reading.LastPrinted
 	c.Read = t.reading.LocalPosition
+	c.Unanswered = func(place string) string { return t.unread.places[place].String() }
 	c.Now, c.Searched = t.screen.Now(), t.LastSearch
 	c.Deleted, c.Bookmark = t.LastDeletion, t.historyCursor
 	c.Lang = t.screen.Prefs.Lang

@@ -69,6 +69,7 @@ func (t *Timeline) handleNewMessage(e *turn.Event) {
 	case private && mine:
 		t.showMessage(&p)
 		t.reading.ReadElsewhere(e.Place, p.ID)
+		t.unread.invalidate(e.Place)
 	case private || t.unread.isTracked(e.Place):
 		rule := t.mentionRule()
 		weight := rule.Classify(e.Place, &p.Message)
@@ -281,7 +282,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 // handleBulkDelete shows that an operator deleted many messages of a user at once. If the deletion is not in the
 // current room, the notice is shown only if it removed a mention that this terminal had printed.
 func (t *Timeline) handleBulkDelete(e *turn.Event) {
-	t.unread.invalidateAfterErasure(e.Place)
+	t.unread.invalidate(e.Place)
 	n, _ := strconv.Atoi(e.Text)
 	text := t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick)
 	switch {
@@ -296,7 +297,7 @@ func (t *Timeline) handleBulkDelete(e *turn.Event) {
 // handleErasure updates the unread counts and the ignore list after a user or a room was erased.
 func (t *Timeline) handleErasure(e *turn.Event) {
 	t.LoadPrefs()
-	t.unread.invalidateAfterErasure(e.Place)
+	t.unread.invalidate(e.Place)
 	if e.Place == "" || e.Place == t.Place {
 		t.LastDeletion = e.ID
 	}

@@ -15,6 +15,7 @@
 //	read.go           reports printed messages and keys to package reading
 //	unlisted.go       finds mentions that were too many to print
 //	unread.go         counts unread messages in other places
+//	unanswered.go     keeps the count of a direct message that is read
 //	terminals.go      tracks the user's sessions on other nodes
 package timeline
 
@@ -105,6 +106,7 @@ func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 	t := &Timeline{
 		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
+		unread: unreadCounts{places: map[string]unreadPlace{}},
 	}
 	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: !s.HasViewer()})
 	return t

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"moniker/fsm"
@@ -38,7 +37,7 @@ type unreadPlace struct {
 	forUser   int      // how many of the unread messages are mentions or direct messages
 	truncated bool     // there may be older unread messages that are not counted
 	stale     bool     // the place must be recounted after the current batch of events
-	read      id.Event // the read position where the count starts
+	read      id.Event // where the count starts, which is the read position except in unanswered.go
 	first     id.Event // the oldest message that is counted
 	last      id.Event // the newest message that is counted
 	with      string   // in a direct conversation, the nickname of the latest sender
@@ -53,6 +52,11 @@ type unreadPlace struct {
 func newUnreadPlace(loaded mention.Place) unreadPlace {
 	missing := loaded.Missing.RestrictTo(archival.Span{Place: loaded.Name, After: loaded.Read})
 	return unreadPlace{read: loaded.Read, truncated: loaded.Cursor.After(loaded.Read.Next()) || missing.Expired()}
+}
+
+// String returns the number of messages, or "" if there are none.
+func (p unreadPlace) String() string {
+	return mention.Count{Unread: min(p.n, maxUnread), IsLowerBound: p.n > maxUnread || p.truncated}.String()
 }
 
 // extendMentionRange adds m to the range that may contain messages addressed to the user.
@@ -118,7 +122,10 @@ func (u *unreadCounts) isTracked(place string) bool {
 
 // add counts a new message.
 func (u *unreadCounts) add(place string, m *history.Message, w mention.Priority) {
-	p := u.places[place]
+	p, tracked := u.places[place]
+	if !tracked {
+		p.read = m.ID.Previous()
+	}
 	p.add(m, w)
 	u.places[place] = p
 	u.updateSummary()
@@ -161,9 +168,9 @@ func (u *unreadCounts) invalidateAfterEdit(e *turn.Event, mentions bool) {
 	}
 }
 
-// invalidateAfterErasure marks a place as stale if it has unread messages, because they may have been erased. An
+// invalidate marks a place as stale if it has counted messages, because they may have been erased or answered. An
 // empty place means all places.
-func (u *unreadCounts) invalidateAfterErasure(place string) {
+func (u *unreadCounts) invalidate(place string) {
 	for name, p := range u.places {
 		if p.n > 0 && (place == "" || place == name) {
 			p.stale, u.someStale = true, true
@@ -210,10 +217,7 @@ func (u *unreadCounts) updateSummary() {
 	for i, place := range places {
 		u.first = cmp.Or(u.first, place)
 		p := u.places[place]
-		count := strconv.Itoa(min(p.n, maxUnread))
-		if p.n > maxUnread || p.truncated {
-			count += "+"
-		}
+		count := p.String()
 		if p.with != "" {
 			place = "@" + p.with
 		} else if p.forUser > 0 {
@@ -252,7 +256,8 @@ func (t *Timeline) RefreshUnread() {
 			if !t.user.Client().Reads(st, place) {
 				continue
 			}
-			if now := mention.PlaceWithUnreadMessages(st, t.identity(), place, t.reading.LocalPosition); p.stale || now.Read != p.read {
+			now := t.withUnanswered(st, mention.PlaceWithUnreadMessages(st, t.identity(), place, t.reading.LocalPosition))
+			if p.stale || now.Read != p.read {
 				moved = append(moved, now)
 			}
 		}
@@ -297,8 +302,11 @@ func (t *Timeline) invalidateUnread() { t.unread.allStale = true }
 
 // recountUnread counts the unread messages of all other places again, up to an event.
 func (t *Timeline) recountUnread(upTo id.Event) {
-	all := fsm.Query(t.host.View, func(st *fsm.State) []mention.Place {
-		return mention.UnreadPlaces(st, t.identity(), t.reading.LocalPosition)
+	var all []mention.Place
+	t.host.View(func(st *fsm.State) {
+		for _, p := range mention.UnreadPlaces(st, t.identity(), t.reading.LocalPosition) {
+			all = append(all, t.withUnanswered(st, p))
+		}
 	})
 	prev := t.unread.places
 	t.unread = unreadCounts{places: map[string]unreadPlace{}}
@@ -317,11 +325,16 @@ func (t *Timeline) recountUnread(upTo id.Event) {
 // those places that are addressed to the user.
 func (t *Timeline) initUnreadCounts(all []mention.Place, hits []mention.Hit, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
+	t.host.View(func(st *fsm.State) {
+		for i, p := range all {
+			t.unread.awaitAnswer(p.Name, p.Read)
+			p.Read = p.Read.Max(t.reading.LocalPosition(p.Name))
+			all[i] = t.withUnanswered(st, p)
+		}
+	})
 	t.unread = unreadCounts{places: map[string]unreadPlace{}}
-	for i := range all {
-		p := &all[i]
-		p.Read = p.Read.Max(t.reading.LocalPosition(p.Name))
-		count := newUnreadPlace(*p)
+	for _, p := range all {
+		count := newUnreadPlace(p)
 		count.classified = upTo
 		t.unread.places[p.Name] = count
 	}
