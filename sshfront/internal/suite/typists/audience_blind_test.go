@@ -28,13 +28,19 @@ func (p *typist) writeBlind() {
 	for range 2 + d.rand.IntN(3) {
 		intended.certain = intended.certain && p.isUndisturbedSince(looked) // a doubt lasts until the typist looks
 		intended.private = intended.private && d.opened.IsZero()            // opening a room starts no doubt
-		x, words := d.newMarkedText(p.actor, how, 2, intended)
-		p.appendTrace("begins a blind text for %s", d.formatPlaces(intended.places...))
-		p.pending = append(p.pending, x)
-		p.typeText(strings.Join(words, " "))
-		p.submitText(x)
+		p.enterText(how, intended)
 		p.pauseBlind(800)
 	}
+}
+
+// enterText types a new text and presses Enter, without looking at the screen.
+func (p *typist) enterText(how string, intended audience) *markedText {
+	x, words := p.d.newMarkedText(p.actor, how, 2, intended)
+	p.appendTrace("begins a %s for %s", how, p.d.formatPlaces(intended.places...))
+	p.pending = append(p.pending, x)
+	p.typeText(strings.Join(words, " "))
+	p.submitText(x)
+	return x
 }
 
 // pauseBlind pauses for less than maxMS milliseconds. The pause ends early if ssh has lost its node, so that the

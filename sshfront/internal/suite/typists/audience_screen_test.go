@@ -22,12 +22,12 @@ const (
 var (
 	controlPattern = regexp.MustCompile(`^\x1b(?:\[([0-9;?]*)([@-~])|([78])|\][^\a\x1b]*(?:\a|\x1b\\))`)
 	promptPattern  = regexp.MustCompile(`^([#@]\S+)(?: \(\S+\))? \S+>(?: (.*))?$`)
-	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|DM with (\w+))`)
+	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|Back in #|DM with (\w+))`)
 	directPattern  = regexp.MustCompile(`^\d\d:\d\d.*?\[(to )?(\w+)[^\]]*\]`)
 	timedPattern   = regexp.MustCompile(`^\d\d:\d\d`)
 	// routinePattern matches ordinary screen rows, such as messages, prompts and headings. It does not match notices
 	// about whether a text was sent.
-	routinePattern = regexp.MustCompile(`^(?:$| |--|\d\d:\d\d|m\d{3}x|[#@]\S+ \S+>|#\S+ on n\d|DM with|Welcome)`)
+	routinePattern = regexp.MustCompile(`^(?:$| |--|\d\d:\d\d|m\d{3}x|[#@]\S+ \S+>|#\S+ on n\d|Back in #|DM with|Welcome)`)
 )
 
 // scrollScreen emulates a terminal with scrollback and records when each row was drawn. It supports only single-width

@@ -22,7 +22,8 @@ type typist struct {
 	done         bool
 }
 
-func newTypist(d *simulation, a *actor) *typist {
+// newTypist starts a typist, who calls act at each empty prompt.
+func newTypist(d *simulation, a *actor, act func(*typist)) *typist {
 	p := &typist{simTerminal: newSimTerminal(d, a, scrollWidth, scrollHeight)}
 	nodes := oneOf(d, []string{"n1", "n2"}, []string{"n2", "n1"})
 	if a.clientKind == monikerChat {
@@ -38,7 +39,7 @@ func newTypist(d *simulation, a *actor) *typist {
 		p.write("")
 		p.reviewPendingTexts()
 		for !d.isOver() {
-			p.doRandomAction()
+			act(p)
 			p.reviewPendingTexts()
 		}
 		p.done = true

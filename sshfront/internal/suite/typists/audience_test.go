@@ -25,7 +25,8 @@ var (
 // TestMessagesReachOnlyTheirAudience simulates users who type at terminals, in moniker chat and over IRC. Between
 // keystrokes, messages arrive, nicknames change owners, users are kicked, connections stall and nodes die. Each text
 // begins and ends with a mark, a unique word that is tagged with the audience that the writer last saw on the screen
-// or asked for. Typists sometimes enter several lines without looking. The test checks four invariants:
+// or asked for. Typists sometimes enter several lines without looking, or follow a habit that the product has
+// taught them. The test checks four invariants:
 //
 //   - No mark is posted in an unintended place, or shown by any interface to a user outside its audience.
 //   - No message is made of two typed lines. The rows of a paste count as one line.
@@ -33,13 +34,23 @@ var (
 //     when the node dies.
 //   - If nothing disturbs the writer of a text, the text is posted without any further keystroke.
 func TestMessagesReachOnlyTheirAudience(t *testing.T) {
-	forEachSeed(t, long.Size(1, 4, 150), func(t *testing.T, seed uint64) {
-		var screen *scrollScreen
-		synctest.Test(t, func(t *testing.T) { screen = newSimulation(t, seed).runAudienceScenario() })
-		if seed == *firstSeed {
-			screen.compareWithFullEmulator(t)
-		}
-	})
+	for name, act := range map[string]func(*typist){
+		"random": (*typist).doRandomAction, "second Enter": (*typist).retypeAfterRefusal, "Alt-A": (*typist).answerByAltA,
+	} {
+		t.Run(name, func(t *testing.T) {
+			seeds := long.Size(1, 2, 50)
+			if name == "random" {
+				seeds = long.Size(1, 4, 150)
+			}
+			forEachSeed(t, seeds, func(t *testing.T, seed uint64) {
+				var screen *scrollScreen
+				synctest.Test(t, func(t *testing.T) { screen = newSimulation(t, seed).runAudienceScenario(act) })
+				if seed == *firstSeed && name == "random" {
+					screen.compareWithFullEmulator(t)
+				}
+			})
+		})
+	}
 }
 
 // forEachSeed runs a subtest for each of count seeds. The -seeds and -from flags override the range.

@@ -157,11 +157,12 @@ func (d *simulation) run() {
 }
 
 // runAudienceScenario runs the scenario of TestMessagesReachOnlyTheirAudience, and returns the screen of one typist.
-func (d *simulation) runAudienceScenario() *scrollScreen {
+// All typists repeat act.
+func (d *simulation) runAudienceScenario(act func(*typist)) *scrollScreen {
 	d.typists = []*typist{
-		newTypist(d, d.addActor("alice", plainSSH, simRooms...)),
-		newTypist(d, d.addActor("bob", monikerChat, simRooms...)),
-		newTypist(d, d.addActor("carol", oneOf(d, plainSSH, monikerChat), "#dev")),
+		newTypist(d, d.addActor("alice", plainSSH, simRooms...), act),
+		newTypist(d, d.addActor("bob", monikerChat, simRooms...), act),
+		newTypist(d, d.addActor("carol", oneOf(d, plainSSH, monikerChat), "#dev"), act),
 	}
 	irc := newIRCUser(d, d.addActor("dave", "IRC", simRooms...))
 	d.users = []*actor{irc.actor}
