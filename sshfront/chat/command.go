@@ -42,6 +42,8 @@ type Call struct {
 
 	// AtScreen is set if a person reads the response at a terminal. Unlike Person, it excludes bridges and scripts.
 	AtScreen bool
+	// Brief is set if the client is certainly no script, so that a response may be shorter than the one scripts wait for.
+	Brief bool
 
 	// Seen returns the last event of a place that this terminal has displayed. It may be nil.
 	Seen func(place string) id.Event

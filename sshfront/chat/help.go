@@ -57,7 +57,7 @@ func keyBindingsHelp(c Call) string {
 }
 
 // commonCommands are the commands that /help lists first, because a new user needs them.
-var commonCommands = []string{"/join", "/msg", "/rooms", "/names", "/history", "/search", "/nick", "/quit"}
+var commonCommands = []string{"/join", "/msg", "/query", "/rooms", "/names", "/history", "/search", "/nick", "/quit"}
 
 // keyBinding describes a key of the line editor.
 type keyBinding struct{ key, does string }
@@ -71,9 +71,7 @@ func keyBindings(c Call) []keyBinding {
 		{"Ctrl-R", c.Lang.Text("searches the lines that you entered. Ctrl-R again finds an older match. Esc ends the search")},
 		{"Alt-A", c.Lang.Text("goes to the next unread room or DM, as /next does. What you were typing is kept as a draft")},
 		{"Alt-1 ... -9", c.Lang.Text("go to your rooms, by their numbers in /rooms")},
-		{"Alt-Up", c.Lang.Text("selects the lowest message on the screen, goes to its room or DM, and then selects earlier ones. " +
-			"Alt-Down selects a later one, and never leaves this place. Alt-P or Ctrl-O, and Alt-N do the same. Text is " +
-			"then a reply, and /react, /edit, /delete and /raw act on it. Esc clears the selection")},
+		{"Alt-Up", c.Lang.Text("or Ctrl-O goes to the lowest message and selects it for a reply. Again: earlier ones. Alt-Down: later ones. Esc cancels")},
 		{"Ctrl-A, -E", c.Lang.Text("go to the start and to the end of the line. Home and End do the same")},
 		{"Ctrl-Left", c.Lang.Text("goes one word back, Ctrl-Right one word forward. Alt-B and Alt-F do the same")},
 		{"Ctrl-W", c.Lang.Text("removes the word before the cursor, Alt-D the one after it")},

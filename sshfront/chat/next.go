@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -15,6 +16,9 @@ const NextKey = "a"
 // ReplyKey is the Line.Key value for Alt-Up, if the lowest message on the screen is from another place.
 const ReplyKey = "p"
 
+// BackKey begins the Line.Key value for Esc, if it undoes the move of ReplyKey. The place to return to follows.
+const BackKey = "<"
+
 // ParseKey returns the Line for a keyboard shortcut that switches places. draft is the text of the prompt when the
 // key was pressed. ParseKey returns false for an unknown shortcut.
 func ParseKey(key, draft string) (Line, bool) {
@@ -26,6 +30,12 @@ func ParseKey(key, draft string) (Line, bool) {
 		l.Typed = "Alt-Up"
 		l.command = newSlashPickCommand()
 		l.command.Run = pickLowestMessage
+		return l, true
+	}
+	if place, isBack := strings.CutPrefix(key, BackKey); isBack {
+		l.Typed = "Esc"
+		l.command = newSlashPickCommand()
+		l.command.Run = func(c Call) Outcome { return returnTo(c, place) }
 		return l, true
 	}
 	if len(key) == 1 && key[0] >= '1' && key[0] <= '9' {
@@ -48,15 +58,25 @@ func runSlashNext(c Call) Outcome {
 			return Outcome{Go: place, With: with}
 		}
 	}
-	with, open := "", false
-	c.View(func(st *fsm.State) {
-		with = ops.PartnerNick(st, c.Round, c.Who)
-		open = with != "" || st.Rooms().In(c.Round, c.Who)
-	})
-	if !open || c.Round == c.Place {
+	out := returnTo(c, c.Round)
+	if out.Refused || c.Round == c.Place {
 		return c.refusef("Nothing is unread.")
 	}
-	return Outcome{Go: c.Round, With: with, Answer: c.Lang.Text("Nothing else is unread, so you are back where you began.")}
+	out.Answer = c.Lang.Text("Nothing else is unread, so you are back where you began.")
+	return out
+}
+
+// returnTo goes to a place in which the user has been.
+func returnTo(c Call, place string) Outcome {
+	with, open := "", false
+	c.View(func(st *fsm.State) {
+		with = ops.PartnerNick(st, place, c.Who)
+		open = with != "" || st.Rooms().In(place, c.Who)
+	})
+	if !open {
+		return c.refusef("You cannot go back, so you are still in %s.", c.actor().PlaceTitle())
+	}
+	return Outcome{Go: place, With: with}
 }
 
 // numberedRooms returns the user's rooms that Alt-1 to Alt-9 switch to. They are in join order, so that joining

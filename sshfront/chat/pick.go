@@ -22,7 +22,7 @@ func newSlashPickCommand() Command {
 	}
 }
 
-// Picks reports whether the line is /pick or ReplyKey, which switch to a place that the user has not named.
+// Picks reports whether the line is /pick, ReplyKey or BackKey, which switch to a place that the user has not named.
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
 func runSlashPick(c Call) Outcome {

@@ -306,7 +306,7 @@ func runInvite(c Call) Outcome {
 		return c.errorOutcome(err)
 	}
 	if len(names) > 1 {
-		return c.toOutcome(c.actor().InviteAll(names))
+		return c.toOutcome(c.actor().InviteAll(names, c.Brief))
 	}
 	who, err := c.actor().ResolveInvitee(names[0])
 	if err != nil {

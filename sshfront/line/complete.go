@@ -47,6 +47,9 @@ func (e *Editor) SetCompletions(words []string, suffix string) {
 	e.cycleCompletion(c, c.dir)
 }
 
+// Completing reports whether Tab would replace the word that it has just inserted with another candidate.
+func (e *Editor) Completing() bool { return e.completion.words != nil }
+
 // completeSingleCandidate replaces the word before the cursor when there is exactly one candidate.
 func (e *Editor) completeSingleCandidate(word, suffix string) {
 	short, endsInSpace := strings.CutSuffix(suffix, " ")

@@ -1,6 +1,9 @@
 package line
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Live is a snapshot of an editor's live area and input state. It lets an editor in another process take over the
 // same terminal.
@@ -8,6 +11,7 @@ type Live struct {
 	Width   int      `json:"width"`
 	Height  int      `json:"height"`
 	Prompt  string   `json:"prompt"`
+	Colored string   `json:"colored,omitempty"` // the prompt with colours, which a node would not accept from a client
 	Status  string   `json:"status,omitempty"`
 	Latest  []string `json:"latest,omitempty"` // rows of the newest output line, as set by SetLatest
 	Pending []string `json:"pending,omitempty"`
@@ -30,6 +34,9 @@ func (e *Editor) Live() Live {
 	l := Live{
 		Width: s.width, Height: s.height, Prompt: string(s.prompt), Status: string(s.status), Older: s.pending.older,
 		Draft: e.Draft(), Cursor: e.cursor, Paste: e.dec.paste, CR: e.dec.cr, Garbled: e.dec.invalid, Head: e.startsWithPaste,
+	}
+	if strings.ContainsRune(l.Prompt, esc) {
+		l.Prompt, l.Colored = string(appendWithoutColor(nil, s.prompt)), l.Prompt
 	}
 	l.Rows = !s.inline && strings.Contains(l.Draft, "\n")
 	for _, row := range s.latest {
@@ -61,7 +68,7 @@ func (e *Editor) GoOn(l Live) {
 func Follow(l Live) *Editor {
 	e := New(l.Width, l.Height)
 	e.GoOn(l)
-	e.SetPrompt(l.Prompt)
+	e.SetPrompt(cmp.Or(l.Colored, l.Prompt))
 	e.SetStatus(l.Status)
 	s := &e.screen
 	s.inline = !l.Rows && strings.Contains(l.Draft, "\n")

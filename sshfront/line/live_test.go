@@ -58,3 +58,12 @@ func TestEditorRestoredFromOlderReleaseDoesNotEraseExtraRows(t *testing.T) {
 		t.Errorf("it erases by %q", got)
 	}
 }
+
+func TestLiveKeepsColoursApartFromPrompt(t *testing.T) {
+	const colored = "\x1b[7m@bob>\x1b[m "
+	e := New(80, 24)
+	e.SetPrompt(colored)
+	if l := Follow(e.Live()).Live(); l.Prompt != "@bob> " || l.Colored != colored {
+		t.Errorf("got %+v", l)
+	}
+}

@@ -44,6 +44,7 @@ type Said struct {
 	Quote, QuoteBy string
 
 	Verbatim bool // the text is shown without markup and emoji, regardless of the user's settings
+	Private  bool // the name has the look of a private prompt
 }
 
 // cacheKey holds every input that affects how a cached message is rendered.
@@ -95,6 +96,9 @@ func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 }
 
 func (s *Said) color() int {
+	if s.Private {
+		return privateColor
+	}
 	if s.Bare {
 		return -1
 	}

@@ -104,7 +104,11 @@ func startMessage(dst []byte, st Style, clock string, mark byte, name string, co
 	if bold {
 		w.dst = st.appendSGR(w.dst, 1)
 	}
-	w.dst = st.appendColor(w.dst, color)
+	if color == privateColor {
+		w.dst = st.appendAccent(w.dst, privateAccent)
+	} else {
+		w.dst = st.appendColor(w.dst, color)
+	}
 	styled := len(w.dst) > plain
 	w.src = name
 	if w.fits(cells) {

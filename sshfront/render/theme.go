@@ -1,6 +1,7 @@
 package render
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -127,8 +128,11 @@ type accent struct {
 
 var (
 	privateAccent = accent{attribute: 7, color: 7, color16: 35}  // inverse magenta
-	warningAccent = accent{attribute: 1, color: 10, color16: 31} // bold orange or red
+	warningAccent = accent{attribute: 1, color: 10, color16: 91} // bold orange or red
 )
+
+// privateColor stands for privateAccent in place of the colour of a nickname.
+const privateColor = math.MinInt
 
 func (st Style) appendAccent(dst []byte, a accent) []byte {
 	dst = st.appendSGR(dst, a.attribute)

@@ -26,7 +26,7 @@ func TestNameColorsHaveEnoughContrast(t *testing.T) {
 func TestBasicColorsAreReadable(t *testing.T) {
 	for _, colors := range []map[int][3]int{xtermPalette(), vgaPalette()} {
 		for g, minContrast := range map[Ground][2]float64{Unknown: {3, 3}, OnDark: {3, 0}, OnLight: {0, 3}} {
-			for _, n := range g.colors16() {
+			for _, n := range append(g.colors16(), privateAccent.color16, warningAccent.color16) {
 				rgb, ok := colors[n]
 				if black, white := contrastRatios(rgb); !ok || black < minContrast[0] || white < minContrast[1] {
 					t.Errorf("ground %d, colour %d: %.2f on black, %.2f on white", g, n, black, white)

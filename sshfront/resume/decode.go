@@ -68,7 +68,7 @@ func (s State) oversizedField() string {
 	switch {
 	case who != nil && (anyLongerThan(maxName, who.Name, who.Stream) || len(who.Sessions) > maxLines):
 		return "who"
-	case where != nil && anyLongerThan(maxName, where.Place, where.Room, where.With, where.Round):
+	case where != nil && anyLongerThan(maxName, where.Place, where.Room, where.With, where.Round, where.Back):
 		return "where"
 	case shown != nil && (len(shown.Reads) > maxReads || slices.ContainsFunc(shown.Reads, longRead)):
 		return "shown"
@@ -76,7 +76,7 @@ func (s State) oversizedField() string {
 		return "shown"
 	case typed != nil && (anyLongerThan(maxText, typed.Ahead.Address) || len(typed.Lines) > maxLines || slices.ContainsFunc(typed.Lines, longLine) || exceedsLineLimits(maxLines, typed.Back)):
 		return "typed"
-	case live != nil && (anyLongerThan(maxText, live.Prompt, live.Status, live.Draft) || exceedsLineLimits(maxRows, live.Latest) || exceedsLineLimits(maxRows, live.Pending)):
+	case live != nil && (anyLongerThan(maxText, live.Prompt, live.Colored, live.Status, live.Draft) || exceedsLineLimits(maxRows, live.Latest) || exceedsLineLimits(maxRows, live.Pending)):
 		return "live"
 	case s.Drafts != nil && (len(*s.Drafts) > maxLines || slices.ContainsFunc(*s.Drafts, longDraft)):
 		return "drafts"

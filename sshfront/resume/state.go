@@ -40,6 +40,7 @@ type Where struct {
 	With  string `json:"with,omitempty"` // the other user in a conversation
 	Focus bool   `json:"focus,omitempty"`
 	Round string `json:"round,omitempty"` // the place where the current cycle of /next started
+	Back  string `json:"back,omitempty"`  // the place to which Esc returns
 }
 
 // Shown records which events the terminal has displayed.

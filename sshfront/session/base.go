@@ -212,6 +212,7 @@ func (b *base) commandContext() chat.Call {
 	c.Round = b.cycleStart
 	c.Warned = b.pendingConfirmation
 	c.AtScreen = b.screen.HasViewer()
+	c.Brief = b.screen.IsPerson
 	c.Sent = b.selector.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()

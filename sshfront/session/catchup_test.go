@@ -389,6 +389,6 @@ func TestLongRoomNameIsShortenedToFitUnreadCount(t *testing.T) {
 		synctest.Wait()
 		r.applyAsBob(fsm.Join{Room: long, Skeletons: [2]string{long, long}})
 		r.applyAsBob(fsm.Post{Room: long, Text: "alice: look"})
-		checkOutput(t, alice.lastRows(2), "~ntend 1>")
+		checkOutput(t, alice.lastRows(2), "~rontend 1>")
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/clipperhouse/displaywidth"
+
 	"moniker/fsm"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
@@ -66,6 +68,9 @@ func (k *keyboard) handleInput(p []byte) {
 	k.checkLineEnds(p)
 	k.paste.inspectInput(p, !k.queue.Prompt.IsOpen())
 	before, replaced := ed.Draft(), ed.Replaced()
+	if ed.Completing() { // A /reply that Tab offers counts as typed at the next key.
+		before = ""
+	}
 	for k.rest = nil; len(p) > 0 && !k.lifecycle.isClosing(); {
 		n := len(p)
 		switch enter := bytes.IndexByte(p, '\r'); {
@@ -92,6 +97,9 @@ func (k *keyboard) handleInput(p []byte) {
 	if ed.Replaced() == replaced || !ed.ShowsHistory() { // Do not expand /reply in a line that was recalled from the prompt history.
 		k.expandReplyInDraft(before)
 	}
+	if k.queue.Prompt.IsOpen() {
+		k.selector.origin = ""
+	}
 	k.queue.PrefixPastedDraft()
 	k.recordKeypress(now)
 	k.escAt = time.Time{}
@@ -116,7 +124,7 @@ func (k *keyboard) recordKeypress(now time.Time) {
 func (k *keyboard) expandReplyInDraft(before string) {
 	ed := k.screen.Editor
 	draft := ed.Draft()
-	if _, was := chat.CutReply(before); was || ed.Cursor() < len(draft) {
+	if _, was := chat.CutReply(before); was || ed.Cursor() < len(draft) || ed.Completing() {
 		return
 	}
 	if text := k.expandReply(draft); text != draft {
@@ -159,6 +167,7 @@ func (k *keyboard) handleEOF() {
 func (k *keyboard) handleAction(a line.Action, more bool) {
 	switch a.Kind {
 	case line.Enter:
+		k.selector.origin = ""
 		k.handleEnter(a, more)
 	case line.Garbled:
 		k.rejectNonUTF8Line(a.Text)
@@ -173,13 +182,12 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 			k.handleSelectionKey(a.Dir)
 		}
 	case line.Escape:
-		k.selector.cancelSelection()
+		k.handleEsc()
 	case line.Interrupt:
+		k.selector.origin = ""
 		k.queue.Interrupt()
 		k.paste.truncated = false
-		if k.paste.offer != nil {
-			k.paste.offer, k.queue.StatusHint = nil, ""
-		}
+		k.paste.offer, k.queue.StatusHint = nil, ""
 		dropsEarlierLine := a.Text != "" && k.queue.DraftPrecedesQuestion()
 		if k.lifecycle.isAtLoginPrompt() && !dropsEarlierLine {
 			k.lifecycle.finish(endNoNick)
@@ -275,6 +283,19 @@ func (k *keyboard) handleSelectionKey(dir int) {
 	}
 }
 
+// handleEsc undoes a move that Alt-Up has just made or queued. Otherwise it clears the selection.
+func (k *keyboard) handleEsc() {
+	waiting := k.queue.Waiting()
+	switch {
+	case len(waiting) > 0 && waiting[len(waiting)-1].Key == chat.ReplyKey && k.screen.Editor.Blank():
+		k.queue.EditNewest()
+	case k.selector.origin != "" && !k.queue.Prompt.IsOpen():
+		k.handlePlaceSwitchShortcut(chat.BackKey + k.selector.origin)
+	default:
+		k.selector.cancelSelection()
+	}
+}
+
 // handlePlaceSwitchShortcut queues a keyboard shortcut that switches places, so that it runs in order with the
 // entered lines.
 func (k *keyboard) handlePlaceSwitchShortcut(key string) {
@@ -284,6 +305,7 @@ func (k *keyboard) handlePlaceSwitchShortcut(key string) {
 		k.queue.StatusHint = k.screen.Text("no more than %d lines wait; you stay here", queue.MaxLines)
 		k.queue.RefuseSwitch()
 	default:
+		k.selector.origin = ""
 		k.queue.PushShortcut(key)
 		k.enqueueLines()
 	}
@@ -299,7 +321,7 @@ func (k *keyboard) enqueueLines(lines ...queue.Line) {
 }
 
 // offerToSplit puts an overlong line back into the prompt and offers to send the line as several messages. The offer
-// also appears in the status row, because the line may fill the screen. If more input follows, the line goes back
+// appears in the status row, because the line may fill the screen. If more input follows, the line goes back
 // only once the prompt is empty, so that the new input is not appended to the line.
 func (k *keyboard) offerToSplit(l queue.Line, explanation string, followed bool) {
 	freeSlots := k.queue.FreeSlots()
@@ -312,22 +334,27 @@ func (k *keyboard) offerToSplit(l queue.Line, explanation string, followed bool)
 	kept := s.Text("%s. It is still in your prompt.", explanation)
 	parts := lang.Count(n, "message")
 	hint := "\n" + sendFileHint.In(s.Prefs.Lang)
-	k.queue.StatusHint = kept
+	k.queue.StatusHint = s.Text("not sent: too long")
 	switch {
 	case n > freeSlots:
-		s.ShowRefusal(s.Text("%s It makes %s. Press Enter again when the lines before it are sent.", kept, parts))
+		s.ShowUnsent(s.Text("%s It makes %s. Press Enter again when the lines before it are sent.", kept, parts))
 	case n > 0 && k.paste.truncated:
 		k.queue.StatusHint = s.Text("the end of the paste is missing; Enter sends the rest as %s", parts)
-		s.ShowRefusal(s.Text("%s Its end did not fit there. Enter sends what did as %s, Ctrl-C drops it.", kept, parts) + hint)
+		s.ShowUnsent(s.Text("%s Its end did not fit there. Enter sends what did as %s, Ctrl-C drops it.", kept, parts) + hint)
 	case n > 0:
 		k.queue.StatusHint = s.Text("%s. Enter sends it as %s.", explanation, parts)
-		s.ShowRefusal(s.Text("%s Enter sends it as %s, Ctrl-C drops it.", kept, parts))
+		if displaywidth.String(k.queue.StatusHint) >= s.Columns() {
+			k.queue.StatusHint = s.Text("Too long. Enter sends it as %s.", parts)
+		}
+		if !s.IsPerson || s.IsDumb() || followed || l.Target.Picked() { // The status row may not be seen.
+			s.ShowUnsent(s.Text("%s Enter sends it as %s, Ctrl-C drops it.", kept, parts))
+		}
 	case !l.Command:
-		s.ShowRefusal(kept + hint)
+		s.ShowUnsent(kept + hint)
 	case l.Private():
-		s.ShowRefusal(kept + "\n" + s.Text("To send it as several messages: Ctrl-C, /query NAME, and paste the text again."))
+		s.ShowUnsent(kept + "\n" + s.Text("To send it as several messages: Ctrl-C, /query NAME, and paste the text again."))
 	default:
-		s.ShowRefusal(kept)
+		s.ShowUnsent(kept)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestMissedChangesAreShownAfterSuspensionOrFeedGap(t *testing.T) {
 					r.apply(change)
 					r.cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 				}
-				if !alice.outputContains(want) || alice.outputContains("Nothing was sent") {
+				if !alice.outputContains(want) || alice.outputContains("Back after") {
 					t.Errorf("suspended: %v, want %q in\n%s", suspended, want, alice.out.String())
 				}
 			})

@@ -142,7 +142,8 @@ func (n navigator) followTimeline() {
 
 // enterRequestedPlace enters the place that a command asks for.
 func (n navigator) enterRequestedPlace(command chat.Line, place, partner string) {
-	began := cmp.Or(n.cycleStart, n.timeline.Place)
+	left := n.timeline.Place
+	began := cmp.Or(n.cycleStart, left)
 	if command.Picks() { // The command replaces the selection.
 		n.queue.Prompt.Select(id.Event{})
 	}
@@ -152,6 +153,9 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 		}
 		n.queue.SwitchFailed()
 		return
+	}
+	if command.Key == chat.ReplyKey && place != left && n.queue.Idle() && !n.queue.Prompt.IsOpen() {
+		n.selector.origin = left
 	}
 	followsMessages := command.Next() || command.Picks()
 	if followsMessages && place != began {

@@ -69,6 +69,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	w := saved.Where
 	r.timeline.Location = timeline.Location{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
 	r.cycleStart = safe.Line(w.Round)
+	r.selector.origin = safe.Line(w.Back)
 	if s := saved.Search; s != nil && len(s.Typed) <= search.MaxQueryBytes {
 		s.Typed = safe.Text(s.Typed)
 		s.Place = safe.Line(s.Place)
@@ -175,7 +176,7 @@ func (r *resumeState) snapshot() resume.State {
 		outage = r.host.NoMajority()
 	}
 	st := resume.State{
-		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.cycleStart},
+		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.cycleStart, Back: r.selector.origin},
 		Shown: &shown, Typed: &typed, Live: &live, Trouble: &outage,
 	}
 	r.queue.Save(&st, r.encodeLine)

@@ -20,6 +20,8 @@ import (
 const (
 	minExcerpt = 8 // minimum width, in cells, of the selected message's excerpt in the status row
 	maxExcerpt = 48
+
+	minCellsForAuthor = 50 // with less space, the selection shows neither its author nor its time
 )
 
 // messageSelector lets the user select a message, and describes the selection. The prompt holds the selection itself.
@@ -35,6 +37,8 @@ type messageSelector struct {
 	message history.Message // the selected message as of the last refresh
 	lost    bool            // the selected message no longer exists; it stays selected so that the next line that refers to it is refused
 	sent    id.Event        // the last message that this terminal has sent
+
+	origin string // the place that Alt-Up has just left, and to which Esc returns; "" once the user has typed
 }
 
 // moveSelection selects the next older message if dir is -1, or the next newer message if dir is 1. Moving past the
@@ -108,6 +112,7 @@ func (p *messageSelector) placeHistory() (messages []history.Message, isVisible 
 
 // cancelSelection clears the selection.
 func (p *messageSelector) cancelSelection() {
+	p.origin = ""
 	if p.prompt.Target().Picked() {
 		p.prompt.Deselect()
 		p.announceSelection()
@@ -144,6 +149,7 @@ func (p *messageSelector) refreshSelection() {
 
 // leavePlace clears the selection after a switch. An edit keeps its selection, so that it is refused.
 func (p *messageSelector) leavePlace() {
+	p.origin = ""
 	if t := p.prompt.Target(); t.Picked() && !t.Whole {
 		p.prompt.Deselect()
 		p.screen.ShowResponse(p.screen.Text("The message is not selected any more, because it is in another room or DM."))
@@ -171,14 +177,24 @@ func (p *messageSelector) statusItem(cells int) string {
 		return ""
 	}
 	at, command := s.FormatTime(m.Wall), chat.Parse(s.Editor.Draft())
+	key := "Esc"
+	if p.origin != "" {
+		key = s.Text("Esc: back")
+	}
 	item := func(text string) string {
-		switch {
-		case p.prompt.Target().Whole:
-			return s.Text("editing %s: %s (Esc)", at, text)
+		switch isEdit, isNarrow := p.prompt.Target().Whole, cells < minCellsForAuthor; {
+		case isEdit && isNarrow:
+			return s.Text("editing: %s (%s)", text, key)
+		case isEdit:
+			return s.Text("editing %s: %s (%s)", at, text, key)
+		case command.Plain() && isNarrow:
+			return s.Text("reply: %s (%s)", text, key)
 		case command.Plain():
-			return s.Text("replying to %s %s: %s (Esc)", m.Nick, at, text)
+			return s.Text("replying to %s %s: %s (%s)", m.Nick, at, text, key)
+		case isNarrow:
+			return s.Text("selected: %s (%s)", text, key)
 		}
-		return s.Text("selected %s %s: %s (Esc)", m.Nick, at, text)
+		return s.Text("selected %s %s: %s (%s)", m.Nick, at, text, key)
 	}
 	return item(s.Excerpt(m.Text, min(max(cells-displaywidth.String(item("")), minExcerpt), maxExcerpt)))
 }

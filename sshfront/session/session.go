@@ -375,7 +375,7 @@ func (s *Session) handleDeadlines(now time.Time) {
 	if isDue(s.keyboard.escAt, now) {
 		s.keyboard.escAt = time.Time{}
 		s.keyboard.partial = 0 // Mark the Esc as consumed, so that "moniker chat" does not resend it before the next key.
-		b.screen.Editor.FeedPause(func(line.Action) { b.selector.cancelSelection() })
+		b.screen.Editor.FeedPause(func(line.Action) { s.keyboard.handleEsc() })
 		s.keyboard.recordKeypress(now)
 	}
 	if isDue(s.runner.throttledUntil, now) {

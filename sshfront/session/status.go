@@ -8,6 +8,7 @@ import (
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -35,24 +36,13 @@ type promptParts struct {
 	name, place, with, suggested string
 	columns                      int
 	lang                         lang.Lang
+	look                         screen.Look // zero unless the place is private
 }
 
 func (s *statusArea) update() {
 	s.updatePrompt()
 	s.screen.SetTitleUnreadCount(s.timeline.UnreadMentionCount())
-	var others []string
 	unread := s.timeline.UnreadSummary()
-	if columns := s.screen.Columns(); unread != "" && columns > 0 { // Shorten the first place's name if necessary, so that its unread count fits.
-		first, rest, _ := strings.Cut(unread, " ")
-		if cells := max(columns-len("  999+> ..."), minTitleCells); len(first) > cells {
-			unread = abbreviateTitle(first, cells) + " " + rest
-		}
-	}
-	for _, item := range [...]string{s.idle.away, unread} {
-		if item != "" {
-			others = append(others, item)
-		}
-	}
 	ed := s.screen.Editor
 	q := s.queue
 	hint := ""
@@ -62,7 +52,7 @@ func (s *statusArea) update() {
 	if len(q.Waiting())+len(q.Returned()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 &&
 		!s.timeline.RecentlyReconnected() && q.StatusHint == "" && q.Prompt.Pick().IsZero() {
 		ed.SetPending(nil)
-		ed.SetStatusHinted(others, -1, hint)
+		ed.SetStatusHinted(s.lastItems(unread, s.screen.Columns()-1), -1, hint)
 		return
 	}
 	rows, items := s.unsentRows()
@@ -70,15 +60,50 @@ func (s *statusArea) update() {
 	if node := s.nodeStatusItem(); node != "" {
 		pinned, items = len(items), append(items, node)
 	}
-	used := displaywidth.String(strings.Join(slices.Concat(items, []string{"  "}), " | "))
+	free := s.screen.Columns() - displaywidth.String(strings.Join(slices.Concat(items, []string{"  "}), " | "))
+	others := s.lastItems(unread, free)
 	if len(others) > 0 { // The other items may be replaced by "..." to make space for the selected message.
-		used += len(" | ...")
+		free -= len(" | ...")
 	}
-	if pick := s.selector.statusItem(s.screen.Columns() - used); pick != "" {
+	if s.screen.Columns() < minCellsForAuthor { // The selected message may take the whole row.
+		free = s.screen.Columns() - 2
+	}
+	if pick := s.selector.statusItem(free); pick != "" {
 		pinned, items = len(items), append(items, pick) // The selection is pinned, because it determines what Enter does.
 	}
 	ed.SetPending(rows)
 	ed.SetStatusItems(append(items, others...), pinned)
+}
+
+// lastItems returns the unread counts that fit into the given width, and the away status.
+func (s *statusArea) lastItems(unread string, cells int) (items []string) {
+	if unread != "" {
+		items = append(items, fitUnreadCounts(unread, cells))
+	}
+	if s.idle.away != "" {
+		items = append(items, s.idle.away)
+	}
+	return items
+}
+
+// fitUnreadCounts drops the last places of a list such as "#ops 3  #dev 1" until it fits into the given width. If
+// necessary, it shortens the name of the first place.
+func fitUnreadCounts(list string, cells int) string {
+	const gap, more = "  ", " ..."
+	if displaywidth.String(list) <= cells {
+		return list
+	}
+	cells -= len(more)
+	places := strings.Split(list, gap)
+	title, count, _ := strings.Cut(places[0], " ")
+	list = abbreviateTitle(title, max(cells-len(" "+count), minTitleCells)) + " " + count
+	for _, next := range places[1:] {
+		if displaywidth.String(list+gap+next) > cells {
+			return list + more
+		}
+		list += gap + next
+	}
+	return list
 }
 
 // updatePrompt rebuilds the prompt if its parts have changed. The prompt stays unchanged while the session is
@@ -88,10 +113,13 @@ func (s *statusArea) updatePrompt() {
 		return
 	}
 	t := s.timeline
-	now := promptParts{s.lifecycle.phase, s.user.Name().Display, t.Place, t.With, s.suggestedNick, s.screen.Columns(), s.screen.Prefs.Lang}
+	now := promptParts{s.lifecycle.phase, s.user.Name().Display, t.Place, t.With, s.suggestedNick, s.screen.Columns(), s.screen.Prefs.Lang, screen.Look{}}
+	if s.lifecycle.phase == attached && t.IsPrivate() {
+		now.look = s.screen.PromptLook()
+	}
 	if now != s.lastPrompt {
 		s.lastPrompt, s.hint = now, s.screen.Text("Alt-A: next unread")
-		s.screen.Editor.SetPrompt(s.prompt())
+		s.screen.Editor.SetPrompt(now.look.Private(s.prompt()))
 	}
 }
 

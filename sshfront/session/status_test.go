@@ -25,3 +25,13 @@ func TestPromptShowsPlaceAtAnyWidth(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadCountsKeepTheirFirstPlace(t *testing.T) {
+	for cells, want := range map[int]string{
+		29: "#operations 3>  @bob 1  #ab 2", 28: "#operations 3>  @bob 1 ...", 18: "#operations 3> ...", 14: "#ope~ns 3> ...",
+	} {
+		if got := fitUnreadCounts("#operations 3>  @bob 1  #ab 2", cells); got != want {
+			t.Errorf("in %d cells: %q, want %q", cells, got, want)
+		}
+	}
+}

@@ -147,8 +147,9 @@ func (a Actor) Invite(who User) (Change, error) {
 }
 
 // InviteAll invites the owners of several nicknames, one per step. It invites no one if any nickname is invalid or
-// ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure.
-func (a Actor) InviteAll(names []string) (Change, error) {
+// ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure. If
+// inOneRow is true, the last step names all invited users.
+func (a Actor) InviteAll(names []string, inOneRow bool) (Change, error) {
 	a.PendingConfirmation = "" // a confirmation covers only one nickname
 	var all []User
 	var skipped error
@@ -168,32 +169,61 @@ func (a Actor) InviteAll(names []string) (Change, error) {
 	}
 	switch {
 	case len(all) > 0:
-		return a.inviteSequentially(all, nil)
+		return invitations{actor: a, inOneRow: inOneRow}.step(all)
 	case AsRefusal(skipped).Code == fsm.Exists:
 		return Change{}, newRefusal(fsm.Exists, "These users are already in %s, or invited.", a.Place)
 	}
 	return Change{}, skipped
 }
 
-// inviteSequentially invites one user per step. refusals explains the earlier steps that were refused, and becomes
-// the error of the last step.
-func (a Actor) inviteSequentially(all []User, refusals []string) (Change, error) {
-	if len(all) == 0 {
-		return Change{}, errors.New(strings.Join(refusals, "\n"))
+// invitations is the progress of InviteAll.
+type invitations struct {
+	actor    Actor
+	inOneRow bool
+	invited  []string // the invited nicknames that no step has reported
+	refusals []string // why earlier steps were refused; they become the error of the last step
+}
+
+// step invites the first of the remaining users.
+func (v invitations) step(rest []User) (Change, error) {
+	a := v.actor
+	if len(rest) == 0 && len(v.refusals) > 0 {
+		return Change{}, errors.New(v.report())
+	}
+	if len(rest) == 0 {
+		return Change{Note: v.report}, nil
 	}
 	var names []string
-	for _, who := range all {
+	for _, who := range rest {
 		names = append(names, who.Name)
 	}
-	change, err := a.Invite(all[0])
-	change.SkippedStepsText = strings.Join(append([]string{a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))}, refusals...), "\n")
+	change, err := a.Invite(rest[0])
+	change.SkippedStepsText = strings.TrimSpace(a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names)) + "\n" + v.report())
 	change.AfterRefusal = func(reason string) (Change, error) {
-		return a.inviteSequentially(all[1:], append(refusals, a.Lang.Text("Not invited: %s. %s", all[0].Name, reason)))
+		v.refusals = append(v.refusals, a.Lang.Text("Not invited: %s. %s", names[0], reason))
+		return v.step(rest[1:])
 	}
-	if len(all) > 1 || len(refusals) > 0 {
-		change.NextStep = func() (Change, error) { return a.inviteSequentially(all[1:], refusals) }
+	accepted := v
+	if v.inOneRow && a.NoAccessNote(rest[0]) == "" {
+		accepted.invited = append(v.invited, names[0])
+		change.Note = nil
+	}
+	if len(rest) > 1 || accepted.report() != "" {
+		change.NextStep = func() (Change, error) { return accepted.step(rest[1:]) }
 	}
 	return change, err
+}
+
+// report returns the results that no step has reported.
+func (v invitations) report() string {
+	a, row := v.actor, ""
+	if len(v.invited) > 0 {
+		row = a.Lang.Text("Invited to %s: %s.", a.Place, texts.JoinWithAnd(a.Lang, v.invited))
+		if a.RoomProperties().Private && a.mayHaveMessages(a.Place) {
+			row = a.Lang.Text("%s New members can read its history.", row)
+		}
+	}
+	return strings.TrimSpace(row + "\n" + strings.Join(v.refusals, "\n"))
 }
 
 // membershipStatus reports whether a user is a member of the actor's room, and whether they are invited to it.

@@ -122,3 +122,21 @@ func (z *zoneCache) lookup(name string) (*time.Location, bool) {
 	}
 	return loc, true
 }
+
+// Look holds the settings that decide the colour of a prompt. The zero value has no colour.
+type Look struct {
+	color, few bool
+	theme      render.Theme
+	ground     render.Ground
+}
+
+// PromptLook returns the current settings. A client that may be a script gets no colour, because it may wait for the
+// exact bytes of the prompt.
+func (s *Screen) PromptLook() Look {
+	return Look{color: s.style.Color && s.IsPerson, few: s.style.Few, theme: s.style.Theme, ground: s.style.Ground}
+}
+
+// Private marks the prompt of a direct conversation or a private room.
+func (l Look) Private(prompt string) string {
+	return render.Style{Color: l.color, Few: l.few, Theme: l.theme, Ground: l.ground}.Private(prompt)
+}

@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -51,6 +50,7 @@ type arrivalInfo struct {
 	onlineNicks     []string // nicknames of the connected users
 	largeRoomSize   int      // number of members if there are too many to list, otherwise zero
 	about           string   // description of the room, including its topic; may be ""
+	saysPrivate     bool     // the first row says that the room is private, and the description does not
 	motd            setting.Motd
 	notices         []string // invitations, and what happened to the user while they were away
 	unvisited       []string // the default rooms that the user is in and has never read
@@ -110,6 +110,8 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.about = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
 		}
 		if r, is := st.Rooms().Room(place); is {
+			a.saysPrivate = r.Private && a.largeRoomSize == 0 && t.screen.IsPerson
+			r.Private = r.Private && !a.saysPrivate
 			a.about = joinLines(a.about, chat.DescribeRoom(l, st, r, t.screen.HasViewer()))
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
@@ -157,6 +159,7 @@ func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, 
 // shown.
 func (t *Timeline) startLiveUpdates(r *recap) {
 	t.live = true
+	t.refreshPrivacy()
 	rule := t.mentionRule()
 	t.initUnreadCounts(r.unread, append(rule.Find(r.unread[r.inView:]), r.forUser...), t.LastShownEvent())
 	t.screen.QueryBackground()
@@ -172,6 +175,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.reading.Reset(t.reading.Positions())
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
+	t.recordHeading(&a)
 	t.screen.ShowResponse(t.greeting(&a, before))
 	if len(a.unvisited) > 0 && t.screen.HasViewer() {
 		t.screen.ShowResponse(t.screen.Text("You are also in %s. To switch: /join %s", texts.JoinWithAnd(t.screen.Prefs.Lang, a.unvisited), a.unvisited[0]))
@@ -198,7 +202,9 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
 		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
-	case len(a.others) == 1: // The greeting says only that the user logged in elsewhere, not that they are still connected, because the other node may have just failed.
+	case len(a.others) == 1 && a.others[0].node != t.host.NodeName && s.HasViewer(): // That node may have just failed.
+		return s.Text("Welcome back, %s. %s", name, here)
+	case len(a.others) == 1:
 		return s.Text("Welcome back, %s. Your other terminal logged in at %s.", name, s.FormatTime(a.others[0].since)) + "\n" + here
 	case len(a.others) > 1:
 		return s.Text("Welcome back, %s. You have %d other terminals.", name, len(a.others)) + "\n" + here
@@ -244,7 +250,11 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 	if away != "" {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
 		if r.missedNothing() && r.newMessages[0].Name != "" { // A user who has lost their place gets another recap.
-			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away)), false)
+			notice := t.screen.Text("Back after %s.", lang.Span(away))
+			if !t.screen.IsPerson { // A script may wait for the whole line.
+				notice = t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away))
+			}
+			t.screen.ShowSystem(notice, false)
 		}
 	}
 	t.showRecap(r, news, away != "", reading.Unasked)
@@ -277,8 +287,9 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 		t.Location = Location{Place: place, Room: t.Room, With: partner}
 	}
 	t.reading.Enter(t.Place, t.Room, id.Event{})
+	t.refreshPrivacy()
 	t.target.Lowest = id.Event{} // The reply key must not lead back out of an empty place.
-	t.screen.ShowResponse(t.placeHeading(&a))
+	t.screen.ShowResponse(t.headingAfterSwitch(&a))
 	r := t.buildRecap(a.backlog, nil)
 	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.LastViewed(place).IsZero(), cause)
 	if partner == "" && r.newMessages[0].Name == place { // Even an empty room is marked as read, so that the next login starts in it.
@@ -307,32 +318,4 @@ func (t *Timeline) CommandContext() chat.Call {
 	c.Width = t.screen.Columns()
 	c.Clock = t.screen.FormatTime
 	return c
-}
-
-// placeHeading returns the text that lists the users in the current place and describes the room.
-func (t *Timeline) placeHeading(a *arrivalInfo) string {
-	s := t.screen
-	place := t.Place
-	if !a.singleNode || !s.HasViewer() { // Scripts wait for the heading with the node.
-		place = s.Text("%s on %s", place, t.host.NodeName)
-	}
-	if t.With != "" {
-		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
-	}
-	if a.largeRoomSize > 0 {
-		return joinLines(s.Text("%s, which %s users are in. /names shows who is connected.", place, texts.FormatCount(a.largeRoomSize)), a.about)
-	}
-	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
-	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {
-		names = s.Text("%s and %s more", names, texts.FormatCount(more))
-	}
-	return joinLines(s.Text("%s. Here: %s.", place, names), a.about)
-}
-
-// joinLines joins two strings with a newline. The newline is omitted if either string is empty.
-func joinLines(text, more string) string {
-	if text == "" || more == "" {
-		return text + more
-	}
-	return text + "\n" + more
 }

@@ -44,8 +44,9 @@ func (t *Timeline) showEvents(events []*turn.Event) {
 		case turn.Forgotten, turn.RoomDeleted:
 			t.handleErasure(e)
 			t.showNotice(e, session)
-		case turn.RoomOpened:
-			if e.Place == t.Place && e.Identity != t.identity() {
+		case turn.RoomOpened, turn.RoomHidden:
+			t.refreshPrivacy()
+			if e.Kind == turn.RoomOpened && e.Place == t.Place && e.Identity != t.identity() {
 				t.changes.RoomBecamePublic = true
 			}
 			t.showNotice(e, session)

@@ -150,6 +150,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
+	m.Private = (private || (elsewhere && !t.isOpenRoom(p.place))) && t.screen.HasViewer()
 	if private && !own && p.ID.After(t.LastDirectSender.At) {
 		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
 		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
@@ -168,6 +169,10 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if !own || m.Mentioned {
 		t.alerter.alert(p, m.Mentioned || private, elsewhere)
 	}
+}
+
+func (t *Timeline) isOpenRoom(place string) bool {
+	return fsm.Query(t.host.View, func(st *fsm.State) bool { return texts.IsOpenRoom(st, place) })
 }
 
 // recordLastShown records p as the bottommost message on the screen, because a command may refer to it when no

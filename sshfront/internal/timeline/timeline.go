@@ -10,6 +10,7 @@
 //	printed.go        decides which of those changes concern the terminal
 //	alert.go          rings the bell and sends desktop notifications
 //	arrival.go        handles logins, reconnects and switching places
+//	heading.go        describes the place of arrival
 //	backlog.go        finds the messages to show on arrival
 //	recap.go          prints those messages
 //	read.go           reports printed messages and keys to package reading
@@ -95,10 +96,11 @@ type Timeline struct {
 	alerter        alerter
 	terminals      terminalTracker
 	changes        Changes
-	gapEnd         id.Event        // the last event that the feed reader skipped in a gap
-	lastDeparture  departure       // the room that the user left most recently
-	lastJoin       joinDedupKey    // the join that was shown most recently
-	bannedRooms    map[string]bool // rooms that the user knows they are banned from
+	gapEnd         id.Event          // the last event that the feed reader skipped in a gap
+	lastDeparture  departure         // the room that the user left most recently
+	lastJoin       joinDedupKey      // the join that was shown most recently
+	bannedRooms    map[string]bool   // rooms that the user knows they are banned from
+	headings       map[string]uint32 // for each visited room, the checksum of what its last heading said
 }
 
 // New returns a timeline that shows no events until ShowWelcome or Resume is called.
@@ -106,13 +108,21 @@ func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 	t := &Timeline{
 		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
-		unread: unreadCounts{places: map[string]unreadPlace{}},
+		unread: unreadCounts{places: map[string]unreadPlace{}}, headings: map[string]uint32{},
 	}
 	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: !s.HasViewer()})
 	return t
 }
 
 func (t *Timeline) identity() id.Identity { return t.user.Client().Identity() }
+
+// IsPrivate reports whether the current place is a direct conversation or a private room. It takes no lock.
+func (t *Timeline) IsPrivate() bool { return t.With != "" || !t.target.PrivateRoom.IsZero() }
+
+// refreshPrivacy reloads whether the current place is a private room.
+func (t *Timeline) refreshPrivacy() {
+	t.host.View(func(st *fsm.State) { t.target.PrivateRoom = ops.PrivateRoomJoinEvent(st, t.Place, t.identity()) })
+}
 
 // LastShownEvent returns the event up to which the feed has been shown on the terminal.
 func (t *Timeline) LastShownEvent() id.Event { return t.reader.Position().Event }
@@ -124,7 +134,7 @@ func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(host.Position{E
 // The result depends on what the terminal has shown so far.
 func (t *Timeline) DefaultTarget() chat.Target {
 	if t.live {
-		t.host.View(func(st *fsm.State) { t.target.PrivateRoom = ops.PrivateRoomJoinEvent(st, t.Place, t.identity()) })
+		t.refreshPrivacy()
 	}
 	t.target.Shown = t.LastShownEvent()
 	return t.target
@@ -255,6 +265,7 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 		g.findMessages(st)
 	})
 	t.LoadPrefs()
+	t.refreshPrivacy()
 	history := t.user.Client().Past()
 	missing := mention.LoadOlder(history, places)
 	history = history.SkipArchiveIfUnavailable(missing)

@@ -314,7 +314,7 @@ func TestUserIsNotifiedWhenLossOfPreviousNodeIsDetected(t *testing.T) {
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	h.LogInToLobby("alice")
 	again := other.LogIn("alice")
-	again.WaitForText("Your other terminal logged in at ")
+	again.WaitForText("Welcome back, alice. #lobby on n2.")
 	was := w.N1.Inc
 	for i, d := range []id.Duration{4, 4, 3} { // Only n2 renews its lease.
 		w.Advance(d * id.Second)

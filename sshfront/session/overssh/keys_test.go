@@ -40,7 +40,7 @@ func TestPairingCodeAddsKeyOfNewDevice(t *testing.T) {
 		phone.WaitForText("If alice is you, type /key add on your other device and enter the code here.")
 		phone.Type(strings.ToLower(requestPairingCode(alice)) + "\r")
 		phone.WaitForText("This key now logs in as alice")
-		phone.WaitForText("Your other terminal logged in at 10:30.")
+		phone.WaitForText("Welcome back, alice.")
 		phone.WaitForText("#lobby alice> ")
 		short := string(testkey.ID("phone")[:15])
 		alice.WaitForText(short + " was added to your account.")

@@ -27,7 +27,7 @@ func TestSettingsReachTerminalsOnOtherNodes(t *testing.T) {
 	here := one.LogIn("alice")
 	here.WaitForText("Times are UTC (/set zone).")
 	there := two.LogIn("alice")
-	there.WaitForText("Your other terminal logged in at 10:30")
+	there.WaitForText("Welcome back, alice.")
 	bob := one.LogInToLobby("bob")
 	there.WaitForText("--  bob joined")
 	here.Type("/set tz berlin\r")

@@ -141,7 +141,7 @@ func TestResumeInRejoinedRoomShowsItsMessagesOnce(t *testing.T) {
 		time.Sleep(70 * time.Second)
 		synctest.Wait()
 		alice.MakeNodeReachable("n1")
-		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 || strings.Contains(out, "Nothing was sent") {
+		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 || strings.Contains(out, "Back after") {
 			o.T.Errorf("alice sees %q", out)
 		}
 		o.AssertPrompt(&alice.Out, "#ops alice>")

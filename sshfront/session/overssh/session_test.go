@@ -192,7 +192,7 @@ func TestReleaseCommandEndsSessionAndReleasesNickname(t *testing.T) {
 	alice, again := h.LogIn("alice"), fronttest.StartServer(t, w.N2, nil)
 	alice.WaitForText("#lobby alice> ")
 	other := again.LogIn("alice")
-	other.WaitForText("Welcome back, alice. Your other terminal logged in at 10:30.")
+	other.WaitForText("Welcome back, alice.")
 	alice.Type("/release\r")
 	alice.WaitForText("Bye. alice stays yours, because another of your sessions uses it.")
 	if got := alice.WaitExit(); got != 0 {

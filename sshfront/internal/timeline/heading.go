@@ -1,0 +1,68 @@
+package timeline
+
+import (
+	"hash/crc32"
+	"maps"
+	"strings"
+
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/texts"
+)
+
+// headingAfterSwitch returns the heading of the current place. A person gets a room's whole heading once for each
+// login, and again if its description or the readers of a private room have changed.
+func (t *Timeline) headingAfterSwitch(a *arrivalInfo) string {
+	switch {
+	case t.recordHeading(a) || !t.screen.IsPerson:
+		return t.placeHeading(a)
+	case t.IsPrivate():
+		return t.screen.Text("Back in %s, which is private.", t.Place)
+	}
+	return t.screen.Text("Back in %s.", t.Place)
+}
+
+// recordHeading remembers what the heading of the current place says, and reports whether that is news.
+func (t *Timeline) recordHeading(a *arrivalInfo) bool {
+	if t.With != "" {
+		return true
+	}
+	maps.DeleteFunc(t.headings, func(place string, _ uint32) bool { return !t.user.Access.Reads(place) })
+	facts := a.about
+	if a.saysPrivate {
+		facts += strings.Join(a.onlineNicks, " ")
+	}
+	before, known := t.headings[t.Place]
+	t.headings[t.Place] = crc32.ChecksumIEEE([]byte(facts))
+	return !known || t.headings[t.Place] != before
+}
+
+// placeHeading returns the text that lists the users in the current place and describes the room.
+func (t *Timeline) placeHeading(a *arrivalInfo) string {
+	s := t.screen
+	place := t.Place
+	if !a.singleNode || !s.HasViewer() { // Scripts wait for the heading with the node.
+		place = s.Text("%s on %s", place, t.host.NodeName)
+	}
+	if t.With != "" {
+		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
+	}
+	if a.largeRoomSize > 0 {
+		return joinLines(s.Text("%s, which %s users are in. /names shows who is connected.", place, texts.FormatCount(a.largeRoomSize)), a.about)
+	}
+	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
+	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {
+		names = s.Text("%s and %s more", names, texts.FormatCount(more))
+	}
+	if a.saysPrivate {
+		place = s.Text("%s is private", place)
+	}
+	return joinLines(s.Text("%s. Here: %s.", place, names), a.about)
+}
+
+// joinLines joins two strings with a newline. The newline is omitted if either string is empty.
+func joinLines(text, more string) string {
+	if text == "" || more == "" {
+		return text + more
+	}
+	return text + "\n" + more
+}
