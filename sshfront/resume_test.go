@@ -260,7 +260,7 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	alice.WaitForText("you were moved to #lobby")
 	alice.Type("\r/quit\r")
 	for _, text := range []string{"in flight", "queued", "a draft"} {
-		alice.WaitForText("Not sent: " + text + "\r\n")
+		alice.WaitForText("(Up brings it back): " + text + "\r\n")
 	}
 	alice.WaitForText("Bye.")
 	if all := w.PostedTexts("#lobby"); len(all) != 0 {

@@ -186,6 +186,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 	case line.Interrupt:
 		k.selector.origin = ""
 		k.queue.Interrupt()
+		k.queue.Shelved = ""
 		k.paste.truncated = false
 		k.paste.offer, k.queue.StatusHint = nil, ""
 		dropsEarlierLine := a.Text != "" && k.queue.DraftPrecedesQuestion()
@@ -278,16 +279,21 @@ func (k *keyboard) detectPaste(l chat.Line, more bool) {
 
 // handleSelectionKey moves the selection, or goes to the place of the message that the key selects.
 func (k *keyboard) handleSelectionKey(dir int) {
-	if elsewhere := k.selector.moveSelection(dir, k.lifecycle.isClientAway()); elsewhere {
+	if elsewhere := k.selector.moveSelection(dir, k.lifecycle.isClientAway()); elsewhere && !k.isReplyKeyWaiting() {
 		k.handlePlaceSwitchShortcut(chat.ReplyKey)
 	}
 }
 
+// isReplyKeyWaiting reports whether the move of Alt-Up is the newest entry in the queue.
+func (k *keyboard) isReplyKeyWaiting() bool {
+	waiting := k.queue.Waiting()
+	return len(waiting) > 0 && waiting[len(waiting)-1].Key == chat.ReplyKey
+}
+
 // handleEsc undoes a move that Alt-Up has just made or queued. Otherwise it clears the selection.
 func (k *keyboard) handleEsc() {
-	waiting := k.queue.Waiting()
 	switch {
-	case len(waiting) > 0 && waiting[len(waiting)-1].Key == chat.ReplyKey && k.screen.Editor.Blank():
+	case k.isReplyKeyWaiting() && k.screen.Editor.Blank():
 		k.queue.EditNewest()
 	case k.selector.origin != "" && !k.queue.Prompt.IsOpen():
 		k.handlePlaceSwitchShortcut(chat.BackKey + k.selector.origin)

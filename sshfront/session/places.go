@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -138,11 +139,12 @@ func (n navigator) followTimeline() {
 	n.selector.leavePlace()
 	n.drafts.moveInaccessibleToHistory()
 	n.queue.SetPlace(n.timeline.Place)
+	n.queue.Shelved = ""
 }
 
 // enterRequestedPlace enters the place that a command asks for.
 func (n navigator) enterRequestedPlace(command chat.Line, place, partner string) {
-	left := n.timeline.Place
+	left, cleared := n.timeline.Place, n.timeline.ClearedCount
 	began := cmp.Or(n.cycleStart, left)
 	if command.Picks() { // The command replaces the selection.
 		n.queue.Prompt.Select(id.Event{})
@@ -156,6 +158,9 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 	}
 	if command.Key == chat.ReplyKey && place != left && n.queue.Idle() && !n.queue.Prompt.IsOpen() {
 		n.selector.origin = left
+	}
+	if strings.HasPrefix(command.Key, chat.BackKey) { // The user did not mean to visit that place.
+		n.timeline.RestoreCounts(cleared)
 	}
 	followsMessages := command.Next() || command.Picks()
 	if followsMessages && place != began {

@@ -84,7 +84,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	r.timeline.EventAtLastKey = saved.Shown.Keyed
 	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
 	r.timeline.SetReadPositions(decodeMarks(saved.Shown.Reads))
-	r.timeline.SetUnanswered(decodeMarks(saved.Shown.Unanswered))
+	r.timeline.RestoreCounts(decodeMarks(saved.Shown.Unanswered))
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
 		r.timeline.ResetReadPositions()
 	}

@@ -185,7 +185,7 @@ func TestPromptStaysUsableWithManyHeldBackLines(t *testing.T) {
 		for i := range 60 {
 			carol.typeAndWait(fmt.Sprint("line ", i, "\r"), 20*time.Millisecond)
 		}
-		if n := len(carol.session.base.queue.Returned()); n > 0 || !strings.Contains(carol.out.String(), "Not sent: line 58") {
+		if n := len(carol.session.base.queue.Returned()); n > 0 || !strings.Contains(carol.out.String(), "(Up brings it back): line 58") {
 			t.Errorf("%d lines wait\n%s", n, carol.out.String())
 		}
 		carol.typeAndWait("/join #a\r", 0)

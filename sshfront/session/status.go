@@ -77,7 +77,7 @@ func (s *statusArea) update() {
 
 // lastItems returns the unread counts that fit into the given width, and the away status.
 func (s *statusArea) lastItems(unread string, cells int) (items []string) {
-	if unread != "" {
+	if unread != "" && !s.screen.IsDumb() {
 		items = append(items, fitUnreadCounts(unread, cells))
 	}
 	if s.idle.away != "" {

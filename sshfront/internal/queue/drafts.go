@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -81,21 +82,24 @@ func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt
 // Refill returns the next line of the current place to an empty prompt. NeedsRefill must be true.
 func (q *Queue) Refill() {
 	q.mayRefill = false
-	isJustHeld := func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray }
-	if q.Prompt.editor.Blank() && (q.restoreFirst(isJustHeld) || q.restoreFirst(q.isHere)) {
+	isAstray := func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray }
+	if q.Prompt.editor.Blank() && (q.restore(slices.Backward(q.kept), isAstray) || q.restore(slices.All(q.kept), q.isHere)) {
+		q.shelveAstrayLines()
 		q.record(refilled)
 		q.sight.refilledAt = time.Now()
 	}
 }
 
-// restoreFirst moves the first kept line that matches into the prompt, and reports whether there is one.
-func (q *Queue) restoreFirst(match func(Unsent) bool) bool {
-	i := slices.IndexFunc(q.kept, match)
-	if i >= 0 {
-		q.Prompt.put(q.kept[i])
-		q.kept = slices.Delete(q.kept, i, i+1)
+// restore moves the first kept line that matches, in the given order, into the prompt. It reports whether there is one.
+func (q *Queue) restore(order iter.Seq2[int, Unsent], match func(Unsent) bool) bool {
+	for i, u := range order {
+		if match(u) {
+			q.Prompt.put(u)
+			q.kept = slices.Delete(q.kept, i, i+1)
+			return true
+		}
 	}
-	return i >= 0
+	return false
 }
 
 // withdrawReturnedLine takes an untouched line out of the prompt again.

@@ -97,7 +97,8 @@ func (q *Queue) hold(l Line, why change, explain bool) {
 func (q *Queue) shelveAstrayLines() {
 	for _, u := range q.takeKept(func(u Unsent) bool { return q.isNear(u) && u.Audience.Astray }) {
 		q.Prompt.remember(u)
-		q.showNotSent(u.Text + "\n" + q.screen.Text("Up brings that line back."))
+		q.screen.ShowResponse(q.screen.Text("Set aside (Up brings it back): %s", u.Text))
+		q.Shelved = u.Text
 	}
 }
 
@@ -163,13 +164,14 @@ func (q *Queue) HoldRefused(deselect, astray bool) {
 		l.Target = withSelection(l.Target, chat.Target{})
 	}
 	turn := len(q.kept)
-	if l.WasHeld { // The line keeps its turn.
+	if l.WasHeld || astray { // The line stays ahead of those that were entered later.
 		turn = 0
 	}
 	q.kept = slices.Insert(q.kept, turn, l.held())
-	if q.HoldWaiting() {
-		q.shelveAstrayLines()
+	for i := range q.waiting {
+		q.waiting[i].Audience.Astray = astray
 	}
+	q.HoldWaiting()
 }
 
 // HoldWaiting holds all waiting messages, and drops the waiting commands, which may be out of date. It reports whether

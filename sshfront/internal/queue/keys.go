@@ -104,6 +104,7 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 	if u.Audience.unseen&pasted == 0 { // The rows of a pasted direct message stay together.
 		q.shelveAstrayLines()
 	}
+	u.Audience.Astray = false
 	return u, true
 }
 
@@ -159,17 +160,12 @@ func (q *Queue) EditNewest() {
 		}
 		if l.Key != "" {
 			q.Prompt.Rewrite("")
-			q.restoreFirst(func(u Unsent) bool { return u.Audience.behind == l.Audience.behind && q.isNear(u) })
+			q.restore(slices.All(q.kept), func(u Unsent) bool { return u.Audience.behind == l.Audience.behind && q.isNear(u) })
 			return
 		}
 		q.kept = append(q.kept, l.held())
 	}
-	for i, u := range slices.Backward(q.kept) {
-		if q.isNear(u) {
-			q.kept = slices.Delete(q.kept, i, i+1)
-			q.Prompt.put(u)
-			q.Prompt.open()
-			return
-		}
+	if q.restore(slices.Backward(q.kept), q.isNear) {
+		q.Prompt.open()
 	}
 }

@@ -27,7 +27,7 @@ func (p *Prompt) Target() chat.Target {
 	if p.editor.ShowsHistory() || p.editor.Blank() {
 		t = withSelection(t, p.recalledTarget())
 	}
-	if t.Whole && !p.isEdit() {
+	if t.Whole && !strings.HasPrefix(p.editor.Draft(), strings.TrimSpace(chat.EditPrefix)) {
 		t = withSelection(t, chat.Target{})
 	}
 	if !t.Whole && !p.selected.IsZero() {
@@ -53,10 +53,6 @@ func (p *Prompt) recalledTarget() chat.Target {
 		return chat.Target{}
 	}
 	return u.Target
-}
-
-func (p *Prompt) isEdit() bool {
-	return strings.HasPrefix(p.editor.Draft(), strings.TrimSpace(chat.EditPrefix))
 }
 
 // value returns the line as it stands.

@@ -15,6 +15,7 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/reading"
+	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
@@ -279,6 +280,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 	if t.user.Access.Reads(t.Place) {
 		t.unread.places[t.Place] = unreadPlace{stale: true} // Messages addressed to the user may still be unread in the place being left.
 	}
+	t.ClearedCount = slices.DeleteFunc(t.Unanswered(), func(m screen.Mark) bool { return m.Place != place })
 	delete(t.unread.places, place)
 	t.unread.updateSummary()
 	if partner == "" {

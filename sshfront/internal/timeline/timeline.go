@@ -77,6 +77,7 @@ type Timeline struct {
 	LastDeletion     id.Event     // the latest deletion in the current place by another session
 	LastDirectSender chat.Wrote   // the sender of the latest direct message to the user
 	Printed          ScrollbackState
+	ClearedCount     screen.Marks // what Unanswered returned for the current place before the user entered it
 
 	LastSearch *search.Recall // the last search; nil if there was none
 

@@ -41,7 +41,7 @@ func (t *Timeline) withUnanswered(st *fsm.State, p mention.Place) mention.Place 
 // The next recount finds their number.
 func (u *unreadCounts) awaitAnswer(place string, after id.Event) {
 	if u.places[place].n == 0 && isConversation(place) {
-		u.places[place] = unreadPlace{n: 1, read: after}
+		u.places[place] = unreadPlace{n: 1, read: after, stale: true}
 	}
 }
 
@@ -56,9 +56,10 @@ func (t *Timeline) Unanswered() (all screen.Marks) {
 	return all
 }
 
-// SetUnanswered restores the value that Unanswered returned on another node. Resume must follow.
-func (t *Timeline) SetUnanswered(all screen.Marks) {
+// RestoreCounts restores counts that Unanswered has returned, on any node.
+func (t *Timeline) RestoreCounts(all screen.Marks) {
 	for _, m := range all {
 		t.unread.awaitAnswer(m.Place, m.At)
 	}
+	t.RefreshUnread()
 }

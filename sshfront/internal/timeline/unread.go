@@ -231,7 +231,7 @@ func (u *unreadCounts) updateSummary() {
 // UnreadSummary returns the part of the status row that lists unread places.
 func (t *Timeline) UnreadSummary() string { return t.unread.text }
 
-// UnreadMentionCount returns the number of unread mentions and direct messages in other places.
+// UnreadMentionCount returns the number of mentions and direct messages that the status row counts.
 func (t *Timeline) UnreadMentionCount() int { return t.unread.forUser }
 
 // NextUnread returns the first unread place in the status row, or "". For a direct conversation it also returns the

@@ -66,9 +66,11 @@ func TestEnterSendsTheLineThatWasJustTyped(t *testing.T) {
 		{"burst", []string{failedSwitch + "one\rtwo\r", "\r", "\r"}, two, "alice>"},
 		{"kick", []string{"on", "bob:/kick alice\r", "e\r", "two\r", "\r", "\r"}, "#lobby:  > two", "alice>"},
 		{"opened room", []string{"bob:/private\r", "on", "bob:/open\r", "e\r", "two\r", "\r"}, two, "alice>"},
+		{"burst in an opened room", []string{"bob:/private\r", "on", "bob:/open\r", "e\r2\r3\r"}, "", "2 #ops alice> 3"},
+		{"after that burst", []string{"bob:/private\r", "on", "bob:/open\r", "e\r2\r3\r", "two\r", "\r", "\r"}, two, "alice>"},
 		{"failover below the held line", []string{failedSwitch, "one\r", "tw", failover, "o\r", "\r", "\r"}, two, "alice>"},
 		{"direct message next", []string{failedSwitch, "one\r", "/msg bob two\r", "\r"}, "@bob:  > two", "alice>"},
-		{"Ctrl-C", []string{failedSwitch, "one\r", "two\r", ctrlC, "\r"}, "", "two Up brings that line back. #ops alice>"},
+		{"Ctrl-C", []string{failedSwitch, "one\r", "two\r", ctrlC, "\r"}, "", "(Up brings it back): two #ops alice>"},
 		{"Ctrl-C below the held line", []string{failedSwitch, "one\r", "tw", ctrlC, "\r"}, "", "alice>"},
 		{"erased line", []string{failedSwitch, "one\r", "x\x7f", "\r", "\r"}, "", "alice>"},
 		{"Up after the right switch", []string{failedSwitch, "one\r", "/query bob\r", up, "\r"}, "@bob:  > one", "alice>"},
@@ -91,15 +93,17 @@ func TestHeldLineThatWasSavedLeavesAtTheNextLine(t *testing.T) {
 	})
 }
 
-func TestScriptWhoseLineWasHeldStillFails(t *testing.T) {
-	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		script := o.H1.LogInToLobby("alice")
-		o.Press(script, failedSwitch+"one\r", "/quit\r")
-		script.WaitForText("Not sent: one\r\n")
-		if exit := script.WaitExit(); exit != 1 {
-			o.T.Errorf("exit status %d", exit)
-		}
-	})
+func TestScriptFailsUnlessItGivesUpItsHeldLine(t *testing.T) {
+	for keys, want := range map[string]int{"": 1, ctrlC: 0, "/query bob\r": 0} {
+		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+			script := o.H1.LogInToLobby("alice")
+			o.Press(script, failedSwitch+"one\r", keys, "/quit\r")
+			exit, out := script.WaitExit(), script.Out.String()
+			if exit != want || strings.Count(out, "Not sent: one\r\n") != want {
+				o.T.Errorf("after %q, exit status %d:\n%s", keys, exit, out)
+			}
+		})
+	}
 }
 
 func TestDirectMessageKeepsItsCountUntilVisitedOrAnswered(t *testing.T) {
@@ -108,6 +112,7 @@ func TestDirectMessageKeepsItsCountUntilVisitedOrAnswered(t *testing.T) {
 		{"while typing", []string{"h", bobAsks, "i\r", altA, "no\r"}, hi + ", @bob:  > no", "@bob alice>"},
 		{"second message", []string{bobAsks, "hi\r", bobAsks, ctrlC}, hi, "@bob 2 Alt-A: next unread #ops alice>"},
 		{"visited", []string{bobAsks, "hi\r", altA, altA, altA}, hi, nothing},
+		{"visit undone", []string{bobAsks, "hi\r", bobAsks, replyKey, esc}, hi, "@bob 2 Alt-A: next unread #ops alice>"},
 		{"after a visit", []string{bobAsks, altA, altA, bobAsks, "hi\r"}, hi, one},
 		{"answered here", []string{bobAsks, "/reply no\r", altA}, "@bob:  > no", nothing},
 		{"answered elsewhere", []string{bobAsks, ctrlC, "exec:send @bob no"}, "@bob:  > no", "[to bob] no #ops alice>"},
@@ -170,7 +175,7 @@ func TestEscWithdrawsAltUpThatWaits(t *testing.T) {
 		o.Press(alice, "/query bob\r")
 		o.Press(o.Bob, "alice?\r")
 		o.PauseCommits()
-		o.Press(alice, "one\r", "tw", replyKey, esc)
+		o.Press(alice, "one\r", "tw", replyKey, replyKey, esc)
 		o.ResumeCommits()
 		o.Press(alice, "", "o\r")
 		checkReplies(o, "@bob:  > one, @bob:  > two")

@@ -98,7 +98,7 @@ func TestFailoverHoldsBackInputIfUserCouldNotSeeCurrentRoom(t *testing.T) {
 		alice.WaitForText("unsent  Alt-A")
 		alice.MakeNodeReachable("n2")
 		alice.WaitForText("Not sent, because you typed it before you saw that you are in #ops.")
-		alice.WaitForText("Not sent: blind")
+		alice.WaitForText("(Up brings it back): blind")
 		o.AssertPrompt(&alice.Out, "#ops alice> /part")
 		o.Press(alice, "", altA)
 		o.AssertPrompt(&alice.Out, "#lobby alice> half")

@@ -17,7 +17,11 @@ func (p *typist) retypeAfterRefusal() {
 		p.press("\r")
 		return
 	}
-	p.writeBlind()
+	if d.chance(40) {
+		p.enterText("text", p.promptAudience())
+	} else {
+		p.writeBlind()
+	}
 	d.waitForResponses(p.actor)
 	intended := p.promptAudience()
 	if !p.screen.hasRowSince(looked, "Not sent") || len(intended.places) == 0 {

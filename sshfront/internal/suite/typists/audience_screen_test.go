@@ -214,7 +214,7 @@ func (s *scrollScreen) prompt() shownPrompt {
 	for i, row := range rows[:max(0, len(rows)-1)] {
 		above := rows[i+1].String()
 		if m := promptPattern.FindStringSubmatch(row.String()); m != nil {
-			return shownPrompt{m[1], m[2] + below, strings.HasPrefix(above, " ") && strings.Contains(above, "(Esc)")}
+			return shownPrompt{m[1], m[2] + below, strings.HasPrefix(above, " ") && strings.Contains(above, "(Esc")}
 		}
 		if !strings.HasSuffix(above, "⏎") {
 			break
