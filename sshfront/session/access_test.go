@@ -176,10 +176,10 @@ func TestUnsentLinesAreHeldAfterKick(t *testing.T) {
 		alice.typeInput("two\r")
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
-		if !alice.outputContains("you were moved to #lobby") || !alice.outputContains("#lobby alice> two") || !alice.outputContains("(Up brings it back): one") {
+		if !alice.outputContains("you were moved to #lobby") || !alice.outputContains("#lobby alice> one") || !alice.outputContains("unsent  two") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
-		if all := alice.session.base.screen.Editor.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"two", "one"}) {
+		if all := alice.session.base.screen.Editor.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"one", "two"}) {
 			t.Errorf("Up has %q", all)
 		}
 		if got := r.postedTexts("#lobby") + r.postedTexts("#ops"); got != "" {

@@ -49,6 +49,8 @@
 //	gives receipts                      yes           yes           yes              no            Screen.IsPipe
 //	a pause ends the doubt              yes (1)       no            yes (1)          no            Queue.MayBeScript
 //	a line in doubt is                  held          held          refused (1)      refused       Queue.HoldIfRoom
+//	a held line outlasts the next one   yes (1)       no            yes (1)          -             Screen.IsPerson
+//	long notices, and a plain prompt    yes (1)       no            yes (1)          yes           Screen.IsPerson
 //	unbracketed pastes are detected     yes           yes           no               no            clientKind.isProgram
 //	drafts are saved and restored       yes           yes           no               no            clientKind.isProgram
 //	printing marks a message as read    no (2)        no (2)        yes              yes           Screen.HasViewer

@@ -186,7 +186,6 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 	case line.Interrupt:
 		k.selector.origin = ""
 		k.queue.Interrupt()
-		k.queue.Shelved = ""
 		k.paste.truncated = false
 		k.paste.offer, k.queue.StatusHint = nil, ""
 		dropsEarlierLine := a.Text != "" && k.queue.DraftPrecedesQuestion()

@@ -139,7 +139,6 @@ func (n navigator) followTimeline() {
 	n.selector.leavePlace()
 	n.drafts.moveInaccessibleToHistory()
 	n.queue.SetPlace(n.timeline.Place)
-	n.queue.Shelved = ""
 }
 
 // enterRequestedPlace enters the place that a command asks for.

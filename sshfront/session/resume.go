@@ -164,7 +164,7 @@ func (r *resumeState) snapshot() resume.State {
 	}
 	shown := resume.Shown{
 		Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()),
-		Reads: encodeMarks(t.ReadPositions()), Unanswered: encodeMarks(firstN(t.Unanswered(), maxUnanswered)),
+		Reads: encodeMarks(t.ReadPositions()), Unanswered: encodeMarks(firstN(slices.Concat(t.ClearedCount, t.Unanswered()), maxUnanswered)),
 	}
 	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Pick: resume.Pick{Sent: r.selector.sent}}
 	for _, text := range r.login.absence.unconfirmedCommands {

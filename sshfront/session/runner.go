@@ -162,7 +162,10 @@ func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string, 
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
 		return
 	}
-	r.screen.ShowUnsent(r.screen.Text("%s What you typed is back in your prompt.", explanation))
+	if overtaken := astray && r.screen.IsPerson && !r.queue.Idle(); !overtaken {
+		explanation = r.screen.Text("%s What you typed is back in your prompt.", explanation)
+	}
+	r.screen.ShowUnsent(explanation)
 	r.queue.HoldRefused(r.selector.isGone(l), astray)
 }
 

@@ -105,9 +105,6 @@ func (s *shutdown) showUnsent() {
 		s.screen.ShowRefusal(s.screen.Text("It is not known whether your last command was done."))
 	}
 	unsent := q.Drain()
-	if q.Shelved != "" && q.MayBeScript() { // A script fails unless it has given the line up, by Ctrl-C or a switch.
-		unsent = slices.Insert(unsent, 0, q.Shelved)
-	}
 	piped := (s.kind == terminal || s.kind == script) && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
 	if draft := strings.TrimSpace(s.screen.Editor.Typed()); piped && draft != "" {
 		unsent = slices.Insert(unsent, 0, draft)

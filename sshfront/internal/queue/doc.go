@@ -10,7 +10,7 @@
 //  7. A change holds only the lines that it affects. A doubt about the place holds no direct message.
 //  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it.
 //  9. Other typing begins a new line, and the held line waits above. A restored draft is simply continued.
-//  10. A line that is held for its audience moves to the prompt history at the next entered line, switch or Ctrl-C.
+//  10. A line held for its audience moves to the prompt history at a switch, and at a person's next line or Ctrl-C.
 //
 // A receipt is the client's answer to a ping that follows some output. It proves that the client has that output.
 // A user who opens a room, on any of their terminals, needs no receipt for that change.

@@ -82,9 +82,8 @@ func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt
 // Refill returns the next line of the current place to an empty prompt. NeedsRefill must be true.
 func (q *Queue) Refill() {
 	q.mayRefill = false
-	isAstray := func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray }
-	if q.Prompt.editor.Blank() && (q.restore(slices.Backward(q.kept), isAstray) || q.restore(slices.All(q.kept), q.isHere)) {
-		q.shelveAstrayLines()
+	if q.Prompt.editor.Blank() && (q.restore(slices.Backward(q.kept), q.isAstray) || q.restore(slices.All(q.kept), q.isHere)) {
+		q.shelve(q.isAstray)
 		q.record(refilled)
 		q.sight.refilledAt = time.Now()
 	}

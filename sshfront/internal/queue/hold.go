@@ -75,7 +75,7 @@ func (q *Queue) HoldUncertainLines() {
 		q.hold(l, q.holdReason(l), explain)
 		q.follow(l.number, l.Audience)
 		if i < len(q.waiting) { // The user has entered another line since.
-			q.shelveAstrayLines()
+			q.shelve(q.isAstray)
 		}
 	}
 }
@@ -92,13 +92,14 @@ func (q *Queue) hold(l Line, why change, explain bool) {
 	}
 }
 
-// shelveAstrayLines moves the lines that are held for their audience to the history, so that no Enter that is meant
-// for a later line can send them.
-func (q *Queue) shelveAstrayLines() {
-	for _, u := range q.takeKept(func(u Unsent) bool { return q.isNear(u) && u.Audience.Astray }) {
+// isAstray reports whether a person's line is held for its audience. A script may confirm all its lines in turn.
+func (q *Queue) isAstray(u Unsent) bool { return u.Audience.Astray && q.isNear(u) && q.screen.IsPerson }
+
+// shelve moves the kept lines that match to the history, so that the Enter for a later line sends none of them.
+func (q *Queue) shelve(match func(Unsent) bool) {
+	for _, u := range q.takeKept(match) {
 		q.Prompt.remember(u)
 		q.screen.ShowResponse(q.screen.Text("Set aside (Up brings it back): %s", u.Text))
-		q.Shelved = u.Text
 	}
 }
 
@@ -189,6 +190,7 @@ func (q *Queue) HoldWaiting() (held bool) {
 			q.keep(l.held())
 			held = held || q.isNear(l.held())
 		default:
+			q.shelve(q.isAstray)
 			q.screen.ShowRefusal(q.screen.Text("Not done: %s", l.Typed))
 		}
 	}

@@ -102,7 +102,7 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 		q.sight.doubt = 0
 	}
 	if u.Audience.unseen&pasted == 0 { // The rows of a pasted direct message stay together.
-		q.shelveAstrayLines()
+		q.shelve(q.isAstray)
 	}
 	u.Audience.Astray = false
 	return u, true
@@ -110,10 +110,10 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 
 // Interrupt handles Ctrl-C, for which the editor has dropped the text.
 func (q *Queue) Interrupt() {
-	if q.Prompt.line.Audience.Astray {
+	if q.isAstray(q.Prompt.line) {
 		q.withdrawReturnedLine()
 	}
-	q.shelveAstrayLines()
+	q.shelve(q.isAstray)
 	q.Prompt.untouched = false
 	q.Prompt.selected = id.Event{}
 	q.mayRefill = true

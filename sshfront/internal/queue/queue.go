@@ -28,7 +28,6 @@ type Queue struct {
 	Prompt     Prompt
 	StatusHint string // why the last Enter did nothing, for the status row
 	HasDropped bool   // a line was printed as not sent
-	Shelved    string // the held line that has moved to the history last
 
 	screen *screen.Screen
 	view   View

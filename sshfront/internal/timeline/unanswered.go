@@ -56,10 +56,15 @@ func (t *Timeline) Unanswered() (all screen.Marks) {
 	return all
 }
 
-// RestoreCounts restores counts that Unanswered has returned, on any node.
+// RestoreCounts restores counts that Unanswered has returned, on any node. A count of the current place becomes
+// ClearedCount.
 func (t *Timeline) RestoreCounts(all screen.Marks) {
 	for _, m := range all {
-		t.unread.awaitAnswer(m.Place, m.At)
+		if m.Place == t.Place {
+			t.ClearedCount = screen.Marks{m}
+		} else {
+			t.unread.awaitAnswer(m.Place, m.At)
+		}
 	}
 	t.RefreshUnread()
 }

@@ -256,7 +256,7 @@ func TestInputAfterRefusedPlaceSwitchIsNotPostedInOldPlace(t *testing.T) {
 	carol.Type("/join #lobby\r/join #ops\rtyped ahead\r/names\r")
 	carol.WaitForText("That room is private.")
 	carol.WaitForText("#lobby, 3: alice, bob, carol")
-	carol.WaitForText("(Up brings it back): typed ahead")
+	carol.WaitForText("#lobby carol> typed ahead")
 	bot.In.Close()
 	if got := bot.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)

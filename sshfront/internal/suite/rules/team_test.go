@@ -191,7 +191,11 @@ func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 	if !s.Interface.HasAbilities(fronttest.FollowsKey) { // this interface specifies the place in each request
 		v = s.TryOpen("team")
 	}
-	assertCommandOutput(v, "/invite bob carol, dave erin", "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team")
+	invited := "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team"
+	if s.Interface.Name == "moniker chat" {
+		invited = "Invited to #team: bob, carol, dave and erin"
+	}
+	assertCommandOutput(v, "/invite bob carol, dave erin", invited)
 	r, _ := s.Cluster.Leader.Rooms().Room("#team")
 	s.AssertEqual("private", r.Private, true)
 	s.AssertEqual("invitations", countInvitations(s, "#team"), 4)
