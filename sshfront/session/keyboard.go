@@ -351,7 +351,8 @@ func (k *keyboard) offerToSplit(l queue.Line, explanation string, followed bool)
 		if displaywidth.String(k.queue.StatusHint) >= s.Columns() {
 			k.queue.StatusHint = s.Text("Too long. Enter sends it as %s.", parts)
 		}
-		if !s.IsPerson || s.IsDumb() || followed || l.Target.Picked() { // The status row may not be seen.
+		isRowTaken := l.Target.Picked() || k.outage.Level > 0 || k.timeline.RecentlyReconnected()
+		if !s.IsPerson || s.IsDumb() || followed || isRowTaken { // The offer in the status row may not be seen.
 			s.ShowUnsent(s.Text("%s Enter sends it as %s, Ctrl-C drops it.", kept, parts))
 		}
 	case !l.Command:

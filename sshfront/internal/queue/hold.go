@@ -121,7 +121,7 @@ func (q *Queue) explain(why change) string {
 	if why&ofPlace == 0 {
 		advice = s.Text("Check the nickname. Enter sends it, Ctrl-C drops it.")
 	}
-	if !q.Prompt.editor.Blank() {
+	if !q.Prompt.editor.Blank() || (q.MayBeScript() && len(q.Returned()) > 1) {
 		advice = s.Text("It waits above the prompt, which has another line.")
 	}
 	switch {

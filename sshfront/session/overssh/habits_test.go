@@ -244,3 +244,26 @@ func TestGreetingNamesOnlyTerminalThatIsKnownToBeUp(t *testing.T) {
 		again.AssertNotShown("other terminal")
 	})
 }
+
+func TestScriptConfirmsItsHeldLinesInTurn(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		script := o.H1.LogInToLobby("alice")
+		script.Type(failedSwitch + "one\r")
+		script.WaitForText("alice> one")
+		o.Press(script, "two\r", "\r", "\r")
+		script.WaitForText("It waits above the prompt")
+		o.AssertAlicePosted("#lobby", "one", "two")
+	})
+}
+
+func TestOfferToSplitIsPrintedIfStatusRowIsTaken(t *testing.T) {
+	paste := "\x1b[200~" + strings.Repeat("x\n", 70) + "\x1b[201~"
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
+		o.Press(alice, "")
+		alice.MakeNodeUnreachable("n1")
+		alice.WaitForText("reconnected to n2")
+		o.Press(alice, paste, "\r")
+		alice.WaitForText("It is still in your prompt.")
+	})
+}
