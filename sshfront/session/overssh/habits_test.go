@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/sshfront/internal/fronttest"
@@ -230,6 +231,7 @@ func TestQuietAbsenceDoesNotReadAsFailure(t *testing.T) {
 		o.Press(alice, "")
 		alice.MakeNodeUnreachable("n1")
 		time.Sleep(130 * time.Second)
+		synctest.Wait()
 		alice.MakeNodeReachable("n1")
 		alice.WaitForText("Back after 2 min.\r\n")
 	})
