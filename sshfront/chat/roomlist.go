@@ -99,8 +99,9 @@ func conversationRows(c Call) (rows [][]string) {
 	}
 	var all []conversation
 	own := c.actor().Profile()
-	c.View(func(st *fsm.State) {
-		for _, place := range listConversations(st, c.Who) {
+	places := fsm.Query(c.View, func(st *fsm.State) []string { return listConversations(st, c.Who) })
+	ops.ViewInChunks(c.View, places, func(st *fsm.State, batch []string) {
+		for _, place := range batch {
 			other, _ := ops.Partner(place, c.Who)
 			with, last := ops.PartnerNick(st, place, c.Who), st.History().Last(place, 1)
 			if with != "" && len(last) > 0 && !own.Ignoring(other) {

@@ -3,7 +3,6 @@ package timeline
 import (
 	"slices"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/internal/host"
@@ -57,7 +56,6 @@ func (a *alerter) alert(p *displayMessage, forUser, counted bool) {
 // the names of private rooms are omitted unless the user has enabled previews.
 func (a *alerter) notificationText(p *displayMessage) string {
 	preview := a.screen.Prefs.Row.Get(profile.Preview) == profile.On
-	place := p.place // The closure must not capture p, which would cause a heap allocation per message and reader.
-	isOpen := fsm.Query(a.host.View, func(st *fsm.State) bool { return texts.IsOpenRoom(st, place) })
-	return texts.Notification(a.screen.Prefs.Lang, place, &p.Message, isOpen, isOpen || preview)
+	isOpen := isOpenRoom(a.host, p.place)
+	return texts.Notification(a.screen.Prefs.Lang, p.place, &p.Message, isOpen, isOpen || preview)
 }

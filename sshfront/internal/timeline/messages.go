@@ -150,7 +150,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
-	m.Private = (private || (elsewhere && !t.isOpenRoom(p.place))) && t.screen.HasViewer()
+	m.Private = t.screen.HasViewer() && (private || (elsewhere && !isOpenRoom(t.host, p.place)))
 	if private && !own && p.ID.After(t.LastDirectSender.At) {
 		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
 		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
@@ -171,8 +171,8 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	}
 }
 
-func (t *Timeline) isOpenRoom(place string) bool {
-	return fsm.Query(t.host.View, func(st *fsm.State) bool { return texts.IsOpenRoom(st, place) })
+func isOpenRoom(h *host.Host, place string) bool {
+	return fsm.Query(h.View, func(st *fsm.State) bool { return texts.IsOpenRoom(st, place) })
 }
 
 // recordLastShown records p as the bottommost message on the screen, because a command may refer to it when no

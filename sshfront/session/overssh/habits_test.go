@@ -20,7 +20,7 @@ const (
 	bobAsks      = "bob:/msg alice secret?\r"
 )
 
-// story is what happens at alice's "moniker chat", which starts in #ops.
+// story is a test case for alice's "moniker chat" session, which starts in #ops.
 type story struct {
 	name   string
 	steps  []string // alice's keys, "bob:" and his keys, "exec:" and a command of alice, or failover
