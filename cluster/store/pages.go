@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -30,6 +32,12 @@ const (
 	metaMagic      = 0xED0CDAED
 )
 
+// raft-boltdb chooses the names of the buckets.
+const (
+	stableBucket = "conf"
+	logBucket    = "logs"
+)
+
 // validateBoltFile returns an error that names the file if bbolt would panic on one of its pages. Otherwise it adds
 // the keys of the stable store to keys.
 func validateBoltFile(path string, keys map[string]bool) (err error) {
@@ -49,7 +57,7 @@ func validateBoltFile(path string, keys map[string]bool) (err error) {
 		return newDamagedError(path, err)
 	}
 	return db.View(func(tx *bbolt.Tx) error {
-		stable := tx.Bucket([]byte("conf")) // raft-boltdb chooses this name
+		stable := tx.Bucket([]byte(stableBucket))
 		if stable == nil {
 			return nil
 		}
@@ -62,8 +70,16 @@ func validateBoltFile(path string, keys map[string]bool) (err error) {
 
 // checkPages checks all pages that can be reached from the newest valid meta page.
 func checkPages(r io.ReaderAt, pageSize int) error {
-	w := &pageChecker{r: r, pageSize: uint64(pageSize), seen: map[uint64]bool{}}
-	var root, newest uint64
+	trees := readTrees(r, pageSize)
+	if len(trees) == 0 {
+		return errors.New("neither of its first two pages is valid")
+	}
+	return trees[0].checkSubtree(trees[0].root, nil, nil)
+}
+
+// readTrees returns the tree of each valid meta page, newest first. bbolt copies the pages that it changes, so the
+// older tree is the whole file as it was before its last write.
+func readTrees(r io.ReaderAt, pageSize int) (trees []*pageTree) {
 	for i := range int64(2) {
 		m := make([]byte, metaSize)
 		if _, err := r.ReadAt(m, i*int64(pageSize)+pageHeaderSize); err != nil {
@@ -71,33 +87,31 @@ func checkPages(r io.ReaderAt, pageSize int) error {
 		}
 		sum := fnv.New64a()
 		sum.Write(m[:56])
-		txid := binary.NativeEndian.Uint64(m[48:])
-		pages := binary.NativeEndian.Uint64(m[40:])
-		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) ||
-			(w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.pageSize {
-			continue
+		t := &pageTree{r: r, pageSize: uint64(pageSize), seen: map[uint64]bool{}}
+		t.root = binary.NativeEndian.Uint64(m[16:])
+		t.pages = binary.NativeEndian.Uint64(m[40:])
+		t.txid = binary.NativeEndian.Uint64(m[48:])
+		if binary.NativeEndian.Uint32(m) == metaMagic && sum.Sum64() == binary.NativeEndian.Uint64(m[56:]) && t.pages <= math.MaxInt64/t.pageSize {
+			trees = append(trees, t)
 		}
-		root = binary.NativeEndian.Uint64(m[16:])
-		w.pages = pages
-		newest = txid
 	}
-	if w.pages == 0 {
-		return errors.New("neither of its first two pages is valid")
-	}
-	return w.checkSubtree(root, nil, nil)
+	slices.SortFunc(trees, func(a, b *pageTree) int { return cmp.Compare(b.txid, a.txid) })
+	return trees
 }
 
-// pageChecker is the state of checkPages.
-type pageChecker struct {
+// pageTree reads the pages of one transaction without trusting them.
+type pageTree struct {
 	r        io.ReaderAt
-	pageSize uint64          // in bytes
-	pages    uint64          // number of pages in the file
+	pageSize uint64 // in bytes
+	pages    uint64 // number of pages in the file
+	root     uint64 // the page that lists the buckets
+	txid     uint64
 	seen     map[uint64]bool // pages that were already visited
 }
 
 // checkSubtree checks a page and all its descendants. The page's keys must be in [low, high).
-func (c *pageChecker) checkSubtree(id uint64, low, high []byte) error {
-	p, err := c.readPage(id)
+func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
+	p, err := t.readPage(id)
 	if err != nil {
 		return err
 	}
@@ -117,11 +131,11 @@ func (c *pageChecker) checkSubtree(id uint64, low, high []byte) error {
 		var err error
 		switch {
 		case binary.NativeEndian.Uint16(p[8:]) == leafPageFlag:
-			err = c.checkBucket(at)
+			err = t.checkBucket(at)
 		case i+1 < len(keys):
-			err = c.checkSubtree(binary.NativeEndian.Uint64(at[8:]), k, keys[i+1])
+			err = t.checkSubtree(binary.NativeEndian.Uint64(at[8:]), k, keys[i+1])
 		default:
-			err = c.checkSubtree(binary.NativeEndian.Uint64(at[8:]), k, high)
+			err = t.checkSubtree(binary.NativeEndian.Uint64(at[8:]), k, high)
 		}
 		if err != nil {
 			return err
@@ -131,29 +145,29 @@ func (c *pageChecker) checkSubtree(id uint64, low, high []byte) error {
 }
 
 // readPage reads a page with its overflow pages.
-func (c *pageChecker) readPage(id uint64) ([]byte, error) {
+func (t *pageTree) readPage(id uint64) ([]byte, error) {
 	head := make([]byte, pageHeaderSize)
-	if id < 2 || id >= c.pages {
-		return nil, fmt.Errorf("page %d: there are %d", id, c.pages)
+	if id < 2 || id >= t.pages {
+		return nil, fmt.Errorf("page %d: there are %d", id, t.pages)
 	}
-	if _, err := c.r.ReadAt(head, int64(id*c.pageSize)); err != nil {
+	if _, err := t.r.ReadAt(head, int64(id*t.pageSize)); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
 	overflow := uint64(binary.NativeEndian.Uint32(head[12:]))
-	if binary.NativeEndian.Uint64(head) != id || overflow >= c.pages-id {
+	if binary.NativeEndian.Uint64(head) != id || overflow >= t.pages-id {
 		return nil, fmt.Errorf("page %d: its header is wrong", id)
 	}
-	if _, err := c.r.ReadAt(head[:1], int64((id+overflow+1)*c.pageSize)-1); err != nil { // check that the last byte exists before allocating the buffer
+	if _, err := t.r.ReadAt(head[:1], int64((id+overflow+1)*t.pageSize)-1); err != nil { // check that the last byte exists before allocating the buffer
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
 	for n := id; n <= id+overflow; n++ {
-		if c.seen[n] {
+		if t.seen[n] {
 			return nil, fmt.Errorf("page %d: used twice", n)
 		}
-		c.seen[n] = true
+		t.seen[n] = true
 	}
-	p := make([]byte, (1+overflow)*c.pageSize)
-	if n, err := c.r.ReadAt(p, int64(id*c.pageSize)); n < len(p) {
+	p := make([]byte, (1+overflow)*t.pageSize)
+	if n, err := t.r.ReadAt(p, int64(id*t.pageSize)); n < len(p) {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
 	return p, nil
@@ -187,25 +201,78 @@ func pageKeys(p []byte) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// checkBucket checks the bucket in the leaf element e, if e holds a bucket. A large bucket has its own pages, and a
-// small bucket is stored inline in the value.
-func (c *pageChecker) checkBucket(e []byte) error {
+// checkBucket checks the bucket in the leaf element e, if e holds a bucket.
+func (t *pageTree) checkBucket(e []byte) error {
 	if binary.NativeEndian.Uint32(e)&bucketLeafFlag == 0 {
 		return nil
 	}
+	root, inline, err := parseBucket(leafValue(e))
+	if err != nil {
+		return err
+	}
+	if root != 0 {
+		return t.checkSubtree(root, nil, nil)
+	}
+	_, err = pageKeys(inline)
+	return err
+}
+
+// leafValue returns the value of the leaf element e, which pageKeys must have checked.
+func leafValue(e []byte) []byte {
 	pos := binary.NativeEndian.Uint32(e[4:])
 	key := binary.NativeEndian.Uint32(e[8:])
 	size := binary.NativeEndian.Uint32(e[12:])
-	value := e[pos+key:][:size]
+	return e[pos+key:][:size]
+}
+
+// parseBucket returns the root page of a large bucket. A small bucket has the root 0, and its only page is inline.
+func parseBucket(value []byte) (root uint64, inline []byte, err error) {
 	if len(value) < 16 {
-		return errors.New("a bucket without a root")
+		return 0, nil, errors.New("a bucket without a root")
 	}
-	if root := binary.NativeEndian.Uint64(value); root != 0 {
-		return c.checkSubtree(root, nil, nil)
+	root, inline = binary.NativeEndian.Uint64(value), value[16:]
+	if root == 0 && len(inline) < pageHeaderSize {
+		return 0, nil, errors.New("a bucket cut short")
 	}
-	if len(value) < 16+pageHeaderSize {
-		return errors.New("a bucket cut short")
+	return root, inline, nil
+}
+
+// get returns the value of a key in a bucket. It returns nil if there is none, or if a page on the way is damaged.
+func (t *pageTree) get(bucket string, key []byte) []byte {
+	clear(t.seen)
+	root, inline, err := parseBucket(t.searchSubtree(t.root, []byte(bucket)))
+	switch {
+	case err != nil:
+		return nil
+	case root == 0:
+		return t.searchPage(inline, key)
 	}
-	_, err := pageKeys(value[16:])
-	return err
+	return t.searchSubtree(root, key)
+}
+
+func (t *pageTree) searchSubtree(id uint64, key []byte) []byte {
+	p, err := t.readPage(id)
+	if err != nil {
+		return nil
+	}
+	return t.searchPage(p, key)
+}
+
+func (t *pageTree) searchPage(p, key []byte) []byte {
+	keys, err := pageKeys(p)
+	if err != nil {
+		return nil
+	}
+	i, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
+	if !found {
+		i = max(i-1, 0) // a branch lists the first key of each child
+	}
+	e := p[pageHeaderSize+i*elementSize:]
+	switch {
+	case binary.NativeEndian.Uint16(p[8:]) == branchPageFlag:
+		return t.searchSubtree(binary.NativeEndian.Uint64(e[8:]), key)
+	case found:
+		return leafValue(e)
+	}
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
 )
 
@@ -77,6 +78,12 @@ func checkPagesWithAllocLimit(t *testing.T, b []byte) error {
 	runtime.ReadMemStats(&after)
 	if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(64*len(b)+1<<20) {
 		t.Fatalf("a store of %d bytes took %d to walk", len(b), spent)
+	}
+	for _, tree := range readTrees(bytes.NewReader(b), smallPage) { // Salvage must not panic or loop either
+		tree.get(stableBucket, []byte("term"))
+		for index := uint64(0); index < 256; index += 16 {
+			_ = damagedLog{tree}.GetLog(index, new(raft.Log))
+		}
 	}
 	return err
 }

@@ -176,9 +176,14 @@ func (s Store) readInventory() (c inventory, err error) {
 	return c, nil
 }
 
+// entryReader is the part of raft.LogStore that reads an entry.
+type entryReader interface {
+	GetLog(index uint64, entry *raft.Log) error
+}
+
 // readEntry reads an entry and checks it for damage. It does not wrap raft.ErrLogNotFound, because raft compares it
 // with ==.
-func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
+func readEntry(log entryReader, index uint64, l *raft.Log) error {
 	err := log.GetLog(index, l)
 	if err == nil {
 		err = checkEntry(*l)

@@ -1,12 +1,14 @@
 package store
 
 import (
+	"encoding/binary"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 )
 
@@ -31,28 +33,51 @@ func Salvage(dir, owner string) (Store, error) {
 	return s, memory.StoreLogs(readableEntries(filepath.Join(dir, "raft.db"), owner, newest))
 }
 
-// readableEntries returns the intact entries of raft.db that continue a snapshot without a gap. It returns none if the
-// pages of the file are damaged.
-func readableEntries(path, owner string, snapshot raft.SnapshotMeta) (entries []*raft.Log) {
-	defer func() { _ = recover() }() // bbolt panics on damage that validateBoltFile does not find
-	if validateBoltFile(path, map[string]bool{}) != nil {
-		return nil
-	}
-	log, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second}})
+// readableEntries returns the intact entries of raft.db that continue a snapshot without a gap. It reads only the pages
+// that lead to them. Every write replaces the pages at the top of the tree, so if one of those is damaged, the tree of
+// the write before still leads to all older entries. bbolt itself cannot be made to read that tree.
+func readableEntries(path, owner string, snapshot raft.SnapshotMeta) (longest []*raft.Log) {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // reads only the meta pages
 	if err != nil {
 		return nil
 	}
-	defer log.Close()
-	if have, _ := log.Get([]byte(ownerKey)); string(have) != owner {
+	defer db.Close()
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	for _, tree := range readTrees(f, db.Info().PageSize) {
+		if entries := (damagedLog{tree}).entriesAfter(snapshot, owner); len(entries) > len(longest) {
+			longest = entries
+		}
+	}
+	return longest
+}
+
+// damagedLog reads the entries that raft-boltdb has stored in a tree.
+type damagedLog struct{ tree *pageTree }
+
+// GetLog reads one entry.
+func (l damagedLog) GetLog(index uint64, entry *raft.Log) error {
+	value := l.tree.get(logBucket, binary.BigEndian.AppendUint64(nil, index))
+	if value == nil {
+		return raft.ErrLogNotFound
+	}
+	return codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(entry)
+}
+
+func (l damagedLog) entriesAfter(snapshot raft.SnapshotMeta, owner string) (entries []*raft.Log) {
+	if string(l.tree.get(stableBucket, []byte(ownerKey))) != owner {
 		return nil
 	}
 	var last raft.Log
-	if log.GetLog(snapshot.Index, &last) == nil && last.Term != snapshot.Term {
+	if readEntry(l, snapshot.Index, &last) == nil && last.Term != snapshot.Term {
 		return nil // see discardSupersededLog
 	}
 	for index := snapshot.Index + 1; ; index++ {
 		entry := new(raft.Log)
-		if readEntry(log, index, entry) != nil {
+		if readEntry(l, index, entry) != nil {
 			return entries
 		}
 		entries = append(entries, entry)

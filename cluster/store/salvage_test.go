@@ -1,7 +1,9 @@
 package store
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"testing"
 
@@ -16,7 +18,15 @@ func (s *testStore) flipBit(index uint64) {
 	var entry raft.Log
 	s.must(s.Log.GetLog(index, &entry))
 	entry.Data[len(entry.Data)-1] ^= 1
-	s.must(s.Log.StoreLog(&entry))
+	s.replaceEntry(&entry)
+}
+
+// replaceEntry overwrites an entry in both trees of the file.
+func (s *testStore) replaceEntry(entry *raft.Log) {
+	s.t.Helper()
+	for range 2 {
+		s.must(s.Log.StoreLog(entry))
+	}
 }
 
 func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
@@ -24,7 +34,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
 	}
 	retype := func(to raft.LogType, data []byte) func(*testStore) {
-		return func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: to, Data: data})) }
+		return func(f *testStore) { f.replaceEntry(&raft.Log{Index: 5, Term: 1, Type: to, Data: data}) }
 	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
@@ -57,5 +67,38 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 				t.Errorf("%d snapshots and entries up to %d, want one and %d", len(snapshots), last, c.last)
 			}
 		})
+	}
+}
+
+// A damaged leaf costs its entries after the snapshot, and those that follow. Any other page costs the last write at most.
+func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
+	const snapshot, last = 40, 80
+	f := newTestStore(t, snapshot)
+	mark := func(index uint64) []byte { return fmt.Appendf(nil, "<%200d>", index) }
+	for index := uint64(2); index <= last; index++ {
+		f.must(f.Log.StoreLog(&raft.Log{Index: index, Term: 1, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil), Extensions: mark(index)}))
+	}
+	f.must(f.Close())
+	intact, err := os.ReadFile(f.path)
+	f.must(err)
+	for at, size := 0, os.Getpagesize(); at < len(intact); at += size {
+		file := bytes.Clone(intact)
+		page := file[at : at+size]
+		want := uint64(last)
+		if !bytes.Contains(page, []byte("<  ")) {
+			want--
+		}
+		for index := uint64(last); index > snapshot; index-- {
+			if bytes.Contains(page, mark(index)) {
+				want = index - 1
+			}
+		}
+		clear(page)
+		f.must(os.WriteFile(f.path, file, 0o600))
+		s, err := Salvage(f.dir, "c/me")
+		f.must(err)
+		if got, _ := s.Log.LastIndex(); max(got, snapshot) < want {
+			t.Errorf("without page %d, the entries end at %d, want %d", at/size, got, want)
+		}
 	}
 }

@@ -42,7 +42,7 @@ func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
 			advised := strings.Fields(regexp.MustCompile("recover .*").FindString(refusal))
 
 			_, preview, _ := runMoniker(t, advised...)
-			wantContains(t, preview, " UTC is given up.", "This erases "+damage.erases, "keys that lost access", "Type yes")
+			wantContains(t, preview, " UTC is given up.", "This erases "+damage.erases, "copy the data directory", "keys that lost access", "Type yes")
 			_, output, _ := runMoniker(t, append(advised, "--yes")...)
 			kept := filepath.Join(damaged.Dir, "damaged-"+clusterID(t, c))
 			wantContains(t, output, "The damaged files are in "+kept)

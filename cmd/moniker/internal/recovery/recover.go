@@ -41,7 +41,8 @@ func RecoverCommand(s cmdio.Streams) *cobra.Command {
 		"when a majority of the nodes is permanently lost, so that the rest cannot commit\n" +
 		"anything. With --from-copy, it is also the safe way to start a copy of a data\n" +
 		"directory. If raft.db is damaged, it uses the newest snapshot, the archive and\n" +
-		"the entries that are still readable, and keeps the damaged files.\n\n" +
+		"the entries that are still readable. It erases newer messages from the archive,\n" +
+		"so copy the data directory first.\n\n" +
 		"If several nodes are left, check each. Recover the node whose last entry has the\n" +
 		"highest term, and among those the highest entry: a longer log of a lower term\n" +
 		"can lack accepted messages. But prefer a node with a complete archive to one\n" +

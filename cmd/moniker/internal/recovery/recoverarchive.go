@@ -59,7 +59,8 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, stor
 	if later.Messages > 0 || later.Undo.Len() > 0 {
 		when := archivetext.FormatPeriods(ctx, db, archival.Ranges{{After: stored.State.Applied(), Through: max(coverage.Through, stored.State.Applied()+1)}})
 		warning += fmt.Sprintf("The archive of %s is newer than its log. This erases %s and %s %s,\n"+
-			"because it is not known who may read them. To keep them, recover a newer data directory or restore a newer backup.\n\n",
+			"because it is not known who may read them. To keep them, recover a newer data directory or restore a newer backup.\n"+
+			"The erasure cannot be undone, so copy the data directory before you continue.\n\n",
 			r.Name, render.Plural(int(later.Messages), "message"), render.Plural(later.Undo.Len(), "edit"), when)
 	}
 	return warning, messages - later.Messages, nil
