@@ -9,16 +9,25 @@ import (
 // maxWaitForStalledLeader is how long the users of other nodes may wait when the leader's disk stalls.
 const maxWaitForStalledLeader = 3 * time.Second
 
+// maxWaitForRepeatedStall replaces that limit for a leader that has stalled before, which falls silent only after 5 s.
+const maxWaitForRepeatedStall = 6500 * time.Millisecond
+
 // runLeaderStalls stalls the disk of the current leader once for each duration, while no other fault is active. The
 // other nodes must accept commands in time, and no process may end.
 func (w *testCluster) runLeaderStalls(stalls []time.Duration) bool {
 	w.throttled.Store(true)
 	defer w.throttled.Store(false)
+	stalled := map[*hostNode]bool{}
 	for _, stall := range stalls {
 		leader := w.leader()
+		limit := maxWaitForStalledLeader
+		if stalled[leader] {
+			limit = maxWaitForRepeatedStall
+		}
+		stalled[leader] = true
 		desc, release := w.injectFault(Step{Fault: "hang leader"})
 		others := slices.DeleteFunc(w.allHosts(), func(h *hostNode) bool { return h == leader })
-		probe := Probe{At: w.rec.now(), Limit: maxWaitForStalledLeader, Majority: formatHostNames(others), Faults: desc}
+		probe := Probe{At: w.rec.now(), Limit: limit, Majority: formatHostNames(others), Faults: desc}
 		w.probes = append(w.probes, w.probeAll(others, probe)...)
 		pause(probe.At + stall - w.rec.now())
 		release()

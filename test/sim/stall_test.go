@@ -123,21 +123,75 @@ func TestStalledFormerLeaderCausesNoElections(t *testing.T) {
 	})
 }
 
-func TestShortStallOfIrreplaceableLeaderCausesNoElection(t *testing.T) {
+func TestLeaderGivesUpOneTermInTenMinutesForShortStalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		sick := c.Leader()
+		other := c.Others(sick)[0]
+		mustBeReplacedWithin := func(limit time.Duration) {
+			t.Helper()
+			release := stallDisks(sick)
+			defer release()
+			mustAcceptCommandWithin(t, other, limit)
+			release()
+			time.Sleep(5 * time.Second) // virtual time
+			if _, err := transferLeadership(other, sick); err != nil {
+				t.Fatal(err)
+			}
+			mustAcceptCommandWithin(t, other, time.Second)
+		}
+		mustBeReplacedWithin(3 * time.Second)
+
+		term := sick.Counts().Term
+		time.AfterFunc(4*time.Second, stallDisks(sick))
+		mustAcceptCommandWithin(t, other, 5*time.Second)
+		time.Sleep(time.Second) // virtual time
+		assertLeaderUnchanged(t, c, sick, term)
+
+		mustBeReplacedWithin(6500 * time.Millisecond)
+		if long.Enabled() {
+			time.Sleep(10 * time.Minute) // virtual time
+			mustBeReplacedWithin(3 * time.Second)
+		}
+	})
+}
+
+func TestShortStallOfAllFollowersCausesNoElection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		leader := c.Leader()
-		follower, dead := c.Others(leader)[0], c.Others(leader)[1]
-		dead.Crash()
 		term := leader.Counts().Term
-		time.AfterFunc(4*time.Second, stallDisks(leader))
-		mustAcceptCommandWithin(t, follower, 5*time.Second)
+		time.AfterFunc(4*time.Second, stallDisks(c.Others(leader)...))
+		mustAcceptCommandWithin(t, leader, 5*time.Second)
 		time.Sleep(time.Second) // virtual time
 		assertLeaderUnchanged(t, c, leader, term)
-
-		defer stallDisks(leader)()
-		c.Await("a long stall leaves the follower without a leader", func() bool { return follower.Counts().HasLeader == 0 })
 	})
+}
+
+// One election takes several terms if the writes of its votes stall, so the test judges the best of three runs.
+func TestUnevenDisksCauseFewElections(t *testing.T) {
+	long.Only(t, "it simulates up to ten minutes")
+	t.Parallel()
+	var terms []int64
+	for range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			c := newLANCluster(t, 3)
+			defer c.Close()
+			before := c.Leader().Counts().Term
+			for _, n := range c.Nodes {
+				n.SetDiskJitter(10, 2*time.Second)
+			}
+			for i := range 300 {
+				c.mustAcceptCommand(c.Nodes[i%3], time.Minute)
+			}
+			terms = append(terms, c.Leader().Counts().Term-before)
+		})
+	}
+	if slices.Min(terms) > 5 {
+		t.Errorf("300 commands took %v terms", terms)
+	}
 }

@@ -2,9 +2,8 @@ package raftguard
 
 import (
 	"context"
+	"sync"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
 )
@@ -12,9 +11,12 @@ import (
 // diskPollInterval is how often a waiting request checks whether the disk is still stalled.
 const diskPollInterval = 50 * time.Millisecond
 
-// irreplaceableStall is how long a stalled leader continues its heartbeats if the others cannot elect a leader without
-// it. Silence would only add an election to the stall. After this time, the followers learn that they have no leader.
-const irreplaceableStall = 5 * time.Second
+// toleratedStall is how long a leader stays in office during a stall that an election is unlikely to cure. That is a
+// stall of its followers, or one of its own that silenceLimit does not allow it to react to.
+const toleratedStall = 5 * time.Second
+
+// silenceInterval is the minimum time between two terms that a node gives up for a stall under toleratedStall.
+const silenceInterval = 10 * time.Minute
 
 // diskGate makes raft silent while this node's disk is stalled. Heartbeats do not touch the disk, so a stalled leader
 // would otherwise keep its followers and commit nothing. The silence makes the followers fail over.
@@ -35,20 +37,28 @@ func (g diskGate) wait() {
 	}
 }
 
-// waitWhileStalled makes this leader silent while its disk is stalled. See irreplaceableStall for the exception.
-func (t *Transport) waitWhileStalled() {
-	if stall := t.disk.stall(); stall > irreplaceableStall || (stall > 0 && t.isReplaceable()) {
+// waitWhileStalled makes the leader of a term silent while its disk is stalled.
+func (t *Transport) waitWhileStalled(term uint64) {
+	if stall := t.disk.stall(); stall > toleratedStall || (stall > 0 && t.silences.allow(term, time.Now())) {
 		t.disk.wait()
 	}
 }
 
-// isReplaceable reports whether the voters that this leader reaches are a majority without it.
-func (t *Transport) isReplaceable() bool {
-	voters, reachable := t.voters(), 0
-	for _, voter := range voters {
-		if voter != t.self && !t.backoff.isUnreachable(raft.ServerID(voter)) {
-			reachable++
-		}
+// silenceLimit lets a node fall silent early in one term per silenceInterval. If it leads again so soon, the other
+// nodes are probably no better, and each stall would only add an election.
+type silenceLimit struct {
+	mu    sync.Mutex
+	term  uint64    // the last term in which the node fell silent early
+	until time.Time // when it may do so in another term
+}
+
+// allow reports whether the node may fall silent in a term, and records that it does.
+func (l *silenceLimit) allow(term uint64, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if term != l.term && now.Before(l.until) {
+		return false
 	}
-	return reachable > len(voters)/2
+	l.term, l.until = term, now.Add(silenceInterval)
+	return true
 }

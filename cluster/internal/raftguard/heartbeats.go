@@ -11,15 +11,10 @@ import (
 // raft anyway. heartbeatWait plus the heartbeat interval must be less than LeaderLeaseTimeout.
 const heartbeatWait = 100 * time.Millisecond
 
-// minFollowerTimeout is the minimum time that a leader waits for a follower's response. A follower does not respond
-// while it writes to disk, which may take 1 s. This timeout does not delay failover, because followers initiate
-// failover.
-const minFollowerTimeout = 2 * time.Second
-
 // heartbeatSender sends raft's heartbeats in a way that keeps a slow disk or link from deposing the leader. Raft
 // steps down when a majority has not responded for LeaderLeaseTimeout, which cannot exceed the followers' timeout.
 // heartbeatSender therefore reports an in-flight heartbeat as successful until the last real response is older than
-// both minFollowerTimeout and contactTimeout.
+// both toleratedStall and contactTimeout. This delays no failover, because followers initiate failover.
 //
 // Reporting success early is safe, because raft's leader lease only determines when a partitioned leader steps down.
 // Commits and reads still need responses from a real majority (see leader.Reader).
@@ -72,7 +67,7 @@ func (h *heartbeatSender) send(to raft.ServerID, request *raft.AppendEntriesRequ
 			}
 			return a.err
 		case <-ticker.C:
-			if time.Since(b.answered) < max(minFollowerTimeout, h.contactTimeout()) {
+			if time.Since(b.answered) < max(toleratedStall, h.contactTimeout()) {
 				return nil
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 // Raft counts a follower as contacted when a heartbeat returns without an error.
 func TestUnansweredHeartbeatIsReportedAsSuccessUntilTimeout(t *testing.T) {
-	for contact, timeout := range map[time.Duration]time.Duration{0: minFollowerTimeout, 5 * time.Second: 5 * time.Second} {
+	for contact, timeout := range map[time.Duration]time.Duration{0: toleratedStall, 8 * time.Second: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			h := &heartbeatSender{contactTimeout: func() time.Duration { return contact }, followers: map[raft.ServerID]*heartbeatState{}}
 			var request raft.AppendEntriesRequest

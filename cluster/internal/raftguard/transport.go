@@ -35,10 +35,9 @@ type PeerDialer interface {
 // Transport wraps raft.NetworkTransport with this package's guards.
 type Transport struct {
 	*raft.NetworkTransport
-	self           id.Node
-	voters         func() []id.Node
 	timing         *timing.Timing
 	disk           diskGate
+	silences       silenceLimit
 	inbox          *inbox
 	inbound        *inboundConns
 	heartbeats     *heartbeatSender
@@ -64,8 +63,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted,
-		self: env.Self, voters: v.Voters, disk: disk,
+		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted, disk: disk,
 		heartbeats:     &heartbeatSender{contactTimeout: speed.ContactTimeout, followers: map[raft.ServerID]*heartbeatState{}},
 		addressChanges: newAddressChangeGuard(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
@@ -115,7 +113,7 @@ func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // if the request has no entries. A follower (raft v1.7.3, appendEntries) applies the commit index to its whole log.
 // Without the cap, a former leader could apply entries at the end of its log that were never committed.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	t.waitWhileStalled()
+	t.waitWhileStalled(args.Term)
 	if err := t.mayLead(); err != nil {
 		return err
 	}
