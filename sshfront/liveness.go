@@ -20,6 +20,10 @@ import (
 const (
 	minTicksPerInterval = 10 // minimum number of shared ticks between two keepalives of a connection
 	maxTick             = 50 * time.Millisecond
+
+	// maxConfirmInterval keeps a long lease.ttl from delaying read positions, because a message that was read would
+	// then be pushed.
+	maxConfirmInterval = 2250 * time.Millisecond
 )
 
 // setTCPTimeouts makes TCP close the connection to a dead machine within limit. TCP keepalive covers an idle
@@ -53,7 +57,7 @@ func (c *conn) silenceDuration() time.Duration {
 
 // keepaliveTimes derives three durations from the cluster settings. interval is how long a client may be silent
 // before it gets a keepalive. timeout is how long it may be silent before it is considered gone. confirmInterval is
-// how often a client is asked to confirm the output written to it. confirmInterval is 2/9 of the lease TTL: lease
+// how often a client is asked to confirm the output written to it. It is at most 2/9 of the lease TTL: lease
 // renewals are a third of the TTL apart, and the node sends read positions two thirds of the way to the next renewal.
 func (s *Server) keepaliveTimes() (interval, timeout, confirmInterval time.Duration) {
 	s.View(func(st *fsm.State) {
@@ -61,7 +65,7 @@ func (s *Server) keepaliveTimes() (interval, timeout, confirmInterval time.Durat
 		timeout = interval * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
 		confirmInterval = fsmtime.ToDuration(st.Settings().Span(setting.LeaseTTL)) * 2 / (3 * fsm.RenewalsPerTTL)
 	})
-	return min(interval, timeout/2), timeout, confirmInterval
+	return min(interval, timeout/2), timeout, min(confirmInterval, maxConfirmInterval)
 }
 
 // startKeepalive sends keepalives whenever the client is silent or has unconfirmed messages. No goroutine runs

@@ -16,6 +16,9 @@ import (
 const (
 	// collectionsPerRenewal is how many times per renewal interval the read positions of all seats are collected.
 	collectionsPerRenewal = 3
+	// maxCollectionInterval keeps a long lease.ttl from delaying read positions, because a message that was read would
+	// then be pushed.
+	maxCollectionInterval = 1200 * time.Millisecond
 	// maxReadRenewals limits how many renewals with read positions may be in flight. The limit leaves space in the
 	// leader's queue for the lease renewals of other nodes.
 	maxReadRenewals = 8
@@ -51,11 +54,11 @@ func (q *readPositionQueue) nextBatches(inc id.Incarnation, period, now time.Dur
 
 // nextCollection returns when positions are next collected, on the boot clock.
 func (q *readPositionQueue) nextCollection(period time.Duration) time.Duration {
-	return q.collectedAt + period/collectionsPerRenewal
+	return q.collectedAt + min(period/collectionsPerRenewal, maxCollectionInterval)
 }
 
-// Read records the user's read position in a room or direct conversation. The position is sent to the leader within a
-// third of the renewal interval, or when the session ends.
+// Read records the user's read position in a room or direct conversation. The position is sent to the leader within
+// maxCollectionInterval, or when the session ends.
 func (s *Seat) Read(place string, at id.Event) {
 	s.mu.Lock()
 	if at.After(s.unreported[place]) {

@@ -163,3 +163,17 @@ func TestReadPositionWakesOnlyOtherSessionsOfSameUser(t *testing.T) {
 		}
 	})
 }
+
+func TestLongLeaseDoesNotDelayReadPositions(t *testing.T) {
+	t.Parallel()
+	n := newServingNode(t)
+	n.stream.Propose(n.renewer.incarnation, fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(100 * id.Second)}, false, func(fsm.Answer, error) {})
+	s := n.attachUsers(t, 1)[0]
+	n.runRenewer(t, stepTime)
+	at := n.post(s)
+	s.Read(room.Lobby, at)
+	n.runRenewer(t, 2*time.Second)
+	if got := n.readPosition(s, room.Lobby); got != at {
+		t.Errorf("the position is %v, want %v", got, at)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 )
@@ -57,6 +58,20 @@ func TestReceivedMessagesAreMarkedReadRegardlessOfKeepalives(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLongLeaseDoesNotDelayConfirmations(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.Cluster.Set(setting.LeaseTTL, int64(100*id.Second))
+		s.Cluster.Set(setting.KeepaliveInterval, int64(30*id.Second))
+		alice := s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
+		s.Wait(2 * confirmTime)
+		message := s.Post("bob", "ops", "news")
+		synctest.Wait()
+		alice.Input("x")
+		s.Wait(confirmTime + 100*time.Millisecond)
+		checkMarkedRead(s, message, true)
+	})
 }
 
 func TestClientKeepalivesDoNotMarkMessagesRead(t *testing.T) {
