@@ -63,7 +63,7 @@ func (r reconciler) verifyCurrentPlace() bool {
 	place := r.timeline.Place
 	r.timeline.RefreshAccess()
 	r.reconcileAccess()
-	return r.lifecycle.phase == attached && r.timeline.Place == place && r.user.Access.Reads(place)
+	return r.lifecycle.phase == attached && r.timeline.Place == place && r.user.Access.Live && r.user.Access.Reads(place)
 }
 
 // refreshAndEndIfRemoved refreshes the user's access, and ends the session if the cluster has removed the session for

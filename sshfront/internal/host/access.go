@@ -24,6 +24,7 @@ type Access struct {
 	Live  bool     // the session exists in the state and its user is still admitted
 	Rooms []string // rooms that the user is a member of
 
+	lapsed   bool   // the session is not live only because its node has lost its lease
 	cursor   uint64 // feed cursor at which this access is valid
 	who      id.Identity
 	joinedAt []id.Event  // the user's join event for each room in the Rooms field
@@ -52,9 +53,10 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	}
 }
 
-// Reads reports whether the user may read a place.
+// Reads reports whether the user may read a place. A lapse of the node's lease does not change the answer, because
+// callers skip a message for good if the user may not read it.
 func (a *Access) Reads(place string) bool {
-	return a.Live && room.MayRead(a.who, place, slices.Contains(a.Rooms, place))
+	return (a.Live || a.lapsed) && room.MayRead(a.who, place, slices.Contains(a.Rooms, place))
 }
 
 // Joined returns the event by which the user joined a room. It is zero if they are not in it.

@@ -177,6 +177,7 @@ func (a *Attachment) StopListening() { a.client.host.fanout.unsubscribe(&a.subsc
 func (a *Attachment) RefreshAccess() {
 	c, session := a.client, a.Seat().Holds().Session
 	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
+	a.Access.lapsed = !a.Access.Live && a.Named() && a.WhyEnded() == nil
 	a.updateSubscriptions()
 }
 

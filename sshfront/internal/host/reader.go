@@ -89,7 +89,13 @@ func (r *Reader) Head() uint64 { return r.feed.Head() }
 // Next returns the next events that the user may receive, up to the head cursor. The batch may be empty. Next returns
 // false if there is nothing more to read or the session is not live. In the latter case the events stay unread,
 // because the node may reattach the session.
-func (r *Reader) Next(head uint64) (b Batch, more bool) {
+func (r *Reader) Next(head uint64) (b Batch, more bool) { return r.next(head, false) }
+
+// NextBeforeSeek returns the next events up to the head cursor, even while the node has lost its lease. It is for a
+// caller that is about to seek past these events, and so cannot wait for the session.
+func (r *Reader) NextBeforeSeek(head uint64) (b Batch, more bool) { return r.next(head, true) }
+
+func (r *Reader) next(head uint64, duringLapse bool) (b Batch, more bool) {
 	user, access := r.user, &r.user.Access
 	clear(r.visible)
 	r.at.Cursor = max(r.at.Cursor, min(head, user.client.host.fanout.nextRelevantCursor(&user.subscriber, r.at.Cursor)))
@@ -109,7 +115,7 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	if lost > 0 || !access.revalidate(events, next, newest) {
 		user.RefreshAccess()
 	}
-	if !access.Live {
+	if !access.Live && !(duringLapse && access.lapsed) {
 		return b, false
 	}
 	b = Batch{Lost: lost, After: r.at.Event}

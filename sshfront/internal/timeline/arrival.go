@@ -272,7 +272,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 		return false
 	}
 	onLeave()
-	t.catchUp(a.at.Cursor) // Show the remaining events of the old place first.
+	t.catchUp(t.reader.NextBeforeSeek, a.at.Cursor) // Show the remaining events of the old place first.
 	t.reading.Leave(t.LastShownEvent(), cause)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)

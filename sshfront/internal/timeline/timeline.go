@@ -220,7 +220,7 @@ func (t *Timeline) ShowPendingEvents() (more bool) {
 		return false
 	}
 	for t.screen.PendingBytes() < maxRedraw {
-		if !t.showNextBatch(t.reader.Head()) {
+		if !t.showNextBatch(t.reader.Next, t.reader.Head()) {
 			return false
 		}
 	}
@@ -228,17 +228,20 @@ func (t *Timeline) ShowPendingEvents() (more bool) {
 }
 
 // CatchUp shows all pending events, so that the caller's next output appears below them.
-func (t *Timeline) CatchUp() { t.catchUp(t.reader.Head()) }
+func (t *Timeline) CatchUp() { t.catchUp(t.reader.Next, t.reader.Head()) }
 
-func (t *Timeline) catchUp(head uint64) {
-	for t.live && t.screen.PendingBytes() < maxCatchUp && t.showNextBatch(head) {
+// nextBatch is a method of host.Reader that returns the next events before head.
+type nextBatch func(head uint64) (b host.Batch, more bool)
+
+func (t *Timeline) catchUp(next nextBatch, head uint64) {
+	for t.live && t.screen.PendingBytes() < maxCatchUp && t.showNextBatch(next, head) {
 	}
 }
 
 // showNextBatch shows the next events before head. It reports false if there were none.
-func (t *Timeline) showNextBatch(head uint64) bool {
+func (t *Timeline) showNextBatch(next nextBatch, head uint64) bool {
 	t.reader.LookAt(t.Place)
-	b, more := t.reader.Next(head)
+	b, more := next(head)
 	if b.Lost > 0 {
 		t.handleFeedGap(b.After, b.Until)
 	}

@@ -3,6 +3,7 @@ package typists
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +26,8 @@ type readPositionSim struct {
 	readPositionChecker
 	places  map[string]string // place names, keyed by what the user types (#ROOM or @NAME)
 	devices []*device
-	floods  int // remaining number of bursts that may exceed maxPrinted
+	floods  int        // remaining number of bursts that may exceed maxPrinted
+	lapses  *rand.Rand // decides when leases end
 
 	finishing bool // no more messages arrive
 }
@@ -49,6 +51,7 @@ func newReadPositionSim(d *simulation, cases map[coverageCase]int) *readPosition
 		d: d, user: d.addActor("alice", plainSSH, simRooms...), limit: maxPrinted, cases: cases,
 		lines: map[string]*sentMessage{}, unread: map[string][]*sentMessage{},
 	}}
+	r.lapses = rand.New(rand.NewPCG(d.seed, 1))
 	for _, name := range simRooms {
 		r.places[name] = name
 	}
@@ -179,6 +182,7 @@ func (r *readPositionSim) logIn(clientKind string) *device {
 	r.views = append(r.views, v.deviceView)
 	r.devices = append(r.devices, v)
 	r.d.users = append(r.d.users, v.actor)
+	defer r.mayLapseAfterGrant()()
 	if clientKind == overIRC {
 		r.limit = maxReplayed
 		startIRCDevice(r, v)
@@ -194,6 +198,7 @@ func (r *readPositionSim) useDevice(v *device) {
 	switch link := r.d.currentConn(v.actor); {
 	case v.suspended != nil:
 		r.record("%s wakes", v.label)
+		defer r.mayLapseAfterGrant()()
 		v.suspended.Suspend(false)
 		v.suspended = nil
 		r.idle(time.Second)
@@ -240,6 +245,7 @@ func (r *readPositionSim) failOver() {
 	began := time.Now()
 	r.record("nodes die")
 	r.d.spawn(func() { r.postRandomMessages() })
+	defer r.mayLapseAfterGrant()()
 	r.d.killNode()
 	for _, v := range slices.Clone(r.devices) {
 		switch {

@@ -139,6 +139,10 @@ func (t *terminalDevice) send(keys string) {
 
 // press sends keystrokes and checks the response. line is the input line that they submit, or "" if they submit none.
 func (t *terminalDevice) press(keys, line string) {
+	if line == "" || strings.HasPrefix(line, "/join") || strings.HasPrefix(line, "/query") {
+		defer t.clearReturnedLine(line)
+		defer t.r.mayLapse(func() bool { return true })()
+	}
 	t.send(keys)
 	expected := slices.DeleteFunc(t.r.unreadForUser(), func(l *sentMessage) bool { return !t.v.printed[l] || l.seen })
 	t.r.cases[seenAgain] += min(len(expected), maxPrinted)
@@ -151,6 +155,13 @@ func (t *terminalDevice) press(keys, line string) {
 		defer t.expectMessagesMarkedRead()
 	}
 	t.waitForResponse(expected, strings.HasPrefix(line, "/history") || strings.HasPrefix(line, "/search"))
+}
+
+// clearReturnedLine empties the prompt if a lapse of the lease has returned a line to it.
+func (t *terminalDevice) clearReturnedLine(line string) {
+	if line != "" && t.clientKind != withoutPty && strings.HasSuffix(strings.TrimSpace(t.screen.String()), line) {
+		t.press("\x15", "")
+	}
 }
 
 // waitForResponse waits for the response to a keystroke, and checks that it lists the expected messages.

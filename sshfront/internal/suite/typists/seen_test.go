@@ -25,6 +25,7 @@ const (
 
 // TestReadMeansSeen simulates one user who connects and disconnects on up to three devices while other users post. A
 // message counts as seen if it was on screen when the user pressed a key, or was printed in response to a keystroke.
+// Leases end between the steps of logins, reconnects, switches and keys.
 // The test compares the emulated screens with the cluster's read positions:
 //
 //   - A mention or a direct message is unread until it is seen.
@@ -41,7 +42,7 @@ func TestReadMeansSeen(t *testing.T) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, seed), cases).runScenario() })
 	})
-	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead, awaitedKey} {
+	for _, c := range []coverageCase{seenAtKey, seenInAnswer, seenAgain, seenOnIRC, leftUnread, becameRead, awaitedKey, metLapse} {
 		t.Logf("%d messages %s", cases[c], c)
 		if seeds >= readSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no messages %s", c)
@@ -60,6 +61,7 @@ const (
 	seenOnIRC    coverageCase = "were seen on IRC"
 	leftUnread   coverageCase = "stayed unread on an idle screen"
 	becameRead   coverageCase = "had to become read, and did"
+	metLapse     coverageCase = "were unread when a lease ended in the middle of a step"
 	awaitedKey   coverageCase = "were not for the user, and stayed unread on an idle screen"
 )
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,15 +44,16 @@ var simRooms = []string{room.Lobby, "#dev", privateRoom}
 // the system under test is idle.
 type simulation struct {
 	audienceChecker
-	rand      *rand.Rand
-	cluster   *fakecluster.Cluster
-	cursor    uint64 // position in the cluster's event feed
-	clock     time.Time
-	scripts   []*simScript
-	yield     func(time.Duration) bool // suspends the running script
-	running   sync.WaitGroup
-	onIdle    func()        // runs checks whenever the system is idle; may be nil
-	roundTrip time.Duration // added to the round trip of each new connection
+	rand       *rand.Rand
+	cluster    *fakecluster.Cluster
+	cursor     uint64 // position in the cluster's event feed
+	clock      time.Time
+	scripts    []*simScript
+	yield      func(time.Duration) bool // suspends the running script
+	running    sync.WaitGroup
+	onIdle     func()                 // runs checks whenever the system is idle; may be nil
+	beforeView atomic.Pointer[func()] // see watchedNode
+	roundTrip  time.Duration          // added to the round trip of each new connection
 
 	typists         []*typist
 	users           []*actor // the users under test, who connect to n1 and n2
@@ -286,6 +288,7 @@ func (d *simulation) startNode(name string) {
 	n := d.nodes[name]
 	server := fronttest.StartServer(d.t, n.Node, func(c *sshfront.Config) {
 		c.NodeName = name
+		c.Cluster = watchedNode{n.Node, &d.beforeView}
 		c.Now = func() time.Time { return fake.Born().Add(time.Since(d.start)) }
 	})
 	d.mu.Lock()
