@@ -46,6 +46,7 @@ type channel struct {
 	startTimer *time.Timer   // drops the connection if the client starts no session or command in time
 
 	abandoned atomic.Bool // a write to the channel got stuck and was abandoned; see the output type
+	aborted   atomic.Bool // see abort
 
 	chargedBytes atomic.Int64                // bytes that this channel has charged to the connection's memory account
 	isSession    atomic.Bool                 // the channel runs a session, not a command or a bot
@@ -193,10 +194,16 @@ func (h *channel) handleSignal(payload []byte) bool {
 	}
 	switch m.Signal {
 	case "HUP", "INT", "TERM", "QUIT", "KILL":
-		h.hangUp()
+		h.abort()
 		return true
 	}
 	return false
+}
+
+// abort ends what runs on the channel, even a command that would outlive a hang-up.
+func (h *channel) abort() {
+	h.aborted.Store(true)
+	h.hangUp()
 }
 
 // startSession starts a session. resumeState is the terminal state sent by moniker chat, or nil for other clients.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"time"
 
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/exec"
@@ -11,8 +12,10 @@ import (
 
 // exec runs a command line with the given input, and returns the exit status.
 func (h *channel) exec(line string, in *pipe) int {
-	ctx, cancel := context.WithCancelCause(h.ctx)
+	outlivesClient := exec.OutlivesClient(line)
+	ctx, cancel := h.commandContext(outlivesClient)
 	out := h.commandOutput(ctx)
+	out.ignoresErrors = outlivesClient
 	ch := exec.Channel{
 		Host: h.conn.srv.Host.Host, Client: h.client, In: activityReader{h.conn, in},
 		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
@@ -35,6 +38,27 @@ func (h *channel) exec(line string, in *pipe) int {
 		}
 	}
 	return out.finish(exec.Run(ctx, ch, line))
+}
+
+// commandContext returns the context of a command, which ends with the channel. For a command that outlives its client
+// it ends exec.Linger later, unless the command was aborted.
+func (h *channel) commandContext(outlivesClient bool) (context.Context, context.CancelCauseFunc) {
+	if !outlivesClient {
+		return context.WithCancelCause(h.ctx)
+	}
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(h.ctx))
+	h.wg.Go(func() {
+		defer cancel(nil)
+		<-h.ctx.Done()
+		if h.aborted.Load() {
+			return
+		}
+		select {
+		case <-time.After(exec.Linger):
+		case <-ctx.Done():
+		}
+	})
+	return ctx, cancel
 }
 
 // runAdmin fills in the remaining fields of an admin request, passes it to Config.Admin and returns the exit status.

@@ -102,7 +102,7 @@ func (h *channel) evict(text *lang.Phrase) {
 
 // handleEviction stops the session or command of an evicted channel, and frees its buffered input.
 func (h *channel) handleEviction() {
-	h.hangUp()
+	h.abort()
 	h.wg.Go(h.in.Discard)
 	h.dropResumeState()
 	h.scheduleRun(func() int { return exitOverBudget })

@@ -23,6 +23,8 @@ type output struct {
 	isStuck func(began time.Time) bool // reports whether to abandon a blocked write
 	mu      sync.Mutex                 // held during a write to stdout or stderr
 	ended   bool                       // the command or bot has exited, so no further write may start
+
+	ignoresErrors bool // the command continues if its output cannot be delivered
 }
 
 // commandOutput returns the output for a command. A write may block indefinitely, and is abandoned only after ctx has
@@ -95,7 +97,7 @@ func (s *outputStream) Write(b []byte) (int, error) {
 	defer s.mu.Unlock()
 	for done := 0; done < len(b); {
 		n := min(len(b)-done, maxWrite)
-		if err := s.write(s.w, s.encode(b[done:done+n])); err != nil {
+		if err := s.write(s.w, s.encode(b[done:done+n])); err != nil && !s.ignoresErrors {
 			return done, err
 		}
 		done += n

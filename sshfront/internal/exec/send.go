@@ -17,6 +17,10 @@ import (
 	"moniker/sshfront/record"
 )
 
+// Linger is how long a send with TEXT continues after a hang-up, because scripts with SSH libraries often do not wait
+// for the exit status. It must be short, because a script that has given up may send through another node.
+const Linger = 2 * time.Second
+
 const (
 	// sendPause is how long piped input may pause before the buffered lines are sent.
 	sendPause = 300 * time.Millisecond
@@ -59,10 +63,10 @@ func (c command) send() int {
 		if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil { // charged as a read, so that a command without text uses no message quota
 			return err
 		}
-		if err := session.ensureLoggedIn(); err != nil {
+		s.session = session
+		if err := s.logIn(); err != nil {
 			return err
 		}
-		s.session = session
 		s.sender = session.NewSender(s.id, s.waitInSlowMode)
 		s.in = c.readInputChunks()
 		s.sender.ReplyTo = id.Event(s.reply)
@@ -80,6 +84,24 @@ func (c command) send() int {
 		return s.warnOfPipedText()
 	})
 	return s.reportResult(c, err)
+}
+
+// logIn starts the session. With TEXT it tries for Linger while the user has too many sessions, because the commands
+// of a script that does not wait for them overlap, and that script would not see the refusal.
+func (s *sendCommand) logIn() error {
+	for deadline := time.Now().Add(Linger); ; {
+		err := s.session.ensureLoggedIn()
+		var end *host.End
+		atLimit := errors.As(err, &end) && end.Code == fsm.TooMany
+		if s.text == "" || !atLimit || !time.Now().Before(deadline) {
+			return err
+		}
+		select {
+		case <-time.After(host.RetryInterval):
+		case <-s.session.c.ctx.Done():
+			return err
+		}
+	}
 }
 
 // reportResult prints a summary if any text was skipped, altered or not sent, and returns the exit status.

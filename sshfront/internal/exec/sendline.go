@@ -44,7 +44,7 @@ func (c command) parseSendArgs() (l sendArgs, exit int, ok bool) {
 		return l, c.usageError("%.40q would be the text, because options stand before ROOM. Move the option there. To send it, "+
 			"write -- before ROOM, or pipe it in.\n%s",
 			text, c.usage(c.spec)), false
-	case text == "" || text == "-":
+	case meansStandardInput(text):
 		l.text = ""
 	}
 	l.place = args[0]
@@ -52,6 +52,19 @@ func (c command) parseSendArgs() (l sendArgs, exit int, ok bool) {
 		return l, c.usageError("there is no TEXT, and a terminal passes on no piped text. To pipe it in: ssh -T HOST send ROOM"), false
 	}
 	return l, exitDone, true
+}
+
+func meansStandardInput(text string) bool { return text == "" || text == "-" }
+
+// OutlivesClient reports whether a command continues for Linger after its client has hung up. Only a send with TEXT
+// does, because piped text that was cut short cannot be told from the whole.
+func OutlivesClient(line string) bool {
+	name, rest, _ := words.Cut(line)
+	if name != "send" || len(line) > maxCommandBytes {
+		return false
+	}
+	_, text, err := splitArgsAndText(command{}.newFlagSet(new(sendArgs).defineFlags), rest)
+	return err == nil && !meansStandardInput(words.Trim(text))
 }
 
 // splitArgsAndText splits a command line into the arguments (the options and the first word after them) and the

@@ -524,7 +524,9 @@ func checkTerminalSwitchesUserWhenKeyIsReassigned(s *fronttest.Fixture) {
 func checkProgramIsRefusedAtSessionLimit(s *fronttest.Fixture) {
 	terminal := s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
 	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitSessions, 1))
-	s.TryOpen("ops").AssertExited(1, "sessions?")
+	v := s.TryOpen("ops")
+	s.Wait(time.Second) // send waits 2 s for a free session
+	v.AssertExited(1, "sessions?")
 	terminal.AssertRunning()
 }
 
