@@ -90,7 +90,7 @@ func TestConnectionsAwaitingProxyHeaderCountAsUnauthenticated(t *testing.T) {
 	})
 }
 
-// An eviction must not be logged as "handshake given up". The fail2ban rule in the manual matches that message, and
+// An eviction must not be logged as "handshake given up". An operator's fail2ban rule may match that message, and
 // would ban the load balancer too.
 func TestEvictedHandshakeIsLoggedAsRefused(t *testing.T) {
 	for _, header := range []string{"", fronttest.ProxyHeader(1, "192.0.2.1")} {

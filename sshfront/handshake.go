@@ -41,6 +41,7 @@ var (
 	errHandshakeTimeout = errors.New("it took too long")
 	errHealthCheck      = errors.New("it was closed before its first byte, as a health check is")
 	errHungUp           = errors.New("it hung up")
+	errTurnedAway       = errors.New("none of its keys is on the allowlist")
 	errRetryLater       = errors.New("it is asked to try again") // reported together with errEvicted if the key exchange has not begun
 )
 
@@ -109,7 +110,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey}
+	keys := &keySelector{view: s.View, health: s.Health, withoutKey: s.authenticateWithoutKey}
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
 	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
 	conf.AddHostKey(signer)
@@ -133,6 +134,11 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	if errors.Is(err, errEvicted) && hc.Refusable() {
 		return nil, fmt.Errorf("%s: %w; %w", hc.Stage(), err, errRetryLater)
+	}
+	if sc == nil && keys.unlisted != "" && ctx.Err() == nil {
+		s.logRefusedCertificate(nc.RemoteAddr(), keys.unlisted, keys.fault)
+		s.NewClient(keys.unlisted, "", nc.RemoteAddr()).TurnedAway()
+		return nil, errTurnedAway
 	}
 	if sc == nil {
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
@@ -159,12 +165,18 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 
 // logCertificate logs a login through an authority, or the certificate of a client that is not admitted.
 func (c *conn) logCertificate() {
-	fields := []any{"from", c.net.RemoteAddr(), "key", c.key}
-	if c.cert != nil {
-		fields = append(fields, "principal", c.pair.Principal)
-		c.srv.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
-	} else if f := c.certificateFault; f != nil {
-		c.srv.LogSeldom(hclog.Info, "certificate refused", f.Cause.Error(), append(fields, f.Fields...)...)
+	if c.cert == nil {
+		c.srv.logRefusedCertificate(c.net.RemoteAddr(), c.key, c.certificateFault)
+		return
+	}
+	fields := []any{"from", c.net.RemoteAddr(), "key", c.key, "principal", c.pair.Principal}
+	c.srv.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
+}
+
+// logRefusedCertificate logs why a certificate does not admit a client. It does nothing if the fault is nil.
+func (s *Server) logRefusedCertificate(from net.Addr, key id.Fingerprint, f *authority.Fault) {
+	if f != nil {
+		s.LogSeldom(hclog.Info, "certificate refused", f.Cause.Error(), append([]any{"from", from, "key", key}, f.Fields...)...)
 	}
 }
 
@@ -177,7 +189,7 @@ func isHangUp(err error) bool {
 
 // recordHandshakeFailure counts and logs a handshake that did not complete.
 func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err error) {
-	if errors.Is(err, errHealthCheck) {
+	if errors.Is(err, errHealthCheck) || errors.Is(err, errTurnedAway) {
 		return
 	}
 	s.counts.failed.Add(1)
@@ -190,6 +202,8 @@ func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err er
 		s.counts.timedOut.Add(1)
 	case errors.Is(err, errHungUp): // a hang-up has its own log message, because legitimate users hang up too and fail2ban must not ban them
 		msg = "hung up in the handshake"
+	case errors.As(err, new(*ssh.AlgorithmNegotiationError)): // ssh-keyscan asks for each type of host key, and must not be banned
+		msg = "handshake mismatch"
 	default: // port scanners, and clients whose keys were refused
 		msg = "handshake failed"
 	}

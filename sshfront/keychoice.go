@@ -2,7 +2,9 @@ package sshfront
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -10,11 +12,16 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/authority"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/pubkey"
 )
 
-var errAnotherKey = errors.New("the nickname asked for is not this key's, and the client may have another")
+var (
+	errAnotherKey  = errors.New("the nickname asked for is not this key's, and the client may have another")
+	errUnlistedKey = errors.New("the key is not on the allowlist")
+)
 
 // keySelector decides which of a client's keys identifies the client. An SSH client offers keys in its agent's order,
 // so the first key is not always the one that owns the requested nickname.
@@ -26,14 +33,17 @@ var errAnotherKey = errors.New("the nickname asked for is not this key's, and th
 // does not depend on the requested nickname, so it replaces a fallback that is not a team key.
 //
 // Only clients that are known to continue after a partial success are asked for another key. All other clients are
-// identified by their first key. A keySelector serves one handshake.
+// identified by the first key that the allowlist admits. They learn from a banner why the keys before it are refused.
+// A keySelector serves one handshake.
 type keySelector struct {
 	view       func(func(*fsm.State))
+	health     func() host.Health
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
 
 	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
 	fallbackBlob []byte           // the fallback as the client offered it
 	fault        *authority.Fault // of the offered certificate that was most likely meant for this server
+	unlisted     id.Fingerprint   // the first key that was refused as unlisted; the client has not proven it
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
@@ -46,12 +56,32 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}
+	if k.mustRefuseAsUnlisted(m.ClientVersion(), offered.key) {
+		k.unlisted = cmp.Or(k.unlisted, offered.key)
+		return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
+	}
 	// An expired certificate of the fallback key is not a repetition, because a renewed certificate may follow it.
 	repeated := bytes.Equal(key.Marshal(), k.fallbackBlob)
 	if k.fallback.key != "" && !repeated && !k.canLogInAs(m.User(), offered.key) && !k.shouldReplaceFallback(offered.key) {
 		return nil, errAnotherKey
 	}
 	return offered.permissions(), nil
+}
+
+// mustRefuseAsUnlisted reports whether a key is not on the allowlist, and only a refusal makes the client try its next
+// key. A node that is starting or cut off may have an old allowlist, so it leaves the answer to the session.
+func (k *keySelector) mustRefuseAsUnlisted(version []byte, key id.Fingerprint) bool {
+	if continuesAfterPartialSuccess(version) || hasOnlyOneAttempt(version) || k.health().Standing != host.Serving {
+		return false
+	}
+	return fsm.Query(k.view, func(st *fsm.State) bool { return st.UnlistedKey(key) })
+}
+
+// explainUnlisted returns the text for a refused key. It is in English, because the client has not sent its locale yet.
+func explainUnlisted(key id.Fingerprint, fault *authority.Fault) string {
+	text := texts.User{CertificateFault: fault}.WithCertificateFault("This server has an allowlist, and your key is not on it: " + string(key))
+	text += "\nIf no other key lets you in, send your nickname and your public key to an operator of this server.\n"
+	return strings.ReplaceAll(text, "\n", "\r\n")
 }
 
 // checkVerifiedKey accepts a key whose signature has been verified, or returns a partial success to ask for another
@@ -71,6 +101,10 @@ func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, key ssh.PublicKey, p 
 // handleNoKeysLeft handles keyboard-interactive authentication, which a client tries when it has no key left to
 // offer. It accepts the fallback key if there is one.
 func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
+	if k.unlisted != "" {
+		_, err := ask("", explainUnlisted(k.unlisted, k.fault), nil, nil) // for a client that shows no banners
+		return nil, cmp.Or(err, errUnlistedKey)
+	}
 	if k.fallback.key == "" {
 		return k.withoutKey(m, ask)
 	}
@@ -113,4 +147,10 @@ func continuesAfterPartialSuccess(version []byte) bool {
 		}
 	}
 	return false
+}
+
+// hasOnlyOneAttempt reports whether a client cannot offer another key after a refusal. paramiko repeats its service
+// request before each key, and the SSH library hangs up on that.
+func hasOnlyOneAttempt(version []byte) bool {
+	return bytes.HasPrefix(version, []byte("SSH-2.0-paramiko_"))
 }

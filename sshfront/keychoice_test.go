@@ -9,8 +9,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
@@ -18,10 +21,12 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/session"
 )
 
 // logInWithKeys connects with the given client version and offers the keys in order. It returns the identity that the
@@ -282,4 +287,70 @@ func TestServerSelectsValidCertificateInAnyOrder(t *testing.T) {
 			t.Errorf("order %d: the client is known as %s, %v", i, got, err)
 		}
 	}
+}
+
+func TestClosedServerLetsLibraryTryItsOtherKeys(t *testing.T) {
+	w := fakecluster.New(t)
+	for _, c := range fronttest.TeamCommands("alice") {
+		w.MustApply(w.N1.Inc, c)
+	}
+	w.Set(setting.Allowlist, 1)
+	h := fronttest.StartServer(t, w.N1, nil)
+	for version, want := range map[string]string{
+		"SSH-2.0-Go":              "alice",
+		"SSH-2.0-paramiko_2.12.0": "k1", // a refusal would end its connection, so the session explains the allowlist
+	} {
+		if got, err := logInWithKeys(h, version, "alice", "k1", "k2", "alice"); err != nil || got != testkey.ID(want) {
+			t.Errorf("%s logs in as %s, want %s: %v", version, got, want, err)
+		}
+	}
+}
+
+func TestLibraryWithoutListedKeyLearnsWhy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, log := fakecluster.New(t), new(fake.Tape)
+		w.Set(setting.Allowlist, 1)
+		w.Set(setting.Guests, 1)
+		var cutOff atomic.Bool
+		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
+			c.Logger = hclog.New(&hclog.LoggerOptions{Output: log})
+			c.Health = func() session.Health {
+				if cutOff.Load() {
+					return session.Health{Standing: session.ReadOnly}
+				}
+				return session.Health{Standing: session.Serving}
+			}
+		})
+		var banner, instruction string
+		config := testkey.Login("eve", "eve")
+		config.ClientVersion = "SSH-2.0-Go"
+		config.BannerCallback = func(text string) error {
+			banner += text
+			return nil
+		}
+		config.Auth = append(config.Auth, ssh.KeyboardInteractive(func(_, text string, _ []string, _ []bool) ([]string, error) {
+			instruction = text
+			return nil, nil
+		}))
+		nc, err := h.Connect()
+		h.Must(err)
+		if _, err := testkey.Handshake(nc, config); err == nil {
+			t.Fatal("eve has logged in")
+		}
+		synctest.Wait()
+		key := string(testkey.ID("eve"))
+		if !strings.Contains(banner, "your key is not on it: "+key) || instruction != banner {
+			t.Errorf("the banner is %q, and the instruction %q", banner, instruction)
+		}
+		if text := log.String(); !strings.Contains(text, "turned away") || !strings.Contains(text, key) || strings.Contains(text, "handshake") {
+			t.Errorf("the log has %s", text)
+		}
+
+		cutOff.Store(true) // the key may have been listed since
+		eve := h.NewSession(h.DialWithConfig(config))
+		_ = eve.Session.Run("who")
+		if out := eve.Err.String(); !strings.Contains(out, "cannot check your key") {
+			t.Errorf("a node that is cut off answers %q", out)
+		}
+	})
 }

@@ -93,19 +93,19 @@ func TestFailedHandshakesAreLoggedWithClientAddress(t *testing.T) {
 		}
 		log := h.Log.String()
 		for want, lines := range map[string]int{"192.0.2.1": 5, "192.0.2.2": 1} {
-			if strings.Count(log, "[INFO]  handshake failed: from="+want+":") != lines {
+			if strings.Count(log, "[INFO]  handshake mismatch: from="+want+":") != lines {
 				t.Errorf("want %d lines of %s in\n%s", lines, want, log)
 			}
 		}
 		for line := range strings.Lines(log) {
-			if len(line) > 280 || !strings.Contains(line, "no common algorithm") {
+			if len(line) > 280 || !strings.Contains(line, "no common algorithm for") {
 				t.Errorf("logged %s", line)
 			}
 		}
 	})
 }
 
-// A hang-up must not be logged as "handshake failed", because the fail2ban rule in the manual bans on that message.
+// A hang-up must not be logged as "handshake failed", because an operator's fail2ban rule may ban on that message.
 func TestHangUpBeforeAuthenticationIsNotLoggedAsFailure(t *testing.T) {
 	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
 		impatient := h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.1"), fronttest.ChatVersion+"\r\n")

@@ -36,9 +36,13 @@ func memoize[T any](derive func(name string) T) func(string) T {
 	}
 }
 
-// ClientConfig returns the configuration of a client that trusts only the test server's host key.
+// ClientConfig returns the configuration of a client that trusts only the test server's host key. The server
+// treats its keys as it treats those of OpenSSH.
 func ClientConfig(user string, auth ...ssh.AuthMethod) *ssh.ClientConfig {
-	return &ssh.ClientConfig{User: user, Auth: auth, HostKeyCallback: ssh.FixedHostKey(Signer("host").PublicKey()), Timeout: fake.Patience}
+	return &ssh.ClientConfig{
+		User: user, Auth: auth, ClientVersion: "SSH-2.0-moniker_test",
+		HostKeyCallback: ssh.FixedHostKey(Signer("host").PublicKey()), Timeout: fake.Patience,
+	}
 }
 
 // Login returns the configuration of a client that sends an SSH user name and the key for keyName.
