@@ -144,7 +144,8 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 	h.stage, err = stage.Open(ctx, stage.Config{
 		Dir: h.dir, Logs: filepath.Join(h.out, "logs"), Program: h.programPath(), Nodes: h.nodes, CompactBeforeJoin: h.seed%4 != 0,
 		Loopback: h.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: clusterSettings(h.ttl, h.grace),
-		HostNames: asked("dns-") || asked("lasting-dns"), Grace: h.grace, Began: began, Logf: h.log.debug,
+		HostNames: asked("dns-") || asked("lasting-dns"), TTL: h.ttl, Grace: h.grace, Began: began, Logf: h.log.debug,
+		SuspendClients: func(node string) (int, func()) { return h.generator.Suspend(node) },
 	})
 	if err != nil {
 		return fmt.Errorf("start the cluster: %w", err)

@@ -99,7 +99,7 @@ func (b *bastion) admits(t *testing.T, signer ssh.Signer) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := dialWithSigner("127.0.0.1:"+b.port, me.Username, signer)
+	c, _, err := dialWithSigner("127.0.0.1:"+b.port, me.Username, signer)
 	if err == nil {
 		c.Close()
 	} else if !strings.Contains(err.Error(), "unable to authenticate") {
@@ -111,9 +111,9 @@ func (b *bastion) admits(t *testing.T, signer ssh.Signer) bool {
 // tryNode opens a chat session without input at n1. It returns the output, and whether the session was admitted.
 func tryNode(t *testing.T, d *demoCluster, signer ssh.Signer) (string, bool) {
 	t.Helper()
-	c, err := dialWithSigner(d.node("n1").SSH, "alice", signer)
+	c, banner, err := dialWithSigner(d.node("n1").SSH, "alice", signer)
 	if err != nil {
-		t.Fatal(err)
+		return banner + err.Error(), false
 	}
 	defer c.Close()
 	session, err := c.NewSession()
@@ -129,6 +129,12 @@ func tryNode(t *testing.T, d *demoCluster, signer ssh.Signer) (string, bool) {
 	return out.String() + errors.String(), err == nil
 }
 
-func dialWithSigner(address, name string, signer ssh.Signer) (*ssh.Client, error) {
-	return ssh.Dial("tcp", address, &ssh.ClientConfig{User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()})
+func dialWithSigner(address, name string, signer ssh.Signer) (c *ssh.Client, banner string, err error) {
+	config := &ssh.ClientConfig{User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()}
+	config.BannerCallback = func(text string) error {
+		banner += text
+		return nil
+	}
+	c, err = ssh.Dial("tcp", address, config)
+	return c, banner, err
 }

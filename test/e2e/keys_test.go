@@ -48,17 +48,9 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 // the login failed.
 func TestServerSelectsTheAgentKeyThatOwnsTheNickname(t *testing.T) {
 	d := sharedDemo(t)
-	rig.RequireTools(t, "ssh-agent", "ssh-add")
+	env := d.startAgent(t)
 	zelda := d.openTerminal(t, "zelda-laptop", "zelda", "n1")
 	zelda.waitForPrompt("#lobby zelda>")
-	sock := filepath.Join(t.TempDir(), "agent")
-	agent, err := spawn("ssh-agent", d.env, "-D", "-a", sock)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(agent.Kill)
-	rig.Eventually(t, waitTimeout, "there is an agent", func() bool { _, err := os.Stat(sock); return err == nil })
-	env := append(slices.Clone(d.env), "SSH_AUTH_SOCK="+sock)
 	add := func(options ...string) { run(t, env, "", "ssh-add", append([]string{"-q"}, options...)...).Want(t, 0) }
 	for _, who := range []string{"zelda-work", "zelda-home", "zelda-laptop"} {
 		add(d.keyPath(t, who))
@@ -129,4 +121,18 @@ func TestOpenSSHCertificateHasSameIdentityAsItsKey(t *testing.T) {
 	if got := whois(); !strings.Contains(got, "  key     "+print) {
 		t.Errorf("without a certificate: %s", got)
 	}
+}
+
+// startAgent starts an SSH agent without keys, and returns the environment of its clients.
+func (d *demoCluster) startAgent(t *testing.T) (env []string) {
+	t.Helper()
+	rig.RequireTools(t, "ssh-agent", "ssh-add")
+	sock := filepath.Join(t.TempDir(), "agent")
+	agent, err := spawn("ssh-agent", d.env, "-D", "-a", sock)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(agent.Kill)
+	rig.Eventually(t, waitTimeout, "there is an agent", func() bool { _, err := os.Stat(sock); return err == nil })
+	return append(slices.Clone(d.env), "SSH_AUTH_SOCK="+sock)
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -79,6 +80,21 @@ func (c *Generator) Inject(kind string, seed int64) record.Fault {
 		f.What = "unknown fault: nothing was done"
 	}
 	return f
+}
+
+// Suspend suspends the sessions of a node until resume is called. They then only read for the rest of sessionMax, so
+// that their screens show whether they have missed messages.
+func (c *Generator) Suspend(node string) (count int, resume func()) {
+	some := slices.DeleteFunc(c.sessions(), func(s *session) bool { return s.node != node })
+	for _, s := range some {
+		s.update(func() { s.idleUntil = time.Now().Add(sessionMax) })
+		s.shell.conn.setState(paused)
+	}
+	return len(some), func() {
+		for _, s := range some {
+			s.shell.conn.setState(healthy)
+		}
+	}
 }
 
 // scheduleFaultEnd calls end in the background after the duration, or earlier if the generator is stopped.

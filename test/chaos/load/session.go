@@ -40,6 +40,7 @@ type session struct {
 	changingRoom bool          // whether the client is waiting for the reply to a room change
 	marker       string        // an invalid command that is sent as a barrier; the server's error for it proves that all earlier commands are done
 	refusal      string        // the server's first error for the pending command, if any
+	idleUntil    time.Time     // the client neither acts nor leaves before this time
 	changed      chan struct{} // closed and replaced when one of these fields changes
 }
 
@@ -339,12 +340,21 @@ func (s *session) runRandomActions(ctx context.Context, duration time.Duration) 
 			return endedByRelease
 		case <-until.C:
 			pause.Stop()
-			return s.c.randomSessionEnd(s.rng)
+			if s.idleTimeLeft() <= 0 {
+				return s.c.randomSessionEnd(s.rng)
+			}
+			until.Reset(s.idleTimeLeft())
 		}
-		if !s.performRandomAction(ctx, n) {
+		if s.idleTimeLeft() <= 0 && !s.performRandomAction(ctx, n) {
 			return endedRemotely
 		}
 	}
+}
+
+func (s *session) idleTimeLeft() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Until(s.idleUntil)
 }
 
 // performRandomAction performs one random action. It returns false if there was no answer.

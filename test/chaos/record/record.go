@@ -132,6 +132,9 @@ const ProgressMax = 30 * time.Second
 // StallMax is how long the other nodes may take to accept a command when the leader's disk stalls.
 const StallMax = 3 * time.Second
 
+// RepeatedStallMax replaces StallMax for a leader that has stalled before, which may fall silent only after 5 s.
+const RepeatedStallMax = 6500 * time.Millisecond
+
 // ProgressCheck records whether each node of a majority accepted a command while faults were active.
 type ProgressCheck struct {
 	What  string                   `json:"what"` // description of the preceding faults

@@ -75,6 +75,15 @@ func (s *Stage) describeWhetherNodeSurvived(n *node) string {
 	return "; the node exited: " + firstLine
 }
 
+// hasStalled reports whether the running process of the node has logged a stall of its disk.
+func (n *node) hasStalled() bool {
+	n.mu.Lock()
+	p := n.current
+	n.mu.Unlock()
+	output, _ := os.ReadFile(n.outputFile)
+	return strings.Contains(string(output[min(p.outputOffset, int64(len(output))):]), "the disk is stalled")
+}
+
 func straceUnavailableReason(s *Stage) string {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"

@@ -26,6 +26,8 @@ func longLastingFaults() []FaultKind {
 			needs(straceUnavailableReason), (*scenario).killLeaderWithSlowFollower),
 		newScenarioFaultKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailableReason), (*scenario).slowDownLeaderDisk),
 		newScenarioFaultKind("lasting-stalls", "the leader's disk stalls again and again", needs(straceUnavailableReason), (*scenario).stallLeaderDisks),
+		newScenarioFaultKind("lasting-sleepers", "suspended clients return during an outage of their node, which outlasts its lease",
+			needs(straceUnavailableReason), (*scenario).wakeClientsDuringOutage),
 		newScenarioFaultKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart",
 			needs(namespacesUnavailableReason), (*scenario).moveAllAndRestart),
 		newScenarioFaultKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads",
@@ -138,6 +140,10 @@ func (s *scenario) stallLeaderDisk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	limit := record.StallMax
+	if leader.hasStalled() {
+		limit = record.RepeatedStallMax
+	}
 	stop, err := s.injectFsyncFault(leader, fsyncHangSpec)
 	if err != nil {
 		return err
@@ -147,7 +153,7 @@ func (s *scenario) stallLeaderDisk(ctx context.Context) error {
 	s.down = append(s.down, leader)
 	defer s.markNodeAsUp(leader)
 	for end := time.Now().Add(s.rng.durationBetween(4*time.Second, 8*time.Second)); time.Now().Before(end); sleep(ctx, 250*time.Millisecond) {
-		if err := s.checkProgressWithin(ctx, record.StallMax); err != nil {
+		if err := s.checkProgressWithin(ctx, limit); err != nil {
 			return err
 		}
 	}

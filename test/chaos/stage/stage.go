@@ -38,9 +38,13 @@ type Config struct {
 	HostNames         bool                 // the nodes address each other by host name, which the DNS faults require
 	CompactBeforeJoin bool                 // the first node compacts its log before the others join, so that they need its snapshot
 	Settings          [][2]string          // cluster settings, set in this order
+	TTL               time.Duration        // must equal the value of lease.ttl in Settings
 	Grace             time.Duration        // must equal the value of lease.grace in Settings
 	Began             time.Time            // start of the run; all times are relative to it
 	Logf              func(string, ...any) // logs what happens
+
+	// SuspendClients suspends the sessions of a node. resume may be called more than once.
+	SuspendClients func(node string) (count int, resume func())
 }
 
 // Stage is a cluster of node processes with faults that can be injected.

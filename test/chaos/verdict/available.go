@@ -180,6 +180,7 @@ func checkClientIsolation(run *record.Run) Finding {
 // operation's own client may have been affected.
 func (c clusterClock) overlapsClientStall(op record.Op) bool {
 	return slices.ContainsFunc(c.run.Faults, func(f record.Fault) bool {
-		return (f.Kind == "client-pause" || f.Kind == "client-slow") && f.From <= op.Return && faultEndTime(c.run, f)+clockTolerance >= op.Call
+		stalls := f.Kind == "client-pause" || f.Kind == "client-slow" || f.Kind == "lasting-sleepers"
+		return stalls && f.From <= op.Return && faultEndTime(c.run, f)+clockTolerance >= op.Call
 	})
 }
