@@ -237,31 +237,35 @@ func parseBucket(value []byte) (root uint64, inline []byte, err error) {
 	return root, inline, nil
 }
 
-// get returns the value of a key in a bucket. It returns nil if there is none, or if a page on the way is damaged.
-func (t *pageTree) get(bucket string, key []byte) []byte {
+// get returns the value of a key in a bucket, or nil if there is none. It fails if a page on the way is damaged.
+func (t *pageTree) get(bucket string, key []byte) ([]byte, error) {
 	clear(t.seen)
-	root, inline, err := parseBucket(t.searchSubtree(t.root, []byte(bucket)))
+	value, err := t.searchSubtree(t.root, []byte(bucket))
+	if err != nil {
+		return nil, err
+	}
+	root, inline, err := parseBucket(value)
 	switch {
 	case err != nil:
-		return nil
+		return nil, err
 	case root == 0:
 		return t.searchPage(inline, key)
 	}
 	return t.searchSubtree(root, key)
 }
 
-func (t *pageTree) searchSubtree(id uint64, key []byte) []byte {
+func (t *pageTree) searchSubtree(id uint64, key []byte) ([]byte, error) {
 	p, err := t.readPage(id)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	return t.searchPage(p, key)
 }
 
-func (t *pageTree) searchPage(p, key []byte) []byte {
+func (t *pageTree) searchPage(p, key []byte) ([]byte, error) {
 	keys, err := pageKeys(p)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	i, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
 	if !found {
@@ -272,7 +276,7 @@ func (t *pageTree) searchPage(p, key []byte) []byte {
 	case binary.NativeEndian.Uint16(p[8:]) == branchPageFlag:
 		return t.searchSubtree(binary.NativeEndian.Uint64(e[8:]), key)
 	case found:
-		return leafValue(e)
+		return leafValue(e), nil
 	}
-	return nil
+	return nil, nil
 }

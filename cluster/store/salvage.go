@@ -34,9 +34,8 @@ func Salvage(dir, owner string) (Store, error) {
 }
 
 // readableEntries returns the intact entries of raft.db that continue a snapshot without a gap. It reads only the pages
-// that lead to them. Every write replaces the pages at the top of the tree, so if one of those is damaged, the tree of
-// the write before still leads to all older entries. bbolt itself cannot be made to read that tree.
-func readableEntries(path, owner string, snapshot raft.SnapshotMeta) (longest []*raft.Log) {
+// that lead to them.
+func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // reads only the meta pages
 	if err != nil {
 		return nil
@@ -47,20 +46,27 @@ func readableEntries(path, owner string, snapshot raft.SnapshotMeta) (longest []
 		return nil
 	}
 	defer f.Close()
-	for _, tree := range readTrees(f, db.Info().PageSize) {
-		if entries := (damagedLog{tree}).entriesAfter(snapshot, owner); len(entries) > len(longest) {
-			longest = entries
-		}
-	}
-	return longest
+	return damagedLog(readTrees(f, db.Info().PageSize)).entriesAfter(snapshot, owner)
 }
 
-// damagedLog reads the entries that raft-boltdb has stored in a tree.
-type damagedLog struct{ tree *pageTree }
+// damagedLog reads what raft-boltdb has stored in the trees of a file, newest first. Every write replaces the pages at
+// the top of the tree. If one of those is damaged, the tree of the write before still leads to all older entries. bbolt
+// itself cannot be made to read that tree.
+type damagedLog []*pageTree
+
+// get looks a key up in the newest tree that is not damaged on the way to it. It returns nil if there is no value.
+func (l damagedLog) get(bucket string, key []byte) []byte {
+	for _, tree := range l {
+		if value, err := tree.get(bucket, key); err == nil {
+			return value
+		}
+	}
+	return nil
+}
 
 // GetLog reads one entry.
 func (l damagedLog) GetLog(index uint64, entry *raft.Log) error {
-	value := l.tree.get(logBucket, binary.BigEndian.AppendUint64(nil, index))
+	value := l.get(logBucket, binary.BigEndian.AppendUint64(nil, index))
 	if value == nil {
 		return raft.ErrLogNotFound
 	}
@@ -68,7 +74,7 @@ func (l damagedLog) GetLog(index uint64, entry *raft.Log) error {
 }
 
 func (l damagedLog) entriesAfter(snapshot raft.SnapshotMeta, owner string) (entries []*raft.Log) {
-	if string(l.tree.get(stableBucket, []byte(ownerKey))) != owner {
+	if string(l.get(stableBucket, []byte(ownerKey))) != owner {
 		return nil
 	}
 	var last raft.Log

@@ -18,15 +18,7 @@ func (s *testStore) flipBit(index uint64) {
 	var entry raft.Log
 	s.must(s.Log.GetLog(index, &entry))
 	entry.Data[len(entry.Data)-1] ^= 1
-	s.replaceEntry(&entry)
-}
-
-// replaceEntry overwrites an entry in both trees of the file.
-func (s *testStore) replaceEntry(entry *raft.Log) {
-	s.t.Helper()
-	for range 2 {
-		s.must(s.Log.StoreLog(entry))
-	}
+	s.must(s.Log.StoreLog(&entry))
 }
 
 func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
@@ -34,7 +26,11 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
 	}
 	retype := func(to raft.LogType, data []byte) func(*testStore) {
-		return func(f *testStore) { f.replaceEntry(&raft.Log{Index: 5, Term: 1, Type: to, Data: data}) }
+		return func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: to, Data: data})) }
+	}
+	deleteLastEntries := func(f *testStore) {
+		f.flipBit(2)
+		f.must(f.Log.DeleteRange(5, 6)) // bbolt's older tree still has them
 	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
@@ -42,6 +38,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}{
 		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
 		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
+		"the last write deleted entries":    {deleteLastEntries, 4},
 		"an unknown type":                   {retype(16, nil), 4},
 		"a command typed as a no-op":        {retype(raft.LogNoop, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)), 4},
 		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
