@@ -148,7 +148,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	c := &conn{
 		srv: s, net: nc, ssh: sc, credential: chosen, certificateFault: keys.faultFor(chosen.key), chans: chans,
 		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
-		account: account, probe: make(chan struct{}, 1), cameDuringStart: starting,
+		account: account, probe: make(chan struct{}, 1), chosenByOldState: starting || keys.undecided,
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
 	if err == nil && c.key == "" {

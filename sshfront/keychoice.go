@@ -44,6 +44,7 @@ type keySelector struct {
 	fallbackBlob []byte           // the fallback as the client offered it
 	fault        *authority.Fault // of the offered certificate that was most likely meant for this server
 	unlisted     id.Fingerprint   // the first key that was refused as unlisted; the client has not proven it
+	undecided    bool             // a library's unlisted key was let through, because the node's allowlist may be old
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
@@ -56,9 +57,12 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}
-	if k.mustRefuseAsUnlisted(m.ClientVersion(), offered.key) {
-		k.unlisted = cmp.Or(k.unlisted, offered.key)
-		return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
+	if k.isUnlistedKeyOfLibrary(m.ClientVersion(), offered.key) {
+		if k.health().Standing == host.Serving {
+			k.unlisted = cmp.Or(k.unlisted, offered.key)
+			return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
+		}
+		k.undecided = true
 	}
 	// An expired certificate of the fallback key is not a repetition, because a renewed certificate may follow it.
 	repeated := bytes.Equal(key.Marshal(), k.fallbackBlob)
@@ -68,10 +72,10 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	return offered.permissions(), nil
 }
 
-// mustRefuseAsUnlisted reports whether a key is not on the allowlist, and only a refusal makes the client try its next
-// key. A node that is starting or cut off may have an old allowlist, so it leaves the answer to the session.
-func (k *keySelector) mustRefuseAsUnlisted(version []byte, key id.Fingerprint) bool {
-	if continuesAfterPartialSuccess(version) || hasOnlyOneAttempt(version) || k.health().Standing != host.Serving {
+// isUnlistedKeyOfLibrary reports whether a key is not on the allowlist, and only a refusal makes the client try its
+// next key.
+func (k *keySelector) isUnlistedKeyOfLibrary(version []byte, key id.Fingerprint) bool {
+	if continuesAfterPartialSuccess(version) || hasOnlyOneAttempt(version) {
 		return false
 	}
 	return fsm.Query(k.view, func(st *fsm.State) bool { return st.UnlistedKey(key) })
@@ -79,7 +83,7 @@ func (k *keySelector) mustRefuseAsUnlisted(version []byte, key id.Fingerprint) b
 
 // explainUnlisted returns the text for a refused key. It is in English, because the client has not sent its locale yet.
 func explainUnlisted(key id.Fingerprint, fault *authority.Fault) string {
-	text := texts.User{CertificateFault: fault}.WithCertificateFault("This server has an allowlist, and your key is not on it: " + string(key))
+	text := texts.User{Key: key, CertificateFault: fault}.KeyNotListed()
 	text += "\nIf no other key lets you in, send your nickname and your public key to an operator of this server.\n"
 	return strings.ReplaceAll(text, "\n", "\r\n")
 }

@@ -352,5 +352,12 @@ func TestLibraryWithoutListedKeyLearnsWhy(t *testing.T) {
 		if out := eve.Err.String(); !strings.Contains(out, "cannot check your key") {
 			t.Errorf("a node that is cut off answers %q", out)
 		}
+
+		eve = h.NewSession(h.DialWithConfig(config))
+		cutOff.Store(false) // her next key may be listed
+		_ = eve.Session.Run("who")
+		if out := eve.Err.String(); !strings.Contains(out, "Connect again") {
+			t.Errorf("a node that has found its leader answers %q", out)
+		}
 	})
 }

@@ -140,7 +140,7 @@ func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
 		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To create one: %s", MakeKey)
 	}
-	text := u.WithCertificateFault(u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)))
+	text := u.KeyNotListed()
 	switch fault := u.CertificateFault; {
 	case fault == nil:
 		text += "\n" + u.Lang.Text("To get in, send your nickname and your public key (the .pub file in ~/.ssh) to an operator of this server.")
@@ -149,6 +149,11 @@ func (u User) NotListed() string {
 		text += "\n" + u.Lang.Text("To get in, send your nickname and this message to an operator of this server.")
 	}
 	return text
+}
+
+// KeyNotListed names the user's key as not on the allowlist, and gives no advice.
+func (u User) KeyNotListed() string {
+	return u.WithCertificateFault(u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)))
 }
 
 // RenewCertificate returns advice for a refused client that has offered no certificate. An agent drops a certificate
