@@ -148,7 +148,9 @@ func TestLeaderGivesUpOneTermInTenMinutesForShortStalls(t *testing.T) {
 		time.AfterFunc(4*time.Second, stallDisks(sick))
 		mustAcceptCommandWithin(t, other, 5*time.Second)
 		time.Sleep(time.Second) // virtual time
-		assertLeaderUnchanged(t, c, sick, term)
+		if now := other.Counts().Term; now != term {
+			t.Fatalf("a second short stall has led from term %d to %d", term, now)
+		}
 
 		mustBeReplacedWithin(6500 * time.Millisecond)
 		if long.Enabled() {
@@ -172,12 +174,12 @@ func TestShortStallOfAllFollowersCausesNoElection(t *testing.T) {
 	})
 }
 
-// One election takes several terms if the writes of its votes stall, so the test judges the best of three runs.
+// One election takes several terms if the writes of its votes stall, so the test judges the median of five runs.
 func TestUnevenDisksCauseFewElections(t *testing.T) {
 	long.Only(t, "it simulates up to ten minutes")
 	t.Parallel()
 	var terms []int64
-	for range 3 {
+	for range 5 {
 		synctest.Test(t, func(t *testing.T) {
 			c := newLANCluster(t, 3)
 			defer c.Close()
@@ -191,7 +193,8 @@ func TestUnevenDisksCauseFewElections(t *testing.T) {
 			terms = append(terms, c.Leader().Counts().Term-before)
 		})
 	}
-	if slices.Min(terms) > 5 {
+	slices.Sort(terms)
+	if terms[len(terms)/2] > 5 {
 		t.Errorf("300 commands took %v terms", terms)
 	}
 }

@@ -157,6 +157,9 @@ func (n *node) certifiedAccount(pair, key credential) id.Identity {
 	n.must(err)
 	config := &ssh.ClientConfig{User: "me", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()}
 	conn, channels, requests, err := ssh.NewClientConn(link, "n1", config)
+	if err != nil && strings.Contains(err.Error(), "unable to authenticate") {
+		return ""
+	}
 	n.must(err)
 	defer ssh.NewClient(conn, channels, requests).Close()
 	listed, account, err := conn.SendRequest(resume.AccountRequest, true, nil)

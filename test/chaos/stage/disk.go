@@ -80,8 +80,7 @@ func (n *node) hasStalled() bool {
 	n.mu.Lock()
 	p := n.current
 	n.mu.Unlock()
-	output, _ := os.ReadFile(n.outputFile)
-	return strings.Contains(string(output[min(p.outputOffset, int64(len(output))):]), "the disk is stalled")
+	return strings.Contains(n.output(p), "the disk is stalled")
 }
 
 func straceUnavailableReason(s *Stage) string {

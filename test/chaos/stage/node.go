@@ -185,13 +185,18 @@ func (n *node) wipeData() error {
 	return err
 }
 
-// lastOutput returns the error message or the beginning of the output of a process.
-func (n *node) lastOutput(p *process) string {
+// output returns what a process has printed.
+func (n *node) output(p *process) string {
 	data, err := os.ReadFile(n.outputFile)
 	if err != nil || int64(len(data)) < p.outputOffset {
 		return ""
 	}
-	text := strings.TrimSpace(string(data[p.outputOffset:]))
+	return string(data[p.outputOffset:])
+}
+
+// lastOutput returns the error message or the beginning of the output of a process.
+func (n *node) lastOutput(p *process) string {
+	text := strings.TrimSpace(n.output(p))
 	const most = 600
 	for _, begin := range []string{"panic: ", "fatal error: ", "WARNING: DATA RACE", "moniker: "} {
 		if i := strings.Index(text, begin); i >= 0 {
