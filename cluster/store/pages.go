@@ -267,6 +267,9 @@ func (t *pageTree) searchPage(p, key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !slices.IsSortedFunc(keys, bytes.Compare) {
+		return nil, errors.New("keys out of order")
+	}
 	i, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
 	if !found {
 		i = max(i-1, 0) // a branch lists the first key of each child
@@ -279,4 +282,22 @@ func (t *pageTree) searchPage(p, key []byte) ([]byte, error) {
 		return leafValue(e), nil
 	}
 	return nil, nil
+}
+
+// forEachLeafValue visits the values of all intact leaves in the file, even of those that are not in the tree.
+func (t *pageTree) forEachLeafValue(visit func(key, value []byte)) {
+	for id := range t.pages {
+		clear(t.seen)
+		p, err := t.readPage(id)
+		if errors.Is(err, io.EOF) { // the file is shorter than its meta page says
+			return
+		}
+		if err != nil || binary.NativeEndian.Uint16(p[8:]) != leafPageFlag {
+			continue
+		}
+		keys, _ := pageKeys(p) // a damaged page has none
+		for i, key := range keys {
+			visit(key, leafValue(p[pageHeaderSize+i*elementSize:]))
+		}
+	}
 }

@@ -79,10 +79,11 @@ func checkPagesWithAllocLimit(t *testing.T, b []byte) error {
 	if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(64*len(b)+1<<20) {
 		t.Fatalf("a store of %d bytes took %d to walk", len(b), spent)
 	}
-	log := damagedLog(readTrees(bytes.NewReader(b), smallPage)) // Salvage must not panic or loop either
-	log.get(stableBucket, []byte("term"))
-	for index := uint64(0); index < 256; index += 16 {
-		_ = log.GetLog(index, new(raft.Log))
+	for _, tree := range readTrees(bytes.NewReader(b), smallPage) { // Salvage must not panic or loop either
+		log := newDamagedLog(tree, 0)
+		for index := uint64(0); index < 256; index += 16 {
+			_ = log.GetLog(index, new(raft.Log))
+		}
 	}
 	return err
 }

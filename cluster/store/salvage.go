@@ -1,9 +1,11 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -33,8 +35,7 @@ func Salvage(dir, owner string) (Store, error) {
 	return s, memory.StoreLogs(readableEntries(filepath.Join(dir, "raft.db"), owner, newest))
 }
 
-// readableEntries returns the intact entries of raft.db that continue a snapshot without a gap. It reads only the pages
-// that lead to them.
+// readableEntries returns the intact entries of raft.db that continue a snapshot without a gap.
 func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // reads only the meta pages
 	if err != nil {
@@ -46,46 +47,69 @@ func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log
 		return nil
 	}
 	defer f.Close()
-	return damagedLog(readTrees(f, db.Info().PageSize)).entriesAfter(snapshot, owner)
+	trees := readTrees(f, db.Info().PageSize)
+	hasOwner := func(t *pageTree) bool {
+		have, _ := t.get(stableBucket, []byte(ownerKey))
+		return string(have) == owner
+	}
+	if !slices.ContainsFunc(trees, hasOwner) {
+		return nil
+	}
+	return newDamagedLog(trees[0], snapshot.Index).entriesAfter(snapshot)
 }
 
-// damagedLog reads what raft-boltdb has stored in the trees of a file, newest first. Every write replaces the pages at
-// the top of the tree. If one of those is damaged, the tree of the write before still leads to all older entries. bbolt
-// itself cannot be made to read that tree.
-type damagedLog []*pageTree
+// damagedLog reads the entries that raft-boltdb has stored in a file with damaged pages. bbolt itself cannot reach the
+// intact leaves below a damaged branch.
+type damagedLog struct {
+	tree *pageTree
+	// found has the entries of all leaves, by index. It is used only where the tree is damaged, because a freed leaf may
+	// hold an entry that a later leader has replaced. Of several entries, it has the one of the highest term.
+	found map[uint64]raft.Log
+}
 
-// get looks a key up in the newest tree that is not damaged on the way to it. It returns nil if there is no value.
-func (l damagedLog) get(bucket string, key []byte) []byte {
-	for _, tree := range l {
-		if value, err := tree.get(bucket, key); err == nil {
-			return value
+// newDamagedLog scans a file for the entries from an index on.
+func newDamagedLog(tree *pageTree, from uint64) damagedLog {
+	found := map[uint64]raft.Log{}
+	tree.forEachLeafValue(func(key, value []byte) {
+		var entry raft.Log
+		intact := decodeEntry(value, &entry) == nil && bytes.Equal(key, entryKey(entry.Index)) && checkEntry(entry) == nil
+		if intact && entry.Index >= from && entry.Term > found[entry.Index].Term {
+			found[entry.Index] = entry
 		}
-	}
-	return nil
+	})
+	return damagedLog{tree, found}
+}
+
+func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
+
+func decodeEntry(value []byte, entry *raft.Log) error {
+	return codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(entry)
 }
 
 // GetLog reads one entry.
 func (l damagedLog) GetLog(index uint64, entry *raft.Log) error {
-	value := l.get(logBucket, binary.BigEndian.AppendUint64(nil, index))
-	if value == nil {
+	value, damage := l.tree.get(logBucket, entryKey(index))
+	if value != nil {
+		return decodeEntry(value, entry)
+	}
+	found, ok := l.found[index]
+	if damage == nil || !ok {
 		return raft.ErrLogNotFound
 	}
-	return codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(entry)
+	*entry = found
+	return nil
 }
 
-func (l damagedLog) entriesAfter(snapshot raft.SnapshotMeta, owner string) (entries []*raft.Log) {
-	if string(l.get(stableBucket, []byte(ownerKey))) != owner {
-		return nil
-	}
+func (l damagedLog) entriesAfter(snapshot raft.SnapshotMeta) (entries []*raft.Log) {
 	var last raft.Log
-	if readEntry(l, snapshot.Index, &last) == nil && last.Term != snapshot.Term {
+	if l.GetLog(snapshot.Index, &last) == nil && last.Index == snapshot.Index && last.Term != snapshot.Term {
 		return nil // see discardSupersededLog
 	}
-	for index := snapshot.Index + 1; ; index++ {
+	for index, term := snapshot.Index+1, snapshot.Term; ; index++ {
 		entry := new(raft.Log)
-		if readEntry(l, index, entry) != nil {
+		if readEntry(l, index, entry) != nil || entry.Term < term { // an older term comes from a freed leaf
 			return entries
 		}
-		entries = append(entries, entry)
+		entries, term = append(entries, entry), entry.Term
 	}
 }

@@ -30,7 +30,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}
 	deleteLastEntries := func(f *testStore) {
 		f.flipBit(2)
-		f.must(f.Log.DeleteRange(5, 6)) // bbolt's older tree still has them
+		f.must(f.Log.DeleteRange(5, 6)) // a freed page still has them
 	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
@@ -67,7 +67,8 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}
 }
 
-// A damaged leaf costs its entries after the snapshot, and those that follow. Any other page costs the last write at most.
+// A damaged leaf costs its entries after the snapshot, and those that follow. A meta page may cost the last write,
+// and any other page costs nothing.
 func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 	const snapshot, last = 40, 80
 	f := newTestStore(t, snapshot)
@@ -82,7 +83,7 @@ func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 		file := bytes.Clone(intact)
 		page := file[at : at+size]
 		want := uint64(last)
-		if !bytes.Contains(page, []byte("<  ")) {
+		if at < 2*size {
 			want--
 		}
 		for index := uint64(last); index > snapshot; index-- {
