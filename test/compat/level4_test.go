@@ -5,7 +5,6 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"moniker/cluster/archive"
@@ -118,9 +117,7 @@ func checkRecordedTeam(t *testing.T, n *node) {
 		runChatSession(t, n.SSH, prefix+"-mate", "/join #"+prefix+"-team", "/topic set by the acting moderator").Want(t, 0)
 		runChatSession(t, n.SSH, prefix+"-mate", "/unregister").Want(t, 1)
 		for _, key := range []string{prefix + "-former", prefix + "-phone"} {
-			if _, err := dial(n.SSH, key); err == nil || !strings.Contains(err.Error(), "unable to authenticate") {
-				t.Errorf("%s, which is not on the allowlist, is not refused: %v", key, err)
-			}
+			checkKeyIsRefused(t, n.SSH, key)
 		}
 	}
 }

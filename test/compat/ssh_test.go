@@ -53,6 +53,14 @@ func mustDial(t *testing.T, addr, user string) *ssh.Client {
 	return client
 }
 
+// checkKeyIsRefused checks that the allowlist of a node keeps a test user out.
+func checkKeyIsRefused(t *testing.T, addr, user string) {
+	t.Helper()
+	if _, err := dial(addr, user); err == nil || !strings.Contains(err.Error(), "unable to authenticate") {
+		t.Errorf("%s, which is not on the allowlist, is not refused: %v", user, err)
+	}
+}
+
 // sshExec runs a command as `ssh HOST command` does.
 func sshExec(t *testing.T, addr, user, command string) rig.Result {
 	t.Helper()
