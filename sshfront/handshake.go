@@ -202,7 +202,7 @@ func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err er
 		s.counts.timedOut.Add(1)
 	case errors.Is(err, errHungUp): // a hang-up has its own log message, because legitimate users hang up too and fail2ban must not ban them
 		msg = "hung up in the handshake"
-	case errors.As(err, new(*ssh.AlgorithmNegotiationError)): // ssh-keyscan asks for each type of host key, and must not be banned
+	case errors.As(err, new(*ssh.AlgorithmNegotiationError)): // ssh-keyscan asks for each type of host key, and the fail2ban filters of operators must not ban it
 		msg = "handshake mismatch"
 	default: // port scanners, and clients whose keys were refused
 		msg = "handshake failed"

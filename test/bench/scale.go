@@ -95,7 +95,7 @@ func measureIdle(b *bench) (err error) {
 			}
 			rss, err := g.nodes[0].call("rss")
 			what := fmt.Sprintf("one node of %d: ", nodes)
-			b.add(what+"writes to the disk", "GB a day", writeRates[0]*secondsPerDay/1e9)
+			b.add(what+"writes of the process", "GB a day", writeRates[0]*secondsPerDay/1e9)
 			b.add(what+"writes to the archive", "a minute", float64(archiveWrites)/duration.Minutes())
 			b.add(what+"context switches", "a second", switchRates[0])
 			b.add(what+"CPU", "% of a core", 100*cpu[0]/duration.Seconds())

@@ -14,7 +14,7 @@ const heartbeatWait = 100 * time.Millisecond
 // heartbeatSender sends raft's heartbeats in a way that keeps a slow disk or link from deposing the leader. Raft
 // steps down when a majority has not responded for LeaderLeaseTimeout, which cannot exceed the followers' timeout.
 // heartbeatSender therefore reports an in-flight heartbeat as successful until the last real response is older than
-// both toleratedStall and contactTimeout. This delays no failover, because followers initiate failover.
+// both toleratedStall and contactTimeout. Followers that hear nothing fail over without waiting for that.
 //
 // Reporting success early is safe, because raft's leader lease only determines when a partitioned leader steps down.
 // Commits and reads still need responses from a real majority (see leader.Reader).
