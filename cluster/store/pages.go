@@ -119,12 +119,8 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 	if err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
 	}
-	for i, k := range keys {
-		switch {
-		case i > 0 && bytes.Compare(keys[i-1], k) >= 0,
-			low != nil && bytes.Compare(k, low) < 0, high != nil && bytes.Compare(k, high) >= 0:
-			return fmt.Errorf("page %d: its keys are not in order", id)
-		}
+	if err := checkOrder(keys, low, high); err != nil {
+		return fmt.Errorf("page %d: %w", id, err)
 	}
 	for i, k := range keys {
 		at := p[pageHeaderSize+i*elementSize:]
@@ -139,6 +135,18 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 		}
 		if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkOrder checks that the keys of a page ascend within [low, high). A nil bound is open.
+func checkOrder(keys [][]byte, low, high []byte) error {
+	for i, k := range keys {
+		switch {
+		case i > 0 && bytes.Compare(keys[i-1], k) >= 0,
+			low != nil && bytes.Compare(k, low) < 0, high != nil && bytes.Compare(k, high) >= 0:
+			return errors.New("its keys are not in order")
 		}
 	}
 	return nil
@@ -267,8 +275,8 @@ func (t *pageTree) searchPage(p, key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.IsSortedFunc(keys, bytes.Compare) {
-		return nil, errors.New("keys out of order")
+	if err := checkOrder(keys, nil, nil); err != nil {
+		return nil, err
 	}
 	i, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
 	if !found {

@@ -2,9 +2,11 @@ package store
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -97,6 +99,61 @@ func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 		f.must(err)
 		if got, _ := s.Log.LastIndex(); max(got, snapshot) < want {
 			t.Errorf("without page %d, the entries end at %d, want %d", at/size, got, want)
+		}
+	}
+}
+
+// addLargeEntries adds entries of which few fit into a page, in one write.
+func (s *testStore) addLargeEntries(from, to, term uint64) {
+	s.t.Helper()
+	var entries []*raft.Log
+	for index := from; index <= to; index++ {
+		data := fsm.EncodeEntry(nil, fsm.Stamp{Term: term}, 0, nil)
+		entries = append(entries, &raft.Log{Index: index, Term: term, Data: data, Extensions: make([]byte, os.Getpagesize()/4)})
+	}
+	s.must(s.Log.StoreLogs(entries))
+}
+
+// The log has been cut back by a leader of term 2, so freed leaves hold entries of term 1 that must not return.
+func TestSalvageRestoresLogBelowDamagedBranch(t *testing.T) {
+	const sector = 512
+	size := os.Getpagesize()
+	snapshot := uint64(size / 10) // enough entries for a tree of three levels
+	f := newTestStore(t, snapshot)
+	f.addLargeEntries(2, snapshot+40, 1)
+	f.must(f.Log.DeleteRange(2, 40)) // the next writes reuse these pages
+	f.must(f.Log.DeleteRange(snapshot+3, snapshot+40))
+	f.addLargeEntries(snapshot+3, snapshot+5, 2)
+	f.must(f.Close())
+	file, err := os.ReadFile(f.path)
+	f.must(err)
+	tree := readTrees(bytes.NewReader(file), size)[0]
+	if stale := newDamagedLog(tree, 0).found[snapshot+6]; stale.Term != 1 {
+		t.Fatal("no freed leaf continues the log")
+	}
+	_, err = tree.get(logBucket, entryKey(snapshot+1))
+	f.must(err)
+	var branches [][]byte
+	for id := range tree.seen {
+		if page := file[int(id)*size:][:size]; binary.NativeEndian.Uint16(page[8:]) == branchPageFlag {
+			branches = append(branches, page)
+		}
+	}
+	if len(branches) != 2 {
+		t.Fatalf("%d branches lead to an entry, want 2", len(branches))
+	}
+	for _, page := range branches {
+		intact := bytes.Clone(page)
+		for at := 0; at < size; at += sector {
+			clear(page[at : at+sector])
+			var terms []uint64
+			for _, entry := range newDamagedLog(tree, snapshot).entriesAfter(raft.SnapshotMeta{Index: snapshot, Term: 1}) {
+				terms = append(terms, entry.Term)
+			}
+			if want := []uint64{1, 1, 2, 2, 2}; !slices.Equal(terms, want) {
+				t.Errorf("without the sector at %d of a branch, the entries have the terms %v, want %v", at, terms, want)
+			}
+			copy(page, intact)
 		}
 	}
 }
