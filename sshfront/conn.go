@@ -62,7 +62,7 @@ type conn struct {
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
 	startTime        time.Time
-	chosenByOldState bool         // the node was starting or behind when it chose among the client's keys
+	cameDuringStart  bool         // the node was still starting when the handshake began
 	lastActivity     atomic.Int64 // time of the last client activity, relative to startTime
 	requestLimit     *requestLimit
 	resumeStateBytes atomic.Int64  // total size of the resume states whose sessions have not started
@@ -89,7 +89,7 @@ type conn struct {
 // newClient returns the connection's client, for use by one session, command or request.
 func (c *conn) newClient() *session.Client {
 	client := c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr())
-	client.Bare, client.CameDuringStart = c.bareKey, c.chosenByOldState
+	client.Bare, client.CameDuringStart = c.bareKey, c.cameDuringStart
 	host.SetCertificate(client, c.certifiedKey, c.certificateFault)
 	return client
 }

@@ -22,7 +22,7 @@ type Counts struct {
 	SessionsBegun int64 // sessions that were granted a nickname
 	SessionsEnded int64 // sessions that had a nickname and ended, for any reason
 	NamesRefused  int64 // nickname claims that were refused
-	TurnedAway    int64 // sessions and commands of users who are banned, or not on the allowlist
+	TurnedAway    int64 // handshakes, sessions and commands of users who are banned, or not on the allowlist
 	CodesWrong    int64 // attempts to add a key with an invalid code
 
 	LinesSaid     int64 // messages that were committed

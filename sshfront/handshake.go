@@ -110,7 +110,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keySelector{view: s.View, health: s.Health, withoutKey: s.authenticateWithoutKey}
+	keys := &keySelector{view: s.View, starting: starting, withoutKey: s.authenticateWithoutKey}
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
 	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
 	conf.AddHostKey(signer)
@@ -148,7 +148,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	c := &conn{
 		srv: s, net: nc, ssh: sc, credential: chosen, certificateFault: keys.faultFor(chosen.key), chans: chans,
 		reqs: reqs, tooManyRekeys: signer.exceeded, startTime: time.Now(),
-		account: account, probe: make(chan struct{}, 1), chosenByOldState: starting || keys.undecided,
+		account: account, probe: make(chan struct{}, 1), cameDuringStart: starting,
 	}
 	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
 	if err == nil && c.key == "" {

@@ -11,8 +11,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/authority"
-	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/pubkey"
@@ -37,14 +37,13 @@ var (
 // A keySelector serves one handshake.
 type keySelector struct {
 	view       func(func(*fsm.State))
-	health     func() host.Health
+	starting   bool                                                                               // the node has only its last snapshot, which may lack the client's key
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
 
 	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
 	fallbackBlob []byte           // the fallback as the client offered it
 	fault        *authority.Fault // of the offered certificate that was most likely meant for this server
 	unlisted     id.Fingerprint   // the first key that was refused as unlisted; the client has not proven it
-	undecided    bool             // a library's unlisted key was let through, because the node's allowlist may be old
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
@@ -57,12 +56,9 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}
-	if k.isUnlistedKeyOfLibrary(m.ClientVersion(), offered.key) {
-		if k.health().Standing == host.Serving {
-			k.unlisted = cmp.Or(k.unlisted, offered.key)
-			return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
-		}
-		k.undecided = true
+	if !k.starting && needsRefusal(m.ClientVersion()) && k.isUnlisted(offered.key) {
+		k.unlisted = cmp.Or(k.unlisted, offered.key)
+		return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
 	}
 	// An expired certificate of the fallback key is not a repetition, because a renewed certificate may follow it.
 	repeated := bytes.Equal(key.Marshal(), k.fallbackBlob)
@@ -72,19 +68,20 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	return offered.permissions(), nil
 }
 
-// isUnlistedKeyOfLibrary reports whether a key is not on the allowlist, and only a refusal makes the client try its
-// next key.
-func (k *keySelector) isUnlistedKeyOfLibrary(version []byte, key id.Fingerprint) bool {
-	if continuesAfterPartialSuccess(version) || hasOnlyOneAttempt(version) {
-		return false
-	}
-	return fsm.Query(k.view, func(st *fsm.State) bool { return st.UnlistedKey(key) })
+// isUnlisted reports whether the allowlist is on and does not admit a key. Operators need no entry, but their removed
+// keys count as unlisted.
+func (k *keySelector) isUnlisted(key id.Fingerprint) bool {
+	return fsm.Query(k.view, func(st *fsm.State) bool {
+		_, valid := st.Keys().Who(key)
+		return st.UnlistedKey(key) || (!valid && st.Settings().Get(setting.Allowlist) == 1)
+	})
 }
 
 // explainUnlisted returns the text for a refused key. It is in English, because the client has not sent its locale yet.
+// It does not mention a ban or a removal, because the client has not proven the key.
 func explainUnlisted(key id.Fingerprint, fault *authority.Fault) string {
 	text := texts.User{Key: key, CertificateFault: fault}.KeyNotListed()
-	text += "\nIf no other key lets you in, send your nickname and your public key to an operator of this server.\n"
+	text += "\nIf no other key lets you in, show this message to an operator of this server.\n"
 	return strings.ReplaceAll(text, "\n", "\r\n")
 }
 
@@ -153,8 +150,8 @@ func continuesAfterPartialSuccess(version []byte) bool {
 	return false
 }
 
-// hasOnlyOneAttempt reports whether a client cannot offer another key after a refusal. paramiko repeats its service
-// request before each key, and the SSH library hangs up on that.
-func hasOnlyOneAttempt(version []byte) bool {
-	return bytes.HasPrefix(version, []byte("SSH-2.0-paramiko_"))
+// needsRefusal reports whether a refusal, and nothing else, makes a client offer its next key. paramiko cannot offer
+// another key, because it repeats its service request before each one, and the SSH library hangs up on that.
+func needsRefusal(version []byte) bool {
+	return !continuesAfterPartialSuccess(version) && !bytes.HasPrefix(version, []byte("SSH-2.0-paramiko_"))
 }

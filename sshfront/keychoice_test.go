@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -291,17 +290,28 @@ func TestServerSelectsValidCertificateInAnyOrder(t *testing.T) {
 
 func TestClosedServerLetsLibraryTryItsOtherKeys(t *testing.T) {
 	w := fakecluster.New(t)
-	for _, c := range fronttest.TeamCommands("alice") {
+	alice, removed := testkey.ID("alice"), testkey.ID("removed").First()
+	commands := append(fronttest.TeamCommands("alice"),
+		fsm.AddOperator{Identity: alice},
+		fsm.AssignKey{Who: alice, Key: removed},
+		fsm.RetireKey{Who: alice, Key: removed})
+	for _, c := range commands {
 		w.MustApply(w.N1.Inc, c)
 	}
-	w.Set(setting.Allowlist, 1)
-	h := fronttest.StartServer(t, w.N1, nil)
-	for version, want := range map[string]string{
-		"SSH-2.0-Go":              "alice",
-		"SSH-2.0-paramiko_2.12.0": "k1", // a refusal would end its connection, so the session explains the allowlist
+	for name, c := range map[string]struct {
+		standing      session.Standing
+		version, want string
+	}{
+		"a serving node":          {session.Serving, "SSH-2.0-Go", "alice"},
+		"a node without a leader": {session.ReadOnly, "SSH-2.0-Go", "alice"},
+		"a starting node":         {session.Starting, "SSH-2.0-Go", "other"},             // the session then asks it to connect again
+		"paramiko":                {session.Serving, "SSH-2.0-paramiko_2.12.0", "other"}, // the session then explains the allowlist
 	} {
-		if got, err := logInWithKeys(h, version, "alice", "k1", "k2", "alice"); err != nil || got != testkey.ID(want) {
-			t.Errorf("%s logs in as %s, want %s: %v", version, got, want, err)
+		h := fronttest.StartServer(t, w.N1, func(config *sshfront.Config) {
+			config.Health = func() session.Health { return session.Health{Standing: c.standing} }
+		})
+		if got, err := logInWithKeys(h, c.version, "alice", "other", "removed", "alice"); err != nil || got != testkey.ID(c.want) {
+			t.Errorf("%s: logged in as %s, want %s: %v", name, got, c.want, err)
 		}
 	}
 }
@@ -311,16 +321,7 @@ func TestLibraryWithoutListedKeyLearnsWhy(t *testing.T) {
 		w, log := fakecluster.New(t), new(fake.Tape)
 		w.Set(setting.Allowlist, 1)
 		w.Set(setting.Guests, 1)
-		var cutOff atomic.Bool
-		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
-			c.Logger = hclog.New(&hclog.LoggerOptions{Output: log})
-			c.Health = func() session.Health {
-				if cutOff.Load() {
-					return session.Health{Standing: session.ReadOnly}
-				}
-				return session.Health{Standing: session.Serving}
-			}
-		})
+		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: log}) })
 		var banner, instruction string
 		config := testkey.Login("eve", "eve")
 		config.ClientVersion = "SSH-2.0-Go"
@@ -344,20 +345,6 @@ func TestLibraryWithoutListedKeyLearnsWhy(t *testing.T) {
 		}
 		if text := log.String(); !strings.Contains(text, "turned away") || !strings.Contains(text, key) || strings.Contains(text, "handshake") {
 			t.Errorf("the log has %s", text)
-		}
-
-		cutOff.Store(true) // the key may have been listed since
-		eve := h.NewSession(h.DialWithConfig(config))
-		_ = eve.Session.Run("who")
-		if out := eve.Err.String(); !strings.Contains(out, "cannot check your key") {
-			t.Errorf("a node that is cut off answers %q", out)
-		}
-
-		eve = h.NewSession(h.DialWithConfig(config))
-		cutOff.Store(false) // her next key may be listed
-		_ = eve.Session.Run("who")
-		if out := eve.Err.String(); !strings.Contains(out, "Connect again") {
-			t.Errorf("a node that has found its leader answers %q", out)
 		}
 	})
 }

@@ -41,7 +41,7 @@ type Client struct {
 	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
 	Bare id.Fingerprint
 
-	CameDuringStart bool // the node was starting or behind when it chose among the client's keys
+	CameDuringStart bool // the node was still starting when the handshake began
 	IsHuman         bool // a human is using the client, rather than a program
 }
 
