@@ -88,7 +88,7 @@ func New(env *base.Env, m *replica.Machine, store Store, log raft.LogStore, snap
 
 // ErrAhead means that the archive covers log entries beyond the end of raft's log and snapshots. If the node
 // continued, new entries would reuse those indexes, and the archiver would skip them as already archived.
-var ErrAhead = errors.New("archive.db is newer than raft.db, so an older copy of raft.db was put back. " +
+var ErrAhead = errors.New("archive.db is newer than raft.db, so an older copy of raft.db was put back, or its last write is damaged. " +
 	"If the other nodes run, remove this node and let it rejoin. Otherwise run moniker recover --from-copy")
 
 // CheckNotAhead returns ErrAhead if store covers entries beyond the last index of the log and its snapshots. store
