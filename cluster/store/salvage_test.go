@@ -121,13 +121,19 @@ func TestSalvageRestoresLogBelowDamagedBranch(t *testing.T) {
 	snapshot := uint64(size / 10) // enough entries for a tree of three levels
 	f := newTestStore(t, snapshot)
 	f.addLargeEntries(2, snapshot+40, 1)
-	f.must(f.Log.DeleteRange(2, 40)) // the next writes reuse these pages
+	old, err := os.ReadFile(f.path)
+	f.must(err)
 	f.must(f.Log.DeleteRange(snapshot+3, snapshot+40))
 	f.addLargeEntries(snapshot+3, snapshot+5, 2)
 	f.must(f.Close())
 	file, err := os.ReadFile(f.path)
 	f.must(err)
+	for page := range slices.Chunk(old, size) { // bbolt reuses freed pages at random, so append all old pages
+		binary.NativeEndian.PutUint64(page, uint64(len(file)/size))
+		file = append(file, page...)
+	}
 	tree := readTrees(bytes.NewReader(file), size)[0]
+	tree.pages = uint64(len(file) / size)
 	if stale := newDamagedLog(tree, 0).found[snapshot+6]; stale.Term != 1 {
 		t.Fatal("no freed leaf continues the log")
 	}
