@@ -48,11 +48,11 @@ func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log
 	}
 	defer f.Close()
 	trees := readTrees(f, db.Info().PageSize)
-	hasOwner := func(t *pageTree) bool {
-		have, _ := t.get(stableBucket, []byte(ownerKey))
-		return string(have) == owner
+	hasOtherOwner := func(t *pageTree) bool {
+		have, _ := t.get(stableBucket, []byte(ownerKey)) // its page may be the damaged one
+		return have != nil && string(have) != owner
 	}
-	if !slices.ContainsFunc(trees, hasOwner) {
+	if len(trees) == 0 || slices.ContainsFunc(trees, hasOtherOwner) {
 		return nil
 	}
 	return newDamagedLog(trees[0], snapshot.Index).entriesAfter(snapshot)
@@ -64,6 +64,7 @@ type damagedLog struct {
 	tree *pageTree
 	// found has the entries of all leaves, by index. It is used only where the tree is damaged, because a freed leaf may
 	// hold an entry that a later leader has replaced. Of several entries, it has the one of the highest term.
+	// That is a replaced entry only if the damage has destroyed its replacement.
 	found map[uint64]raft.Log
 }
 

@@ -74,6 +74,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 	const snapshot, last = 40, 80
 	f := newTestStore(t, snapshot)
+	f.must(f.Stable.Set([]byte("padding"), make([]byte, os.Getpagesize()/3))) // the stable store gets its own page
 	mark := func(index uint64) []byte { return fmt.Appendf(nil, "<%200d>", index) }
 	for index := uint64(2); index <= last; index++ {
 		f.must(f.Log.StoreLog(&raft.Log{Index: index, Term: 1, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil), Extensions: mark(index)}))
@@ -161,5 +162,15 @@ func TestSalvageRestoresLogBelowDamagedBranch(t *testing.T) {
 			}
 			copy(page, intact)
 		}
+	}
+}
+
+func TestSalvageIgnoresLogOfAnotherNode(t *testing.T) {
+	f := newTestStore(t, 3).addEntries(2, 6, 1)
+	f.must(f.Close())
+	s, err := Salvage(f.dir, "c/other")
+	f.must(err)
+	if last, _ := s.Log.LastIndex(); last != 0 {
+		t.Errorf("the entries end at %d, want none", last)
 	}
 }
