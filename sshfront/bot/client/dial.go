@@ -75,6 +75,9 @@ type subsystemChannel struct {
 
 // Open starts the bot subsystem on conn, for use in Config.Dial. It takes ownership of conn. The connection is closed
 // if Open fails, if the result is closed, or if the node is silent for a few seconds.
+//
+// A server with an allowlist refuses unlisted keys in the handshake, which Run treats like any failed dial. To get an
+// *Error with the reason instead, dial with one key and the ClientVersion "SSH-2.0-moniker_bot".
 func Open(conn ssh.Conn) (io.ReadWriteCloser, error) {
 	c := &subsystemChannel{conn: conn}
 	closed := make(chan struct{})
