@@ -85,14 +85,15 @@ func (w *testCluster) restartWithAddressHints(hosts []*hostNode) {
 		if all := h.Inspector().Configurations(); len(all) > 0 {
 			known[h] = all[len(all)-1]
 		}
-		if known[h].Index > known[newest].Index {
+		if known[h].Index > known[newest].Index || (known[h].Index == known[newest].Index && h.IsServing()) {
 			newest = h
 		}
 	}
 	canReach := func(a, b *hostNode) bool { // reports whether host a knows host b's address, and host b accepts host a as a member
 		s, _ := b.findServer(known[a].Servers)
 		_, member := a.findServer(known[b].Servers)
-		return member && (string(s.Address) == b.address() || slices.Contains(a.hinted, b.address()))
+		stoppedSearching := a.IsServing() && !b.IsServing() // a has found a leader without b, and no longer dials its hints
+		return member && (string(s.Address) == b.address() || (slices.Contains(a.hinted, b.address()) && !stoppedSearching))
 	}
 	// A host that was offline while another node joined may not know the current leader, and then rejects the
 	// leader's connections. The other followers already have a leader, so they do not search for peers. The host
