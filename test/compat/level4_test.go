@@ -117,7 +117,9 @@ func checkRecordedTeam(t *testing.T, n *node) {
 		runChatSession(t, n.SSH, prefix+"-mate", "/join #"+prefix+"-team", "/topic set by the acting moderator").Want(t, 0)
 		runChatSession(t, n.SSH, prefix+"-mate", "/unregister").Want(t, 1)
 		for _, key := range []string{prefix + "-former", prefix + "-phone"} {
-			checkKeyIsRefused(t, n.SSH, key)
+			if r := runChatSession(t, n.SSH, key, "hello"); r.Exit == 0 {
+				t.Errorf("%s, which is not on the allowlist, can log in: %s", key, r)
+			}
 		}
 	}
 }

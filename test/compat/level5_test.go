@@ -93,7 +93,7 @@ func checkRecordedCertificates(t *testing.T, r release, n *node) {
 		if got, want := d.identityOf(principal), accounts["identity of "+principal]; got != want {
 			t.Errorf("%s logs in as %q, want %q", principal, got, want)
 		}
-		checkKeyIsRefused(t, n.SSH, prefix+"-sso@"+retiredAuthority)
+		sshExec(t, n.SSH, prefix+"-sso@"+retiredAuthority, "history @pete").Want(t, 1)
 	}
 }
 

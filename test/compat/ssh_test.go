@@ -27,6 +27,10 @@ func publicKeyLine(user string) string {
 // guest is a user without a key.
 const guest = "visitor"
 
+// clientVersion makes a node treat a test user's key as it treats a key of ssh. An SSH library's unlisted key fails in
+// the handshake, and so gets no exit status.
+const clientVersion = "SSH-2.0-moniker_test"
+
 // dial connects a test user to a node.
 func dial(addr, user string) (*ssh.Client, error) {
 	if user == guest {
@@ -37,9 +41,9 @@ func dial(addr, user string) (*ssh.Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		return rig.Login{User: nickOf(user), Key: key, Timeout: waitTimeout}.Dial(addr)
+		return rig.Login{User: nickOf(user), Key: key, Timeout: waitTimeout, Version: clientVersion}.Dial(addr)
 	}
-	return rig.Dial(addr, user, waitTimeout)
+	return rig.Login{User: user, Key: rig.Key(user), Timeout: waitTimeout, Version: clientVersion}.Dial(addr)
 }
 
 // mustDial connects a test user to a node or fails the test. The connection is closed when the test ends.
@@ -51,14 +55,6 @@ func mustDial(t *testing.T, addr, user string) *ssh.Client {
 	}
 	t.Cleanup(func() { client.Close() })
 	return client
-}
-
-// checkKeyIsRefused checks that the allowlist of a node keeps a test user out.
-func checkKeyIsRefused(t *testing.T, addr, user string) {
-	t.Helper()
-	if _, err := dial(addr, user); err == nil || !strings.Contains(err.Error(), "unable to authenticate") {
-		t.Errorf("%s, which is not on the allowlist, is not refused: %v", user, err)
-	}
 }
 
 // sshExec runs a command as `ssh HOST command` does.

@@ -29,6 +29,7 @@ type Login struct {
 	Key     ssh.Signer    // nil for a guest
 	HostKey ssh.PublicKey // if nil, any host key is accepted
 	Timeout time.Duration // applies separately to connecting and to the handshake
+	Version string        // the SSH client version; if empty, that of the Go library
 }
 
 // Dial logs in as a test user with the key derived from the nickname. It accepts any host key.
@@ -56,7 +57,8 @@ func (l Login) Handshake(conn net.Conn) (*ssh.Client, error) {
 		check = ssh.FixedHostKey(l.HostKey)
 	}
 	timer := time.AfterFunc(l.Timeout, func() { conn.Close() })
-	c, channels, requests, err := ssh.NewClientConn(conn, "node", &ssh.ClientConfig{User: l.User, Auth: []ssh.AuthMethod{auth}, HostKeyCallback: check})
+	config := &ssh.ClientConfig{User: l.User, Auth: []ssh.AuthMethod{auth}, HostKeyCallback: check, ClientVersion: l.Version}
+	c, channels, requests, err := ssh.NewClientConn(conn, "node", config)
 	if !timer.Stop() && err == nil {
 		err = errors.New("the handshake took too long")
 	}
