@@ -140,11 +140,12 @@ func (c *freezableCluster) page(t *testing.T, n *rig.Node, path string) string {
 }
 
 func TestFrozenLeaderDelaysOtherNodesOnlyBriefly(t *testing.T) {
-	const exitDegraded, maxWait = 6, 3 * time.Second
+	const exitDegraded = 6
 	c := startFreezableCluster(t, 3)
 	stalled, healthy := c.all[0], c.all[1]
 	alice, bob := c.connect(t, "alice", stalled, program, "chat"), c.connect(t, "bob", healthy, "ssh")
-	for i := range 3 {
+	// A node that leads again within ten minutes falls silent only after 5 s.
+	for i, maxWait := range []time.Duration{3 * time.Second, 6500 * time.Millisecond} {
 		healthy.RetryAdmin(t, "node", "lead", stalled.Name)
 		thaw := c.freeze(t, stalled)
 		line := fmt.Sprint("during stall ", i)
