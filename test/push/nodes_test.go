@@ -21,9 +21,9 @@ import (
 // raftTimeout is longer than in production, because heartbeats take most of a run's CPU time.
 const raftTimeout = 3 * time.Second
 
-// stepDown is how long an isolated leader may believe that it has a majority. It waits 2 s for slow followers before
+// stepDown is how long an isolated leader may believe that it has a majority. It waits 5 s for slow followers before
 // its lease begins to run out.
-const stepDown = 2*time.Second + raftTimeout + poll
+const stepDown = 5*time.Second + raftTimeout + poll
 
 // leader identifies a node in one term. The zero value means that there is no leader.
 type leader struct {
