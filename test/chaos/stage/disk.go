@@ -75,14 +75,6 @@ func (s *Stage) describeWhetherNodeSurvived(n *node) string {
 	return "; the node exited: " + firstLine
 }
 
-// hasStalled reports whether the running process of the node has logged a stall of its disk.
-func (n *node) hasStalled() bool {
-	n.mu.Lock()
-	p := n.current
-	n.mu.Unlock()
-	return strings.Contains(n.output(p), "the disk is stalled")
-}
-
 func straceUnavailableReason(s *Stage) string {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"
@@ -126,6 +118,9 @@ func fsyncFaultInjector(inject, what string) func(context.Context, *Stage, *faul
 func (s *Stage) injectFsyncFault(n *node, spec string) (stop func(), err error) {
 	if strings.HasPrefix(spec, "error=") { // a delay must end no process
 		n.expectExit()
+	}
+	if spec == fsyncHangSpec {
+		n.stalledPID.Store(int64(n.pid()))
 	}
 	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+spec, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
 	strace, err := n.startOnMachine(cmd)

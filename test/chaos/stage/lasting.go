@@ -141,7 +141,7 @@ func (s *scenario) stallLeaderDisk(ctx context.Context) error {
 		return err
 	}
 	limit := record.StallMax
-	if leader.hasStalled() {
+	if leader.stalledPID.Load() == int64(leader.pid()) {
 		limit = record.RepeatedStallMax
 	}
 	stop, err := s.injectFsyncFault(leader, fsyncHangSpec)

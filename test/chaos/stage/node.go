@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 
 // node is a node of the cluster, whether its process runs or not.
 type node struct {
+	stalledPID atomic.Int64 // the last process whose fsync was made to hang
+
 	name            string
 	dir             string // data directory
 	outputFile      string // receives the output of all processes of the node
@@ -185,18 +188,13 @@ func (n *node) wipeData() error {
 	return err
 }
 
-// output returns what a process has printed.
-func (n *node) output(p *process) string {
+// lastOutput returns the error message or the beginning of the output of a process.
+func (n *node) lastOutput(p *process) string {
 	data, err := os.ReadFile(n.outputFile)
 	if err != nil || int64(len(data)) < p.outputOffset {
 		return ""
 	}
-	return string(data[p.outputOffset:])
-}
-
-// lastOutput returns the error message or the beginning of the output of a process.
-func (n *node) lastOutput(p *process) string {
-	text := strings.TrimSpace(n.output(p))
+	text := strings.TrimSpace(string(data[p.outputOffset:]))
 	const most = 600
 	for _, begin := range []string{"panic: ", "fatal error: ", "WARNING: DATA RACE", "moniker: "} {
 		if i := strings.Index(text, begin); i >= 0 {
