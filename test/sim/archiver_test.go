@@ -369,6 +369,48 @@ func TestRowsOfOneNodeReachAllNodesInOneComparison(t *testing.T) {
 	})
 }
 
+// readOnlyStore is an archive store that refuses new rows, and counts the pages that are read from it.
+type readOnlyStore struct {
+	*memarchive.Archive
+	pages *atomic.Int64
+}
+
+func (s readOnlyStore) Write(b archival.Batch, coverage archival.Coverage) error {
+	if len(b.Rows) > 0 {
+		return errors.New("the disk is full")
+	}
+	return s.Archive.Write(b, coverage)
+}
+
+func (s readOnlyStore) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
+	s.pages.Add(1)
+	return s.Archive.Changes(ctx, after, through, bytes)
+}
+
+func TestStuckArchiveIsNotCopiedAtEachComparison(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
+		last, n := a.post(20, ""), a.Nodes[2]
+		a.awaitCompleteArchives(n)
+		n.Stop()
+		writable := n.ArchiveStore
+		stuck := readOnlyStore{n.memArchive(), new(atomic.Int64)}
+		n.ArchiveStore = stuck
+		n.Start()
+		a.deleteLast(last)
+		time.Sleep(90 * time.Second)
+
+		stuck.pages.Store(0)
+		time.Sleep(time.Minute)
+		if pages := stuck.pages.Load(); pages != 1 {
+			a.t.Errorf("%d pages of the stuck archive were read in a minute, want one for its checksums", pages)
+		}
+		n.Stop()
+		n.ArchiveStore = writable
+		n.Start()
+		a.awaitCompleteArchives(n)
+	})
+}
+
 func TestPostsBlockWhileMajorityOfArchivesLag(t *testing.T) {
 	skipUnlessLong(t)
 	withArchiveFixture(t, 3, func(a *archiveFixture) {

@@ -27,6 +27,9 @@ func (f *backfiller) compareLoop(ctx context.Context) {
 // compareNextRange compares the next range of the archive with each peer, because a row may have survived on only one
 // of them. Nothing is sent to the peers, which run their own comparisons. A node without peers still reads the range,
 // because reading verifies the rows' checksums.
+//
+// A peer whose archive lags by more than one comparison is left out until it catches up. It has old versions of the
+// rows that have changed since, so its digest would differ each time.
 func (f *backfiller) compareNextRange(ctx context.Context) {
 	f.beginRound()
 	own := f.a.Report()
@@ -42,6 +45,11 @@ func (f *backfiller) compareNextRange(ctx context.Context) {
 	if p.Reached == v.Through {
 		f.comparedThrough = id.Event{}
 	}
+	if own.Trouble != "" {
+		return // copied rows could not be stored
+	}
+	due := f.coveredAtCompare
+	f.coveredAtCompare = own.Through
 	var page digest
 	page.add(p.Batch)
 	for _, r := range f.pollPeers(ctx) {
@@ -49,7 +57,7 @@ func (f *backfiller) compareNextRange(ctx context.Context) {
 		if r.Through < p.Reached.Index {
 			shared.Through = archival.End(r.Through)
 		}
-		if r.hasNoExtraGaps(own) && shared.Through.After(shared.After) {
+		if r.Through >= due && r.hasNoExtraGaps(own) && shared.Through.After(shared.After) {
 			f.repairFromPeer(ctx, r, shared, page)
 		}
 	}

@@ -75,6 +75,7 @@ type backfiller struct {
 	salvagedFromPeer  map[id.Node]archival.Ranges // per peer, the incomplete entries whose surviving rows have already been copied from that peer
 	salvagedFromState archival.Ranges             // entries whose surviving messages were copied from the state machine
 	comparedThrough   id.Event                    // the last version compared with the peers in the current pass
+	coveredAtCompare  id.Index                    // the end of this archive's coverage at the last comparison
 }
 
 func (a *Archiver) newBackfiller() *backfiller {
