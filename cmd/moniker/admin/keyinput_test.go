@@ -60,6 +60,11 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.runRequest(teamRequest("", `ann cert-authority,principals="ann" `+authorizedKeyLine(ca.PublicKey())))
+	for _, list := range []string{"allow", "operator"} {
+		expectOutputContains(t, f.runArgs(list, "add", strings.TrimSpace(authorizedKeyLine(cert))+" monday@laptop"), 0)
+		expectOutputContains(t, f.runArgs(list, "list"), 0, "ann by authority")
+	}
+	expectOutputContains(t, f.runArgs("operator", "remove", "ann"), 0)
 	ann := f.State.Lease().Row("ann").Owner
 	for _, step := range []struct {
 		list, verb       string

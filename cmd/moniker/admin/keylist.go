@@ -90,9 +90,9 @@ func (l keyList) planUpsert(s *fsm.State, key id.Fingerprint, note string) chang
 	return l.newChange(s, changeNone, key, entry, note)
 }
 
-// planAdd returns the changes that add the keys to the list, or an error if any key cannot be added. Each key's
-// comment becomes its note.
-func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON, err error) {
+// planAdd returns the changes that add the keys to the list, or an error if any key cannot be added. If note is
+// empty, each key gets its default note.
+func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key, note string) (changes []changeJSON, err error) {
 	first := map[id.Identity]changeJSON{}
 	for _, k := range keys {
 		key := k.In(s)
@@ -102,13 +102,23 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON,
 		}
 		ch, shared := first[l.entryForKey(s, key)]
 		if !shared {
-			ch = l.planUpsert(s, key, k.Comment)
+			ch = l.planUpsert(s, key, cmp.Or(note, l.defaultNote(s, k)))
 			first[ch.entry] = ch
 		}
 		ch.Key, ch.shared = key, shared
 		changes = append(changes, ch)
 	}
 	return changes, l.checkLimit(s, changes)
+}
+
+// defaultNote returns the comment of a key. If a certificate stands for a principal, the entry keeps its note, because
+// the comment describes only that day's key.
+func (l keyList) defaultNote(s *fsm.State, k pubkey.Key) string {
+	if key := k.In(s); key != k.Print && key != k.Certificate {
+		note, _ := l.note(s, l.entryForKey(s, key))
+		return note
+	}
+	return truncateBytes(k.Comment, fsm.MaxNote)
 }
 
 // planRemove returns the changes that remove the owners of the given keys from the list. It returns an error if any
@@ -178,10 +188,8 @@ func (c *call) addKeysCommand(l keyList, short, long string, afterAdd func()) *c
 		if len(note) > fsm.MaxNote {
 			return tooLongError("the note", fsm.MaxNote)
 		}
-		for i, k := range keys {
-			keys[i].Comment = cmp.Or(note, truncateBytes(k.Comment, fsm.MaxNote))
-		}
-		if err := c.updateKeyList(cmd, l, args, keys, l.planAdd); err != nil {
+		plan := func(s *fsm.State, keys []pubkey.Key) ([]changeJSON, error) { return l.planAdd(s, keys, note) }
+		if err := c.updateKeyList(cmd, l, args, keys, plan); err != nil {
 			return err
 		}
 		afterAdd()
