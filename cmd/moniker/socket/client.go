@@ -47,7 +47,7 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 		return 0, err
 	}
 	if err := transport.WriteFrame(conn, kindCall, data); err != nil {
-		return 0, connectionLostError()
+		return 0, ErrConnectionLost
 	}
 	var buf []byte
 	var stopping *StoppingError
@@ -61,7 +61,7 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 		case err != nil && unanswered.Load():
 			return 0, nodeExitedError()
 		case err != nil:
-			return 0, connectionLostError()
+			return 0, ErrConnectionLost
 		}
 		buf = payload
 		switch kind {
@@ -90,7 +90,7 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 			})
 		case kindExit:
 			if len(payload) != 1 {
-				return 0, connectionLostError()
+				return 0, ErrConnectionLost
 			}
 			if stopping != nil {
 				return int(payload[0]), stopping
@@ -143,12 +143,13 @@ func sendInput(conn net.Conn, in io.Reader) error {
 		return cli.Failf("", "cannot read standard input.")
 	}
 	if transport.WriteFrame(conn, kindInput, chunk[:n]) != nil {
-		return connectionLostError()
+		return ErrConnectionLost
 	}
 	return nil
 }
 
-func connectionLostError() error { return unknownOutcomeError("the node ended before it answered.") }
+// ErrConnectionLost is the *cli.Error for a call whose node ended before it answered.
+var ErrConnectionLost error = unknownOutcomeError("the node ended before it answered.")
 
 // unknownOutcomeError returns the error for a call whose response is incomplete. The command may or may not have
 // taken effect.

@@ -132,14 +132,17 @@ func fetchCompletions(ctx context.Context, dir string, args []string, prefix str
 	return all
 }
 
-// markFailedIfReadOnly changes the exit status of err from cli.Unknown to cli.Failed if the command is read-only,
-// because such a command cannot have taken effect.
+// markFailedIfReadOnly replaces the exit status cli.Unknown of a read-only command, because such a command cannot have
+// taken effect. A node that ends during the call gives the same status as a node that had ended before.
 func markFailedIfReadOnly(args []string, err error) error {
 	var e *cli.Error
-	if errors.As(err, &e) && e.Exit == cli.Unknown && !admin.Changes(args) {
-		return cli.Failf("", "%s", e.What)
+	switch {
+	case !errors.As(err, &e) || e.Exit != cli.Unknown || admin.Changes(args):
+		return err
+	case errors.Is(err, socket.ErrConnectionLost):
+		return &cli.Error{Exit: cli.NoLeader, What: e.What}
 	}
-	return err
+	return cli.Failf("", "%s", e.What)
 }
 
 // callNode sends an admin command to the node whose data directory is dir. If dir belongs to a demo, it tries each

@@ -43,6 +43,21 @@ func TestCallIsNotRetriedAfterReadingStdin(t *testing.T) {
 	}
 }
 
+func TestExitStatusAfterLossOfNodeSaysWhetherToRepeatTheCommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for line, want := range map[string]int{"status": cli.NoLeader, "backup --to file": cli.NoLeader, "motd clear": cli.Unknown} {
+		dir := strings.Fields(line)[0]
+		if err := os.Mkdir(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		startDyingNode(t, dir)
+		exit, _, errs := adminOutput(t, strings.Fields("--dir "+dir+" "+line)...)
+		if exit != want || !strings.Contains(errs, "the node ended before it answered") {
+			t.Errorf("%s: exit status %d, want %d: %s", line, exit, want, errs)
+		}
+	}
+}
+
 func TestNoPromptOnZeroWidthTerminal(t *testing.T) {
 	keyboard, tty, err := pty.Open()
 	if err != nil {

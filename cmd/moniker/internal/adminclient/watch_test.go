@@ -65,9 +65,8 @@ func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	}
 }
 
-// A killed node drops the connection without a shutdown notice. The watch must still fail over.
-func TestWatchContinuesWhenNodeDies(t *testing.T) {
-	dir := t.TempDir()
+// startDyingNode starts the fake node n1 in dir, which drops the connection of its first call, as if it were killed.
+func startDyingNode(t *testing.T, dir string) {
 	path := filepath.Join(dir, "n1", folder.SocketName)
 	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, "n1", folder.RecordFile), nil, 0o600)); err != nil {
 		t.Fatal(err)
@@ -88,6 +87,13 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 		l.Close() // close the listener first, so that the client cannot reconnect
 		conn.Close()
 	}()
+	t.Cleanup(func() { <-dead })
+}
+
+// A killed node drops the connection without a shutdown notice. The watch must still fail over.
+func TestWatchContinuesWhenNodeDies(t *testing.T) {
+	dir := t.TempDir()
+	startDyingNode(t, dir)
 	ctx, cancel := context.WithCancel(t.Context())
 	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
@@ -97,7 +103,6 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 	})
 	var out, errs bytes.Buffer
 	exit := runAdmin(ctx, []string{"--dir", dir, "watch"}, cmdio.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
-	<-dead
 	if exit != 0 || errs.String() != "the node ended; watching through n2\n" {
 		t.Errorf("exit %d\n%s%s", exit, out.String(), errs.String())
 	}
