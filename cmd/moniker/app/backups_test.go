@@ -73,6 +73,23 @@ func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 	}
 }
 
+func TestScheduleWithoutBackupDirWarnsOnlyWhenItIsGiven(t *testing.T) {
+	t.Parallel()
+	const warning = "no effect without --backup-dir"
+	c := newBootstrapConfig(t, "n1")
+	c.BackupEvery = "1h"
+	log, stop := startAndWait(t, c)
+	stop()
+	wantContains(t, log.String(), warning)
+
+	c.BackupEvery = ""
+	log, stop = startAndWait(t, c)
+	stop()
+	if strings.Contains(log.String(), warning) {
+		t.Errorf("a remembered option causes a warning:\n%s", log)
+	}
+}
+
 func TestInvalidBackupScheduleIsRejected(t *testing.T) {
 	for _, option := range []string{"--backup-keep=0", "--backup-keep=all", "--backup-every=0",
 		"--backup-every=off", "--backup-every=forever", "--backup-every=24"} {

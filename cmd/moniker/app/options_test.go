@@ -297,7 +297,7 @@ func TestUsageErrorListsAllMissingOptions(t *testing.T) {
 	t.Setenv("XDG_DATA_HOME", "")
 	for line, wantText := range map[string]string{
 		"serve --init":                       "--dir is missing.\n",
-		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
+		"serve --init --advertise-peer a:1":  "--dir is missing.\n",
 		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a join token.\n",
 		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a join token; other nodes cannot connect to :1.\n",
 		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",

@@ -94,6 +94,9 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	for _, warning := range warnings {
 		out.Log.Warn(warning)
 	}
+	if r.BackupDir == "" && (c.BackupEvery != "" || c.BackupKeep != "") {
+		out.Log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
+	}
 	if dropped := c.DroppedOptions(prev, r); len(dropped) > 0 {
 		out.Log.Warn("options of the last start are ignored, because a command line with --peers is complete: " + strings.Join(dropped, " "))
 	}

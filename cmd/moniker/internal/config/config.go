@@ -102,7 +102,9 @@ func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error)
 			"That directory is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if hasRecord && prev.Node != "" && r.Name != prev.Name {
-		return r, cli.Failf("Start it as "+prev.Name+", or use another data directory: --dir OTHER", "%s is the data directory of %s.", cli.Path(c.Dir), prev.Name)
+		advice := "Start it as " + prev.Name + ", or use another data directory: --dir OTHER\n" +
+			"If you have just restored it, repeat the restore into an empty directory with --name " + r.Name
+		return r, cli.Failf(advice, "%s is the data directory of %s.", cli.Path(c.Dir), prev.Name)
 	}
 	if IsNewNode(r) && c.HasPeers() && r.Advertise != "" && OwnPeerEntry(r) == "" {
 		return r, cmdio.UsageError("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")

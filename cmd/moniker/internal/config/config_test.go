@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 )
 
@@ -88,6 +89,15 @@ func TestConfigIsMergedWithSavedOptions(t *testing.T) {
 	}
 }
 
+func TestWrongNameAdvisesToRepeatRestore(t *testing.T) {
+	_, err := Config{Dir: "x", Name: "n1"}.Merge(folder.Record{Name: "host", Node: "restored"}, true)
+	var printed strings.Builder
+	cli.Print(&printed, err)
+	if !strings.Contains(printed.String(), "repeat the restore into an empty directory with --name n1") {
+		t.Error(printed.String())
+	}
+}
+
 func TestWildcardListenHostIsReplacedByHostOfPeerAddress(t *testing.T) {
 	for _, c := range [][3]string{
 		{"10.0.0.1:22", "10.9.9.9:7201", "10.0.0.1:22"},
@@ -115,6 +125,9 @@ func TestDefaultsForInitFlagHandleUnusualHostnames(t *testing.T) {
 		if login := RemoteLoginCommand(r, host); r.Name != want[0] || r.Peer != "127.0.0.1:7201" || login != "ssh -p 2222 NAME@"+want[1] {
 			t.Errorf("on %q: %+v, %s", host, r, login)
 		}
+	}
+	if r := withInitDefaults(folder.Record{Advertise: "chat1:7300"}, "chat1"); r.Peer != ":7300" {
+		t.Errorf("a node that advertises %s listens on %q", r.Advertise, r.Peer)
 	}
 	own := folder.Record{Name: "old", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}
 	if r := withInitDefaults(own, "new"); r != own || RemoteLoginCommand(r, "new") != "" {

@@ -36,9 +36,7 @@ func NodeNameFromHost(host string) string {
 func withInitDefaults(r folder.Record, host string) folder.Record {
 	r.Name = cmp.Or(r.Name, NodeNameFromHost(host), fallbackNodeName)
 	r.SSH = cmp.Or(r.SSH, defaultSSH)
-	if r.Advertise == "" {
-		r.Peer = cmp.Or(r.Peer, loopbackPeer)
-	}
+	r.Peer = cmp.Or(r.Peer, commonPort(r.Advertise), loopbackPeer)
 	return r
 }
 

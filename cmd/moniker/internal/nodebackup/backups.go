@@ -101,9 +101,6 @@ func (b Service) RecordResult(succeeded bool) {
 func (b Service) RunSchedule(ctx context.Context) {
 	r, log := b.config.Record, b.config.Logger
 	if r.BackupDir == "" {
-		if r.BackupEvery != "" || r.BackupKeep != "" {
-			log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
-		}
 		return
 	}
 	every, keep, err := config.BackupSchedule(r)
