@@ -58,7 +58,7 @@ A room that is open to you is joined at the first message.`,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
 		{
-			name: "members", args: "[--json] ROOM", summary: "list who reads a room", run: command.members,
+			name: "members", args: "[--json] ROOM", summary: "list who reads a private room", run: command.members,
 			help: `A private room lists all its readers: connected, offline and invited users, and
 those who are locked out. An open room lists its connected members.`,
 		},

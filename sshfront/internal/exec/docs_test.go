@@ -27,6 +27,9 @@ func TestDocumentedExampleCommandsWork(t *testing.T) {
 	bob := h.LogInToLobby("bob")
 	bob.Type("/join #ops\r")
 	bob.WaitForText("#ops bob> ")
+	alice := h.LogInToLobby("alice")
+	alice.Type("/private #team\r")
+	alice.WaitForText("#team alice> ")
 	ran := 0
 	for line := range strings.Lines(examples) {
 		command, _, _ := strings.Cut(line, "  #")

@@ -250,8 +250,10 @@ func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client
 		return nil, simplifyNetError(err)
 	case d.keys.settledLogin().account != "":
 		return nil, errOtherAccount // not a RefusedError, because the next certificate may be accepted
+	case len(offer.keys) == 0:
+		return nil, &resume.RefusedError{Err: lang.New("you have no SSH key. Select one with -i KEY, or create one with ssh-keygen -t ed25519")}
 	default:
-		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
+		return nil, &resume.RefusedError{Err: lang.New("none of your keys is let in as %s", offer.host.user)}
 	}
 	admitted := d.startDiscovery(h, conn, &referringNode{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
 	if err := d.keys.confirmLogin(conn, offer, admitted); err != nil {

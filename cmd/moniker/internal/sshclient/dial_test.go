@@ -194,6 +194,14 @@ func TestWrongPassphraseAndRejectedKeyArePermanentErrors(t *testing.T) {
 	}
 }
 
+func TestRefusalWithoutKeySaysHowToCreateOne(t *testing.T) {
+	closed := fakeNode{key: "host", rejectsLogins: true}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), closed.address, acceptNew)
+	if _, err := d.Dial(t.Context(), closed.address); !isRefusal(err) || !strings.Contains(err.Error(), "ssh-keygen") {
+		t.Error(err)
+	}
+}
+
 func TestAlreadyUsedKeysAreOfferedLast(t *testing.T) {
 	o := &keyOffer{beforeSign: func() {}, afterSign: func(error) {}}
 	for _, name := range []string{"a", "b", "c"} {
