@@ -102,12 +102,12 @@ func (b *faultBurst) startAdminCommand(args ...string) {
 	b.commands = append(b.commands, startProcess(b.t, n.Program, nil, append([]string{"admin", "--dir", n.Dir}, args...)...))
 }
 
-// upgradeNode stops a node gracefully and restarts it with the current binary.
-func (b *faultBurst) upgradeNode(n *node) {
+// install stops a node gracefully and restarts it with another binary.
+func (b *faultBurst) install(n *node, binary string) {
 	b.repair(n)
-	b.logf("%s gets today's program", n.Name)
+	b.logf("%s gets %s", n.Name, binary)
 	n.Stop(b.t, syscall.SIGTERM)
-	n.launch(b.t, program)
+	n.launch(b.t, binary)
 }
 
 func (b *faultBurst) logf(format string, args ...any) {

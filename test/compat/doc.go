@@ -54,8 +54,8 @@
 //
 // TestBurstsOfFaultsDoNotBreakRollingUpgrade and TestBurstsOfFaultsDoNotBreakAdminUpgrade upgrade a cluster while
 // nodes are killed, suspended, demoted and made leader. TestJobsOfReleasesSurviveUpgradeDuringBursts also runs the
-// scripts and jobs from each release's manual meanwhile. The flags -rounds and -seed run these tests on more clusters,
-// and -artifacts keeps the data directories.
+// scripts and jobs from each release's manual meanwhile, and adds a rollback. The flags -rounds and -seed run these
+// tests on more clusters, and -artifacts keeps the data directories.
 //
 // The mode determines which tests run:
 //

@@ -27,7 +27,7 @@ func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
 	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, from release) {
 		runUpgradeTrials(t, from, func(r *upgradeTrial) {
 			for _, i := range r.rng.Perm(len(r.nodes)) {
-				r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
+				r.runDuringBurst(func(b *faultBurst) { b.install(r.nodes[i], program) })
 			}
 		})
 	})

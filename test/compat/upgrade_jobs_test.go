@@ -10,7 +10,8 @@ import (
 )
 
 // TestJobsOfReleasesSurviveUpgradeDuringBursts runs the scripts and jobs from a release's manual while its cluster is
-// upgraded during bursts of faults. In each phase, one colleague leaves the key file and another joins it.
+// upgraded, rolled back and upgraded again during bursts of faults. In each phase, one colleague leaves the key file
+// and another joins it.
 func TestJobsOfReleasesSurviveUpgradeDuringBursts(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -34,16 +35,21 @@ func upgradeWithJobs(r *upgradeTrial, from release) {
 		j.awaitSuccesses()
 		staff.checkAccess(t, r.nodes)
 	}
+	installOnEachNode := func(step, binary string) {
+		for _, i := range r.rng.Perm(len(r.nodes)) {
+			r.runDuringBurst(func(b *faultBurst) {
+				replaceColleague()
+				b.install(r.nodes[i], binary)
+			})
+			checkPhase("after the " + step + " of " + r.nodes[i].Name)
+		}
+	}
 
 	replaceColleague()
 	checkPhase("on the release")
-	for _, i := range r.rng.Perm(len(r.nodes)) {
-		r.runDuringBurst(func(b *faultBurst) {
-			replaceColleague()
-			b.upgradeNode(r.nodes[i])
-		})
-		checkPhase("after the upgrade of " + r.nodes[i].Name)
-	}
+	installOnEachNode("upgrade", program)
+	installOnEachNode("rollback", buildRelease(t, from))
+	installOnEachNode("second upgrade", program)
 	r.runDuringBurst(func(b *faultBurst) {
 		replaceColleague()
 		b.startAdminCommand("upgrade")
