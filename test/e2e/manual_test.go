@@ -30,6 +30,8 @@ var firstExamples = []struct {
 	{page: "retention", host: "chat1", output: "retention.age"},
 	{page: "backup", host: "chat1", output: "The backup is complete"},
 	{page: "troubleshooting", host: "chat1", output: "3 of 3 voters up"},
+	{page: "monitoring", host: "chat1", output: "3 of 3 voters up"},
+	{page: "repairs", host: "chat1", output: "is complete"},
 	{page: "upgrade", host: "chat1", output: "RELEASE"},
 	{page: "reference", host: "chat1", output: "lease.grace"},
 }

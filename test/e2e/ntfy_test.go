@@ -25,7 +25,7 @@ var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, w
 // readNtfySteps returns the manual's server.yml and its script that writes the file "token".
 func readNtfySteps(t *testing.T, dir string) (config, setup string) {
 	t.Helper()
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Push\n")
+	section := readRepoFile(t, "docs/push-setup.md")
 	setup, _ = cutFirstExample(section)
 	_, config, _ = strings.Cut(section, "```yaml\n")
 	config, _, _ = strings.Cut(config, "```")

@@ -69,7 +69,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
 		return "admin"
-	case l == "go test ./...", l == "go test -short ./fsm ./test/e2e": // Skip these commands, because they would run this test recursively.
+	case l == "go test ./...": // Skip this command, because it would run this test recursively.
 		return "tests"
 	case l == "go install ./cmd/moniker":
 		bin := t.TempDir()
@@ -88,7 +88,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		}
 		return "bench"
 		// .ci/package tests building and installing the package.
-	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
+	case l == "cmd/moniker/package/build dist linux/amd64", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
@@ -187,18 +187,13 @@ func readDocs(t *testing.T) string {
 		installSection(t, "One server"), "", installSection(t, "Grow to three nodes"), "",
 	).Replace(readRepoFile(t, "docs/install.md"))
 	for _, topic := range []string{
-		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
+		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "repairs", "monitoring", "upgrade",
 		"chat", "unread", "search", "rooms", "connect", "scripts",
 	} {
 		_, rest := cutFirstExample(readRepoFile(t, "docs/"+topic+".md")) // TestFirstExampleOfEveryPageWorks runs the example
 		all += rest
 	}
-	// Skip the earlier sections of deploy.md, which need Docker or Kubernetes.
-	_, balancers, found := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Load balancers\n")
-	if !found {
-		t.Fatal("docs/deploy.md has no section about load balancers")
-	}
-	return all + balancers
+	return all + readRepoFile(t, "docs/deploy.md")
 }
 
 // backupRunbook returns the two commands with which docs/backup.md takes and verifies a backup.

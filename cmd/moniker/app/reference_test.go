@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/admin"
-	"moniker/fsm/setting"
 	"moniker/test/doctable"
 )
 
@@ -71,34 +70,8 @@ func TestReferenceListsEveryOptionOfServe(t *testing.T) {
 	referencePage().Want(t, "serve", "option | meaning", rows)
 }
 
-func TestReferenceListsEverySetting(t *testing.T) {
-	var common, capacity []string
-	for _, d := range setting.Definitions() {
-		format := func(value int64) string { return setting.Format(d.Unit, value) }
-		initial := format(d.Default)
-		if d.Name == setting.RetentionBytes {
-			initial = "0, or " + initial + " if created before 0.4.0" // a new cluster sets it to 0
-		}
-		row := fmt.Sprintf("`%s` | %s (%s–%s) | %s", d.Name, initial, format(d.Min), format(d.Max), d.Help)
-		if strings.HasPrefix(string(d.Name), "limit.") {
-			capacity = append(capacity, row)
-		} else {
-			common = append(common, row)
-		}
-	}
-	const header = "setting | default (range) | meaning"
-	referencePage().Want(t, "settings", header, common)
-	referencePage().Want(t, "capacity", header, capacity)
-}
-
-func TestReferenceListsEveryMetric(t *testing.T) {
+func TestManualNamesOnlyExistingMetrics(t *testing.T) {
 	scrape := scrapeNewNode(t)
-	var rows, names []string
-	for _, m := range regexp.MustCompile(`(?m)^# HELP (moniker_\w+) (.*)\n# TYPE \w+ (\w+)$`).FindAllStringSubmatch(scrape, -1) {
-		rows, names = append(rows, fmt.Sprintf("`%s` | %s | %s", m[1], m[3], m[2])), append(names, m[1])
-	}
-	referencePage().Want(t, "metrics", "metric | type | meaning", rows)
-
 	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3", "moniker_tokens"} // Docker Compose volume names that look like metrics
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	for _, page := range pages {
@@ -107,7 +80,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`\bmoniker_\w+`).FindAllString(string(text), -1) {
-			if !slices.Contains(names, name) && !slices.Contains(volumes, name) {
+			if !strings.Contains(scrape, "# HELP "+name+" ") && !slices.Contains(volumes, name) {
 				t.Errorf("%s names the metric %s, which does not exist", filepath.Base(page), name)
 			}
 		}

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. "Metrics to watch" in troubleshooting.md has the scrape configuration.
+# Alert rules for Prometheus. monitoring.md has the scrape configuration.
 # After a change, run: promtool test rules alerts_test.yml
 #
 # The name of the job must contain "moniker", and that of no other job may. Targets are one cluster
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: Prometheus has no target in a job with "moniker" in its name.
           description: The nodes are missing from service discovery, or the job has another name.
-          runbook: troubleshooting.md#metrics-to-watch
+          runbook: monitoring.md#prometheus
 
       # A node of release 0.2.0 does not count the voters, but it reports whether it has a leader.
       - alert: MonikerNoMajority
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
           description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
-          runbook: nodes.md#split-brain
+          runbook: repairs.md#split-brain
 
       # An id has appeared in the last hour, and another one of the last day is gone.
       - alert: MonikerClusterReplaced
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} has detected another cluster, which may be a split brain.
           description: moniker admin status on that node shows where the other cluster is.
-          runbook: nodes.md#split-brain
+          runbook: repairs.md#split-brain
 
       # A rolling restart changes the leader at most once for each node.
       - alert: MonikerLeaderFlapping
@@ -179,7 +179,7 @@ groups:
         annotations:
           summary: The archive of the node at {{ $labels.instance }} still lacks messages that another node may have.
           description: moniker admin status shows what it waits for. Keep the other nodes and their data directories until it is complete.
-          runbook: backup.md#damage-and-gaps
+          runbook: repairs.md#damage-and-gaps
 
       - alert: MonikerArchiveUnfillable
         expr: max by (job, namespace, cluster) (moniker_archive_unfillable_ranges) > 0
@@ -188,7 +188,7 @@ groups:
         annotations:
           summary: The archive of {{ or $labels.cluster $labels.namespace $labels.job }} lacks messages that no node has.
           description: Take them from a backup with moniker admin archive fill, or give them up with moniker admin archive accept-loss.
-          runbook: backup.md#damage-and-gaps
+          runbook: repairs.md#damage-and-gaps
 
       - alert: MonikerMessagesLost
         expr: |
@@ -199,7 +199,7 @@ groups:
         annotations:
           summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} may be missing, and erased text may be back, because a loss was accepted.
           description: moniker admin status shows the period. Keep the earlier backups, because they may have them.
-          runbook: backup.md#accept-a-loss
+          runbook: repairs.md#accept-a-loss
 
       - alert: MonikerSnapshotsFail
         expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
