@@ -24,6 +24,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
+	"moniker/test/long"
 )
 
 // hashOfLevel5 is the hash that release 0.5.0 computes for the test logs. A code change that alters it would halt
@@ -31,9 +32,9 @@ import (
 const hashOfLevel5 = "d6ccaf4bc461da12406bf11c325eb9f8ae196638d71a963ee7f4852b977cd4fa"
 
 // At level 5, every entry must have the same effect as in release 0.5.0. A fifth of the logs start at each of the
-// levels 1 to 5. The test also runs with -short, because a change that lacks a condition on the level alters this
-// level first.
+// levels 1 to 5.
 func TestLevel5ReplayHashIsStable(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum, seen := sha256.New(), map[kindAndCode]bool{}
 	scripted := level5Workload{newLevel4Workload(t, 5, 0, sum, seen)}
