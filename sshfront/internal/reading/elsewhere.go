@@ -12,7 +12,8 @@ import (
 	"moniker/sshfront/internal/screen"
 )
 
-const maxSeenAhead = 200
+// maxSeenAhead limits the seen messages that are remembered after an unread one. It holds several lists of mentions.
+const maxSeenAhead = 1000
 
 // ReadElsewhere advances the position of a place that the user is not viewing, at most to upTo. It stops before the
 // first unread message.

@@ -196,7 +196,9 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 		list = nil
 	}
 	list, rest := mention.SelectOldest(list, maxPrinted)
-	rest = slices.DeleteFunc(append(rest, held...), func(h mention.Hit) bool { return printed[h.ID] != nil })
+	rest = slices.DeleteFunc(append(rest, held...), func(h mention.Hit) bool {
+		return printed[h.ID] != nil || t.reading.WasSeenAhead(chathistory.Ref{Place: h.Place, ID: h.ID})
+	})
 	return t.showMentionHits(list, rest, r.resumeAfter)
 }
 

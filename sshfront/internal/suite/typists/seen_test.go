@@ -50,6 +50,12 @@ func TestReadMeansSeen(t *testing.T) {
 	}
 }
 
+// With this seed, the user lists almost 500 mentions, and then enters their room, whose recap cannot hold them all.
+func TestListedMentionsBecomeReadDespiteFullRecap(t *testing.T) {
+	long.Only(t, "it simulates a large backlog")
+	synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, 385), map[coverageCase]int{}).runScenario() })
+}
+
 // coverageCase is a situation that the test must cover. A run is valid only if each case occurs for at least one
 // message. Except for awaitedKey, that message must be addressed to the user.
 type coverageCase string
