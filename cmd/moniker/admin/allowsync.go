@@ -157,6 +157,7 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
 	usersInFile := map[id.Identity]bool{}
 	for _, k := range keys {
+		k.Comment = l.defaultNote(s, k)
 		k.Print, inFile[k.Certificate] = k.In(s), true
 		inFile[k.Print] = true
 		who, admitted := s.Keys().Who(k.Print)
@@ -194,7 +195,7 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 	}
 	for _, entry := range entries {
 		was, _ := l.note(s, entry)
-		ch := l.planUpsert(s, wanted[entry].Print, cmp.Or(truncateBytes(wanted[entry].Comment, fsm.MaxNote), was))
+		ch := l.planUpsert(s, wanted[entry].Print, cmp.Or(wanted[entry].Comment, was))
 		if ch.Change == changeNone {
 			plan.Unchanged++
 		} else {

@@ -55,6 +55,7 @@ func (c *call) readStateInGroups(ctx context.Context, gather func(*fsm.State), v
 func (c *call) printStateAge() {
 	if !c.hasCaughtUp() {
 		fmt.Fprintf(c.Stderr, "%s's own copy, of unknown age\n", c.config.Self)
+		fmt.Fprintln(c.Stderr, "It was restarted, so it shows only its last snapshot, or an empty chat, until it has caught up with a majority.")
 		return
 	}
 	fmt.Fprintf(c.Stderr, "%s's own copy, up to %s old\n", c.config.Self, render.Ago(c.config.Age()))

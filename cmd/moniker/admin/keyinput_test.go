@@ -60,9 +60,11 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.runRequest(teamRequest("", `ann cert-authority,principals="ann" `+authorizedKeyLine(ca.PublicKey())))
-	for _, list := range []string{"allow", "operator"} {
-		expectOutputContains(t, f.runArgs(list, "add", strings.TrimSpace(authorizedKeyLine(cert))+" monday@laptop"), 0)
-		expectOutputContains(t, f.runArgs(list, "list"), 0, "ann by authority")
+	for _, command := range []string{"allow add -", "allow sync --yes -", "operator add -"} {
+		request := teamRequest("", strings.TrimSpace(authorizedKeyLine(cert))+" monday@laptop")
+		request.Args = strings.Fields(command)
+		expectOutputContains(t, f.runRequest(request), 0)
+		expectOutputContains(t, f.runArgs(request.Args[0], "list"), 0, "ann by authority")
 	}
 	expectOutputContains(t, f.runArgs("operator", "remove", "ann"), 0)
 	ann := f.State.Lease().Row("ann").Owner

@@ -109,7 +109,7 @@ func TestBackupWithStaleFlagFailsIfRestartedNodeHasNoQuorum(t *testing.T) {
 		exit, _, errs = runMoniker(t, "admin", "--dir", n1.Dir, "nick", "list", "--stale")
 		return exit == cli.Done
 	})
-	wantContains(t, errs, "n1's own copy, of unknown age")
+	wantContains(t, errs, "n1's own copy, of unknown age", "only its last snapshot")
 	exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "backup", "--stale")
 	wantContains(t, errs, "n1 has not caught up since its start", "moniker recover")
 	if exit != cli.Failed || out != "" {
