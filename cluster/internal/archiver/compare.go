@@ -29,7 +29,7 @@ func (f *backfiller) compareLoop(ctx context.Context) {
 // because reading verifies the rows' checksums.
 //
 // A peer whose archive lags by more than one comparison is left out until it catches up. It has old versions of the
-// rows that have changed since, so its digest would differ each time.
+// rows that have changed since, so its digest would differ each time. Backfill still asks it for known gaps and holes.
 func (f *backfiller) compareNextRange(ctx context.Context) {
 	f.beginRound()
 	own := f.a.Report()

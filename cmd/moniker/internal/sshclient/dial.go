@@ -251,7 +251,7 @@ func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client
 	case d.keys.settledLogin().account != "":
 		return nil, errOtherAccount // not a RefusedError, because the next certificate may be accepted
 	case len(offer.keys) == 0:
-		return nil, &resume.RefusedError{Err: lang.New("you have no SSH key. Select one with -i KEY, or create one with ssh-keygen -t ed25519")}
+		return nil, &resume.RefusedError{Err: lang.New("you have no usable SSH key. Select one with -i KEY, or create one with ssh-keygen -t ed25519")}
 	default:
 		return nil, &resume.RefusedError{Err: lang.New("none of your keys is let in as %s", offer.host.user)}
 	}
