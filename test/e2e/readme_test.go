@@ -193,7 +193,12 @@ func readDocs(t *testing.T) string {
 		_, rest := cutFirstExample(readRepoFile(t, "docs/"+topic+".md")) // TestFirstExampleOfEveryPageWorks runs the example
 		all += rest
 	}
-	return all + readRepoFile(t, "docs/deploy.md")
+	// Skip the earlier sections of deploy.md, which need the package.
+	_, balancers, found := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Load balancers\n")
+	if !found {
+		t.Fatal("docs/deploy.md has no section about load balancers")
+	}
+	return all + balancers
 }
 
 // backupRunbook returns the two commands with which docs/backup.md takes and verifies a backup.
