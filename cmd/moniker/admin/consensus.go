@@ -55,7 +55,7 @@ func (c *call) readStateInGroups(ctx context.Context, gather func(*fsm.State), v
 func (c *call) printStateAge() {
 	if !c.hasCaughtUp() {
 		fmt.Fprintf(c.Stderr, "%s's own copy, of unknown age\n", c.config.Self)
-		fmt.Fprintln(c.Stderr, "It was restarted, so it shows only its last snapshot, or an empty chat, until it has caught up with a majority.")
+		fmt.Fprintln(c.Stderr, "It has not caught up since its start, so it may show only its last snapshot, or an empty chat.")
 		return
 	}
 	fmt.Fprintf(c.Stderr, "%s's own copy, up to %s old\n", c.config.Self, render.Ago(c.config.Age()))
