@@ -23,15 +23,15 @@ import (
 )
 
 // saveBackup runs `admin backup` and writes the backup to the --to file or to standard output. It returns once the
-// backup is on disk.
-func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
+// backup is on disk. target is the file, pipe or terminal to which s.Out writes.
+func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Streams, target io.Writer) (exit int, err error) {
 	to, args, err := extractPathOption(call.Args, "--to", "The file for the backup: --to FILE")
 	if err != nil {
 		return 0, err
 	}
 	call.Args = args
 	if to == "" || to == cmdio.StdinPath {
-		return saveBackupToStdout(ctx, dir, call, s)
+		return saveBackupToStdout(ctx, dir, call, s, target)
 	}
 	failed := func(err error) error {
 		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), cli.Reason(err))
@@ -55,14 +55,14 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 }
 
 // saveBackupToStdout requests a backup and writes it to standard output, which must not be a terminal.
-func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
-	if cmdio.IsTerminal(s.Out) { // the client must detect the terminal itself, because the node would mistake a zero-width terminal for a file
+func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s cmdio.Streams, target io.Writer) (exit int, err error) {
+	if cmdio.IsTerminal(target) { // the client must detect the terminal itself, because the node would mistake a zero-width terminal for a file
 		return 0, admin.BackupToTerminal()
 	}
-	info, commit := statWriter(s.Out), func() error { return nil }
+	info, commit := statWriter(target), func() error { return nil }
 	regular := info != nil && info.Mode().IsRegular()
 	if regular {
-		commit = s.Out.(*os.File).Sync
+		commit = target.(*os.File).Sync
 	}
 	var stderrBuf bytes.Buffer
 	progress, sameFile := s.Err, os.SameFile(info, statWriter(s.Err)) // with 2>&1, any notice would corrupt the backup

@@ -53,18 +53,20 @@ func Command(s cmdio.Streams, exit *int) *cobra.Command {
 			}
 			width, color := terminalCapabilities(s.Out, os.Getenv)
 			call := socket.Call{Args: args, Width: width, Color: color, Ask: question}
+			stdout := &cmdio.CheckedWriter{Writer: s.Out}
+			s.Out = stdout
 			switch {
 			case admin.Endless(args):
 				*exit, err = runWatch(cmd.Context(), dir, call, s)
 			case admin.WritesFile(args):
-				*exit, err = saveBackup(cmd.Context(), dir, call, s)
+				*exit, err = saveBackup(cmd.Context(), dir, call, s, stdout.Writer)
 			case admin.IsSlow(args):
 				*exit, err = callNodeWithProgress(cmd.Context(), dir, call, s)
 			default:
 				*exit, err = callNode(cmd.Context(), dir, call, s)
 				printHintIfKeysUnread(s, *exit)
 			}
-			return markFailedIfReadOnly(args, err)
+			return resolveUnknownIfReadOnly(args, err, stdout.Count() > 0)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if n := len(args); n > 0 && args[n-1] == "--dir" {
@@ -132,14 +134,15 @@ func fetchCompletions(ctx context.Context, dir string, args []string, prefix str
 	return all
 }
 
-// markFailedIfReadOnly replaces the exit status cli.Unknown of a read-only command, because such a command cannot have
-// taken effect. A node that ends during the call gives the same status as a node that had ended before.
-func markFailedIfReadOnly(args []string, err error) error {
+// resolveUnknownIfReadOnly replaces the exit status cli.Unknown of a read-only command, because such a command cannot
+// have taken effect. If its node has ended, the status is cli.NoLeader, after which a job may repeat the command. That
+// does not apply once the command has printed something, because the job would append to the incomplete output.
+func resolveUnknownIfReadOnly(args []string, err error, hasPrinted bool) error {
 	var e *cli.Error
 	switch {
 	case !errors.As(err, &e) || e.Exit != cli.Unknown || admin.Changes(args):
 		return err
-	case errors.Is(err, socket.ErrConnectionLost):
+	case errors.Is(err, socket.ErrConnectionLost) && !hasPrinted:
 		return &cli.Error{Exit: cli.NoLeader, What: e.What}
 	}
 	return cli.Failf("", "%s", e.What)

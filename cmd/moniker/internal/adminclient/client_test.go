@@ -3,6 +3,7 @@ package adminclient
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -45,15 +46,28 @@ func TestCallIsNotRetriedAfterReadingStdin(t *testing.T) {
 
 func TestExitStatusAfterLossOfNodeSaysWhetherToRepeatTheCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for line, want := range map[string]int{"status": cli.NoLeader, "backup --to file": cli.NoLeader, "motd clear": cli.Unknown} {
-		dir := strings.Fields(line)[0]
+	for i, c := range []struct {
+		line, output string
+		exit         int
+	}{
+		{"status", "", cli.NoLeader},
+		{"backup", "", cli.NoLeader},
+		{"backup --to file", "a part", cli.NoLeader},
+		{"motd clear", "", cli.Unknown},
+
+		// A repeated command would append its output to the part that is already printed.
+		{"backup", "a part", cli.Failed},
+		{"room export lobby", "a part", cli.Failed},
+		{"archive check", "a part", cli.Failed},
+	} {
+		dir := fmt.Sprint(i)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		startDyingNode(t, dir)
-		exit, _, errs := adminOutput(t, strings.Fields("--dir "+dir+" "+line)...)
-		if exit != want || !strings.Contains(errs, "the node ended before it answered") {
-			t.Errorf("%s: exit status %d, want %d: %s", line, exit, want, errs)
+		startDyingNode(t, dir, c.output)
+		exit, _, errs := adminOutput(t, strings.Fields("--dir "+dir+" "+c.line)...)
+		if exit != c.exit || !strings.Contains(errs, "the node ended before it answered") {
+			t.Errorf("%s after the output %q: exit status %d, want %d: %s", c.line, c.output, exit, c.exit, errs)
 		}
 	}
 }

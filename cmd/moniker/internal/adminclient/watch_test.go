@@ -65,8 +65,9 @@ func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	}
 }
 
-// startDyingNode starts the fake node n1 in dir, which drops the connection of its first call, as if it were killed.
-func startDyingNode(t *testing.T, dir string) {
+// startDyingNode starts the fake node n1 in dir. It sends the given output in answer to its first call, and then drops
+// the connection, as if it were killed.
+func startDyingNode(t *testing.T, dir, output string) {
 	path := filepath.Join(dir, "n1", folder.SocketName)
 	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, "n1", folder.RecordFile), nil, 0o600)); err != nil {
 		t.Fatal(err)
@@ -78,11 +79,12 @@ func startDyingNode(t *testing.T, dir string) {
 	dead := make(chan struct{})
 	go func() {
 		defer close(dead)
-		const here = 9
+		const out, here = 3, 9
 		conn, err := l.Accept()
 		if err == nil {
 			transport.WriteFrame(conn, here, nil)
 			transport.ReadFrame(conn, 1<<10, nil)
+			transport.WriteFrame(conn, out, []byte(output))
 		}
 		l.Close() // close the listener first, so that the client cannot reconnect
 		conn.Close()
@@ -93,7 +95,7 @@ func startDyingNode(t *testing.T, dir string) {
 // A killed node drops the connection without a shutdown notice. The watch must still fail over.
 func TestWatchContinuesWhenNodeDies(t *testing.T) {
 	dir := t.TempDir()
-	startDyingNode(t, dir)
+	startDyingNode(t, dir, "")
 	ctx, cancel := context.WithCancel(t.Context())
 	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
