@@ -46,7 +46,7 @@ func persistentOptions(c *Config, r *folder.Record) []persistentOption {
 		{flag: "ssh", given: &c.SSH, saved: &r.SSH, check: checkAddress,
 			usage: "HOST:PORT to listen on for users; with --init or --peers, the default is :2222"},
 		{flag: "peer", given: &c.Peer, saved: &r.Peer, check: checkAddress,
-			usage: "HOST:PORT to listen on for other nodes; with --init or --peers, the default is the port of --advertise-peer or --peers, or else " + loopbackPeer},
+			usage: "HOST:PORT to listen on for other nodes; with --init or --peers, the default is the port of --advertise-peer or of all --peers, on all interfaces; --init alone uses " + loopbackPeer},
 		{flag: "advertise-peer", given: &c.AdvertisePeer, saved: &r.Advertise, check: checkAddress, optional: true,
 			usage: "HOST:PORT that other nodes connect to, if it differs from --peer; \"off\" clears it"},
 		{flag: "advertise-ssh", given: &c.AdvertiseSSH, saved: &r.AdvertiseSSH, check: checkAdvertisedSSHAddress, optional: true,
