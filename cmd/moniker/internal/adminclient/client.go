@@ -142,7 +142,9 @@ func resolveUnknownIfReadOnly(args []string, err error, hasPrinted bool) error {
 	switch {
 	case !errors.As(err, &e) || e.Exit != cli.Unknown || admin.Changes(args):
 		return err
-	case errors.Is(err, socket.ErrConnectionLost) && !hasPrinted:
+	case hasPrinted:
+		return cli.Failf("The output is incomplete.", "%s", e.What)
+	case errors.Is(err, socket.ErrConnectionLost):
 		return &cli.Error{Exit: cli.NoLeader, What: e.What}
 	}
 	return cli.Failf("", "%s", e.What)

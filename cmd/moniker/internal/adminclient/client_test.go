@@ -69,6 +69,9 @@ func TestExitStatusAfterLossOfNodeSaysWhetherToRepeatTheCommand(t *testing.T) {
 		if exit != c.exit || !strings.Contains(errs, "the node ended before it answered") {
 			t.Errorf("%s after the output %q: exit status %d, want %d: %s", c.line, c.output, exit, c.exit, errs)
 		}
+		if strings.Contains(errs, "The output is incomplete.") != (c.exit == cli.Failed) {
+			t.Errorf("%s after the output %q has the wrong hint: %s", c.line, c.output, errs)
+		}
 	}
 }
 
