@@ -106,7 +106,7 @@ func (b *faultBurst) startAdminCommand(args ...string) {
 func (b *faultBurst) install(n *node, binary string) {
 	b.repair(n)
 	b.logf("%s gets %s", n.Name, binary)
-	n.Stop(b.t, syscall.SIGTERM)
+	n.shutDown(b.t)
 	n.launch(b.t, binary)
 }
 

@@ -200,12 +200,14 @@ func hasLostNode(r rig.Result) bool {
 	return r.Exit == exitRefused && strings.Contains(r.Err, "the node ended before it answered")
 }
 
-// backUp writes a backup of the next node to a new file, and verifies the file.
+// backUp writes a backup of the next node to a new file, and verifies the file. In every release, a node that shuts
+// down abandons its backup, which then exits with 1.
 func (s *jobs) backUp(j *job, dir string) error {
 	file := filepath.Join(dir, fmt.Sprint(j.successes.Load(), ".backup"))
 	n := j.nextNode()
-	r := s.runOn(n, "admin", "--dir", n.Dir, "backup", "--to", file)
-	if isRetryable(r) || hasLostNode(r) {
+	var r rig.Result
+	interrupted := n.overlapsShutdown(func() { r = s.runOn(n, "admin", "--dir", n.Dir, "backup", "--to", file) })
+	if isRetryable(r) || hasLostNode(r) || (interrupted && r.Exit == exitRefused) {
 		return errPostponed
 	}
 	if r.Exit == 0 {

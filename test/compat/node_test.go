@@ -2,6 +2,8 @@ package compat
 
 import (
 	"path/filepath"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"moniker/test/ports"
@@ -14,6 +16,22 @@ type node struct {
 	metrics string      // listen address; may be empty
 	env     []string    // additional environment variables of serve, which admin does not get
 	push    *pushServer // receives the node's pushes; may be nil
+
+	shutdownEdges atomic.Int64 // counts the start and the end of each shutDown, so it is odd during one
+}
+
+// shutDown stops the node gracefully.
+func (n *node) shutDown(t *testing.T) {
+	n.shutdownEdges.Add(1)
+	defer n.shutdownEdges.Add(1)
+	n.Stop(t, syscall.SIGTERM)
+}
+
+// overlapsShutdown runs f, and reports whether a shutDown was in progress at any time meanwhile.
+func (n *node) overlapsShutdown(f func()) bool {
+	before := n.shutdownEdges.Load()
+	f()
+	return before%2 == 1 || n.shutdownEdges.Load() != before
 }
 
 // newNode returns a node on free ports that is not started yet.
