@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unique"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/lang"
@@ -26,9 +27,14 @@ type presenceLine struct {
 
 // userPresence holds a user's first and last join or leave within a presenceLine.
 type userPresence struct {
-	who         id.Identity
-	nick        string
+	user        unique.Handle[namedUser] // All sessions in a room list the same users, so they share one copy.
 	first, last PresenceChange
+}
+
+// namedUser is a user with the nickname that the line shows.
+type namedUser struct {
+	who  id.Identity
+	nick string
 }
 
 // PresenceChange is a change of a user's membership or connection.
@@ -68,15 +74,16 @@ func (u *userPresence) merge(m PresenceChange) {
 
 // add records that a user joined or left. It returns false if the line is full.
 func (c *presenceLine) add(who id.Identity, nick string, m PresenceChange) bool {
-	i := slices.IndexFunc(c.users, func(o userPresence) bool { return o.who == who })
+	user := unique.Make(namedUser{who, nick})
+	i := slices.IndexFunc(c.users, func(o userPresence) bool { return o.user.Value().who == who })
 	switch {
 	case i >= 0:
-		c.users[i].nick = nick
+		c.users[i].user = user
 		c.users[i].merge(m)
 	case len(c.users) == maxUsersPerLine:
 		return false
 	default:
-		c.users = append(c.users, userPresence{who, nick, m, m})
+		c.users = append(c.users, userPresence{user, m, m})
 	}
 	return true
 }
@@ -90,7 +97,7 @@ func (c *presenceLine) text(l lang.Lang) string {
 		if names[moves] == nil {
 			order = append(order, moves)
 		}
-		names[moves] = append(names[moves], o.nick)
+		names[moves] = append(names[moves], o.user.Value().nick)
 	}
 	var all []string
 	for _, moves := range order {
