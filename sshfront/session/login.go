@@ -60,7 +60,6 @@ func (l *loginFlow) awaitCatchUp(server context.Context) bool {
 	was := l.client.Identity()
 	l.client.Identify()
 	if l.client.Identity() != was {
-		_, _ = l.user.Seat().Leave(l.ctx, fsm.LinkLost) // The seat has claimed nothing, so nothing is proposed.
 		l.user.Reopen()
 	}
 	return true
@@ -327,11 +326,6 @@ func (l *loginFlow) switchIdentity() {
 	if l.client.Identity() == was && l.lifecycle.lastActivePhase() != needsCode {
 		return
 	}
-	old := l.user.Seat()
-	l.callAsync(func(ctx context.Context) func() {
-		_, _ = old.Leave(ctx, fsm.LinkLost) // The session has already ended in the log, but the node must still be notified.
-		return nil
-	})
 	if !l.user.Named() {
 		l.returnQueuedLinesToPrompt() // Lines typed before the user had a nickname are not sent automatically.
 	}

@@ -83,6 +83,30 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 	})
 }
 
+// The leader grants alice's claim, but her node hears of it only after she has stopped waiting and claimed again.
+func TestUnansweredClaimAfterSuspensionLeavesNoSessionBehind(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		sessions := func() int { return len(r.cluster.Leader.Lease().Of(idOf("alice"))) }
+		before := sessions()
+		alice.session.StandStill()
+		synctest.Wait()
+		r.cluster.FallBehind()
+		alice.session.GoOn()
+		time.Sleep(r.host.Limits.Commit + reattachRetryDelay/2)
+		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
+		time.Sleep(reattachRetryDelay + r.host.Limits.Glance)
+		alice.typeInput("hello\r")
+		if got := r.postedTexts("#ops"); got != "hello" || sessions() != before {
+			t.Errorf("alice said %q, and has %d sessions instead of %d\n%s", got, sessions(), before, alice.out.String())
+		}
+		alice.typeInput("/quit\r")
+		<-alice.done
+		if got := sessions(); got != before-1 {
+			t.Errorf("alice has %d sessions after she has left, want %d", got, before-1)
+		}
+	})
+}
+
 func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
 	for said, missing := range map[int]bool{5: false, 50: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {

@@ -54,7 +54,7 @@ type Attachment struct {
 // block. The caller must call Close.
 func (c *Client) NewAttachment(way Way, onSeat, onEvents func()) *Attachment {
 	a := &Attachment{client: c, way: way, onSeat: onSeat, subscriber: subscriber{wake: onEvents}}
-	a.Reopen()
+	a.openSeat()
 	return a
 }
 
@@ -68,8 +68,17 @@ type botOrPipeSeat interface {
 // own queue, because a leader change affects all seats at once.
 const seatsQueue = "seats"
 
-// Reopen opens a new seat for the client's current identity. The caller must have left the old seat.
+// Reopen leaves the old seat and opens a new one for the client's current identity. Even a seat without a nickname
+// must be left, because the cluster may still grant a claim that it has not answered. Reopen does not wait: the node
+// proposes the end of the old session before any claim of the new one.
 func (a *Attachment) Reopen() {
+	noWait, cancel := context.WithCancel(context.Background())
+	cancel()
+	_, _ = a.Seat().Leave(noWait, fsm.LinkLost)
+	a.openSeat()
+}
+
+func (a *Attachment) openSeat() {
 	c := a.client
 	seat := c.host.Cluster.Open(c.who, c.key, func() { c.host.Scheduler.Wake(scheduler.Events, seatsQueue, a.onSeat) })
 	if from, ok := gate.AddressOf(c.addr); ok {

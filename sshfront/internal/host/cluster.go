@@ -91,7 +91,7 @@ type Seat interface {
 	// not block.
 	Do(build func(s id.Session, token id.Token) fsm.Command, done func(fsm.Answer, error))
 	// Leave ends the seat. ctx only limits the wait for the answer. Nothing is proposed if Take
-	// was never called.
+	// was never called, or if the seat has ended already.
 	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
 	// Holds returns the seat's current session, nickname and fencing token.
 	Holds() Holding
