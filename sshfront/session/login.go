@@ -38,6 +38,7 @@ type loginFlow struct {
 	previousLogin  timeline.PreviousLogin // what was known about the user before the claim
 	placeAmbiguous bool                   // input typed during the login may be intended for a different place
 	absence        reattachState          // the state needed to reattach; valid in the suspended and reattaching phases
+	claimsInFlight int                    // how many claims await their result; at most one is for the current seat
 }
 
 // reattachState holds what a session needs to reattach after its client was suspended or disconnected.
@@ -143,12 +144,14 @@ func (l *loginFlow) startClaim(line chat.Line, n lease.Nick) {
 	l.queue.StartRequest(line, false)
 	seat, request := l.user.Seat(), l.user.PrepareClaim(n)
 	awaitKeys := l.lifecycle.phase == connecting && l.placeAmbiguous
+	l.claimsInFlight++
 	l.callAsync(func(ctx context.Context) func() {
 		if awaitKeys {
 			l.waitForTypeAhead(ctx)
 		}
 		a, err := request(ctx)
 		return func() {
+			l.claimsInFlight--
 			// Ignore the result if the seat has changed. In that case a /key add code has switched the session to another
 			// identity, which makes its own claim.
 			if seat == l.user.Seat() {

@@ -22,11 +22,11 @@ type suspender struct {
 	left        bool      // the session has finished leaving its old seat
 }
 
-// syncPhase suspends or resumes the session depending on whether the client responds. A login in flight completes
-// first.
+// syncPhase suspends or resumes the session depending on whether the client responds. A nickname claim in flight
+// completes first, because its answer applies to the seat that a suspension leaves.
 func (s *suspender) syncPhase() {
 	switch p := s.lifecycle.phase; {
-	case s.silent && s.lifecycle.isClosing():
+	case s.silent && (s.lifecycle.isClosing() || s.login.claimsInFlight > 0):
 	case s.silent && p == attached:
 		s.suspend()
 	case s.silent && s.lifecycle.isAtLoginPrompt() && !s.queue.Busy():

@@ -107,6 +107,36 @@ func TestUnansweredClaimAfterSuspensionLeavesNoSessionBehind(t *testing.T) {
 	})
 }
 
+func TestNicknameChangeInFlightSurvivesSuspension(t *testing.T) {
+	for when, returnsFirst := range map[string]bool{"client returns first": true, "answer comes first": false} {
+		t.Run(when, func(t *testing.T) {
+			withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+				r.cluster.PauseCommits()
+				alice.typeInput("/nick alicia\r")
+				synctest.Wait()
+				alice.session.StandStill()
+				synctest.Wait()
+				if returnsFirst {
+					alice.session.GoOn()
+					synctest.Wait()
+				}
+				r.cluster.ResumeCommits()
+				synctest.Wait()
+				if live := r.cluster.NickStatus("alicia").Live; !returnsFirst && len(live) > 0 {
+					t.Errorf("the silent client still has the sessions %v", live)
+				}
+				alice.session.GoOn()
+				time.Sleep(r.host.Limits.Glance)
+				alice.typeInput("hello\r")
+				got, shown := r.postedTexts("#ops"), alice.out.String()
+				if got != "hello" || alice.session.Name() != "alicia" || strings.Count(shown, "Welcome") != 1 {
+					t.Errorf("%q said %q after\n%s", alice.session.Name(), got, shown)
+				}
+			})
+		})
+	}
+}
+
 func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
 	for said, missing := range map[int]bool{5: false, 50: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
