@@ -486,6 +486,32 @@ func TestQueryDetectsThatFileWasReplacedByOlderCopy(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
+// The node starts from the first copy, and is given the second while it runs. The second copy has had more
+// checkpoints than the node's file, but lacks its newest row.
+func TestQueryDetectsOlderCopyAfterStartFromEvenOlderOne(t *testing.T) {
+	t.Parallel()
+	dir, rows := t.TempDir(), generateMessages(1, 2).Rows
+	d := openTestDB(t, dir, 64)
+	writeRows(t, d, rows[0])
+	copyAfter := func(scrubs int) []byte {
+		for range scrubs {
+			must(t, d.Scrub(t.Context()))
+		}
+		content, err := os.ReadFile(d.path)
+		must(t, err)
+		return content
+	}
+	first, second := copyAfter(1), copyAfter(3)
+	must(t, errors.Join(d.Close(), os.WriteFile(d.path, first, 0o600)))
+
+	d = openTestDB(t, dir, 64)
+	writeRows(t, d, rows[1])
+	must(t, d.Scrub(t.Context()))
+	must(t, errors.Join(os.WriteFile(d.path, second, 0o600), os.Chtimes(d.path, time.Time{}, time.Now().Add(time.Hour))))
+	_, err := d.Places(t.Context())
+	wantError(t, err, archival.ErrDamaged)
+}
+
 // Rebuild must not start a copy that would fill the disk, because a full disk also stops raft.
 func TestRebuildRequiresDiskSpaceForCopy(t *testing.T) {
 	t.Parallel()

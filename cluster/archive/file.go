@@ -187,13 +187,17 @@ func (f *file) sizes() (db, wal int64, err error) {
 	return sizes[0], sizes[1], nil
 }
 
-// bumpGeneration increments the checkpoint counter, which is stored in both the meta table and the generation table.
+// nextGeneration returns a generation above the current one, and above that of any earlier copy of the file. It uses
+// the clock, because a node that has started from an older copy would otherwise repeat the numbers of later copies.
+func nextGeneration(current int64) int64 { return max(current+1, time.Now().UnixMicro()) }
+
+// bumpGeneration raises the checkpoint counter, which is stored in both the meta table and the generation table.
 // A mismatch between the two values reveals that the file was replaced by an older copy. The meta table alone cannot
 // reveal the replacement, because every write puts the meta page into the WAL, and SQLite would apply that WAL to the
 // older file too. The older file's generation table, however, still has the old value.
 func (f *file) bumpGeneration() {
 	m := f.meta
-	m.generation++
+	m.generation = nextGeneration(m.generation)
 	if f.transact("BEGIN IMMEDIATE", func() {
 		writeHeader(f.conn, m, f.manifest)
 		f.exec("UPDATE generation SET n = ?", m.generation)

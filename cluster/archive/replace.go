@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"moniker/fsm/archival"
 )
@@ -55,8 +54,7 @@ func (f *file) removeObsoleteSetAsideFiles() {
 // replaceFile creates a new archive file, calls fill to populate it, and swaps it in for the current file.
 func (d *DB) replaceFile(fill func(*file) error) error {
 	path := d.path + unfinishedSuffix
-	generation := max(d.generation+1, time.Now().UnixMicro()) // higher than the generation of any earlier file, so that restoring one is detected
-	f, err := createFile(path, d.seed, d.indexer, generation)
+	f, err := createFile(path, d.seed, d.indexer, nextGeneration(d.generation))
 	if err == nil {
 		if err = fill(f); err == nil {
 			err = f.checkpoint(true)
