@@ -388,12 +388,14 @@ func (n *Node) Running() bool {
 	}
 }
 
-// Close ends all processes.
+// Close ends all processes. It also waits for their Raft instances, because a leader with long timeouts can outlive
+// Run, and no goroutine may outlive the test.
 func (c *Cluster) Close() {
 	c.Net.HealAll()
 	for _, n := range c.Nodes {
 		if n.done != nil {
 			n.Crash()
+			c.Await("the raft of "+n.Name+" stops", func() bool { return n.startedRaft.State() == raft.Shutdown })
 		}
 	}
 }

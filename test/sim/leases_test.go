@@ -27,6 +27,22 @@ func slowDownHeartbeats(c *raft.Config) {
 	c.CommitTimeout = time.Second
 }
 
+// A leader that waits for an entry stops only when it steps down, which here takes longer than Run waits for it.
+func TestCloseWaitsForLeaderWithSlowHeartbeats(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := NewWithRaftTuning(t, 2, slowDownHeartbeats)
+		leader := c.Leader()
+		c.Others(leader)[0].Crash()
+		go func() { _ = leader.Do(fsm.SetMotd{Text: "never committed"}) }()
+		synctest.Wait()
+		c.Close()
+		if state := leader.Inspector().Raft.State(); state != raft.Shutdown {
+			t.Errorf("after Close, raft's state is %v", state)
+		}
+	})
+}
+
 func TestLeaseRenewalsKeepIdleNicknamesHeld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
