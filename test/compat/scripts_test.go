@@ -45,6 +45,9 @@ const (
 	pause        = "<pause>"   // one second
 )
 
+// slowLink is a round trip that leaves 400 ms until the server takes the link for stalled and holds what was typed.
+const slowLink = 600 * time.Millisecond
+
 func scripts() []script {
 	lobby, ops, dm := []string{"#lobby one", "#lobby two"}, []string{"#ops one", "#ops two"}, []string{"@bob one", "#lobby two"}
 	var manyLines string
@@ -58,8 +61,8 @@ func scripts() []script {
 	return []script{
 		{name: "30 lines", steps: early(manyLines), meant: many, promised: true},
 		{name: "prompt, 30 lines", steps: prompted(manyLines, "/quit|"), meant: many},
-		{name: "prompt, slow link", setup: joinOps, roundTrip: 600 * time.Millisecond, steps: prompted("one|", pause, pause, "two|", "/quit|"), meant: ops},
-		{name: "prompt, slow link, no pause", setup: joinOps, roundTrip: 600 * time.Millisecond, steps: prompted("one|", "two|", "/quit|"), meant: ops},
+		{name: "prompt, slow link", setup: joinOps, roundTrip: slowLink, hurried: true, steps: prompted("one|", pause, pause, "two|", "/quit|"), meant: ops},
+		{name: "prompt, slow link, no pause", setup: joinOps, roundTrip: slowLink, hurried: true, steps: prompted("one|", "two|", "/quit|"), meant: ops},
 		{name: "first login", steps: early("one|"), meant: lobby[:1], promised: true},
 		{name: "close", setup: visitLobby, steps: early("one|two|"), meant: lobby, promised: true},
 		{name: "quit", setup: visitLobby, steps: early("one|two|/quit|"), meant: lobby, promised: true},
