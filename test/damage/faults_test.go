@@ -21,14 +21,15 @@ import (
 // diskState is what the oracle knows about a node's archive file.
 type diskState struct {
 	older     []sqliteImage
-	unchecked bool // the file was damaged after its last check
-	invisible bool // ordinary reads may be unable to detect the damage
+	givenUp   archival.Ranges // what the node called unfillable just before the latest fault
+	unchecked bool            // the file was damaged after its last check
+	invisible bool            // ordinary reads may be unable to detect the damage
 	damageRecord
 }
 
 // damageRecord describes the damage that an archive file has suffered since it was last checked and found complete.
 type damageRecord struct {
-	destroyed         map[*message]bool
+	destroyed         map[*message]archival.Ranges // for each message, givenUp at the time of its fault; nil after a check
 	destroyedErasures []archival.Erasure
 	beyondRows        bool // the damage affects more than the contents of message rows, or the file is new
 	unverifiable      bool // the file can no longer verify which records it should contain
@@ -149,6 +150,7 @@ func (h *harness) damageRandomNodes() {
 	down, alike, seed := h.rand.IntN(2) == 0, h.rand.IntN(2) == 0, h.rand.Uint64()
 	for _, n := range nodes {
 		h.checkpoint(n)
+		h.disks[n].givenUp = n.Archive().Report().Unfillable
 	}
 	if down {
 		for _, n := range nodes {
@@ -224,7 +226,7 @@ func (h *harness) overwriteArchive(n *sim.Node, bad sqliteImage) {
 	h.must(os.WriteFile(archivePath(n), bad, 0o600))
 	after := h.readableRecords(n)
 	if d.destroyed == nil {
-		d.destroyed = map[*message]bool{}
+		d.destroyed = map[*message]archival.Ranges{}
 	}
 	// A lost page write can bring back a row that the node has already recorded as missing. The node cannot tell such
 	// a row from a row that should not be in the file.
@@ -235,7 +237,7 @@ func (h *harness) overwriteArchive(n *sim.Node, bad sqliteImage) {
 	left := h.model.revisionRanksInBatch(after)
 	for m, had := range h.model.revisionRanksInBatch(before) {
 		if left[m] < had {
-			d.destroyed[m] = true
+			d.destroyed[m] = d.givenUp
 		}
 	}
 	for _, e := range before.Erasures {

@@ -28,6 +28,9 @@ func (h *harness) checkArchive(n *sim.Node) {
 	}
 	h.disks[n].unchecked = false
 	h.disks[n].invisible = false
+	for m := range h.disks[n].destroyed {
+		h.disks[n].destroyed[m] = nil
+	}
 	h.verifyAfterArchiveCheck(n)
 }
 
@@ -171,16 +174,17 @@ func (h *harness) removeNode() {
 
 // tolerateUndetectedLosses allows a node removal to lose messages that the cluster could not have known were at risk.
 // A message may be lost if none of the remaining nodes has it, but one of them has not yet detected that its own copy
-// was destroyed.
+// was destroyed. A range that was unfillable before the fault does not show that the node has detected it.
 func (h *harness) tolerateUndetectedLosses(rest []*sim.Node) {
 	left := h.model.revisionRanksInBatch(h.readableRecords(rest...))
 	for _, n := range rest {
 		if !h.disks[n].unchecked {
 			continue
 		}
-		r := n.Archive().Report()
-		for m := range h.disks[n].destroyed {
-			if left[m] < m.required && (m.latest == rankErased || !slices.ContainsFunc(m.entries, r.Lacks().Contains)) {
+		lacks := n.Archive().Report().Lacks()
+		for m, givenUp := range h.disks[n].destroyed {
+			detected := m.latest != rankErased && slices.ContainsFunc(m.entries, lacks.Without(givenUp...).Contains)
+			if left[m] < m.required && !detected {
 				m.required = left[m]
 				h.reached["excused: messages removed before a check"]++
 			}

@@ -152,7 +152,8 @@ func (w *workload) setLatestRevisionRank(m *message, latest revisionRank) {
 	m.latest = latest
 	m.required = latest
 	for _, d := range w.disks {
-		d.unverifiable = d.unverifiable || d.destroyed[m]
+		_, destroyed := d.destroyed[m]
+		d.unverifiable = d.unverifiable || destroyed
 	}
 }
 
