@@ -224,8 +224,12 @@ func (w *workload) proposeErasure(kind string, cmd fsm.Command, e archival.Erasu
 	}
 	e.Version = at
 	e.Through = at
+	erasesRows := slices.ContainsFunc(w.model.messages, func(m *message) bool { return m.latest != rankErased && m.coveredBy(e) })
 	for _, d := range w.disks {
-		d.unverifiable = d.unverifiable || slices.ContainsFunc(d.destroyedErasures, e.Includes)
+		// A repair cannot tell rows that wait to be purged from rows that a lost write has brought back. If it meets
+		// such rows beside a destroyed one, its sums no longer say what is missing.
+		blursLoss := erasesRows && d.unchecked && len(d.destroyed) > 0
+		d.unverifiable = d.unverifiable || blursLoss || slices.ContainsFunc(d.destroyedErasures, e.Includes)
 	}
 	w.model.erasures = append(slices.DeleteFunc(w.model.erasures, e.Includes), e)
 	for _, m := range w.model.messages {
