@@ -10,6 +10,9 @@ import (
 
 // A healthy majority may start at most maxTerms terms within stablePeriodLength. This allows for two split votes and
 // one leadership transfer, for example by a leader that detects that its disk is slow.
+//
+// A rare run exceeds the bound without a bug, if a bare majority has uneven disks and the writes of its votes stall in
+// term after term (docs/raft.md, "Limits"). The reruns of such a seed pass, so suspect a bug if they fail too.
 const (
 	stablePeriodLength = 20 * time.Second
 	maxTerms           = 3
