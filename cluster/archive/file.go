@@ -187,8 +187,8 @@ func (f *file) sizes() (db, wal int64, err error) {
 	return sizes[0], sizes[1], nil
 }
 
-// nextGeneration returns a generation above the current one, and above that of any earlier copy of the file. It uses
-// the clock, because a node that has started from an older copy would otherwise repeat the numbers of later copies.
+// nextGeneration returns a generation above the current one. Unless the clock has gone back, it is also above every
+// generation that the file has ever had. A counter would repeat generations on a node that has started from an old copy.
 func nextGeneration(current int64) int64 { return max(current+1, time.Now().UnixMicro()) }
 
 // bumpGeneration raises the checkpoint counter, which is stored in both the meta table and the generation table.
