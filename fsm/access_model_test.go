@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // accessModel is a simple reference implementation of login access and team membership at level 4. It applies the

@@ -26,7 +26,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/table"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var fullScale = flag.Bool("whole", false, "TestStateOfAHostileCrowdIsBounded fills the state to its default limits, instead of to a 32nd of them")

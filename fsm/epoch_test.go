@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // survivingNode returns the only node of the new epoch in these tests.

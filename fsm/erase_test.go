@@ -20,7 +20,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // newArchiveHarness returns a cluster at the newest feature level that applies every entry's changes to an in-memory

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // harness applies entries to one replica as a leader would, and checks the invariants after every entry.

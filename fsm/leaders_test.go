@@ -7,7 +7,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // leaderSim simulates a sequence of leaders that timestamp and commit entries. Leaders change, stall or lose their

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel1 is the hash that release 0.1.0 computes for the test logs. A code change that alters it would halt

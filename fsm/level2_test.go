@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel2 is the hash that release 0.2.0 computes for the test logs. A code change that alters it would halt

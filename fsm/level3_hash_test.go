@@ -19,7 +19,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel3 is the hash that release 0.3.0 computes for the test logs. A code change that alters it would halt

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel4 is the hash that release 0.4.0 computes for the test logs. A code change that alters it would halt

@@ -24,7 +24,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel5 is the hash that release 0.5.0 computes for the test logs. A code change that alters it would halt

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/refused"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // ownershipModel is a simple reference implementation of nickname ownership. It uses flat maps, with no indexes or

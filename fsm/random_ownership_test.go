@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // checkAtLevels checks a property at the newest feature level. A long run also checks it at every older level.

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/fsm/id"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // dumpQueryResults formats the results of the state's query methods, including those that use secondary indexes.

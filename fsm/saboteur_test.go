@@ -12,7 +12,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // fault describes a bug that is injected into a replica. Production code has no hooks for faults. Instead,

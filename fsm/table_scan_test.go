@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // countScannedRows runs f and returns the number of rows that it iterated over, across all tables.

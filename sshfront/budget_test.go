@@ -23,7 +23,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/resume"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const sshWindow = 2 << 20 // bytes that the SSH library queues for a channel

@@ -19,7 +19,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // dialFrom connects from the given local IP address. On Linux, any address in 127/8 works.

@@ -14,7 +14,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // blockingSigner blocks in Sign, as if its user had to type a passphrase or touch a security key.

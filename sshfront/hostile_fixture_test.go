@@ -19,7 +19,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // smallBufferListener gives its connections a small send buffer, so that writes to a client that does not read block

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // The client types continuously but barely reads. Whether the write timeout or the keepalive timeout fires first

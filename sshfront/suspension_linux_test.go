@@ -11,7 +11,7 @@ import (
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/proxy"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // A user wakes the laptop and types before TCP has retransmitted the bytes lost during sleep. The server must not

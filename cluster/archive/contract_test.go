@@ -19,8 +19,8 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/long"
-	"moniker/test/memarchive"
+	"moniker/test/support/long"
+	"moniker/test/support/memarchive"
 )
 
 // testingT has the methods that testing.T and rapid.T share.

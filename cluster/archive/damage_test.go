@@ -16,8 +16,8 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/test/long"
-	"moniker/test/memarchive"
+	"moniker/test/support/long"
+	"moniker/test/support/memarchive"
 )
 
 // sampleArchive holds the bytes of a populated archive file, and of the same file a few writes earlier.

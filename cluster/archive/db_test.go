@@ -25,8 +25,8 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/long"
-	"moniker/test/memarchive"
+	"moniker/test/support/long"
+	"moniker/test/support/memarchive"
 )
 
 func writeRows(t testingT, s archiver.Store, rows ...archival.Row) {

@@ -9,8 +9,8 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/long"
-	"moniker/test/memarchive"
+	"moniker/test/support/long"
+	"moniker/test/support/memarchive"
 )
 
 func guestIdentity(n int) id.Identity { return id.Guest(fmt.Sprint(n)) }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // rewriteFixture is a store whose entries 1 to 10 have been compacted into a snapshot. It tracks the last index and

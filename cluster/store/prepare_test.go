@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // testStore is a store in a temporary data directory, which tests populate with snapshots and entries.

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func openStore(t *testing.T, dir, owner string, fresh bool) (Store, error) {

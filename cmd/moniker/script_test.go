@@ -18,8 +18,8 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
-	"moniker/test/long"
-	"moniker/test/ports"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
 )
 
 const (

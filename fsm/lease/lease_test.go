@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/table/tabletest"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func testNick(n int) Nick {

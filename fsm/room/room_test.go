@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/table/tabletest"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestOnlyWellFormedRoomNamesAreValid(t *testing.T) {

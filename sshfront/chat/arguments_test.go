@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // newBusyRoom returns a cluster in which alice is viewing #crew and is its operator. bob and carol are members of

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestEscapedMessageRoundTripsThroughParse(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestCommandsAcceptFullWidthCharacters(t *testing.T) {

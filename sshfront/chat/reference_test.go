@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm/profile"
 	"moniker/sshfront/lang"
-	"moniker/test/doctable"
+	"moniker/test/support/doctable"
 )
 
 func TestReferenceListsEveryCommandKeyAndPreference(t *testing.T) {

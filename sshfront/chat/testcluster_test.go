@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // testCluster simulates a cluster with a single copy of the state machine. Its nodes are named n1, n2 and so on. Its

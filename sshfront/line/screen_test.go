@@ -9,7 +9,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // terminalFixture is an editor connected to a terminal emulator.

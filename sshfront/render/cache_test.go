@@ -13,7 +13,7 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/markup"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // randomField returns a random value for the named field of Style. Add a case here for every new Style field, so that

@@ -15,7 +15,7 @@ import (
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/line"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // startScriptedNode returns the address of a node that accepts one terminal, writes frames to it, and

@@ -18,7 +18,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/fakecluster"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestPlaceIsolationHoldsUnderRandomActions runs random sequences of actions against users whose node falls behind,

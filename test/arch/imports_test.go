@@ -10,8 +10,7 @@ import (
 
 // allowedImports maps each top-level directory to the directories that its packages may import. A package may import
 // only its own layer and lower layers. Packages under test/ may import everything. Code outside test/ must not import
-// packages under test/, except that test files may import test/doctable, test/long, test/memarchive, test/memlog,
-// test/ports, test/rig and test/sources.
+// packages under test/, except that test files may import the shared libraries.
 var allowedImports = map[string][]string{
 	"fsm":       {"fsm"},
 	"transport": {"transport"},
@@ -19,6 +18,12 @@ var allowedImports = map[string][]string{
 	"sshfront":  {"sshfront", "fsm"},
 	"cmd":       {"cmd", "cluster", "sshfront", "transport", "fsm"},
 	"test":      {"test", "cmd", "cluster", "sshfront", "transport", "fsm"},
+}
+
+// isSharedLibrary reports whether the tests of every layer may import a package. The ledger is left out, because its
+// subpackages import the cluster.
+func isSharedLibrary(pkg string) bool {
+	return isUnderDir(pkg, "test/support") && !isUnderDir(pkg, "test/support/ledger")
 }
 
 // frontendTestHelpers lists the helper packages for the front end's tests. They cannot live under test/, because the
@@ -49,14 +54,13 @@ func TestImportsRespectLayers(t *testing.T) {
 				if ok && localPath == bridgeTestHelper && top == "sshfront" && f.isTestCode() {
 					continue
 				}
-				if ok && !isUnderDir(localPath, allowed...) &&
-					!(f.isTestCode() && isUnderDir(localPath, "test/doctable", "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
+				if ok && !isUnderDir(localPath, allowed...) && !(f.isTestCode() && isSharedLibrary(localPath)) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
 				if ok && (isUnderDir(localPath, frontendTestHelpers...) || localPath == bridgeTestHelper || localPath == commandHelper) && !f.isTestCode() {
 					report("%s: only tests may import %s", f.path, imp)
 				}
-				if ok && isUnderDir(f.pkg, "test/rig") && !isUnderDir(localPath, "test/long", "test/ports", "test/sources") {
+				if ok && isUnderDir(f.pkg, "test/support/rig") && !isUnderDir(localPath, "test/support/long", "test/support/ports", "test/support/sources") {
 					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
 				}
 				if strings.HasPrefix(imp, "github.com/hashicorp/raft") && !isUnderDir(f.pkg, "cluster", "test") {
@@ -68,13 +72,13 @@ func TestImportsRespectLayers(t *testing.T) {
 	enforceRule(t, r)
 	assertRejects(t, r, "Go code belongs in", exampleFile("util/a.go", ""))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/chat/a.go", `import "moniker/cluster"`))
-	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/ports"`))
+	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/support/ports"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/sim"`))
 	assertRejects(t, r, "only tests may import", exampleFile("sshfront/a.go", `import "moniker/sshfront/internal/fakecluster"`))
 	assertRejects(t, r, "only tests may import", exampleFile("cmd/moniker/a.go", `import "moniker/cmd/moniker/bridge/bridgetest"`))
 	assertRejects(t, r, "only tests may import", exampleFile("cmd/moniker/a.go", `import "moniker/cmd/moniker/internal/cmdtest"`))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/cmd/moniker/bridge"`))
-	assertRejects(t, r, "may import the rig", exampleFile("test/rig/a.go", `import "moniker/fsm"`))
+	assertRejects(t, r, "may import the rig", exampleFile("test/support/rig/a.go", `import "moniker/fsm"`))
 	assertRejects(t, r, "may import raft", exampleFile("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
 

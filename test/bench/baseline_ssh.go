@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // bareServer is a minimal chat server on golang.org/x/crypto/ssh that serves as a baseline. It broadcasts each

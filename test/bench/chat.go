@@ -14,7 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/app"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const chatUser = "traveller"

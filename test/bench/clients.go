@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

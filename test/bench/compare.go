@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // comparedStats holds the results of one server in one room.

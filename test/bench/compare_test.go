@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 type keyboardFunc func(line string) error

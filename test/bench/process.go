@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/app"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/nick"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // raisedLimits returns the settings that let a state grow to millions of users.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"moniker/test/chaos/sabotage"
-	"moniker/test/long"
-	"moniker/test/rig"
-	"moniker/test/sources"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
+	"moniker/test/support/sources"
 )
 
 // quickBug is the name of a planted bug that can be detected without injecting any fault.

@@ -18,7 +18,7 @@ import (
 	"moniker/test/chaos/report"
 	"moniker/test/chaos/sabotage"
 	"moniker/test/chaos/stage"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // Timing of the cluster and the run. The cluster's durations are short, so that leases, grace periods and keepalive

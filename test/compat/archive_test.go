@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // secretEnvVar sets the cluster secret of the recorded nodes at feature level 3 and later. The secret is used nowhere

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // TestBridgesWorkWithNodesOfAnotherRelease runs each release's `moniker irc` and `moniker webhook` against current

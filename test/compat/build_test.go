@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 // buildMu is held while a release is built, so that parallel tests do not build it twice.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

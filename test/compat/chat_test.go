@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestChatClientResumesOnNodesOfAnotherRelease runs the released and the current `moniker chat` against a

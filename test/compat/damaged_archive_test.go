@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"moniker/cluster/archive"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

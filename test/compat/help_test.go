@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // listCommands returns the binary's commands and their flags, as --help shows them.

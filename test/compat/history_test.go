@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/wire"
 	"moniker/test/chaos/autopsy"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // erasedWord is a word that appears only in those recorded messages that were later erased, deleted or edited at

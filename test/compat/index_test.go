@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"moniker/cluster/archive"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestSearchIndexIsRebuiltAfterUpgradeAndRollback upgrades a node and rolls it back. Each change of version makes the

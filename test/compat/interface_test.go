@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // listing describes one part of the public interface. It maps the name of each entry to its type.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // event has the fields of a JSON event that the readers use.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // jobs runs the scripts and jobs that the manuals of 0.3.0 to 0.5.0 describe. They stand for existing installations,

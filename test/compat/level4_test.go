@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/test/chaos/autopsy"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestRecordedDataHasTeamAndAllowlistOfKeys checks the data of feature level 4 in a data directory and in the backup.

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/test/chaos/autopsy"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestRecordedDataHasCertificatesDefaultRoomsAndPush checks the data of feature level 5 in a data directory and in the

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestNodesRunOnDataFromEarlierReleases starts the current binary on the data of each release. The users must still

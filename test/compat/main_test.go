@@ -9,9 +9,9 @@ import (
 	"runtime"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/rig"
-	"moniker/test/sources"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
+	"moniker/test/support/sources"
 )
 
 // Flags for recording a release, which doc.go describes.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // nickRaces makes users compete for unclaimed nicknames. In each race, a different new user connects to each node,

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // node is a rig.Node that can run another release at each start.

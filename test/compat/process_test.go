@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // waitTimeout limits every wait. It is generous, because other tests share the machine.

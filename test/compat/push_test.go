@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // pushServer stands in for an ntfy server.

@@ -13,7 +13,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/test/chaos/autopsy"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // recordData generates the test data of a release. It runs three nodes of the release, creates user data of every

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // release describes a published version of moniker.

@@ -17,7 +17,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/room"
 	"moniker/test/chaos/autopsy"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestRollingUpgrade upgrades a running cluster of each release to the current binary one node at a time, rolls back,

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // scriptClient is a program that requests a pty and answers no probe of the screen.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // script is the input that a program sends to a session with a pty.

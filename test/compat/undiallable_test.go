@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // A leader normally tests whether it is reachable by asking its followers to dial it, but followers that run 0.3.0 do

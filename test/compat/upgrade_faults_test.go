@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 var (

@@ -17,7 +17,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm/archival"
 	"moniker/sshfront/render"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestUpgradeArchivesExistingMessages upgrades a 0.2.0 cluster whose lobby history is at its limit, and then posts

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // envVarRecorder runs the binary with environment variables instead of flags, and records their effects.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // These are the documented exit statuses.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 var useDocumentedTimes = flag.Bool("page-times", false, "run the storm of alerts with the times of docs/webhooks.md, which takes six minutes")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // loadBalancedCluster reproduces the three-machine setup in docs/deploy.md, with the first machine down. The other

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestBannedNetworkIsRefusedUntilUnbanned checks that OpenSSH clients from a banned network see the reason, with and

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const (

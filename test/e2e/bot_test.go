@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"moniker/sshfront/bot/examples/client" // deprecated, but bots that use it must keep working
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // One bot posts numbered messages and another bot reads them, while the nodes are killed one after another.

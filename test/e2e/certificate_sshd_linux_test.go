@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestNodeAdmitsNoCertificateThatSSHDRefuses gives the same cert-authority lines to a node and to sshd. ssh-keygen

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // recapMessages is the number of old messages shown when a user enters a room.

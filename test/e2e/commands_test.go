@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // commandStep is a command line that a user types, and a pattern that matches the end of its output.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestKilledLeaderIsReplacedQuickly(t *testing.T) {

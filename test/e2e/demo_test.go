@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 func TestDemoStartsThreeNodes(t *testing.T) {

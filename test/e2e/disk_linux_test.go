@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"moniker/cluster/store"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // restartOnSmallDisks stops the demo, moves each node to a file system of its own, and starts the demo again.

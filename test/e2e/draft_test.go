@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestDraftOutlivesKilledClient(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // These are the time limits that moniker guarantees, with default settings, for ending the session of a disconnected

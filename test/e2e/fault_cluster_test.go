@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // faultCluster is a cluster on a simulated network. Each of the three nodes and each client runs

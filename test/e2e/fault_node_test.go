@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

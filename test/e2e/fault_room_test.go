@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // demoCluster is a local test cluster, usually started by `moniker demo`. It holds the cluster's directory and

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestRealClientsReadMessagesEvictedFromMemory(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // sshUser is a user with a separate home directory, who reaches each node by its port and without a HostKeyAlias.

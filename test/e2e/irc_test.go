@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // ircExample returns the first code block in docs/irc.md that is tagged with the given language.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // jobDir is a directory in which the manual's scripts run against a demo cluster.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // TestUserAddsAndRemovesSecondKey requests a pairing code on one device and enters it on a second device, through

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // systemPython finds the libraries that Debian's packages install.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/rig"
-	"moniker/test/sources"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
+	"moniker/test/support/sources"
 )
 
 // program is the path of the binary under test. Only TestMain sets it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // firstExamples says where the first example of each page for users and operators runs, and what it must print. The

@@ -17,9 +17,9 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/resume"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // prometheus is the address of a real Prometheus.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // network is a simulated network: each machine is a network namespace, connected to a bridge in

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, which take two minutes")

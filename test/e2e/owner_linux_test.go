@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // packagedInstall simulates a machine on which moniker is installed from an OS package. The service runs as the Unix

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
+	"moniker/test/support/ports"
 )
 
 // peerListCluster has three nodes that get the same peer list and shared secret from their environment.

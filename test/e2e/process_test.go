@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // waitTimeout limits the wait for anything that a healthy cluster does in under a second. It is generous, because

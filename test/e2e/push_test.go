@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // This test checks read positions with the real binary and OpenSSH, and runs the push notification script from

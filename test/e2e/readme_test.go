@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // TestReadmeCommandsWork runs the shell commands in the README and the manuals against a demo cluster. It skips

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // restoreArgs returns the arguments that restore a backup as the given node.

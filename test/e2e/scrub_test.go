@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/autopsy"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // findWordsOnDisk returns, for each word, the files in a node's data directory that contain it.

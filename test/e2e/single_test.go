@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // installSection returns the section of docs/install.md with the given heading.

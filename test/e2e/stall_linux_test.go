@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 var stallLength = flag.Duration("stall", 12*time.Second, "how long all file systems stay frozen; the default outlasts a lease")

@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // The test suspends OpenSSH for longer than the keepalive timeout, as closing a laptop does, so the user's nickname

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const notAllowlistedText = "your key is not on it"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // tmuxPane runs OpenSSH in tmux, to test against a real and widely used terminal.

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // opsWebhook starts and stops a webhook for #ops, always with the same key.

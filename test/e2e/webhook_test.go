@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // postJSON sends a POST request and returns the HTTP status, or zero if there is no response.

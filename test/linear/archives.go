@@ -12,9 +12,9 @@ import (
 	"moniker/cluster"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/test/ledger"
-	"moniker/test/ledger/scribe"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
+	"moniker/test/support/ledger/scribe"
 )
 
 const (

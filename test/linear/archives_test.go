@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // All archives are deleted after the Raft logs were compacted, so history is permanently lost. Random seeds rarely

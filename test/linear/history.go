@@ -13,7 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 // Kind is the kind of an operation.

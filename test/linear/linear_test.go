@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var (

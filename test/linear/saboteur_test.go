@@ -11,10 +11,10 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/test/ledger"
-	"moniker/test/ledger/faulty"
-	"moniker/test/long"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
+	"moniker/test/support/ledger/faulty"
+	"moniker/test/support/long"
 )
 
 // correctHistories caches recorded histories by seed. Their content varies, because the clients'

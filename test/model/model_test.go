@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // walkOptions holds the command-line flags that control the random walks.

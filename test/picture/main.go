@@ -19,8 +19,8 @@ import (
 	"syscall"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // renderOutput returns the SVG of a screen to which output was written.

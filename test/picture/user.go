@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

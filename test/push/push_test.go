@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var (

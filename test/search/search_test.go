@@ -23,7 +23,7 @@ import (
 	"moniker/sshfront/markup"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 var seed = flag.Uint64("seed", 1, "of the messages and searches; 0 is a random one")

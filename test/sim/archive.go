@@ -13,7 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // ArchiveFile simulates the file of a node's archive and injects disk faults into it. It survives restarts of the

@@ -18,7 +18,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // archiveFixture is a cluster that holds only 20 messages per room in memory, with a user logged in on its first

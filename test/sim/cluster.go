@@ -23,7 +23,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 	"moniker/transport"
 	"moniker/transport/memnet"
 )

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // Main implements TestMain for packages that simulate clusters on disk. It puts temporary files in /dev/shm if

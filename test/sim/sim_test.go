@@ -10,7 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // shortTestPattern selects the tests that run with -short, which are those about nicknames, leases and posts.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // stallDisks blocks the log writes of the nodes. release may be called more than once.

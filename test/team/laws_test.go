@@ -10,7 +10,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var (

@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/fake"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // node is a single server with the admin commands and an SSH front end. Clients log in, but open no sessions.

@@ -13,9 +13,9 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"moniker/test/ledger"
-	"moniker/test/ledger/scribe"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
+	"moniker/test/support/ledger/scribe"
 )
 
 const (

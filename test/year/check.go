@@ -12,8 +12,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/test/ledger"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
 )
 
 const (

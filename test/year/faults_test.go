@@ -12,10 +12,10 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/test/ledger"
-	"moniker/test/ledger/faulty"
-	"moniker/test/long"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
+	"moniker/test/support/ledger/faulty"
+	"moniker/test/support/long"
 )
 
 // validHistory returns the events and posts that a correct cluster would produce for one nickname and two messages.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"moniker/test/long"
 	"moniker/test/sim"
+	"moniker/test/support/long"
 )
 
 var (

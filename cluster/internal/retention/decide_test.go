@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 const (

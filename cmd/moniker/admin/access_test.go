@@ -18,8 +18,8 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/nick"
-	"moniker/test/long"
-	"moniker/test/memlog"
+	"moniker/test/support/long"
+	"moniker/test/support/memlog"
 )
 
 // TestOnlyListedKeysAndOperatorsLogIn runs a random sequence of operations and checks the guarantees of

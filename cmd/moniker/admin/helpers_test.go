@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 const (

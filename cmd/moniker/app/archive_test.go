@@ -13,9 +13,9 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // startNodeWithMessages starts a node and posts 50 messages. All of them are archived, and the newest 20 also stay in

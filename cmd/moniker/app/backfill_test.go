@@ -11,7 +11,7 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // runOverSSH logs in as the given user and runs an exec command, or a shell session if command is empty. It sends

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // backupMetrics returns the time of the last backup and the number of failures.

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront/session"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // stateOnlyNode is a fake admin.Node that implements only View.

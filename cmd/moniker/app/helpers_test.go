@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/internal/config"
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 // startNode runs a node until stop is called. stop returns the node's error.

@@ -13,9 +13,9 @@ import (
 
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestMain(m *testing.M) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // scrapeNewNode starts a node and returns its /metrics page. A real node is needed because several components

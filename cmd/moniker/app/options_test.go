@@ -16,7 +16,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/test/ports"
+	"moniker/test/support/ports"
 )
 
 // forEachOption calls visit for each option of each command, including the admin subcommands. The line argument is

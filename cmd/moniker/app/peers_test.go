@@ -16,9 +16,9 @@ import (
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // newPeerConfigs returns the configurations of nodes with the same --peers, in the order of that list.

@@ -5,7 +5,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // startAsSingleServer starts a node with --init in place of its --peers, and lets a user write there.

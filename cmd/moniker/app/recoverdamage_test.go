@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/admin"
-	"moniker/test/doctable"
+	"moniker/test/support/doctable"
 )
 
 var update = flag.Bool("update", false, "write the generated tables of docs/reference.md")

@@ -16,8 +16,8 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/fsm"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 

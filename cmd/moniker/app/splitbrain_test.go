@@ -14,9 +14,9 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/config"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // newBootstrapConfig returns the configuration of a node that bootstraps a new cluster.

@@ -11,7 +11,7 @@ import (
 	"github.com/creack/pty"
 	"golang.org/x/term"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestInterruptCancelsPromptAndRestoresEcho(t *testing.T) {

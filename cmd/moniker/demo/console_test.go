@@ -20,9 +20,9 @@ import (
 	"moniker/cmd/moniker/demo"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/socket"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 const waitTimeout = 60 * time.Second

@@ -9,8 +9,8 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // makePlanInDir opens dir as a demo's data directory and calls makePlan on it.

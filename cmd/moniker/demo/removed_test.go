@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 func TestStartupSkipsRemovedNodes(t *testing.T) {

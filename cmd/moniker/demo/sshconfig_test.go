@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/folder"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // The test has OpenSSH parse the generated ssh_config and checks the resulting options.

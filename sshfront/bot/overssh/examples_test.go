@@ -24,9 +24,9 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/session"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // openSSHArgs returns the OpenSSH arguments for connecting to a server with the given user's key.

@@ -6,7 +6,7 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func FuzzBotRequests(f *testing.F) {

@@ -22,7 +22,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/record"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestHelloDescribesTheSession(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/chathistory"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // historyFixture is a node on which alice and bob are members of #ops. The room has 40 messages, numbered from 0, of

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func FuzzCommandLine(f *testing.F) {

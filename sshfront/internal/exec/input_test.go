@@ -9,7 +9,7 @@ import (
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // runAndCollectPosts runs a command and returns the messages that it posted to the lobby.

@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestSendCommandPostsTextVerbatim(t *testing.T) {

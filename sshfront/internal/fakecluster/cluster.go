@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // Cluster is a fake cluster whose nodes n1 and n2 share one replica of a real state machine. The nodes implement

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // Main runs the tests of a package, and fails if they leak a goroutine.

@@ -4,8 +4,8 @@ import (
 	"os/exec"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 // MarkRealTimeTest marks a test as long and parallel. It is for tests that wait seconds for a timeout on a real TCP

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/fake"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // User is a client's session and its output.

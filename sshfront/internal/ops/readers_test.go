@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/record"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const privateRoom = "#hr"

@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 const testIncarnation id.Incarnation = 1

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"moniker/fsm/id"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // Writing a line must not allocate, because the cost is multiplied by the number of sessions.

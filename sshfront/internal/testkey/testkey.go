@@ -10,7 +10,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/fake"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"github.com/gdamore/tcell/v3/vt"
 
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

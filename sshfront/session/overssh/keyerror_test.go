@@ -8,7 +8,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestWaitForRenewedCertificateMatchesGoldenScreens(t *testing.T) {

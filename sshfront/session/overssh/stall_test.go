@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestTerminalResumesAfterClientStall(t *testing.T) {

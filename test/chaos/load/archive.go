@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/verdict"
-	"moniker/test/ledger"
-	"moniker/test/long"
-	"moniker/test/ports"
-	"moniker/test/rig"
+	"moniker/test/support/ledger"
+	"moniker/test/support/long"
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
 )
 
 // TestInvariantsHoldWhenNodeIsKilled runs ten clients against a cluster on loopback and kills one node. It does not

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 func TestRecorderKeepsOnlyFirstOutcome(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 // Outcome is the result of an operation as its client knows it.

@@ -3,7 +3,7 @@ package sabotage
 import (
 	"time"
 
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 // All returns all planted bugs.
@@ -100,7 +100,7 @@ func All() []Bug {
 }
 
 // faultyArchives is the import path of the faulty archive stores that archiveBug uses.
-const faultyArchives = "moniker/test/ledger/faulty"
+const faultyArchives = "moniker/test/support/ledger/faulty"
 
 // archiveBug returns a planted bug that wraps each node's archive in one of the deliberately broken stores from
 // package faulty.

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/long"
-	"moniker/test/sources"
+	"moniker/test/support/long"
+	"moniker/test/support/sources"
 )
 
 const nodeProgram = "moniker/test/chaos/node"

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

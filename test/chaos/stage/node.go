@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // node is a node of the cluster, whether its process runs or not.

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 // TestPowerCutLosesUnsyncedData checks that a simulated power failure preserves synced data and loses unsynced data.

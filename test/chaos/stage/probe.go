@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"moniker/cmd/moniker/socket"
 	"moniker/test/chaos/record"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // status is the part of `admin status -o json` that is used here.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"moniker/test/chaos/record"
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 // minRetainedMessages is the minimum number of archived messages that a run must verify to be conclusive.

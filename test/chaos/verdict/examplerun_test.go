@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 // The users of exampleRun. alice owns the nickname nova, and bob tries to claim it.

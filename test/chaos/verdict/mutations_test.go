@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 func violatingMutations() []runMutation {

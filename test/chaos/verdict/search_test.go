@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"moniker/test/chaos/record"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const carol = "SHA256:carol"

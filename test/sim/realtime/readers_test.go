@@ -9,8 +9,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/test/long"
 	"moniker/test/sim"
+	"moniker/test/support/long"
 )
 
 // A reader holds the leader's state lock while another node posts. The test runs in real time, because virtual time

@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 func TestArchiveGapsAreDescribedByDatesOfAdjacentMessages(t *testing.T) {

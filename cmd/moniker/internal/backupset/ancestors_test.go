@@ -8,7 +8,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
 	"moniker/fsm/audit"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // newBackup returns a backup of a new cluster after the given number of ticks. Each tick adds one log entry and one

@@ -8,7 +8,7 @@ import (
 
 	"moniker/cmd/moniker/internal/irc"
 	"moniker/sshfront/bot/client"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // whoisHost returns the host that WHOIS shows for a nick.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/internal/irc"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // filteredConn passes each request through a filter before writing it. It closes the connection if the filter returns

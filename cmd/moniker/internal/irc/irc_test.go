@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/internal/irc"
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 func TestLoginRequiresCorrectPassword(t *testing.T) {

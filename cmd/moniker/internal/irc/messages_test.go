@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // multilineBatch wraps lines in a draft/multiline batch addressed to target.

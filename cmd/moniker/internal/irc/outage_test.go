@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"moniker/sshfront/resume"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func TestKeyErrorIsShownOncePerOutage(t *testing.T) {

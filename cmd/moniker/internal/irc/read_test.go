@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/internal/irc"
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 const (

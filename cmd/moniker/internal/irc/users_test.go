@@ -19,7 +19,7 @@ import (
 
 	"moniker/cmd/moniker/internal/irc"
 	"moniker/sshfront/bot/client"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // parseAdvertisedTokens extracts the ISUPPORT tokens and the multiline limits of CAP LS from lines.

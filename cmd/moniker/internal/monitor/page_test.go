@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // fakeNode is a node with a real state machine and no cluster.

@@ -21,7 +21,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {

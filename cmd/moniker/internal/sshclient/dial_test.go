@@ -18,7 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 
 	"moniker/sshfront/resume"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const acceptNew = "StrictHostKeyChecking accept-new"

@@ -19,7 +19,7 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/sshfront/resume"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 func must(t *testing.T, err error) {

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // compatCase holds the files and options that are given to both OpenSSH and this package. Its strings may contain

@@ -15,7 +15,7 @@ import (
 
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/dnscache"
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 // fakeTerminal is a fake Prompter that also implements Terminal and captures a proxy's output.

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 
 	"moniker/sshfront/resume"
-	"moniker/test/long"
-	"moniker/test/rig"
+	"moniker/test/support/long"
+	"moniker/test/support/rig"
 )
 
 // fakeTeam maps "AUTHORITY PRINCIPAL", or the name of a plain key, to a user.

@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
-	"moniker/test/memlog"
+	"moniker/test/support/memlog"
 )
 
 // testKeys has one letter for each key of these tests. The key p stands for an authority and a principal.

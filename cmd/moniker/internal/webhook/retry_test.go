@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"moniker/sshfront/bot/client"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // postWithTimeout reports whether a post gets 200 in time.

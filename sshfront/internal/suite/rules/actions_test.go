@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/record"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // chatAction is a state-changing request other than a post, given both as a slash command and as JSON fields. In the

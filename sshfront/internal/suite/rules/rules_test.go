@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // rule is an invariant that must hold on every interface that has the required abilities.

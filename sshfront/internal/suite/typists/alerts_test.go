@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const alertSeeds = 12 // enough seeds for every alertCase to occur

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"moniker/test/rig"
+	"moniker/test/support/rig"
 )
 
 const (

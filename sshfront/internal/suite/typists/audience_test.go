@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/room"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestAttentiveTypistIsHeldOnlyInDoubt checks that a user who reads the prompt before each line is held exactly once

@@ -33,7 +33,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/record"
 	"moniker/sshfront/resume"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // TestMessagesDoNotLeakAcrossPlaces runs random steps for a user who is connected through every interface, on a node

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // messageVersionsByWord maps the words in bob's messages to their lifetimes. It is the reference model for the first

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // SkipUnavailable skips a test that this machine cannot run. With MONIKER_CI=1 the test fails instead.

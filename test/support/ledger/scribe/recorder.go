@@ -14,7 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/test/ledger"
+	"moniker/test/support/ledger"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/test/memarchive"
+	"moniker/test/support/memarchive"
 )
 
 // Log turns commands into entries and applies them. It is not safe for concurrent use.

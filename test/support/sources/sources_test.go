@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/long"
+	"moniker/test/support/long"
 )
 
 // The test creates a module with a program, a package that only the program imports, and tests that import neither.

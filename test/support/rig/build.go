@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"moniker/test/sources"
+	"moniker/test/support/sources"
 )
 
 // Moniker is the import path of the moniker command.

@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/test/ledger"
 	"moniker/test/sim"
+	"moniker/test/support/ledger"
 )
 
 // user is an identity and its nickname.
