@@ -304,16 +304,26 @@ func TestRepairingCorruptRowDoesNotUndoItsEdit(t *testing.T) {
 	t.Parallel()
 	first := newRow(1, "lobby", "ann", "a secret")
 	edit := editedRow(first, 5, "harmless")
-	d := openTestDB(t, t.TempDir(), 64)
-	writeRows(t, d, first, edit)
-	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
-	checkAndRebuild(t, d)
-	must(t, d.Write(archival.Batch{Rows: []archival.Row{first}}, d.Coverage()))
-	assertEqual(t, "text", allRows(t, d)[0].Text, "")
-	assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5, Holes: archival.Ranges{{After: 4, Through: 5}}})
-	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
-	assertEqual(t, "rows", allRows(t, d), []archival.Row{edit})
-	assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5})
+	for name, damage := range map[string]func(data []byte){
+		"all zeros":      func(data []byte) { clear(data) },
+		"a wrong text":   func(data []byte) { data[bytes.Index(data, []byte(edit.Text))] ^= 1 },
+		"a shorter text": func(data []byte) { data[bytes.Index(data, []byte(edit.Text))-1]-- }, // the mark of the edit cannot be read
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := openTestDB(t, t.TempDir(), 64)
+			writeRows(t, d, first, edit)
+			data := d.file.queryRow("SELECT data FROM messages").blob(0)
+			damage(data)
+			d.file.exec("UPDATE messages SET data = ?", data)
+			checkAndRebuild(t, d)
+			must(t, d.Write(archival.Batch{Rows: []archival.Row{first}}, d.Coverage()))
+			assertEqual(t, "text", allRows(t, d)[0].Text, "")
+			assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5, Holes: archival.Ranges{{After: 4, Through: 5}}})
+			must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
+			assertEqual(t, "rows", allRows(t, d), []archival.Row{edit})
+			assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5})
+		})
+	}
 }
 
 func TestSalvageSkipsWALFramesRejectedBySQLite(t *testing.T) {
