@@ -1,4 +1,4 @@
-# Runs all checks each night, with a fresh seed.
+# Runs all checks each night, with a fresh seed, and looks for known vulnerabilities.
 name: nightly
 
 on:
@@ -14,3 +14,18 @@ jobs:
     uses: ./.github/workflows/check.yml
     with:
       full: true
+
+  # This is no step of .ci/run, because it needs the database at vuln.go.dev.
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26" # the version that builds the releases
+          check-latest: true
+          cache: false
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.8.0 ./...
