@@ -30,8 +30,8 @@
 // crash. That coverage is stored before a snapshot, when the node stops, and while a member's archive fails or lacks
 // those entries.
 //
-// When an operator accepts a loss, the deletions in that range are lost too. A deleted message can then return from
-// an older archive, unless the state rules it out. The state knows the newest messages, the last 1,000 forgotten
+// When an operator accepts a loss, the edits and deletions in that range are lost too. Their old text can then return
+// from an older archive, unless the state rules it out. The state knows the newest messages, the last 1,000 forgotten
 // users, and the rooms that keep no messages.
 //
 // # Files

@@ -49,8 +49,8 @@ func (c *call) archiveCommand() *cobra.Command {
 	check.Annotations[annotationShowsProgress] = "yes"
 	accept := c.withYesFlag(cli.Command("accept-loss", "give up the messages that no node has", c.runArchiveAcceptLoss))
 	accept.Long = "Give up the messages that no node has, so that users see the older ones again.\n" +
-		"Text that was deleted or erased in the lost time may return. The command shows\n" +
-		"that time and asks. Without a terminal it needs --yes.\n\n" +
+		"Text that was edited, deleted or erased in the lost time may return. The command\n" +
+		"shows that time and asks. Without a terminal it needs --yes.\n\n" +
 		"First try a backup: moniker admin archive fill --from FILE"
 	return cli.Group("archive", "check the message archive, and fill its gaps", check, c.archiveFillCommand(), accept)
 }
@@ -136,7 +136,7 @@ func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Rang
 func lossWarning(a cluster.ArchiveReport, when string) string {
 	warning := "this gives up the messages " + when + " that no node has."
 	if len(a.Unfillable.Within(a.Gaps)) > 0 {
-		warning += " Older text that was deleted or erased in that time may return."
+		warning += " Older text that was edited, deleted or erased in that time may return."
 	}
 	return warning + " " + damagedFilesWarning
 }

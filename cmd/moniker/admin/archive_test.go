@@ -155,7 +155,7 @@ func TestAcceptLossCommandRequiresUnfillableGapAndConfirmation(t *testing.T) {
 		r.report.Waits = "for n3"
 		r.runAndExpect("archive accept-loss --yes", nil, cli.Failed, "may still have", "for n3")
 		r.report.Unfillable = r.report.Gaps
-		r.runAndExpect("archive accept-loss", nil, cli.Failed, "of any date", "may return", "archive.db-damaged-", "--yes")
+		r.runAndExpect("archive accept-loss", nil, cli.Failed, "of any date", "edited, deleted or erased in that time may return", "archive.db-damaged-", "--yes")
 		r.wantUnchanged()
 		r.runAndExpect("archive accept-loss --yes", nil, cli.Done, "is accepted", "may be missing, and erased text may be back")
 		r.runAndExpect("audit", nil, cli.Done, "archive accept-loss --yes (entries 1 to 9)")

@@ -168,7 +168,7 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, owner string) (lines string) {
 	if len(c.Gaps) > 0 {
 		lines = fmt.Sprintf("The archive of %s lacks messages %s.\nThat gap stays, and hides older messages, until you fill it or accept the loss on the running node.\n"+
-			"Text that was deleted or erased during the lost period may come back.\n", owner, archivetext.FormatPeriods(ctx, a, c.Gaps))
+			"Text that was edited, deleted or erased during the lost period may come back.\n", owner, archivetext.FormatPeriods(ctx, a, c.Gaps))
 	}
 	if len(c.Holes) > 0 {
 		lines += fmt.Sprintf("The archive of %s lacks damaged messages %s.\n", owner, archivetext.FormatPeriods(ctx, a, c.Holes))
