@@ -27,6 +27,7 @@ type seedResult struct {
 	trace      []string
 	reached    map[string]int
 	violations map[invariant]string // the first violation of each invariant
+	falseAlarm bool                 // see falseAlarms
 }
 
 // harness holds a simulated cluster and the oracle's model of it. It is not safe for concurrent use.

@@ -29,7 +29,9 @@ type message struct {
 	revisions []revision
 	latest    revisionRank
 	required  revisionRank // the rank that nodes must serve; lower than the latest rank only if faults destroyed all newer copies
+	survived  revisionRank // the lowest required rank since the latest change; a backup or a reverted file does not raise it
 	entries   []id.Index   // log indexes under which archives have stored the newest revision
+	changes   []id.Index   // log indexes of the revisions, and then of the erasures that cover the message
 	forgotten bool         // the message was erased together with a user, so the state machine remembers the erasure
 }
 
@@ -37,8 +39,23 @@ func (m *message) newest() revision { return m.revisions[len(m.revisions)-1] }
 
 func (m *message) isLive() bool { return m.latest != rankErased && m.newest().text != "" }
 
+// require sets the rank that nodes must serve.
+func (m *message) require(rank revisionRank) {
+	m.required = rank
+	m.survived = min(m.survived, rank)
+}
+
 func (m *message) revisionRankOf(shown history.Message) revisionRank {
 	return revisionRank(1 + slices.Index(m.revisions, revision{shown.Text, len(shown.Reactions)}))
+}
+
+// isOutdated reports whether the text of the shown revision is erased, deleted or replaced as of the known revision.
+func (m *message) isOutdated(shown, known revisionRank) bool {
+	if shown == 0 || shown >= known {
+		return false
+	}
+	text := m.revisions[shown-1].text
+	return text != "" && (known == rankErased || m.revisions[known-1].text != text)
 }
 
 func (m *message) coveredBy(e archival.Erasure) bool {
@@ -53,14 +70,16 @@ func isPlaceholder(r archival.Row) bool { return r.From == "" && r.Text == "" }
 type historyModel struct {
 	messages []*message // in the order of their ids
 	erasures []archival.Erasure
-	accepted archival.Ranges
+	accepted archival.Ranges // the losses that an operator has accepted
+	warned   archival.Ranges // the gaps among them, for which accept-loss warns that old text may return
 }
 
 func (h *historyModel) clone() *historyModel {
-	c := &historyModel{erasures: slices.Clone(h.erasures), accepted: h.accepted}
+	c := &historyModel{erasures: slices.Clone(h.erasures), accepted: h.accepted, warned: h.warned}
 	for _, m := range h.messages {
 		same := *m
 		same.revisions = slices.Clone(m.revisions)
+		same.changes = slices.Clone(m.changes)
 		same.entries = slices.Clone(m.entries)
 		c.messages = append(c.messages, &same)
 	}
@@ -104,7 +123,7 @@ func (h *historyModel) revisionRanksInBatch(b archival.Batch) map[*message]revis
 func (h *historyModel) markMessagesRequired(b archival.Batch) (regained int) {
 	for m, has := range h.revisionRanksInBatch(b) {
 		if has == m.latest && m.required < has {
-			m.required = has
+			m.require(has)
 			regained++
 		}
 	}
@@ -118,7 +137,7 @@ func (h *historyModel) tolerateDestroyedCopies(before, after archival.Batch) (de
 	left := h.revisionRanksInBatch(after)
 	for m, had := range h.revisionRanksInBatch(before) {
 		if left[m] < min(had, m.required) {
-			m.required = left[m]
+			m.require(left[m])
 			destroyed++
 		}
 	}
