@@ -45,7 +45,7 @@ func checkActivity(h *History) []Finding {
 		{"names handed over", e.OwnerChanges, required.OwnerChanges}, {"leaders", e.Leaders, required.Leaders}, {"leases over", e.Expiries, required.Expiries},
 	} {
 		if c.got < c.want {
-			found = append(found, Finding{Checker: "effort", Message: fmt.Sprintf("only %d %s, want %d: the run is inconclusive", c.got, c.what, c.want)})
+			found = append(found, Finding{Checker: "effort", Class: Inconclusive, Message: fmt.Sprintf("only %d %s, want %d: the run is inconclusive", c.got, c.what, c.want)})
 		}
 	}
 	return found

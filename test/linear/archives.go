@@ -35,7 +35,7 @@ func checkArchives(h *History) (found []Finding) {
 		found = append(found, Finding{Checker: ledger.Kept, Message: what})
 	}
 	if err := v.RequireCoverage(minRetainedMessages, ledger.Kinds()...); err != nil {
-		found = append(found, Finding{Checker: "effort", Message: fmt.Sprintf("%v: the run is inconclusive", err)})
+		found = append(found, Finding{Checker: "effort", Class: Inconclusive, Message: fmt.Sprintf("%v: the run is inconclusive", err)})
 	}
 	return found
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"moniker/cluster"
@@ -147,17 +148,6 @@ func (c *client) readLoop() {
 	}
 }
 
-// readStaleLoop reads without a read barrier until the run ends. This is a deliberate bug that the checkers must
-// detect.
-func (c *client) readStaleLoop() {
-	for c.w.isRunning() {
-		c.sleep(10, 120)
-		if proc, ok := c.w.randomProcess(c.rand); ok {
-			c.w.recordRead(c.clientID, proc, func(process) error { return nil })
-		}
-	}
-}
-
 // readBarrier waits until the node has applied every entry that was committed before the call.
 func (w *testCluster) readBarrier(proc process) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -165,9 +155,9 @@ func (w *testCluster) readBarrier(proc process) error {
 	return proc.node.Read(ctx)
 }
 
-// recordRead calls prepare, reads all nicknames and the room from the node's state, and records the result as a Read
-// operation.
-func (w *testCluster) recordRead(clientID int, proc process, prepare func(process) error) {
+// recordRead calls prepare, reads the room, the random clients' nicknames and extraNicks from the node's state, and
+// records the result as a Read operation.
+func (w *testCluster) recordRead(clientID int, proc process, prepare func(process) error, extraNicks ...string) {
 	op := w.rec.begin(&Op{Kind: Read, ClientID: clientID, Node: proc.name, Process: proc.number})
 	err := prepare(proc)
 	var seen []ObservedNick
@@ -175,7 +165,7 @@ func (w *testCluster) recordRead(clientID int, proc process, prepare func(proces
 	var clock id.Time
 	proc.node.View(func(st *fsm.State) {
 		clock = st.Time()
-		for _, name := range w.names {
+		for _, name := range slices.Concat(w.names, extraNicks) {
 			seen = append(seen, newObservedNick(name, st.Lease().Name(name), true))
 		}
 		lines = roomMessages(st)

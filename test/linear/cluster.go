@@ -38,7 +38,7 @@ type testCluster struct {
 	rec       *recorder
 	log       nodeLog
 	archives  *archiveWorkload
-	names     []string
+	names     []string // the nicknames that the random clients compete for
 	seats     atomic.Int64
 	stopped   atomic.Bool // tells the clients to stop
 	throttled atomic.Bool // tells the clients to act less often
@@ -94,6 +94,8 @@ type hostNode struct {
 	firewalled   bool          // inbound connections are blocked
 }
 
+func (h *hostNode) currentProcess() process { return process{h.node, h.Name, h.process, h.ended} }
+
 // runPlan executes a plan and returns the history. It must be called in a synctest bubble.
 func runPlan(t *testing.T, p Plan) *History {
 	w := &testCluster{
@@ -115,7 +117,12 @@ func runPlan(t *testing.T, p Plan) *History {
 			}
 		}()
 		w.start(t, p)
-		w.startClients(&clients, p)
+		if !p.NoLoad {
+			w.startClients(&clients, p)
+		}
+		if p.Script != nil {
+			p.Script(w)
+		}
 		if !w.runLeaderStalls(p.LeaderStalls) || !w.runBursts(p.Bursts) || !w.runFaultRounds(p.InitialRounds) {
 			return
 		}
@@ -219,7 +226,7 @@ func (w *testCluster) onProcessStarted(h *hostNode) {
 	h.node, h.ended = h.Node.Node, make(chan struct{})
 	segment := &AppliedSegment{Node: h.Name, Process: h.process}
 	w.applied = append(w.applied, segment)
-	proc, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
+	proc, inspector := h.currentProcess(), h.Inspector()
 	h.inspector = inspector
 	w.mu.Unlock()
 	w.archives.onProcessStarted(proc.node)
@@ -286,10 +293,6 @@ func (w *testCluster) startClients(all *sync.WaitGroup, p Plan) {
 	}
 	for i := range 2 {
 		c := &client{w: w, clientID: 10 + i, rand: rand.New(rand.NewPCG(p.Seed, uint64(100+i)))}
-		if p.StaleReads {
-			all.Go(c.readStaleLoop)
-			continue
-		}
 		all.Go(c.readLoop)
 	}
 	w.archives.startClients(all, p.Seed)
@@ -305,7 +308,7 @@ func (w *testCluster) randomProcess(r *rand.Rand) (process, bool) {
 	if h.node == nil {
 		return process{}, false
 	}
-	return process{h.node, h.Name, h.process, h.ended}, true
+	return h.currentProcess(), true
 }
 
 func (w *testCluster) addProblem(format string, args ...any) {

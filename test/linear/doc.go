@@ -29,7 +29,19 @@
 //   - `status --strict` does not keep passing while a voter accepts no command (status.go).
 //   - After all faults are repaired and the clients have left, every replica has the same state and no nickname is
 //     held (recovery.go).
-//   - A run with too little activity is inconclusive and fails (activity.go).
+//   - A run with too little activity is inconclusive (activity.go).
+//
+// # When a run fails
+//
+// A seed fails at once if it violates an invariant of safety or progress. Three other findings occur in rare runs of a
+// correct cluster. The fixed seeds, 1 to 24, are therefore judged more strictly than fresh seeds:
+//
+//	finding               fixed seed    fresh seed
+//	too many terms        fails         counts
+//	porcupine gives up    counts        counts
+//	too little activity   fails         is only printed
+//
+// The test fails if a finding counts for more than 2 of 24 seeds, or about one seed in 40 of a large run.
 //
 // # Faults
 //
@@ -60,7 +72,8 @@
 // # Tests of the checkers
 //
 // saboteur_test.go injects each bug that the checkers must detect, either by altering a recorded history or with a
-// client that breaks the rules.
+// client that breaks the rules. A scripted client performs the operations that these tests need (script_test.go), so
+// that they do not depend on the scheduling of the random clients.
 //
 // # Why there is a second checker
 //

@@ -12,7 +12,7 @@ import (
 // one leadership transfer, for example by a leader that detects that its disk is slow.
 //
 // A rare run exceeds the bound without a bug, if a bare majority has uneven disks and the writes of its votes stall in
-// term after term (docs/raft.md, "Limits"). The reruns of such a seed pass, so suspect a bug if they fail too.
+// term after term (docs/raft.md, "Limits"). Fresh seeds are therefore judged by the share of such runs.
 const (
 	stablePeriodLength = 20 * time.Second
 	maxTerms           = 3
@@ -42,7 +42,7 @@ func (r Recovery) isLeaderVoter() bool {
 func checkElections(h *History) (found []Finding) {
 	for _, c := range h.StablePeriods {
 		if c.Terms > maxTerms {
-			found = append(found, Finding{Checker: "elections", Message: fmt.Sprintf("%s are healthy since %.3fs, but begin %d terms in %v; faults that stay: %s",
+			found = append(found, Finding{Checker: "elections", Class: ManyTerms, Message: fmt.Sprintf("%s are healthy since %.3fs, but begin %d terms in %v; faults that stay: %s",
 				c.Majority, c.At.Seconds(), c.Terms, stablePeriodLength, c.Faults)})
 		}
 	}

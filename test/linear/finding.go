@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // Finding is an error that a checker found, or the reason why a run is inconclusive.
@@ -15,25 +14,32 @@ type Finding struct {
 	Name      string // the nickname, if the finding concerns one
 	Message   string
 	Visualize func(path string) error // writes porcupine's visualization; may be nil
-
-	Undecided bool // porcupine timed out, so the result for this nickname is unknown
+	Class     Class
 }
 
-func (f Finding) String() string { return f.Checker + ": " + f.Message }
+// Class says whether a finding proves a bug.
+type Class byte
 
-// searchTimeout is porcupine's time limit for one nickname.
-const searchTimeout = 20 * time.Second
+// A correct cluster never produces a Violation. It produces the other classes in rare runs.
+const (
+	Violation    Class = iota // an invariant of safety or progress is violated
+	ManyTerms                 // a healthy majority started more than maxTerms terms
+	Undecided                 // porcupine gave up, so the result for a nickname is unknown
+	Inconclusive              // the run had too little activity
+)
+
+func (f Finding) String() string { return f.Checker + ": " + f.Message }
 
 // Check runs all checkers on a history.
 func Check(h *History) []Finding {
 	found := checkWithoutPorcupine(h)
 	if h.Complete {
-		found = append(found, checkOwnership(h, searchTimeout)...)
+		found = append(found, checkOwnership(h)...)
 	}
 	return found
 }
 
-// checkWithoutPorcupine runs all checkers except porcupine, whose search can take searchTimeout for each nickname.
+// checkWithoutPorcupine runs all checkers except porcupine, whose search can be slow.
 func checkWithoutPorcupine(h *History) []Finding {
 	var found []Finding
 	for _, b := range h.Problems {

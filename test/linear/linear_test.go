@@ -2,6 +2,7 @@ package linear
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -58,11 +59,47 @@ func planForSeed(seed uint64) Plan {
 	return p
 }
 
+// numFixedSeeds is the number of seeds, from 1, that a long run plays by default. All other seeds are fresh.
+const numFixedSeeds = 24
+
+// failsSeed reports whether a single finding of this class fails the test.
+func (c Class) failsSeed(seed uint64) bool {
+	return c == Violation || (seed <= numFixedSeeds && c != Undecided)
+}
+
+// maxRareSeeds returns how many of n seeds may have too many terms, and how many may be undecided.
+//
+// Each happens to at most one seed in 250 without a bug. Three of 24 seeds then have the same finding once in 8,000
+// runs.
+func maxRareSeeds(n int) int { return min((n+1)/2, 2+n/40) }
+
+// tally collects the seeds that have a finding of each class.
+type tally map[Class][]uint64
+
+func (y tally) add(seed uint64, found []Finding) {
+	for _, f := range found {
+		if !slices.Contains(y[f.Class], seed) {
+			y[f.Class] = append(y[f.Class], seed)
+		}
+	}
+}
+
+// checkShares returns an error if more of n seeds have a rare finding than chance explains.
+func (y tally) checkShares(n int) (err error) {
+	for class, what := range map[Class]string{ManyTerms: "had too many terms", Undecided: "could not be decided"} {
+		if seeds := y[class]; len(seeds) > maxRareSeeds(n) {
+			err = errors.Join(err, fmt.Errorf("%d of %d seeds %s, want at most %d: %v", len(seeds), n, what, maxRareSeeds(n), seeds))
+		}
+	}
+	return err
+}
+
 func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
-	*seedCount = cmp.Or(*seedCount, long.Size(1, 2, 24))
+	*seedCount = cmp.Or(*seedCount, long.Size(1, 2, numFixedSeeds))
 	var mu sync.Mutex
 	var sum Activity
-	var passed, done, undecided int
+	var clean, done int
+	seeds := tally{}
 	began := time.Now()
 	t.Run("all", func(t *testing.T) {
 		for seed := *firstSeed; seed < *firstSeed+uint64(*seedCount); seed++ {
@@ -74,34 +111,58 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 					t.Log(h.Activity, "; archives:", h.archiveVerdict())
 				}
 				found := Check(h)
-				isUndecided := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided })
 				switch {
-				case isUndecided:
-					fmt.Fprintf(os.Stderr, "seed %d: %v\n", h.Seed, found[0])
-				case len(found) > 0:
+				case slices.ContainsFunc(found, func(f Finding) bool { return f.Class.failsSeed(seed) }):
 					reportFailure(t, h, found)
+				case len(found) > 0:
+					fmt.Fprintf(os.Stderr, "seed %d, which alone proves no bug: %v\n", seed, found)
 				}
 				mu.Lock()
 				defer mu.Unlock()
 				sum.Add(h.Activity)
-				switch {
-				case isUndecided:
-					undecided++
-				case len(found) == 0:
-					passed++
+				seeds.add(seed, found)
+				if len(found) == 0 {
+					clean++
 				}
 				done++
 				if done%50 == 0 {
-					fmt.Fprintf(os.Stderr, "%d seeds, %d passed, %.0f a minute\n", done, passed, float64(done)/time.Since(began).Minutes())
+					fmt.Fprintf(os.Stderr, "%d seeds, %d without findings, %.0f a minute\n", done, clean, float64(done)/time.Since(began).Minutes())
 				}
 			})
 		}
 	})
-	took := time.Since(began)
-	if undecided > 1+*seedCount/20 { // on a busy machine, a few percent of the seeds time out
-		t.Errorf("%d of %d seeds could not be decided in time", undecided, *seedCount)
+	if err := seeds.checkShares(*seedCount); err != nil {
+		t.Error(err)
 	}
-	t.Logf("%d of %d seeds passed, %.0f a minute: %v", passed, *seedCount, float64(*seedCount)/took.Minutes(), sum)
+	t.Logf("%d of %d seeds without findings, %.0f a minute: %v", clean, *seedCount, float64(*seedCount)/time.Since(began).Minutes(), sum)
+}
+
+func TestFreshSeedFailsAloneOnlyForViolation(t *testing.T) {
+	for class, want := range map[Class]struct{ fixed, fresh bool }{
+		Violation: {true, true}, ManyTerms: {true, false}, Inconclusive: {true, false}, Undecided: {false, false},
+	} {
+		if fixed, fresh := class.failsSeed(numFixedSeeds), class.failsSeed(numFixedSeeds+1); fixed != want.fixed || fresh != want.fresh {
+			t.Errorf("class %d fails a fixed seed: %t, a fresh seed: %t; want %+v", class, fixed, fresh, want)
+		}
+	}
+}
+
+func TestRareFindingsFailAboveTheirShare(t *testing.T) {
+	for _, class := range []Class{ManyTerms, Undecided} {
+		for n, allowed := range map[int]uint64{1: 1, 2: 1, 24: 2, 500: 14} {
+			seeds := tally{}
+			for seed := range allowed {
+				seeds.add(seed, []Finding{{Class: class}, {Class: class}, {Class: Inconclusive}})
+			}
+			if err := seeds.checkShares(n); err != nil {
+				t.Error(err)
+			}
+			seeds.add(allowed, []Finding{{Class: class}})
+			if seeds.checkShares(n) == nil {
+				t.Errorf("%d of %d seeds of class %d pass", allowed+1, n, class)
+			}
+		}
+	}
 }
 
 // reportFailure reports the findings, saves the history, and runs the seed again to find out how

@@ -1,8 +1,8 @@
 package linear
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -69,34 +69,52 @@ type modelInput struct {
 
 // ownershipModel is the porcupine model of nickname ownership for one history.
 type ownershipModel struct {
-	b   *lifetimeBounds
-	ops map[int]Op
+	b       *lifetimeBounds
+	ops     map[int]Op
+	maxWork int // see maxSearchWork
 }
 
-// checkOwnership checks the history of each nickname with porcupine. It returns a finding for each history that is
-// not linearizable or could not be checked within limit.
-func checkOwnership(h *History, limit time.Duration) []Finding {
-	m := &ownershipModel{b: newLifetimeBounds(h), ops: map[int]Op{}}
+// maxSearchWork limits porcupine's search for one nickname. It counts comparisons of states and not time, so that the
+// result does not depend on the load of the machine. The limit takes about 20 s of processor time.
+const maxSearchWork = 500_000_000
+
+// stepWork is the cost of applying an operation to a state, in comparisons of states.
+const stepWork = 20
+
+func newOwnershipModel(h *History) *ownershipModel {
+	m := &ownershipModel{b: newLifetimeBounds(h), ops: map[int]Op{}, maxWork: maxSearchWork}
 	for _, op := range h.Ops {
 		m.ops[op.ID] = op
 	}
-	var found []Finding
-	for name, ops := range m.partition(h) {
-		model := m.porcupineModel(name)
-		result, info := porcupine.CheckOperationsVerbose(model, ops, limit)
-		if result == porcupine.Ok {
-			continue
-		}
-		what := fmt.Sprintf("no order of the %d operations on %s keeps the invariants", len(ops), name)
-		if result == porcupine.Unknown {
-			what = fmt.Sprintf("the %d operations on %s could not be checked within %v", len(ops), name, limit)
-		}
-		found = append(found, Finding{Checker: "names", Message: what, Undecided: result == porcupine.Unknown, Visualize: func(path string) error {
-			return porcupine.VisualizePath(model, info, path)
-		}, Name: name})
+	return m
+}
+
+// checkOwnership checks the history of each nickname with porcupine.
+func checkOwnership(h *History) (found []Finding) {
+	m := newOwnershipModel(h)
+	byNick := m.partition(h)
+	for _, name := range slices.Sorted(maps.Keys(byNick)) {
+		found = append(found, m.checkNick(name, byNick[name])...)
 	}
-	slices.SortFunc(found, func(a, b Finding) int { return cmp.Compare(a.Name, b.Name) })
 	return found
+}
+
+// checkNick returns a finding if the operations on a nickname are not linearizable, or if the search gives up.
+func (m *ownershipModel) checkNick(name string, ops []porcupine.Operation) []Finding {
+	work := 0
+	model := m.porcupineModel(name, &work)
+	result, info := porcupine.CheckOperationsVerbose(model, ops, 0)
+	if result == porcupine.Ok {
+		return nil
+	}
+	f := Finding{
+		Checker: "names", Name: name, Message: fmt.Sprintf("no order of the %d operations on %s keeps the invariants", len(ops), name),
+		Visualize: func(path string) error { return porcupine.VisualizePath(model, info, path) },
+	}
+	if work > m.maxWork {
+		f.Class, f.Message = Undecided, fmt.Sprintf("the search gave up on the %d operations on %s", len(ops), name)
+	}
+	return []Finding{f}
 }
 
 // partition groups the operations by the nicknames that they affect.
@@ -146,10 +164,16 @@ func (m *ownershipModel) partition(h *History) map[string][]porcupine.Operation 
 	return byNick
 }
 
-func (m *ownershipModel) porcupineModel(name string) porcupine.Model {
+// porcupineModel returns the model for one search, which adds its cost to work. Once work exceeds the limit, the
+// model refuses every operation, which ends the search.
+func (m *ownershipModel) porcupineModel(name string, work *int) porcupine.Model {
 	nm := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{nameState{}} },
 		Step: func(state, input, _ any) []any {
+			*work += stepWork
+			if *work > m.maxWork {
+				return nil
+			}
 			var next []any
 			s := input.(modelInput)
 			for _, h := range m.statesAfterExpiry(state.(nameState), s.op.Done) {
@@ -161,6 +185,10 @@ func (m *ownershipModel) porcupineModel(name string) porcupine.Model {
 				}
 			}
 			return next
+		},
+		Equal: func(a, b any) bool {
+			*work++
+			return a == b
 		},
 		DescribeOperation: func(input, _ any) string { return input.(modelInput).op.summary() },
 		DescribeState:     func(state any) string { return name + " " + m.describe(state.(nameState)) },

@@ -202,11 +202,26 @@ func TestOwnershipModelAcceptsOnlyCorrectHistories(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newHistoryBuilder()
 			c.build(s)
-			found := checkOwnership(&s.h, searchTimeout)
-			undecided := len(found) > 0 && found[0].Undecided
+			found := checkOwnership(&s.h)
+			undecided := len(found) > 0 && found[0].Class == Undecided
 			if undecided || (len(found) == 0) != c.valid {
 				t.Errorf("found %v, want it sound: %v\n%s", found, c.valid, s.h.Text())
 			}
 		})
+	}
+}
+
+func TestSearchThatGivesUpIsUndecided(t *testing.T) {
+	s := newHistoryBuilder()
+	for seat := range 5 {
+		s.add(0, unansweredClaimOp("amy", seat+1, 1))
+	}
+	s.add(time.Second, readOp(lease.Held, "ben", 1, 1))
+	m := newOwnershipModel(&s.h)
+	for maxWork, want := range map[int]Class{maxSearchWork: Violation, 1000: Undecided} {
+		m.maxWork = maxWork
+		if found := m.checkNick("ann", m.partition(&s.h)["ann"]); len(found) != 1 || found[0].Class != want {
+			t.Errorf("with the limit %d: found %+v, want the class %d", maxWork, found, want)
+		}
 	}
 }

@@ -13,9 +13,11 @@ import (
 type Plan struct {
 	Seed          uint64
 	Nodes         int
-	LeaderStalls  []time.Duration // stalls of the disk of the leader, which come before all other faults
-	Bursts        []Burst         // the bursts run before all rounds and steps
-	InitialRounds []FaultRound    // the rounds that run before the steps
+	Script        func(*testCluster) // runs first, on a healthy cluster; may be nil
+	NoLoad        bool               // starts no random clients, so that only the script sends commands
+	LeaderStalls  []time.Duration    // stalls of the disk of the leader, which come before all other faults
+	Bursts        []Burst            // the bursts run before all rounds and steps
+	InitialRounds []FaultRound       // the rounds that run before the steps
 	Length        time.Duration
 	Steps         []Step       // faults that may overlap and that all end within Plan.Length
 	Rounds        []FaultRound // the rounds that run after the steps
@@ -23,8 +25,6 @@ type Plan struct {
 	SQLite        bool         // stores the archives in SQLite files instead of in memory
 	// WrapArchive wraps every archive store in order to inject a bug. It may be nil.
 	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore
-	// StaleReads injects a bug that makes clients read without a read barrier.
-	StaleReads bool
 	// LenientStatus injects a bug that makes `status --strict` pass whenever there is a quorum.
 	LenientStatus bool
 }
