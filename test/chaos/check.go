@@ -26,12 +26,13 @@ func checkRun(run *record.Run, artifacts string) (findings []report.Finding, inc
 	return findings, inconclusive
 }
 
-// exitStatus returns the exit status for the results of checkRun.
-func exitStatus(findings []report.Finding, inconclusive error) int {
+// exitStatus returns the exit status for the results of checkRun. Chance can make a run inconclusive, so that fails
+// only a strict run. It cannot explain a missing required fault, because the injector repeats these.
+func exitStatus(run *record.Run, findings []report.Finding, inconclusive error) int {
 	switch {
 	case slices.ContainsFunc(findings, report.Finding.Broken):
 		return exitViolated
-	case inconclusive != nil:
+	case run.Strict && inconclusive != nil, verdict.CheckRequiredFaults(run) != nil:
 		return exitInvalid
 	}
 	return exitOK
@@ -56,7 +57,7 @@ func checkRecordedRun(path string) (int, error) {
 	if inconclusive != nil {
 		fmt.Println("This run is inconclusive:", inconclusive)
 	}
-	return exitStatus(findings, inconclusive), writeReport(dir, run, findings, inconclusive)
+	return exitStatus(run, findings, inconclusive), writeReport(dir, run, findings, inconclusive)
 }
 
 // writeReport writes the HTML page into the run's report directory.

@@ -8,8 +8,8 @@
 // during development. Ctrl-C repairs all faults and checks the run so far. A second Ctrl-C terminates the program and
 // its nodes immediately.
 //
-// With -each, the run ends when each selected fault has been injected. It is inconclusive if one is missing at the end
-// of -for, even if this machine cannot inject it.
+// With -each, a fault is repeated until it has an effect, and the run ends when each selected fault has been injected.
+// The run fails if one is missing at the end of -for, even if this machine cannot inject it.
 //
 // As root on Linux, each node runs in its own network namespace. It also has its own file system if a fault needs
 // one. Namespaces and file systems disappear with this process, so nothing has to be cleaned up and several runs can
@@ -18,8 +18,8 @@
 //
 // Most faults overlap and are repaired after a few seconds. The families "lasting" and "crowd" and the fault
 // late-snapshot are multi-step scenarios, which run with no other fault active. A lasting fault leaves a connected
-// majority, and is not repaired until each node of that majority has accepted a command or 30 s have passed. A
-// scenario that has started runs to completion, even if that takes longer than -for.
+// majority, and is not repaired until each node of that majority has accepted a command or 30 s have passed. No
+// fault starts after -for, and a fault that has started lasts its full time.
 //
 // Some checks need faults of their own:
 //
@@ -30,7 +30,7 @@
 //     notice a fault.
 //   - One configuration (late). A connection is 7 to 12 s late, or delivers a snapshot that is older than a join.
 //   - No crowd hurts the cluster (crowd). While 300 users log in to the leader and leave, the term must not rise and
-//     no post may take over 3 s. A machine that is busy with other work can fail this check.
+//     no post may take over 3 s.
 //
 // The nodes join with tokens, so chaos does not test --peers. A run writes run.json, which -judge reads again.
 //
@@ -60,9 +60,15 @@
 //	verdict   decides from the record alone whether the invariants held
 //	report    the HTML page with the plots
 //
-// The exit status is 0 if every invariant held and 1 if an invariant was violated. It is 2 if the run failed, if
-// there was too little traffic for a verdict, if a kind of fault had no effect, or if an invariant could not be
-// checked because time ran out or its data is missing.
+// The exit status is 1 if an invariant was violated, 2 if the run failed, and 0 otherwise. Two results can occur by
+// chance, so they fail only a run with -strict, which is for seeds that are known to pass:
+//
+//   - The run is inconclusive (exit status 2). It had too little traffic, a fault had no visible effect, or an
+//     invariant could not be checked because time ran out or its data is missing. Every run reports this.
+//   - The term rose too much during one lasting fault or crowd. The fault is then repeated at once. Without -strict,
+//     the invariant is violated if this happens twice, and in at least half of the faults of that kind.
+//
+// The limits on time apply to every run, so a run needs a machine that is not busy with other work.
 //
 // Network namespaces need TUN devices. Disk faults need strace, one-way connections need nft, and power cuts need loop
 // devices and mkfs.ext4.

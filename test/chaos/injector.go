@@ -22,7 +22,7 @@ type injector struct {
 	queue     []fault // faults not yet injected in the current pass over the fault list
 	each      bool    // a fault leaves the list once it has been injected
 	quick     bool
-	end       time.Time // the time by which all faults must be repaired
+	end       time.Time // no fault starts after this time
 	start     time.Time // when the run began
 	logf      func(string, ...any)
 
@@ -34,9 +34,10 @@ type injector struct {
 }
 
 // run injects one to three faults at once, repairs them and pauses. It repeats this cycle until s.end, until ctx is
-// done or until no fault is left. No fault is in effect when run returns.
+// done or until no fault is left. A fault that has started lasts its full duration, even past s.end. No fault is in
+// effect when run returns.
 func (s *injector) run(ctx context.Context) {
-	for round := 0; ctx.Err() == nil && time.Until(s.end) > 2*time.Second && len(s.faults) > 0; round++ {
+	for s.mayStartFault(ctx) && len(s.faults) > 0 {
 		width := []int{1, 1, 2, 3}[s.rng.IntN(4)]
 		var all sync.WaitGroup
 		for range width {
@@ -50,6 +51,10 @@ func (s *injector) run(ctx context.Context) {
 		}
 		s.wait(ctx, s.pauseDuration())
 	}
+}
+
+func (s *injector) mayStartFault(ctx context.Context) bool {
+	return ctx.Err() == nil && time.Now().Before(s.end)
 }
 
 // pauseDuration returns the time between two groups of faults. Most pauses are too short for a full recovery. Some
@@ -74,22 +79,22 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 		s.queue = s.queue[1:]
 		seed := s.rng.Int64()
 		duration := s.faultDuration(f)
+		if f.kind.Exclusive {
+			running.Wait()
+		}
+		if !s.mayStartFault(ctx) {
+			return
+		}
 		if f.client != "" {
 			running.Go(s.injectClientFault(ctx, f, seed))
 			return
 		}
-		if f.kind.Exclusive {
-			running.Wait()
-			if time.Now().After(s.end) {
-				return
-			}
+		err := s.injectNodeFault(ctx, f, seed, duration, running)
+		if err == nil && f.kind.Exclusive && s.finished[len(s.finished)-1].HasExtraElections() {
+			s.logf("%s is repeated, to see whether its elections were chance", f.name)
+			err = s.injectNodeFault(ctx, f, seed, duration, running)
 		}
-		b, err := s.stage.Inject(ctx, f.kind, seed)
 		if err == nil {
-			running.Go(s.repairAfter(ctx, b, f.name, duration))
-			if f.kind.Exclusive {
-				running.Wait()
-			}
 			return
 		}
 		if !errors.Is(err, stage.ErrBusy) {
@@ -98,10 +103,21 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 		if len(s.queue) > 0 {
 			s.queue = append(s.queue, f) // retry this fault after the others
 		}
-		if ctx.Err() != nil {
-			return
-		}
 	}
+}
+
+// injectNodeFault injects a node fault and adds its repair to the wait group. It waits for the repair of an exclusive
+// fault.
+func (s *injector) injectNodeFault(ctx context.Context, f fault, seed int64, duration time.Duration, running *sync.WaitGroup) error {
+	b, err := s.stage.Inject(ctx, f.kind, seed)
+	if err != nil {
+		return err
+	}
+	running.Go(s.repairAfter(ctx, b, f.name, duration))
+	if f.kind.Exclusive {
+		running.Wait()
+	}
+	return nil
 }
 
 // faultDuration returns how long a fault lasts.
@@ -117,7 +133,7 @@ func (s *injector) faultDuration(f fault) time.Duration {
 	case rare && s.end.Sub(s.start) > 5*time.Minute:
 		duration *= 10
 	}
-	return max(min(duration, time.Until(s.end)-time.Second), 100*time.Millisecond)
+	return duration
 }
 
 func (s *injector) repairAfter(ctx context.Context, b *stage.ActiveFault, name string, duration time.Duration) func() {
@@ -137,7 +153,7 @@ func (s *injector) injectClientFault(ctx context.Context, f fault, seed int64) f
 	s.logf("%s: %s", f.name, injected.What)
 	id := s.addActiveFault(f.name + ": " + injected.What)
 	return func() {
-		s.wait(ctx, time.Until(s.start.Add(min(injected.To, s.end.Sub(s.start)))))
+		s.wait(ctx, time.Until(s.start.Add(injected.To)))
 		s.removeActiveFault(id, injected, nil)
 	}
 }

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	exitOK       = 0 // every invariant held
+	exitOK       = 0 // no invariant was violated
 	exitViolated = 1 // an invariant was violated
-	exitInvalid  = 2 // the run failed or is inconclusive
+	exitInvalid  = 2 // the run failed, lacks a fault of -each, or is inconclusive with -strict
 )
 
 func main() {
@@ -65,6 +65,7 @@ type options struct {
 	clients    int
 	out        string
 	each       bool
+	strict     bool
 	quick      bool
 	race       bool
 	loopback   bool
@@ -85,7 +86,7 @@ const usage = `Starts a cluster of real nodes, injects faults, repairs them, and
   go run ./test/chaos -prove                         run the builds with a planted bug; each must be detected
   go run ./test/chaos -list                          list all faults and all builds with a planted bug
 
-Exit status: 0 if every invariant held, 1 if one was broken, 2 if the run failed or is inconclusive.
+Exit status: 0 if no invariant was broken, 1 if one was, 2 if the run failed or, with -strict, is inconclusive.
 
 `
 
@@ -96,13 +97,14 @@ func parseOptions(args []string) (options, error) {
 		fmt.Fprint(f.Output(), usage)
 		f.PrintDefaults()
 	}
-	f.DurationVar(&o.duration, "for", time.Minute, "how long faults are injected")
+	f.DurationVar(&o.duration, "for", time.Minute, "how long new faults are injected")
 	f.Int64Var(&o.seed, "seed", 0, "seed for the choice and timing of faults (default: a new one each time)")
 	f.StringVar(&o.faults, "faults", "all", "faults to inject: names or families, separated by commas; a - excludes one")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.IntVar(&o.clients, "clients", 24, "number of SSH clients")
 	f.StringVar(&o.out, "out", "", "folder for the report (default: a new temporary folder)")
 	f.BoolVar(&o.each, "each", false, "end when each fault has been injected, and fail if -for is too short for that")
+	f.BoolVar(&o.strict, "strict", false, "for a seed that is known to pass: also fail for an inconclusive run, or for too many elections in one fault")
 	f.BoolVar(&o.quick, "quick", false, "a short run: 30s, fewer clients, short faults")
 	f.BoolVar(&o.race, "race", false, "build the nodes with the race detector")
 	f.BoolVar(&o.loopback, "loopback", false, "connect the nodes over loopback with proxies, even if network namespaces are available")
@@ -154,7 +156,7 @@ func (o options) command() string {
 	for _, f := range []struct {
 		name string
 		on   bool
-	}{{" -each", o.each}, {" -quick", o.quick}, {" -race", o.race}, {" -loopback", o.loopback}} {
+	}{{" -each", o.each}, {" -strict", o.strict}, {" -quick", o.quick}, {" -race", o.race}, {" -loopback", o.loopback}} {
 		if f.on {
 			line += f.name
 		}

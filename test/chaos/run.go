@@ -152,7 +152,7 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 	}
 	h.run = record.Run{
 		Command: h.command(), Seed: h.seed, Nodes: h.nodes, Began: began, Environment: h.stage.Environment(), TTL: h.ttl,
-		Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses,
+		Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses, Strict: h.strict,
 	}
 	for _, f := range wanted {
 		if h.each {
@@ -324,7 +324,7 @@ func (h *harness) checkAndReport() (int, error) {
 	findings, inconclusive := checkRun(&h.run, h.out)
 	h.log.debug("judged in %.1f s: %d operations, %d messages on clients' screens", time.Since(began).Seconds(), len(h.run.Ops), len(h.run.Lines))
 	h.findings = findings
-	exit := exitStatus(findings, inconclusive)
+	exit := exitStatus(&h.run, findings, inconclusive)
 	err = errors.Join(
 		err,
 		h.stage.SaveLogs(h.keepData || exit == exitViolated),

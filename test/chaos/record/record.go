@@ -101,6 +101,16 @@ type Fault struct {
 	Steady SteadyPeriod `json:"steady,omitzero"`
 }
 
+// ElectionsMax is how much the raft term may increase in a SteadyPeriod. It allows for one election caused by an
+// overloaded test machine, and a second election after a split vote.
+const ElectionsMax = 2
+
+// HasExtraElections reports whether the term rose by more than ElectionsMax in the fault's steady period, or at all
+// beside its crowd.
+func (f Fault) HasExtraElections() bool {
+	return f.Steady.Elections > ElectionsMax || f.Impact.Elections > 0
+}
+
 // SteadyPeriod is an interval during a long-lasting fault in which a majority of the nodes was healthy, so that no
 // election should have occurred.
 type SteadyPeriod struct {
@@ -246,7 +256,8 @@ type Run struct {
 	Environment      string            `json:"where"` // how the nodes were connected
 	TTL              time.Duration     `json:"ttl"`
 	Grace            time.Duration     `json:"grace"`
-	Required         []string          `json:"required,omitempty"` // faults without which the run is inconclusive
+	Strict           bool              `json:"strict,omitempty"`   // the run also fails for what chance can cause; see package chaos
+	Required         []string          `json:"required,omitempty"` // faults without which the run fails
 	Unavailable      []string          `json:"cannot,omitempty"`   // faults that this machine cannot inject, and why
 	KeepaliveTimeout time.Duration     `json:"silence"`            // a client that sends nothing for this long is disconnected
 	Ops              []Op              `json:"ops"`

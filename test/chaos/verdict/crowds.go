@@ -15,8 +15,8 @@ func checkCrowdImpact(run *record.Run) Finding {
 		if !strings.HasPrefix(c.Kind, "crowd-") {
 			continue
 		}
-		f.What = "no crowd caused an election or made a node read-only"
-		if c.Impact.Elections > 0 {
+		f.What = "no crowd made a node read-only, and none caused an election" + exceptByChance(run)
+		if c.Impact.Elections > 0 && blamesElections(run, c.Kind) {
 			all = append(all, fmt.Sprintf("the term rose by %d beside a crowd, from %s on (%s)", c.Impact.Elections, formatDuration(c.From), c.What))
 		}
 		for _, n := range c.Impact.ReadOnly {

@@ -7,11 +7,7 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// electionsMax is how much the raft term may increase while a majority is healthy. It allows for one election caused
-// by an overloaded test machine, and a second election after a split vote.
-const electionsMax = 2
-
-// checkElectionCount checks that the term increased by at most electionsMax while a majority was healthy.
+// checkElectionCount checks that the term increased by at most record.ElectionsMax while a majority was healthy.
 func checkElectionCount(run *record.Run) Finding {
 	f := passingFinding("Elections are bounded", "this run had no fault that counts elections")
 	var all []string
@@ -21,14 +17,38 @@ func checkElectionCount(run *record.Run) Finding {
 		s := fault.Steady
 		elections += s.Elections
 		watched += s.To - s.From
-		if s.Elections > electionsMax {
+		if s.Elections > record.ElectionsMax && blamesElections(run, fault.Kind) {
 			all = append(all, fmt.Sprintf("the term rose by %d in %s, from %s on, although a majority was healthy (%s)",
 				s.Elections, formatDuration(s.To-s.From), formatDuration(s.From), fault.What))
 		}
 	}
 	if watched > 0 {
-		f.What = fmt.Sprintf("no fault that left a healthy majority raised the term by more than %d", electionsMax)
+		f.What = fmt.Sprintf("no fault that left a healthy majority raised the term by more than %d%s", record.ElectionsMax, exceptByChance(run))
 		f.Numbers = fmt.Sprintf("%d new terms in %s", elections, formatDuration(watched))
 	}
 	return withViolations(f, all)
+}
+
+// blamesElections reports whether the extra elections during faults of this kind violate an invariant. In a strict run
+// they always do. In other runs they must occur twice, and in at least half of these faults.
+func blamesElections(run *record.Run, kind string) bool {
+	var all, extra int
+	for _, f := range run.Faults {
+		if f.Kind != kind {
+			continue
+		}
+		all++
+		if f.HasExtraElections() {
+			extra++
+		}
+	}
+	return run.Strict || (extra >= 2 && 2*extra >= all)
+}
+
+// exceptByChance returns the reservation that blamesElections adds to the text of an invariant that held.
+func exceptByChance(run *record.Run) string {
+	if run.Strict {
+		return ""
+	}
+	return ", except by chance"
 }

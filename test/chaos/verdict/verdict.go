@@ -114,17 +114,23 @@ func CheckConclusive(run *record.Run) error {
 	want("names refused", denials, minRefusals)
 	want("returning owners", len(findNameReclaims(run)), minReclaims)
 	want("reads of names", reads, minReads)
-	for _, kind := range run.Required {
-		if !slices.ContainsFunc(run.Faults, func(f record.Fault) bool { return f.Kind == kind }) {
-			errs = append(errs, fmt.Errorf("the fault %s was not injected", kind))
-		}
-	}
+	errs = append(errs, CheckRequiredFaults(run))
 	for _, f := range run.Faults {
 		if !hadEffect(run, f) {
 			errs = append(errs, fmt.Errorf("the fault %s (%s) at %s had no visible effect", f.Kind, f.What, formatDuration(f.From)))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// CheckRequiredFaults returns an error if a required fault was not injected, or if the harness saw it fail each time.
+func CheckRequiredFaults(run *record.Run) (err error) {
+	for _, kind := range run.Required {
+		if !slices.ContainsFunc(run.Faults, func(f record.Fault) bool { return f.Kind == kind && f.Effect != record.NoEffect }) {
+			err = errors.Join(err, fmt.Errorf("the fault %s was not injected, or never had an effect", kind))
+		}
+	}
+	return err
 }
 
 // hadEffect reports whether the record shows that the fault had an effect. Maintenance faults should be invisible to
