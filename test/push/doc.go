@@ -3,8 +3,8 @@
 // is lost, and a stand-in for ntfy refuses, hangs or loses its answers.
 //
 // The oracle shares no code with the sender. For each mention, the model records which line a push may have at which
-// time (model_test.go). After the run, the requests are compared with that record (oracle_test.go). A run fails if it
-// judges too few mentions.
+// time (model_test.go). After the run, the requests are compared with that record (oracle_test.go). Each of the first 20
+// seeds also fails if it judges too few mentions.
 //
 // Users act only while there is a leader, so the outcome of every command is known. They also wait until an isolated
 // leader has stepped down, because it cannot know what they do at its successor. Clocks are not skewed.

@@ -41,7 +41,8 @@ type oracle struct {
 	requests []request
 }
 
-func (o *oracle) judge() {
+// judge fails the test for each wrong or missing push, and reports whether it has judged enough mentions.
+func (o *oracle) judge() (enough bool) {
 	for i, r := range o.requests {
 		o.trace = append(o.trace, r.String())
 		earlier := filter(o.requests[:i], func(e request) bool { return e.from == r.from })
@@ -62,9 +63,7 @@ func (o *oracle) judge() {
 		}
 	}
 	o.Logf("%d mentions: %d covered, %d called, %d suppressed; %d requests", len(o.mentions), covered, called, suppressed, len(o.requests))
-	if covered < minCovered || called < minCalled || suppressed < minSuppressed {
-		o.Error("invalid run: too few mentions were judged")
-	}
+	return covered >= minCovered && called >= minCalled && suppressed >= minSuppressed
 }
 
 // checkSender requires a leader with a majority.

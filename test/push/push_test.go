@@ -19,17 +19,23 @@ var (
 	firstSeed = flag.Uint64("from", 1, "the first of them")
 )
 
+// numFixedSeeds is the number of seeds, from 1, that a long run plays by default. Only these must judge enough mentions,
+// because another seed can have too few by chance.
+const numFixedSeeds = 20
+
 func TestUnreadMentionsArePushedAcrossRandomSeeds(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster for about ten minutes")
 	long.CollectGarbageLessOften()
-	for i := range cmp.Or(*seedCount, long.Size(0, 1, 20)) {
+	for i := range cmp.Or(*seedCount, long.Size(0, 1, numFixedSeeds)) {
 		seed := *firstSeed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				r := &run{T: t, dice: newDice(seed, 0)}
 				defer r.printTraceOnFailure()
-				simulate(r, seed).judge()
+				if enough := simulate(r, seed).judge(); !enough && seed <= numFixedSeeds {
+					t.Error("invalid run: too few mentions were judged")
+				}
 			})
 		})
 	}

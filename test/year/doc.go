@@ -30,7 +30,7 @@
 //     share an id.
 //   - New clusters (epoch.go): a cluster that is restored or recovered from a lost cluster's state contains all data
 //     in that state. It never reuses a fencing token or event id that the lost cluster issued.
-//   - Coverage: the test fails unless every required kind of event has occurred.
+//   - Coverage: with the seeds 1 to 5, the test fails unless every required kind of event has occurred.
 //
 // faults_test.go injects violations of these invariants and verifies that the checks detect them.
 //

@@ -73,6 +73,10 @@ type Options struct {
 	Logger         func(node string) hclog.Logger // if nil, nothing is logged
 }
 
+// numFixedSeeds is the number of seeds, from 1, whose years must cover every scenario. Another seed can miss a scenario
+// by chance.
+const numFixedSeeds = 5
+
 // Run simulates a year. It must be called in a synctest bubble.
 func Run(t testing.TB, o Options) {
 	y := newSimulation(t, o)
@@ -82,7 +86,7 @@ func Run(t testing.TB, o Options) {
 		y.failOnViolations(y.checkInvariants())
 		y.skipRestOfWeek()
 	}
-	if o.Weeks == 0 {
+	if o.Weeks == 0 && o.Seed <= numFixedSeeds {
 		y.checkScenarioCoverage()
 	}
 }
