@@ -33,15 +33,12 @@
 //
 // # When a run fails
 //
-// A seed fails at once if it violates an invariant of safety or progress. Three other findings occur in rare runs of a
-// correct cluster. The fixed seeds, 1 to 24, are therefore judged more strictly than fresh seeds:
+// A seed fails at once if it violates an invariant of safety or progress. Other findings occur in rare runs of a
+// correct cluster:
 //
-//	finding               fixed seed    fresh seed
-//	too many terms        fails         counts
-//	porcupine gives up    counts        counts
-//	too little activity   fails         is only printed
-//
-// The test fails if a finding counts for more than 2 of 24 seeds, or about one seed in 40 of a large run.
+//   - A majority starts too many terms, or porcupine gives up. The test fails if one of these happens in more than 2 of
+//     24 seeds, or in more than about one seed in 40 of a large run.
+//   - A run has too little activity. This fails only the fixed seeds, 1 to 24.
 //
 // # Faults
 //

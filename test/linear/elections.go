@@ -12,7 +12,7 @@ import (
 // one leadership transfer, for example by a leader that detects that its disk is slow.
 //
 // A rare run exceeds the bound without a bug, if a bare majority has uneven disks and the writes of its votes stall in
-// term after term (docs/raft.md, "Limits"). Fresh seeds are therefore judged by the share of such runs.
+// term after term (docs/raft.md, "Limits"). The test therefore judges the share of such runs.
 const (
 	stablePeriodLength = 20 * time.Second
 	maxTerms           = 3

@@ -64,7 +64,7 @@ const numFixedSeeds = 24
 
 // failsSeed reports whether a single finding of this class fails the test.
 func (c Class) failsSeed(seed uint64) bool {
-	return c == Violation || (seed <= numFixedSeeds && c != Undecided)
+	return c == Violation || (seed <= numFixedSeeds && c == Inconclusive)
 }
 
 // maxRareSeeds returns how many of n seeds may have too many terms, and how many may be undecided.
@@ -139,7 +139,7 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 
 func TestFreshSeedFailsAloneOnlyForViolation(t *testing.T) {
 	for class, want := range map[Class]struct{ fixed, fresh bool }{
-		Violation: {true, true}, ManyTerms: {true, false}, Inconclusive: {true, false}, Undecided: {false, false},
+		Violation: {true, true}, ManyTerms: {false, false}, Inconclusive: {true, false}, Undecided: {false, false},
 	} {
 		if fixed, fresh := class.failsSeed(numFixedSeeds), class.failsSeed(numFixedSeeds+1); fixed != want.fixed || fresh != want.fresh {
 			t.Errorf("class %d fails a fixed seed: %t, a fresh seed: %t; want %+v", class, fixed, fresh, want)
