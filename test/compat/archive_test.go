@@ -3,6 +3,7 @@ package compat
 import (
 	"archive/tar"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"io/fs"
 	"net"
@@ -17,27 +18,40 @@ import (
 // else.
 const secretEnvVar = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF0"
 
+// The numbers of the services in a release's recorded addresses. Only the first node has a lock and a push server.
+const (
+	lockService = iota
+	sshService
+	peerService
+	pushService
+)
+
+// lockTimeout limits the wait for a release's addresses, which a rolling upgrade in another checkout may be using.
+const lockTimeout = 5 * waitTimeout
+
+// addr returns the recorded address of a service of a node. The first node has the number 1.
+func (r release) addr(node, service int) string { return fmt.Sprintf(r.addrs, node, service) }
+
 // recordedNodes returns the three nodes of a release's recorded cluster. The recorded data contains the nodes'
 // addresses, so only one test at a time can run these nodes. recordedNodes waits until the addresses are free and
 // reserves them until the test ends. From feature level 5 on, it starts the push server that the nodes have stored.
 func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
 	var addrLock net.Listener
-	rig.Eventually(t, waitTimeout, "no other test uses the recorded addresses", func() (ok bool) {
-		l, err := net.Listen("tcp", r.network+"1:7640")
+	rig.Eventually(t, lockTimeout, "no other test uses the recorded addresses", func() (ok bool) {
+		l, err := net.Listen("tcp", r.addr(1, lockService))
 		addrLock = l
 		return err == nil
 	})
 	t.Cleanup(func() { addrLock.Close() })
 	var push *pushServer
 	if r.level >= 5 {
-		push = startPushServer(t, r.network+"1:7643")
+		push = startPushServer(t, r.addr(1, pushService))
 	}
 	var nodes []*node
 	base := t.TempDir()
-	for _, name := range []string{"n1", "n2", "n3"} {
-		host := r.network + name[1:]
-		n := newNodeAt(base, name, host+":7641", host+":7642")
+	for i, name := range []string{"n1", "n2", "n3"} {
+		n := newNodeAt(base, name, r.addr(i+1, sshService), r.addr(i+1, peerService))
 		n.push = push
 		if r.level >= 3 {
 			n.env = []string{secretEnvVar}

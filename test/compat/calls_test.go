@@ -52,6 +52,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.recordTeamSyncCalls()
 	endWatch()
 	c.recordLevel5Calls()
+	c.recordLevel6Calls()
 	c.callLocalAdmin("status", "")
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")

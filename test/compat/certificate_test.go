@@ -33,7 +33,11 @@ func authorityOf(principal string) ssh.Signer {
 // issueCertificate returns a certificate that is valid at any date. Its key is new, so that a node can recognize the
 // user only by the authority and the principal.
 func issueCertificate(principal string) (ssh.Signer, error) {
-	key := rig.Key(rand.Text())
+	return certifyKey(rig.Key(rand.Text()), principal)
+}
+
+// certifyKey returns a certificate for a key that is valid at any date.
+func certifyKey(key ssh.Signer, principal string) (ssh.Signer, error) {
 	cert := &ssh.Certificate{
 		Key: key.PublicKey(), CertType: ssh.UserCert, KeyId: principal, ValidPrincipals: []string{principal},
 		ValidBefore: ssh.CertTimeInfinity,

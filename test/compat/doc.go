@@ -12,7 +12,7 @@
 //	settings.txt   settings, their bounds and defaults
 //	metrics.txt    metrics and their labels
 //	bot.txt        the requests of a bot, with the answers and events that it got (from 0.2.0 on)
-//	names.txt      exported Go names outside test, with their types (from 0.2.0 on)
+//	names.txt      exported Go names outside test, with their types (only in the newest release)
 //	requests.txt   all further requests of a bot, in the form of bot.txt (from 0.3.0 on)
 //	host.txt       the commands of `ssh HOST` and their flags (from 0.3.0 on)
 //	variables.txt  environment variables and their effects (from 0.3.0 on)
@@ -20,7 +20,8 @@
 // TestInterfaceIsCompatibleWithEveryRelease compares the current binary with every release. New entries are allowed.
 // An entry that is missing or has a different type fails the test. A recorded entry may be corrected by hand in three
 // cases: the release's response was wrong, the entry depends on timing, or a Go type was renamed and its old name
-// remains as an alias. Give the reason in the commit message.
+// remains as an alias. Give the reason in the commit message. The newest names.txt stands for every release, because
+// recording deletes the previous one only if the new one has all its entries.
 //
 // data/ holds the data directories of three nodes, written by the release itself. They contain data of every kind, a
 // snapshot, and log entries after the snapshot. From 0.2.0 on there is also a backup. record_test.go generates these
@@ -43,9 +44,17 @@
 // login. The files inherited.* hold a single server with inherited keys, which the release has upgraded from 0.3.0.
 // record_level5_test.go generates that data.
 //
+// From 0.6.0 on, people and bots have called rooms, and the archives have a call that is no longer in memory. Keys have
+// been retired, revoked afterwards, and moved to another user. One user has no key left, and one has an exposed push
+// topic. record_level6_test.go generates that data.
+//
+// The data contains the nodes' addresses, so tests take turns with each release's nodes. From 0.6.0 on, these are fixed
+// ports of 127.0.0.1, which must be free. The nodes of older releases need the loopback addresses 127.77.0.0/16.
+//
 // Other tests build the releases from the git history. TestRollingUpgrade upgrades and rolls back the nodes of a
-// cluster one at a time while users chat. TestChatClientResumesOnNodesOfAnotherRelease runs each release's `moniker
-// chat` against current nodes, and the current client against each release's nodes.
+// cluster one at a time while users chat. If the release has the newest feature level, `admin upgrade` changes nothing,
+// and a node is rolled back once more. TestChatClientResumesOnNodesOfAnotherRelease runs each release's `moniker chat`
+// against current nodes, and the current client against each release's nodes.
 // TestBridgesWorkWithNodesOfAnotherRelease does the same for `moniker irc` and `moniker webhook`. A release is built
 // once and cached in moniker-releases in the user's cache directory.
 //
@@ -63,12 +72,13 @@
 //	by default      also starts nodes on the newest release's data and backup, and compares bots and Go names
 //	MONIKER_LONG=1  also starts nodes on the other data, compares the other listings, and builds and runs the releases
 //
-// To record a release, change only this package after the release commit. Add the release to the releases table, and
-// add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run
+// To record a release, change only this package after the release commit. Add the release to the releases table, with
+// new ports. Add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run
 //
 //	go test ./test/compat -run 'TestInterfaceIsCompatibleWithEveryRelease|TestRecordedDataGives' -record NAME
 //
-// and add the checksum that TestReleaseFixturesAreUnchanged prints to releases.
+// and add the checksum that TestReleaseFixturesAreUnchanged prints to releases. Compare the listings with those of the
+// previous release, because an entry that was corrected there may need the same correction.
 //
 // The command builds the release's binary from its commit, unless -program names one. The Go names and the output of
 // the admin commands come from the checkout, and -source redirects only the names. If other packages have changed

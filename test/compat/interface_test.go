@@ -25,8 +25,9 @@ type listingKind struct {
 	isCompatible func(recorded, current string) bool
 }
 
+func same(recorded, current string) bool { return recorded == current }
+
 func listingKinds() []listingKind {
-	same := func(recorded, current string) bool { return recorded == current }
 	return []listingKind{
 		{"commands.txt", "0.1.0", same},
 		{"calls.txt", "0.1.0", same},
@@ -35,7 +36,7 @@ func listingKinds() []listingKind {
 		{"settings.txt", "0.1.0", isCompatibleSetting},
 		{"metrics.txt", "0.1.0", same},
 		{"bot.txt", "0.2.0", isCompatibleBotLine},
-		{"names.txt", "0.2.0", same},
+		{"names.txt", newestRelease().name, same}, // It contains the names of all earlier releases.
 		{"host.txt", "0.3.0", same},
 		{"requests.txt", "0.3.0", isCompatibleBotLine},
 		{"variables.txt", "0.3.0", same},
@@ -65,6 +66,7 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	}
 	if *recordAs != "" {
 		recordInterface(t, actual)
+		removePreviousNames(t, actual["names.txt"])
 	}
 	for _, p := range listingKinds() {
 		t.Run(p.file, func(t *testing.T) {
@@ -72,7 +74,7 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 				long.Only(t, "it needs hundreds of logins and processes, and waits for a node's timeout")
 			}
 			for _, r := range releasesSince(p.since) {
-				recorded := readListing(t, filepath.Join("testdata", r.name, "interface", p.file))
+				recorded := readListing(t, r.interfacePath(p.file))
 				for _, broken := range findIncompatibilities(recorded, actual[p.file], p.isCompatible) {
 					t.Errorf("%s: %s", r.name, broken)
 				}
@@ -170,6 +172,17 @@ func recordInterface(t *testing.T, actual map[string]listing) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// removePreviousNames deletes the names.txt of the release before the newest one. It fails the test instead unless
+// names has all its entries, so that the one remaining file stands for every release.
+func removePreviousNames(t *testing.T, names listing) {
+	t.Helper()
+	path := releases()[len(releases())-2].interfacePath("names.txt")
+	if broken := findIncompatibilities(readListing(t, path), names, same); len(broken) > 0 {
+		t.Fatalf("the new release lacks names of %s:\n%s", path, strings.Join(broken, "\n"))
+	}
+	must(t, os.Remove(path))
 }
 
 // format returns the sorted entries, one per line, with the type in a second column.

@@ -13,7 +13,6 @@ import (
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/test/chaos/autopsy"
 	"moniker/test/support/long"
 )
 
@@ -21,11 +20,7 @@ import (
 func TestRecordedDataHasTeamAndAllowlistOfKeys(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.4.0"), func(t *testing.T, r release) {
-		dir := t.TempDir()
-		unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
-		replayed, err := autopsy.Replay(dir, readRecordedOutputs(t, r.dataPath("answers.json")).Index)
-		must(t, err)
-		for source, state := range map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("backup"))} {
+		for source, state := range readRecordedStates(t, r).final {
 			for _, prefix := range []string{"early", "late"} {
 				t.Run(source+" "+prefix, func(t *testing.T) { checkLevel4State(t, state, prefix) })
 			}

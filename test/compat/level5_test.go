@@ -1,14 +1,12 @@
 package compat
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
@@ -21,40 +19,17 @@ import (
 func TestRecordedDataHasCertificatesDefaultRoomsAndPush(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.5.0"), func(t *testing.T, r release) {
-		dir := t.TempDir()
-		unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
-		snapshot := readNewestSnapshot(t, dir)
-		t.Run("snapshot early", func(t *testing.T) { checkLevel5State(t, r, snapshot, "early") })
-		if _, found := snapshot.Rooms().Room("#late-welcome"); found {
+		states := readRecordedStates(t, r)
+		t.Run("snapshot early", func(t *testing.T) { checkLevel5State(t, r, states.snapshot, "early") })
+		if _, found := states.snapshot.Rooms().Room("#late-welcome"); found {
 			t.Error("the snapshot has the late data")
 		}
-		replayed, err := autopsy.Replay(dir, readRecordedOutputs(t, r.dataPath("answers.json")).Index)
-		must(t, err)
-		for source, state := range map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("backup"))} {
+		for source, state := range states.final {
 			for _, prefix := range []string{"early", "late"} {
 				t.Run(source+" "+prefix, func(t *testing.T) { checkLevel5State(t, r, state, prefix) })
 			}
 		}
 	})
-}
-
-func readNewestSnapshot(t *testing.T, dir string) (newest *fsm.State) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
-	must(t, err)
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		must(t, err)
-		state, err := cluster.ReadSnapshot(bytes.NewReader(data))
-		must(t, err)
-		if newest == nil || state.Applied() > newest.Applied() {
-			newest = state
-		}
-	}
-	if newest == nil {
-		t.Fatal("the data directory has no snapshot")
-	}
-	return newest
 }
 
 func checkLevel5State(t *testing.T, r release, s *fsm.State, prefix string) {

@@ -92,6 +92,12 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 		checkRecordedDefaultRooms(t, nodes[1])
 		checkRecordedPush(t, rel, nodes[2])
 	}
+	if rel.level >= 6 {
+		checkRecordedKeyChanges(t, nodes[0])
+		checkRecordedCalls(t, nodes[1])
+		checkRecordedExposedTopics(t, rel, nodes[2])
+		checkRecordedHeldDrafts(t, nodes[0])
+	}
 }
 
 // startNodesFromRecordedData starts the given binary on copies of a release's data directories.

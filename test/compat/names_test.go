@@ -30,7 +30,8 @@ func exportedNames(t *testing.T) listing {
 		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
 		path, name := words[0], words[1]
 		compiled[path] = words[2]
-		if strings.HasPrefix(path, "moniker/") && name != "main" && !strings.Contains(path+"/", "/internal/") {
+		isProduct := strings.HasPrefix(path, "moniker/") && !strings.HasPrefix(path, "moniker/test/")
+		if isProduct && name != "main" && !strings.Contains(path+"/", "/internal/") {
 			paths = append(paths, path)
 		}
 	}

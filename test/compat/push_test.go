@@ -21,6 +21,7 @@ type pushServer struct {
 
 type pushRequest struct {
 	Topic         string
+	Message       string
 	authorization string // the HTTP header
 }
 

@@ -70,6 +70,7 @@ func (d clusterDriver) createArchiveOnlyMessages() (end string) {
 	d.sendLines("olga", "/join #attic", "/react pete tada", erasedWord+" by /delete", "/delete", "閣樓裡的傳家寶", "@here look")
 	d.sendMessage("pete", "--reply "+d.sendMessage("olga", "attic whose heirloom is this?")+" attic it is mine, olga")
 	d.sendMessage("pete", "@olga a private heirloom")
+	d.sendLines("pete", "/join #attic", "@all the attic is open")
 	for _, prefix := range []string{"early", "late"} {
 		d.sendLines("olga", "/join #attic", erasedWord+" as a hit of "+prefix)
 		d.sendLines(prefix+"-cleared", "/join #attic", erasedWord+" with all of an author")

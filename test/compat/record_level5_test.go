@@ -42,10 +42,9 @@ func (d clusterDriver) createLevel5Data(prefix string, team []string) []string {
 	return append(team, current)
 }
 
-// recordAccounts writes the identities of the users with certificates, and the topics of the users with push, as the
-// release shows them.
-func (d clusterDriver) recordAccounts(path string) {
-	l := listing{}
+// recordAccounts adds to l the identities of the users with certificates, and the topics of the users with push, as the
+// release shows them. It writes l to path.
+func (d clusterDriver) recordAccounts(path string, l listing) {
 	for _, prefix := range []string{"early", "late"} {
 		sso := prefix + "-sso@" + currentAuthority
 		l["identity of "+sso] = d.identityOf(sso)

@@ -42,6 +42,8 @@ func recordData(t *testing.T, rel release) {
 	r.createErasures("early")
 	team := r.createLevel4Data("early", []string{"alice laptop", "frank"})
 	team = r.createLevel5Data("early", team)
+	accounts := listing{}
+	team = r.createLevel6Data("early", team, accounts)
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
@@ -53,7 +55,8 @@ func recordData(t *testing.T, rel release) {
 	r.expireRoomMessages()
 	r.createErasures("late")
 	team = r.createLevel4Data("late", team)
-	r.createLevel5Data("late", team)
+	team = r.createLevel5Data("late", team)
+	r.createLevel6Data("late", team, accounts)
 	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")
@@ -63,7 +66,7 @@ func recordData(t *testing.T, rel release) {
 	}
 	must(t, os.MkdirAll(rel.dataPath(""), 0o755))
 	r.recordQueries(rel.dataPath("reads.json"), end)
-	r.recordAccounts(rel.dataPath("accounts.txt"))
+	r.recordAccounts(rel.dataPath("accounts.txt"), accounts)
 	r.writeBackup(rel.dataPath("backup"))
 	index := awaitAllApplied(t, n1)
 	for _, n := range nodes {
@@ -276,7 +279,10 @@ func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path strin
 		"nick list", "session list", "room list", "ban list", "mute list", "allow list", "motd show", "node list", "token list",
 		"operator list", "setting list", "setting get lease.ttl", "audit", "bot list", "nick refused",
 		"key list alice", "key list early-user", "key list late-user", "key list early-mate", "key list late-mate",
-		"key list early-sso", "key list late-sso",
+		"key list early-sso", "key list late-sso", "team list",
+	}
+	for _, user := range []string{"holder", "chief", "taker"} {
+		commands = append(commands, "key list early-"+user, "key list late-"+user)
 	}
 	for _, n := range state.Lease().Names() {
 		commands = append(commands, "nick show "+n.Display, "nick history "+n.Display)

@@ -9,7 +9,7 @@ import (
 )
 
 // recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature levels
-// 3 to 5. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// 3 to 6. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
 // appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
@@ -44,6 +44,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordRequest(`{"do":"quit"}`)
 	c.recordInteractiveRequests(n)
 	c.recordLevel5Requests(n)
+	c.recordLevel6Requests(n)
 
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
@@ -149,6 +150,32 @@ func (b *botTranscript) recordLevel5Requests(n *node) {
 	r.runLocalAdmin("ban remove erin")
 	b.bot = connectBot(t, n, erin)
 	b.recordRequest(`{"do":"hello","version":1,"person":true}`) // The text says that push has stopped.
+}
+
+// recordLevel6Requests records the calls of a bot and of a person, and what a user learns about an exposed push topic.
+func (b *botTranscript) recordLevel6Requests(n *node) {
+	t := b.bot.t
+	r := clusterDriver{t, n}
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "ivan", "judy tablet"))
+	r.runLocalAdmin("bot add ivan")
+	r.sendLines("judy", "/set push on", "/join #outage")
+	awaitOffline(t, n, "judy")
+	b.bot = connectBot(t, n, "ivan")
+	b.bot.request(`{"do":"hello","version":1}`)
+	b.bot.request(`{"do":"join","room":"#outage"}`)
+	b.recordRequest(`{"do":"say","room":"#outage","text":"a log with @all in it","verbatim":true}`, "message")
+	b.recordRequest(`{"do":"say","room":"#outage","text":"the database is down","call":true}`, "message")
+	b.recordRequest(`{"do":"say","room":"#outage","text":"too soon","call":true}`, "message")
+	b.recordRequest(`{"do":"say","to":"judy","text":"a direct message","call":true}`, "message")
+	r.sendLines("judy", "/join #outage", "@all I am on it")
+	b.recordEvents("judy calls", "message")
+	b.recordRequest(`{"do":"history","room":"#outage"}`)
+	b.recordRequest(`{"do":"mentions"}`)
+
+	awaitOffline(t, n, "judy")
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "ivan", "judy"))
+	b.bot = connectBot(t, n, "judy")
+	b.recordRequest(`{"do":"hello","version":1,"person":true}`) // The text says that pushes have no details.
 }
 
 // recordModerationRequests records the requests of a room operator.

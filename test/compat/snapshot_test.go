@@ -9,11 +9,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/test/chaos/autopsy"
 )
 
 // TestRecordedSnapshotRoundTripsUnchanged decodes and re-encodes each release's snapshots, and checks that the bytes
 // do not change. This matters for rollbacks, because an old release can read only its own snapshot format.
 func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
+	t.Parallel()
 	for _, r := range releases() {
 		for _, name := range []string{"n1", "n2", "n3"} {
 			node := t.TempDir()
@@ -41,6 +44,41 @@ func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 			}
 		}
 	}
+}
+
+// recordedStates holds the states that the current code reads from a release's data.
+type recordedStates struct {
+	snapshot *fsm.State            // from the newest snapshot of n1
+	final    map[string]*fsm.State // from the data directory of n1, and from the backup
+}
+
+func readRecordedStates(t *testing.T, r release) recordedStates {
+	t.Helper()
+	dir := t.TempDir()
+	unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
+	snapshot := readNewestSnapshot(t, dir)
+	replayed, err := autopsy.Replay(dir, readRecordedOutputs(t, r.dataPath("answers.json")).Index)
+	must(t, err)
+	return recordedStates{snapshot, map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("backup"))}}
+}
+
+func readNewestSnapshot(t *testing.T, dir string) (newest *fsm.State) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
+	must(t, err)
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		must(t, err)
+		state, err := cluster.ReadSnapshot(bytes.NewReader(data))
+		must(t, err)
+		if newest == nil || state.Applied() > newest.Applied() {
+			newest = state
+		}
+	}
+	if newest == nil {
+		t.Fatal("the data directory has no snapshot")
+	}
+	return newest
 }
 
 func decompress(t *testing.T, b []byte) []byte {
