@@ -52,7 +52,9 @@ func TestReleaseFixturesAreUnchanged(t *testing.T) {
 // TestRecordedDataGivesSameAdminOutput replays the snapshot and the log of each recorded node, and compares the
 // output of the admin commands with the recorded output.
 func TestRecordedDataGivesSameAdminOutput(t *testing.T) {
-	if *recordAs != "" {
+	if *recordAs == "" {
+		t.Parallel()
+	} else {
 		recordData(t, releasesSince(*recordAs)[0])
 	}
 	for _, r := range releases() {
