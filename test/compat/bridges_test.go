@@ -75,6 +75,31 @@ func TestIRCBridgeMarksMessagesReadRegardlessOfServerVersion(t *testing.T) {
 	})
 }
 
+func TestWebhookCallsRoomOnNodeOfAnotherRelease(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	forEachRelease(t, releasesSince("0.6.0"), func(t *testing.T, r release) {
+		released := buildRelease(t, r)
+		t.Run("its node", func(t *testing.T) { checkWebhookCall(t, program, released) })
+		t.Run("its webhook", func(t *testing.T) { checkWebhookCall(t, released, program) })
+	})
+}
+
+func checkWebhookCall(t *testing.T, client, server string) {
+	n := newNode(t, t.TempDir(), "n1")
+	n.start(t, server, "--init")
+	n.AwaitReady(t)
+	d := clusterDriver{t, n}
+	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "alerts")) // With an allowlist, every member may call.
+	d.mustExec("alice", "join lobby")
+	status, body, err := postAlert(startWebhook(t, client, n), "<!channel> the database is down")
+	must(t, err)
+	if status != http.StatusOK {
+		t.Fatalf("the webhook answers %d: %s", status, body)
+	}
+	d.mustExec("alice", "mentions --json --after 1-1").Want(t, 0, "the database is down", `"call":true`)
+}
+
 func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")

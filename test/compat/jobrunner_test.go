@@ -12,7 +12,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-// Exit statuses from the manuals of 0.3.0 to 0.5.0.
+// Exit statuses from the manuals of 0.3.0 to 0.6.0.
 const (
 	exitRefused      = 1 // or the node is stopping
 	exitNoQuorum     = 3

@@ -17,7 +17,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-// jobs runs the scripts and jobs that the manuals of 0.3.0 to 0.5.0 describe. They stand for existing installations,
+// jobs runs the scripts and jobs that the manuals of 0.3.0 to 0.6.0 describe. They stand for existing installations,
 // so do not adapt them to a later release.
 type jobs struct {
 	t         *testing.T
@@ -80,6 +80,9 @@ func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile s
 	s.schedule("monitor", 500*time.Millisecond, s.monitor)
 	if from.level >= 5 {
 		s.schedule("members", time.Second, auditReaders)
+	}
+	if from.level >= 6 {
+		s.schedule("team list", time.Second, auditTeam)
 	}
 	return s
 }
@@ -188,14 +191,38 @@ func auditReaders(j *job) error {
 	return nil
 }
 
+// auditTeam checks that the team's operator could log in if single sign-on failed.
+func auditTeam(j *job) error {
+	out, err := j.sshOutput("alice", "admin team list -o json", "")
+	if err != nil {
+		return err
+	}
+	type member struct {
+		Nick       string
+		Operator   bool
+		LogsInWith []string `json:"logs_in_with"`
+	}
+	var team []member
+	if err := json.Unmarshal([]byte(out), &team); err != nil {
+		return err
+	}
+	isAlice := func(m member) bool {
+		return m.Nick == "alice" && m.Operator && slices.Equal(m.LogsInWith, []string{"key"})
+	}
+	if !slices.ContainsFunc(team, isAlice) {
+		return fmt.Errorf("the team is %s", out)
+	}
+	return nil
+}
+
 // runOn runs the binary that is installed on a node's machine.
 func (s *jobs) runOn(n *node, args ...string) rig.Result {
 	binary, _ := s.installed.Load(n)
 	return runLocal(s.t.Context(), append([]string{binary.(string)}, args...)...)
 }
 
-// hasLostNode reports whether a local admin query has failed because its node ended. The releases exit with 1 then,
-// because a query has no outcome that could be unknown.
+// hasLostNode reports whether a local admin query has failed because its node ended. Releases up to 0.5.0 exit
+// with 1 then, and later ones do so if the query has printed anything.
 func hasLostNode(r rig.Result) bool {
 	return r.Exit == exitRefused && strings.Contains(r.Err, "the node ended before it answered")
 }

@@ -70,6 +70,7 @@ func TestRollingUpgrade(t *testing.T) {
 		if r := n2.Admin(t, "upgrade"); r.Exit != 0 {
 			t.Fatalf("upgrade: %s", r)
 		}
+		rig.Eventually(t, waitTimeout, "n3 is at the newest feature level", func() bool { return featureLevel(t, n3) == fsm.Newest })
 		users.awaitProgress(t)
 		n3.Stop(t, syscall.SIGTERM)
 		if r.level < fsm.Newest {
