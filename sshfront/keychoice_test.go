@@ -26,6 +26,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/session"
+	"moniker/test/support/rig"
 )
 
 // logInWithKeys connects with the given client version and offers the keys in order. It returns the identity that the
@@ -111,7 +112,7 @@ func TestServerSelectsAgentKeyThatIsAllowedToLogIn(t *testing.T) {
 func newCertSigner(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
-	if err := cert.SignCert(rand.Reader, fronttest.CompanyCA()); err != nil {
+	if err := rig.SignCertificate(cert, fronttest.CompanyCA()); err != nil {
 		t.Fatal(err)
 	}
 	with, err := ssh.NewCertSigner(cert, s)

@@ -3,7 +3,6 @@ package pubkey
 import (
 	"bytes"
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/rsa"
 	"encoding/base64"
 	"encoding/pem"
@@ -15,6 +14,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"pgregory.net/rapid"
+
+	"moniker/test/support/rig"
 )
 
 // testKey is a generated key in several forms.
@@ -46,7 +47,7 @@ func newRSATestKey(bits uint) testKey {
 func (k testKey) certificate() testKey {
 	ca, _ := ssh.NewSignerFromKey(privateKeyFromSeed(99))
 	cert := &ssh.Certificate{Key: k.pub, CertType: ssh.UserCert}
-	_ = cert.SignCert(rand.Reader, ca)
+	_ = rig.SignCertificate(cert, ca)
 	return newTestKey(cert)
 }
 

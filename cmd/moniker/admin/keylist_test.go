@@ -2,7 +2,6 @@ package admin
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/test/support/rig"
 )
 
 // testKey is an SSH key pair generated for a test.
@@ -38,7 +38,7 @@ func authorizedKeyLine(pub ssh.PublicKey) string {
 
 func (k testKey) certificate() *ssh.Certificate {
 	cert := &ssh.Certificate{Key: k.signer.PublicKey(), CertType: ssh.UserCert}
-	_ = cert.SignCert(rand.Reader, k.signer)
+	_ = rig.SignCertificate(cert, k.signer)
 	return cert
 }
 

@@ -1,7 +1,6 @@
 package fronttest
 
 import (
-	"crypto/rand"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/rig"
 )
 
 // TeamCommands returns the commands that add the users to the team and enable the allowlist.
@@ -51,7 +51,7 @@ func Certify(t testing.TB, key ssh.Signer, changes ...func(*ssh.Certificate)) ss
 	for _, change := range changes {
 		change(cert)
 	}
-	if err := cert.SignCert(rand.Reader, CompanyCA()); err != nil {
+	if err := rig.SignCertificate(cert, CompanyCA()); err != nil {
 		t.Fatal(err)
 	}
 	signer, err := ssh.NewCertSigner(cert, key)

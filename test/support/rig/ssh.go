@@ -2,6 +2,7 @@ package rig
 
 import (
 	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"net"
@@ -21,6 +22,16 @@ func PrivateKey(user string) ed25519.PrivateKey {
 func Key(user string) ssh.Signer {
 	key, _ := ssh.NewSignerFromKey(PrivateKey(user)) // cannot fail for an Ed25519 key
 	return key
+}
+
+// SignCertificate signs cert with the key of an authority. Like ssh-keygen, and unlike the SSH library, it also signs a
+// certificate that has no principal or an empty one.
+func SignCertificate(cert *ssh.Certificate, authority ssh.Signer) (err error) {
+	const emptySignature = 4 // the bytes of its length
+	cert.Nonce, cert.SignatureKey, cert.Signature = []byte(rand.Text()), authority.PublicKey(), nil
+	data := cert.Marshal()
+	cert.Signature, err = authority.Sign(rand.Reader, data[:len(data)-emptySignature])
+	return err
 }
 
 // Login holds the parameters of an SSH login.

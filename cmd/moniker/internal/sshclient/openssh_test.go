@@ -176,7 +176,7 @@ func hostKeyCases(t *testing.T) []compatCase {
 func identityCases(t *testing.T) []compatCase {
 	ca := rig.Key("ca")
 	cert := &ssh.Certificate{Key: testPublicKey("b"), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
-	must(t, cert.SignCert(rand.Reader, ca))
+	must(t, rig.SignCertificate(cert, ca))
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 1024)
 	must(t, err)
 	block, err := ssh.MarshalPrivateKey(rsaKey, "")

@@ -2,7 +2,6 @@ package sshclient
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"os"
 	"strings"
@@ -83,7 +82,7 @@ func (u *certificateUser) replaceNode(n fakeNode) {
 func (u *certificateUser) issue(key, authority string, hours time.Duration, principals ...string) *ssh.Certificate {
 	cert := &ssh.Certificate{Key: testPublicKey(key), CertType: ssh.UserCert, KeyId: authority, ValidPrincipals: principals,
 		ValidBefore: uint64(time.Now().Add(hours * time.Hour).Unix())}
-	must(u.T, cert.SignCert(rand.Reader, rig.Key(authority)))
+	must(u.T, rig.SignCertificate(cert, rig.Key(authority)))
 	return cert
 }
 
