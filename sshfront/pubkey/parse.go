@@ -227,21 +227,18 @@ func decodeBase64Key(rows []string) ssh.PublicKey {
 	if err != nil {
 		return nil
 	}
-	pub, err := ssh.ParsePublicKey(data)
-	if err != nil {
-		return nil
-	}
-	return pub
+	return parseWireKey(data)
 }
 
 // parseAuthorizedKey parses a key in .pub or authorized_keys format. It also returns the number of lines consumed.
 func parseAuthorizedKey(lines []string) ([]Key, int, *Error) {
 	used := 1
-	pub, comment, options, _, err := ssh.ParseAuthorizedKey([]byte(lines[0]))
-	if err != nil {
+	pub, comment, options := parseKeyLine(lines[0])
+	if pub == nil {
 		var line string
 		line, used = joinWrappedKey(lines)
-		if pub, comment, options, _, err = ssh.ParseAuthorizedKey([]byte(line)); err != nil {
+		pub, comment, options = parseKeyLine(line)
+		if pub == nil {
 			return nil, 0, explainInvalidKey(lines[0], line != "")
 		}
 	}

@@ -51,9 +51,11 @@ func Of(key ssh.PublicKey) Key {
 	var k Key
 	if cert, is := key.(*ssh.Certificate); is {
 		k.Certificate, key = id.Fingerprint(ssh.FingerprintSHA256(cert)), cert.Key
+	} else if cert, is := key.(opaqueKey); is && cert.inner != nil {
+		k.Certificate, key = id.Fingerprint(ssh.FingerprintSHA256(cert)), cert.inner
 	}
 	k.Print = id.Fingerprint(ssh.FingerprintSHA256(key))
-	if key.Type() == "ssh-dss" {
+	if key.Type() == dsaType {
 		k.weakReason = describeWeakKey("DSA", 0)
 	} else if c, ok := key.(ssh.CryptoPublicKey); ok {
 		if r, ok := c.CryptoPublicKey().(*rsa.PublicKey); ok {
