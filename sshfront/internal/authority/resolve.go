@@ -62,7 +62,7 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 	case innerRefused:
 		return refuse(lang.New("The key in your certificate is locked out. Get a certificate for a new key."))
 	}
-	if cause := checkValidity(cert, now); cause != nil {
+	if cause := checkValidity(cert, pairs[0].Principal, now); cause != nil {
 		return refuse(cause)
 	}
 	if i := slices.IndexFunc(pairs, func(p Pair) bool { return p.Owner == requested }); i >= 0 {
@@ -138,7 +138,7 @@ func IsRevoked(st *fsm.State, key id.Fingerprint) bool {
 	return row.IsRevoked()
 }
 
-// checkForm refuses certificates that name no user. ssh.CertChecker.CheckCert would accept them.
+// checkForm refuses certificates that name no user.
 func checkForm(cert *ssh.Certificate) *lang.Phrase {
 	switch {
 	case cert.CertType != ssh.UserCert:
@@ -152,8 +152,8 @@ func checkForm(cert *ssh.Certificate) *lang.Phrase {
 }
 
 // checkValidity checks the options, dates and signature of a certificate that has passed checkForm. The library checks
-// options and dates too, but its errors cannot be told apart.
-func checkValidity(cert *ssh.Certificate, now time.Time) *lang.Phrase {
+// options and dates too, but its errors cannot be told apart. principal is one of the certificate's, and not empty.
+func checkValidity(cert *ssh.Certificate, principal string, now time.Time) *lang.Phrase {
 	checker := ssh.CertChecker{Clock: func() time.Time { return now }}
 	expired := CheckExpiry(cert, now)
 	switch {
@@ -166,7 +166,7 @@ func checkValidity(cert *ssh.Certificate, now time.Time) *lang.Phrase {
 		return lang.New("Your certificate is not valid before %s.", formatTime(cert.ValidAfter))
 	case expired != nil:
 		return expired
-	case checker.CheckCert(cert.ValidPrincipals[0], cert) != nil:
+	case checker.CheckCert(principal, cert) != nil:
 		return lang.New("The signature of your certificate is not valid.")
 	}
 	return nil

@@ -141,6 +141,7 @@ func TestCertificateChoosesAccount(t *testing.T) {
 		{"a banned inner key", "alice", "stolen", unchanged, "", "You are banned"},
 		{"the second of expiry", "alice", "monday", func(c *ssh.Certificate) { c.ValidBefore = uint64(time.Now().Unix()) }, "", "expired"},
 		{"the first valid second", "alice", "monday", func(c *ssh.Certificate) { c.ValidAfter = uint64(time.Now().Unix()) }, "alice", ""},
+		{"an empty first principal", "alice", "monday", func(c *ssh.Certificate) { c.ValidPrincipals[0] = "" }, "alice", ""},
 		{"too many principals", "alice", "monday", func(c *ssh.Certificate) {
 			c.ValidPrincipals = strings.Fields(strings.Repeat("alice@example.org ", 257))
 		}, "", "more than 256"},
