@@ -29,14 +29,12 @@ type bastion struct {
 func startBastion(t *testing.T) *bastion {
 	t.Helper()
 	rig.RequireTools(t, sshdPath, "pgrep")
-	dir, err := os.MkdirTemp("", "bastion") // the path of t.TempDir can be too long for a socket
-	if err == nil && os.Geteuid() == 0 {
-		err = os.MkdirAll("/run/sshd", 0o755) // An sshd that runs as root needs this directory for privilege separation.
+	if os.Geteuid() == 0 { // An sshd that runs as root needs this directory for privilege separation.
+		if err := os.MkdirAll("/run/sshd", 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := rig.SocketDir(t)
 	b, address := &bastion{dir: dir}, ports.FreeAddr(t)
 	_, b.port, _ = net.SplitHostPort(address)
 	keygen(t, dir+"/host")
@@ -44,7 +42,9 @@ func startBastion(t *testing.T) *bastion {
 	run(t, os.Environ(), "", "ssh-keygen", "-t", "ed25519", "-a", "1", "-N", bastionPassphrase, "-f", dir+"/locked").Want(t, 0)
 	config := b.writeFile(t, "sshd_config", "ListenAddress "+address, "HostKey "+dir+"/host", "PidFile none", "StrictModes no",
 		"AuthorizedKeysFile "+dir+"/plain.pub "+dir+"/locked.pub", "AuthenticationMethods publickey", "MaxSessions 0", "PermitOpen 127.0.0.1:*")
-	if b.Process, err = spawn(sshdPath, os.Environ(), "-D", "-e", "-f", config); err != nil {
+	var err error
+	b.Process, err = spawn(sshdPath, os.Environ(), "-D", "-e", "-f", config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.Kill)

@@ -127,7 +127,7 @@ func TestOpenSSHCertificateHasSameIdentityAsItsKey(t *testing.T) {
 func (d *demoCluster) startAgent(t *testing.T) (env []string) {
 	t.Helper()
 	rig.RequireTools(t, "ssh-agent", "ssh-add")
-	sock := filepath.Join(t.TempDir(), "agent")
+	sock := filepath.Join(rig.SocketDir(t), "agent")
 	agent, err := spawn("ssh-agent", d.env, "-D", "-a", sock)
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func (d *demoCluster) logInWithTmux(t *testing.T, name, node string, width, heig
 func (d *demoCluster) startTmuxPane(t *testing.T, name string, width, height int, sshArgs []string) *tmuxPane {
 	t.Helper()
 	rig.RequireTools(t, "tmux")
-	dir := t.TempDir()
+	dir := rig.SocketDir(t)
 	p := &tmuxPane{
 		t: t, name: name, env: append(d.env, "LANG=C.UTF-8", "NO_COLOR=1"),
 		socket: filepath.Join(dir, "s"), status: filepath.Join(dir, "status"),

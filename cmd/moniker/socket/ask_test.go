@@ -12,6 +12,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
@@ -40,7 +41,7 @@ func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 
 // dialFakeNode starts a fake node and connects to it. The node passes the first frame of each connection to handler.
 func dialFakeNode(t *testing.T, handler func(conn net.Conn, kind byte, payload []byte)) net.Conn {
-	dir := t.TempDir()
+	dir := rig.SocketDir(t)
 	l, err := net.Listen("unix", filepath.Join(dir, folder.SocketName))
 	if err != nil {
 		t.Fatal(err)

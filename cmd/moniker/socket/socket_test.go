@@ -19,6 +19,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
@@ -133,7 +134,7 @@ func (l *emfileListener) Accept() (net.Conn, error) {
 }
 
 func TestServerSurvivesLackOfFileDescriptors(t *testing.T) {
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	l, err := net.Listen("unix", filepath.Join(rig.SocketDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +155,7 @@ func TestServerSurvivesLackOfFileDescriptors(t *testing.T) {
 }
 
 func TestSocketIsPrivate(t *testing.T) {
-	dir := t.TempDir()
+	dir := rig.SocketDir(t)
 	startServer(t, dir, Server{Run: echoHandler})
 	info, err := os.Stat(filepath.Join(dir, folder.SocketName))
 	if err != nil || info.Mode().Perm() != 0o600 {
@@ -415,12 +416,7 @@ func checkNotRunningError(t *testing.T, err error, what string) {
 }
 
 func TestDialOnCopiedDataDirDoesNotReachOriginalNode(t *testing.T) {
-	dir, err := makeShortTempDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
-	f, err := folder.Open(dir, folder.Node)
+	f, err := folder.Open(rig.SocketDir(t), folder.Node)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package fronttest
 import (
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/rig"
 )
 
 const maxFuzzInput = 16 << 10 // max size of a fuzz input in bytes; even at one line per byte, the fake cluster's rate limit passes the input within seconds
@@ -33,12 +33,7 @@ func WithFuzzFixture(t *testing.T, size int, use func(FuzzFixture)) {
 	if size > maxFuzzInput {
 		return
 	}
-	dir, err := os.MkdirTemp("", "fuzz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
-	ln, err := net.Listen("unix", filepath.Join(dir, "s"))
+	ln, err := net.Listen("unix", filepath.Join(rig.SocketDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@
 //	output.go     Output collects what a process or a node prints, and a test can wait for it
 //	poll.go       Eventually and WaitUntil wait for a change that another process makes
 //	ssh.go        Dial connects a user whose key is derived from the nickname
+//	tempdir.go    SocketDir creates a directory for Unix sockets
 //	screen.go     Screen is a terminal emulator
 //	terminal.go   StartInTerminal runs a process on such a screen
 //	skip.go       RequireTools and SkipUnavailable skip a test that this machine cannot run

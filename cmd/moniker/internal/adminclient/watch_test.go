@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
@@ -66,7 +67,7 @@ func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 }
 
 // startDyingNode starts the fake node n1 in dir. It sends the given output in answer to its first call, and then drops
-// the connection, as if it were killed.
+// the connection, as if it were killed. dir must be short enough for a socket.
 func startDyingNode(t *testing.T, dir, output string) {
 	path := filepath.Join(dir, "n1", folder.SocketName)
 	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, "n1", folder.RecordFile), nil, 0o600)); err != nil {
@@ -94,7 +95,7 @@ func startDyingNode(t *testing.T, dir, output string) {
 
 // A killed node drops the connection without a shutdown notice. The watch must still fail over.
 func TestWatchContinuesWhenNodeDies(t *testing.T) {
-	dir := t.TempDir()
+	dir := rig.SocketDir(t)
 	startDyingNode(t, dir, "")
 	ctx, cancel := context.WithCancel(t.Context())
 	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {

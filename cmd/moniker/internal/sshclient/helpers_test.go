@@ -96,10 +96,7 @@ func startAgent(t *testing.T, names ...string) (string, agent.Agent) {
 
 func serveAgent(t *testing.T, keys agent.Agent) (socket string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "agent") // the path of t.TempDir can be too long for a socket
-	must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	ln, err := net.Listen("unix", filepath.Join(dir, "socket"))
+	ln, err := net.Listen("unix", filepath.Join(rig.SocketDir(t), "agent"))
 	must(t, err)
 	serveConns(t, ln, func(nc net.Conn) { _ = agent.ServeAgent(keys, nc) })
 	return ln.Addr().String()
