@@ -289,7 +289,7 @@ func (d *Dialer) Wait() {
 }
 
 // hostKeyAlgorithms returns the host key algorithms that c allows. It omits certificate algorithms, because nodes
-// have no host certificates.
+// have no host certificates. If c allows none, the result is an algorithm that no node offers.
 func hostKeyAlgorithms(c config) []string {
 	var allowed []string
 	for _, name := range []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256} {
@@ -298,7 +298,8 @@ func hostKeyAlgorithms(c config) []string {
 		}
 	}
 	if allowed == nil {
-		return []string{"none"} // an empty list would allow every algorithm
+		// An empty list would allow every algorithm, and the library rejects an unknown name before it negotiates.
+		return []string{ssh.CertAlgoED25519v01}
 	}
 	return allowed
 }

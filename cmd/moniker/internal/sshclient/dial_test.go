@@ -80,6 +80,24 @@ func TestUnsupportedKeyIsSkippedWithWarning(t *testing.T) {
 	}
 }
 
+func TestDSAKeyAfterUsableKeyIsSkippedSilently(t *testing.T) {
+	n, dir, u := fakeNode{key: "host"}.start(t), t.TempDir(), &fakePrompter{}
+	writeFile(t, dir, "dsa.pub", dsaKey)
+	dsa := writeFile(t, dir, "dsa", string(pem.EncodeToMemory(&pem.Block{Type: "DSA PRIVATE KEY"})))
+	d := newTestDialer(t, u, dir, n.address, acceptNew, "IdentityFile "+writeFile(t, dir, "a", privateKeyPEM(t, "a", "")), "IdentityFile "+dsa)
+	if login, err := dialAndClose(t, d, n.address, n); login != "alice with a" || len(u.warnings) > 0 {
+		t.Errorf("%q, %v, with the warnings %q", login, err, u.warnings)
+	}
+}
+
+func TestConfigThatAllowsNoHostKeyAlgorithmIsPermanentError(t *testing.T) {
+	n := fakeNode{key: "host"}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, acceptNew, "HostKeyAlgorithms ssh-rsa")
+	if _, err := d.Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), "HostKeyAlgorithms") {
+		t.Errorf("refused with %#v", err)
+	}
+}
+
 func TestUnsupportedCipherIsNotReportedAsWrongPassphrase(t *testing.T) {
 	rig.RequireTools(t, "ssh-keygen")
 	path, u := t.TempDir()+"/key", &fakePrompter{answers: []string{"", "right"}}

@@ -2,9 +2,11 @@ package sshclient
 
 import (
 	"crypto/rand"
+	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"io"
+	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -35,6 +37,12 @@ func testPublicKey(name string) ssh.PublicKey { return rig.Key(name).PublicKey()
 func formatKey(key ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
+
+// dsaKey is a DSA public key as "TYPE BASE64".
+var dsaKey = "ssh-dss " + base64.StdEncoding.EncodeToString(ssh.Marshal(struct {
+	Type       string
+	P, Q, G, Y *big.Int
+}{"ssh-dss", new(big.Int).Lsh(big.NewInt(1), 1023), new(big.Int).Lsh(big.NewInt(1), 159), big.NewInt(2), big.NewInt(3)}))
 
 // privateKeyPEM returns the named test key in PEM format. The key is encrypted unless passphrase is empty.
 func privateKeyPEM(t *testing.T, name, passphrase string) string {

@@ -52,6 +52,21 @@ func TestConflictingKnownHostsEntryOverridesTrustedClusterKey(t *testing.T) {
 	}
 }
 
+func TestDSAKeyInKnownHostsIsAnotherKey(t *testing.T) {
+	dir, n := t.TempDir(), fakeNode{key: "host"}.start(t)
+	writeFile(t, dir, "known_hosts", formatKnownHostsName("127.0.0.1", n.port)+" "+dsaKey+"\n")
+	if _, err := newTestDialer(t, &fakePrompter{}, dir, n.address, acceptNew).Dial(t.Context(), n.address); !errors.Is(err, errHostKey) {
+		t.Errorf("the host is not refused for its key: %v", err)
+	}
+}
+
+func TestRevokedHostKeysMayListDSAKey(t *testing.T) {
+	dir, n := t.TempDir(), fakeNode{key: "host"}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, dir, n.address, acceptNew, "RevokedHostKeys "+writeFile(t, dir, "revoked", dsaKey))
+	_, err := dialAndClose(t, d, n.address, n)
+	must(t, err)
+}
+
 // The first node is down, so the client reaches chat2. A changed or revoked key for another node on the command line
 // must still be reported.
 func TestHostKeyConflictIsReportedEvenForNodeThatWasNotReached(t *testing.T) {

@@ -57,6 +57,8 @@ func loadKeyFile(path string, user *prompter) *keyFile {
 		f.public = own
 	}
 	switch block, _ := pem.Decode(f.data); {
+	case isDSAKey(f.public):
+		f.unusableErr = lang.New("%s is a DSA key, which cannot log in", path)
 	case block == nil && f.public != nil:
 		f.unusableErr = lang.New("%s can only be used through an SSH agent, and no agent has that key", path)
 	case readErr != nil:

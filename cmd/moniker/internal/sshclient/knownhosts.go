@@ -18,10 +18,11 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-// This file parses known_hosts itself. The parser in package knownhosts fails on lines that ssh skips, mistakes a
+// This file parses known_hosts itself. The parser in package knownhosts fails on files that ssh accepts, mistakes a
 // certificate authority for a host key, and matches names by different rules.
 
 const (
@@ -125,11 +126,22 @@ func parseKeyOfAnySize(words []string) ssh.PublicKey {
 	if err != nil {
 		return nil
 	}
+	if dsa := (&agent.Key{Format: words[0], Blob: data}); isDSAKey(dsa) { // The library cannot parse it.
+		return dsa
+	}
 	key, err := ssh.ParsePublicKey(data)
 	if err != nil || !slices.Contains(signatureAlgorithms(key), words[0]) {
 		return nil
 	}
 	return key
+}
+
+// isDSAKey reports whether key is a DSA key or the certificate of one. A node neither has nor accepts such a key.
+func isDSAKey(key ssh.PublicKey) bool {
+	if key == nil || !slices.Contains([]string{"ssh-dss", "ssh-dss-cert-v01@openssh.com"}, key.Type()) {
+		return false
+	}
+	return bytes.HasPrefix(key.Marshal(), ssh.Marshal(struct{ Type string }{key.Type()}))
 }
 
 // signatureAlgorithms returns the names of the signature algorithms that key supports.
