@@ -10,14 +10,13 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
 )
 
 func TestRefusalsAreLogged(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitConnections, 1)
 	log := &fake.Tape{}
-	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
+	h := startSourceServer(t, w.N1, func(c *sshfront.Config) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Info})
 	})
 	h.LogInToLobby("alice")

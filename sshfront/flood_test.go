@@ -22,17 +22,8 @@ import (
 	"moniker/test/support/long"
 )
 
-// dialFrom connects from the given local IP address. On Linux, any address in 127/8 works.
-func dialFrom(h *fronttest.Server, ip string) (net.Conn, error) {
-	d := net.Dialer{Timeout: fake.Patience}
-	if ip != "127.0.0.1" {
-		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(ip)}
-	}
-	return d.Dial("tcp", h.Addr)
-}
-
 // measureLoginTime logs in from the given IP address and returns how long the login took.
-func measureLoginTime(h *fronttest.Server, ip, name string) (time.Duration, error) {
+func measureLoginTime(h *sourceServer, ip, name string) (time.Duration, error) {
 	began := time.Now()
 	nc, err := dialFrom(h, ip)
 	if err != nil {
@@ -60,7 +51,7 @@ func maxLoginTime() time.Duration {
 
 // startFlood keeps n hostile connections from an address open until the test ends. Each connection sends the given
 // data, waits until the server closes it, and reconnects.
-func startFlood(h *fronttest.Server, n int, ip, sent string) {
+func startFlood(h *sourceServer, n int, ip, sent string) {
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	for range n {
@@ -135,11 +126,11 @@ func TestLoginIsFastDuringConnectionFlood(t *testing.T) {
 		"garbage":      func(*testing.T, *fronttest.Server) string { return strings.Repeat("\xff\x00garbage\n", 100) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+			h := startSourceServer(t, fakecluster.New(t).N1, nil)
 			alice := h.LogInToLobby("alice")
-			startFlood(h, 200, "127.0.0.1", sent(t, h))
+			startFlood(h, 200, "127.0.0.1", sent(t, h.Server))
 			fakecluster.WaitUntil(t, "under way", func() bool { return h.Srv.Counts().Accepted > 200 })
-			for i, ip := range []string{"127.0.0.2", "127.0.0.1", "127.0.0.2", "127.0.0.1"} {
+			for i, ip := range []string{"192.0.2.2", "127.0.0.1", "192.0.2.2", "127.0.0.1"} {
 				took, err := measureLoginTime(h, ip, "bob")
 				t.Logf("a login from %s took %v", ip, took)
 				if err != nil || took > maxLoginTime() {
@@ -155,18 +146,18 @@ func TestLoginIsFastDuringConnectionFlood(t *testing.T) {
 func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitAddress, 1)
-	h := fronttest.StartServer(t, w.N1, nil)
+	h := startSourceServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	const words = "Too many connections from your address (1). End one of them, or try another node."
 	if _, err := measureLoginTime(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	if _, err := measureLoginTime(h, "127.0.0.2", "bob"); err != nil {
+	if _, err := measureLoginTime(h, "192.0.2.2", "bob"); err != nil {
 		t.Error(err)
 	}
 	w.Set(setting.LimitConnections, 1)
 	fakecluster.WaitUntil(t, "refused", func() bool {
-		_, err := measureLoginTime(h, "127.0.0.2", "bob")
+		_, err := measureLoginTime(h, "192.0.2.2", "bob")
 		return err != nil && strings.Contains(err.Error(), "n1 has reached its limit of connections (1). Another node may have room.")
 	})
 	fakecluster.WaitUntil(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
@@ -200,7 +191,7 @@ func TestOpenSSHPrintsRefusalReason(t *testing.T) {
 // clients from getting the reason.
 func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	const files, admitted, lingering = 157, 10, 19
-	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.OpenFiles = files })
+	h := startSourceServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.OpenFiles = files })
 	for i := range admitted {
 		h.LogInToLobby(fmt.Sprint("user", i))
 	}
@@ -225,7 +216,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 func TestEvictedClientGetsReason(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitConnections, 2)
-	h := fronttest.StartServer(t, w.N1, nil)
+	h := startSourceServer(t, w.N1, nil)
 	reasons := make(chan string, 2)
 	for range 2 {
 		nc, err := dialFrom(h, "127.0.0.1")
@@ -238,7 +229,7 @@ func TestEvictedClientGetsReason(t *testing.T) {
 		}()
 	}
 	fakecluster.WaitUntil(t, "full", func() bool { return h.Srv.Counts().Unproven == 2 })
-	if _, err := measureLoginTime(h, "127.0.0.2", "bob"); err != nil {
+	if _, err := measureLoginTime(h, "192.0.2.2", "bob"); err != nil {
 		t.Fatal(err)
 	}
 	if got := <-reasons; strings.Count(got, sshfront.Version) != 1 || !strings.Contains(got, "Try again in a moment") {

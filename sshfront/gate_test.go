@@ -12,7 +12,6 @@ import (
 	"moniker/sshfront/fake"
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/test/support/long"
 )
@@ -34,7 +33,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 	long.Only(t, "its flood lasts for seconds of real time")
 	w := fakecluster.New(t)
 	w.Set(setting.LimitHandshakes, 8)
-	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Handshake = 2 * fake.Patience })
+	h := startSourceServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Handshake = 2 * fake.Patience })
 	s := blockingSigner{testkey.Signer("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)
 	go func() {
@@ -45,7 +44,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 		result <- err
 	}()
 	<-s.asked
-	for _, ip := range []string{"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5", "127.0.0.6"} {
+	for _, ip := range []string{"192.0.2.2", "192.0.2.3", "192.0.2.4", "192.0.2.5", "192.0.2.6"} {
 		startFlood(h, 240, ip, "SSH-2.0-hostile\r\n")
 	}
 	began := time.Now()
@@ -55,7 +54,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 	if n := h.Srv.Counts(); n.Unproven > maxUnauthenticated {
 		t.Errorf("%+v", n)
 	}
-	if took, err := measureLoginTime(h, "127.0.0.7", "bob"); err != nil || took > maxLoginTime() {
+	if took, err := measureLoginTime(h, "192.0.2.7", "bob"); err != nil || took > maxLoginTime() {
 		t.Errorf("a login took %v: %v", took, err)
 	}
 	close(s.unblock)
