@@ -77,6 +77,7 @@ func TestEnterSendsTheLineThatWasJustTyped(t *testing.T) {
 		{"Ctrl-C below the held line", []string{failedSwitch, "one\r", "tw", ctrlC, "\r"}, "", "alice>"},
 		{"erased line", []string{failedSwitch, "one\r", "x\x7f", "\r", "\r"}, "", "alice>"},
 		{"Up after the right switch", []string{failedSwitch, "one\r", "/query bob\r", up, "\r"}, "@bob:  > one", "alice>"},
+		{"away by a key, and back", []string{failedSwitch, "one\r", altOne, "/join #ops\r", "\r"}, "", "#ops alice>"},
 		{"Up keeps the order", []string{failedSwitch + "1\r2\r3\r", "/query bob\r", up + up + up + up}, "", "alice> 1"},
 		{"the held line does not come next", []string{failedSwitch, "one\r", "tw"}, "", "one 1 unsent #ops alice> tw"},
 		{"a refused line waits", []string{"bob:/mute alice 1h\r", "one\r", "/rooms\r"}, "", "alice> one"},
@@ -169,6 +170,9 @@ func TestEscUndoesTheMoveOfAltUp(t *testing.T) {
 		{"not after typing", []string{bobAsks, replyKey, "n", "\x7f", esc, "x\r"}, "@bob:  > x", "@bob alice>"},
 		{"not after a reply", []string{bobAsks, replyKey, "x\r", esc}, "@bob: secret? > x", "@bob alice>"},
 		{"not after Alt-Down", []string{bobAsks, replyKey, fronttest.AltDown, esc}, "", "@bob alice>"},
+		{"not after Ctrl-C", []string{bobAsks, replyKey, ctrlC, esc}, "", "@bob alice>"},
+		{"not after the key of this room", []string{dm, mention, replyKey, "\x1b3", esc}, "", "#ops alice>"},
+		{"not after a kick", []string{dm, mention, replyKey, "bob:/kick alice\r", esc}, "", "#lobby alice>"},
 		{"not to a lost room", []string{bobAsks, replyKey, "bob:/kick alice\r", esc, "x\r"}, "", "@bob alice> x"},
 	})
 }
