@@ -127,7 +127,7 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	_, stopThird := startNode(t, n3)
 	awaitStandbyReason(t, n3, "the old data directory of n3 may have the rest")
 	must(t, stopThird())
-	if exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" ||
+	if exit, out, errs := runWithLeader(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" ||
 		!strings.Contains(errs, "n3 may have messages that no other running node has") {
 		t.Errorf("node remove: exit status %d, %q, %s", exit, out, errs)
 	}

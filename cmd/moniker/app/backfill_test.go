@@ -70,7 +70,7 @@ func TestRestoredClusterBackfillsNewNodeFromOriginalBackup(t *testing.T) {
 
 	n2 := newJoinConfig(t, c, "n2")
 	startAndWait(t, n2)
-	exit, _, errs := runMoniker(t, "admin", "--dir", n2.Dir, "archive", "fill", "--from", writeTempFile(t, mustRunAdmin(t, first, "backup")))
+	exit, _, errs := runWithLeader(t, "admin", "--dir", n2.Dir, "archive", "fill", "--from", writeTempFile(t, mustRunAdmin(t, first, "backup")))
 	if exit != cli.Failed || !strings.Contains(errs, "from after the point") {
 		t.Errorf("a later backup: exit status %d: %s", exit, errs)
 	}

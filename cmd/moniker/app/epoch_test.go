@@ -57,16 +57,22 @@ func newJoinConfig(t *testing.T, member Config, name string, options ...string) 
 	}
 }
 
+// runWithLeader runs a command line, and repeats it while no leader answers and nothing was changed. A busy machine can
+// stall for longer than a command waits for a leader.
+func runWithLeader(t *testing.T, args ...string) (exit int, out, errs string) {
+	t.Helper()
+	rig.WaitUntil(time.Minute, func() bool {
+		exit, out, errs = runMoniker(t, args...)
+		return exit != cli.NoLeader || !strings.Contains(errs, "Nothing was changed")
+	})
+	return exit, out, errs
+}
+
 // mustRunAdmin runs an admin command on a node and returns its standard output. It retries while there is no leader,
 // and fails the test on any other error.
 func mustRunAdmin(t *testing.T, c Config, args ...string) string {
 	t.Helper()
-	var exit int
-	var out, errs string
-	rig.WaitUntil(time.Minute, func() bool { // a busy machine can stall for longer than the command waits for a leader
-		exit, out, errs = runMoniker(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
-		return exit != cli.NoLeader || !strings.Contains(errs, "Nothing was changed")
-	})
+	exit, out, errs := runWithLeader(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
 	if exit != 0 {
 		t.Fatalf("admin %v: exit status %d: %s", args, exit, errs)
 	}

@@ -28,7 +28,7 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	first, stopFirst := startNode(t, n1)
 	first.Await(t, "n1 is ready: ssh -p ")
 
-	exit, token, errs := runMoniker(t, "admin", "--dir", n1.Dir, "token", "create")
+	exit, token, errs := runWithLeader(t, "admin", "--dir", n1.Dir, "token", "create")
 	if exit != 0 || !strings.Contains(errs, "One node can join with this token within 1 h") {
 		t.Fatalf("exit %d, %s", exit, errs)
 	}
@@ -42,7 +42,7 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	n2 := Config{Dir: filepath.Join(dir, "n2"), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: n1.Peer, Token: named}
 	second, stopSecond := startNode(t, n2)
 	second.Await(t, "n2 is ready: ssh -p ")
-	if exit, out, errs := runMoniker(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
+	if exit, out, errs := runWithLeader(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}
 	wantSameHostKey(t, n1.Dir, n2.Dir)
@@ -54,11 +54,11 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	again, stopAgain := startNode(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
 	again.Await(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", cli.QuoteArg(n2.Dir), n2.SSH, n2.Peer, scrape))
 	again.Await(t, "n2 is ready: ssh -p 2222 chat.example\n")
-	runMoniker(t, "admin", "--dir="+n1.Dir, "nick", "list") // Unlike status, this waits until n1 has the newest entries.
+	runWithLeader(t, "admin", "--dir="+n1.Dir, "nick", "list") // Unlike status, this waits until n1 has the newest entries.
 	if exit, out, errs := runMoniker(t, "admin", "--dir="+n1.Dir, "status", "--json"); exit != 0 || !strings.Contains(out, `"chat.example:2222"`) {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}
-	if exit, _, errs := runMoniker(t, "admin", "--dir", n2.Dir, "motd", "set", "hello"); exit != 0 {
+	if exit, _, errs := runWithLeader(t, "admin", "--dir", n2.Dir, "motd", "set", "hello"); exit != 0 {
 		t.Errorf("exit %d, %s", exit, errs)
 	}
 	checkStartupMetrics(t, "http://"+scrape+"/metrics")
