@@ -140,7 +140,7 @@ func TestBackfillNeedsConfirmationIfBackupPredatesDataLoss(t *testing.T) {
 	valid := makeBackup(t, r.State)
 	r.runAndExpect("archive fill", valid, cli.Done, "nothing to fill")
 	r.report.Lost = archival.Ranges{{Through: 9}}
-	r.runAndExpect("archive fill", valid, cli.Failed, "erased text may return", "--yes")
+	r.runAndExpect("archive fill", valid, cli.Failed, "edited or erased text may return", "--yes")
 	r.wantUnchanged()
 	r.runAndExpect("archive fill --yes", valid, cli.Done, "Filled", "may be missing")
 	r.report.Lost = archival.Ranges{{Through: 5}}

@@ -76,7 +76,7 @@ func (c *call) runArchiveFill(ctx context.Context) error {
 		return c.showRepairResult(ctx, repairResult{summary: "There is nothing to fill.\n"}, before)
 	}
 	if unknown := before.Lost.Without(coverage.Has()...); len(unknown) > 0 {
-		warning := "neither the cluster nor this backup knows the deletions " + c.describeTimeRanges(ctx, unknown) + ", so erased text may return."
+		warning := "neither the cluster nor this backup knows the deletions " + c.describeTimeRanges(ctx, unknown) + ", so edited or erased text may return."
 		if err := c.confirmIrreversible(ctx, warning, "fill"); err != nil {
 			return err
 		}

@@ -183,7 +183,7 @@ func nodeRemovalWarning(s cluster.Status, node id.Node, name string) *cli.Error 
 		}
 	}
 	if len(s.OnlyOn(node)) > 0 {
-		state += " Messages that only it has are lost, and erased text may return. " + damagedFilesWarning
+		state += " Messages that only it has are lost, and edited or erased text may return. " + damagedFilesWarning
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
