@@ -27,12 +27,14 @@ func checkRun(run *record.Run, artifacts string) (findings []report.Finding, inc
 }
 
 // exitStatus returns the exit status for the results of checkRun. Chance can make a run inconclusive, so that fails
-// only a strict run. It cannot explain a missing required fault, because the injector repeats these.
+// only a strict run. It explains neither missing data nor a missing required fault, which the injector repeats.
 func exitStatus(run *record.Run, findings []report.Finding, inconclusive error) int {
 	switch {
 	case slices.ContainsFunc(findings, report.Finding.Broken):
 		return exitViolated
-	case run.Strict && inconclusive != nil, verdict.CheckRequiredFaults(run) != nil:
+	case slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Unchecked }), verdict.CheckRequiredFaults(run) != nil:
+		return exitInvalid
+	case run.Strict && inconclusive != nil:
 		return exitInvalid
 	}
 	return exitOK

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
+	"moniker/test/chaos/report"
 )
 
 // TestUnrecoveredRunViolatesOnlyRecoveryInvariant checks the record of a run in which one node did not recover. The
@@ -36,7 +37,7 @@ func TestUnrecoveredRunViolatesOnlyRecoveryInvariant(t *testing.T) {
 }
 
 func TestUncheckedInvariantMakesRunInconclusive(t *testing.T) {
-	run := &record.Run{Strict: true}
+	run := &record.Run{}
 	findings, inconclusive := checkRun(run, "")
 	if exit := exitStatus(run, findings, inconclusive); exit != exitInvalid || !strings.Contains(inconclusive.Error(), "One log, one state") {
 		t.Errorf("exit status %d: %v", exit, inconclusive)
@@ -57,8 +58,8 @@ func TestInconclusiveRunFailsOnlyIfStrictOrWithoutRequiredFault(t *testing.T) {
 		"required and failed":    {record.Run{Faults: []record.Fault{failed, failed}, Required: []string{"join"}}, exitInvalid},
 		"required and missing":   {record.Run{Required: []string{"join"}}, exitInvalid},
 	} {
-		findings, inconclusive := checkRun(&c.run, "")
-		if exit := exitStatus(&c.run, findings, inconclusive); exit != c.want || inconclusive == nil {
+		_, inconclusive := checkRun(&c.run, "")
+		if exit := exitStatus(&c.run, []report.Finding{{Undecided: true}}, inconclusive); exit != c.want || inconclusive == nil {
 			t.Errorf("%s: exit status %d, want %d; inconclusive: %v", name, exit, c.want, inconclusive)
 		}
 	}

@@ -19,7 +19,7 @@
 // Most faults overlap and are repaired after a few seconds. The families "lasting" and "crowd" and the fault
 // late-snapshot are multi-step scenarios, which run with no other fault active. A lasting fault leaves a connected
 // majority, and is not repaired until each node of that majority has accepted a command or 30 s have passed. No
-// fault starts after -for, and a fault that has started lasts its full time.
+// new fault is chosen after -for, and a fault that has started lasts its full time.
 //
 // Some checks need faults of their own:
 //
@@ -60,13 +60,14 @@
 //	verdict   decides from the record alone whether the invariants held
 //	report    the HTML page with the plots
 //
-// The exit status is 1 if an invariant was violated, 2 if the run failed, and 0 otherwise. Two results can occur by
-// chance, so they fail only a run with -strict, which is for seeds that are known to pass:
+// The exit status is 1 if an invariant was violated, 2 if the run failed or an invariant's data is missing, and 0
+// otherwise. Two results can occur by chance:
 //
-//   - The run is inconclusive (exit status 2). It had too little traffic, a fault had no visible effect, or an
-//     invariant could not be checked because time ran out or its data is missing. Every run reports this.
-//   - The term rose too much during one lasting fault or crowd. The fault is then repeated at once. Without -strict,
-//     the invariant is violated if this happens twice, and in at least half of the faults of that kind.
+//   - The run is inconclusive, because it had too little traffic, a fault had no visible effect, or a search ran out of
+//     time. Every run reports this, but only a run with -strict exits with 2. That flag is for seeds that are known to
+//     pass.
+//   - The term rose too much during one lasting fault or crowd. The fault is then repeated at once. The invariant is
+//     violated if this happens twice, and in at least half of the faults of that kind.
 //
 // The limits on time apply to every run, so a run needs a machine that is not busy with other work.
 //

@@ -16,7 +16,7 @@ import (
 const (
 	exitOK       = 0 // no invariant was violated
 	exitViolated = 1 // an invariant was violated
-	exitInvalid  = 2 // the run failed, lacks a fault of -each, or is inconclusive with -strict
+	exitInvalid  = 2 // the run failed, lacks data or a fault of -each, or is inconclusive with -strict
 )
 
 func main() {
@@ -104,7 +104,7 @@ func parseOptions(args []string) (options, error) {
 	f.IntVar(&o.clients, "clients", 24, "number of SSH clients")
 	f.StringVar(&o.out, "out", "", "folder for the report (default: a new temporary folder)")
 	f.BoolVar(&o.each, "each", false, "end when each fault has been injected, and fail if -for is too short for that")
-	f.BoolVar(&o.strict, "strict", false, "for a seed that is known to pass: also fail for an inconclusive run, or for too many elections in one fault")
+	f.BoolVar(&o.strict, "strict", false, "for a seed that is known to pass: also fail if the run is inconclusive")
 	f.BoolVar(&o.quick, "quick", false, "a short run: 30s, fewer clients, short faults")
 	f.BoolVar(&o.race, "race", false, "build the nodes with the race detector")
 	f.BoolVar(&o.loopback, "loopback", false, "connect the nodes over loopback with proxies, even if network namespaces are available")

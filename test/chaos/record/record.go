@@ -256,7 +256,7 @@ type Run struct {
 	Environment      string            `json:"where"` // how the nodes were connected
 	TTL              time.Duration     `json:"ttl"`
 	Grace            time.Duration     `json:"grace"`
-	Strict           bool              `json:"strict,omitempty"`   // the run also fails for what chance can cause; see package chaos
+	Strict           bool              `json:"strict,omitempty"`   // the run also fails if it is inconclusive
 	Required         []string          `json:"required,omitempty"` // faults without which the run fails
 	Unavailable      []string          `json:"cannot,omitempty"`   // faults that this machine cannot inject, and why
 	KeepaliveTimeout time.Duration     `json:"silence"`            // a client that sends nothing for this long is disconnected

@@ -27,15 +27,16 @@ func checkArchives(run *record.Run) (kept, erased Finding) {
 	kept = withViolations(kept, slices.Concat(v.Violations[ledger.Kept], run.Archives.Incomplete))
 	erased = withViolations(erased, slices.Concat(v.Violations[ledger.Erased], run.Archives.Traces))
 
-	reason := ""
-	if !run.Archives.ReadAtEnd {
-		reason = "the archives were not read at the end"
-	} else if err := v.RequireCoverage(minRetainedMessages, ledger.Kinds()...); err != nil {
-		reason = strings.ReplaceAll(err.Error(), "\n", "; ")
-	}
+	tooLittle := v.RequireCoverage(minRetainedMessages, ledger.Kinds()...)
 	for _, f := range []*Finding{&kept, &erased} {
-		if f.Held && reason != "" {
-			*f = markUnchecked(*f, reason)
+		switch {
+		case !f.Held:
+		case !run.Archives.ReadAtEnd:
+			*f = markUnchecked(*f, "the archives were not read at the end")
+		case tooLittle != nil:
+			f.Held = false
+			f.Undecided = true
+			f.What = strings.ReplaceAll(tooLittle.Error(), "\n", "; ")
 		}
 	}
 	return kept, erased

@@ -15,7 +15,7 @@ func checkCrowdImpact(run *record.Run) Finding {
 		if !strings.HasPrefix(c.Kind, "crowd-") {
 			continue
 		}
-		f.What = "no crowd made a node read-only, and none caused an election" + exceptByChance(run)
+		f.What = "no crowd made a node read-only, and none caused an election, except by chance"
 		if c.Impact.Elections > 0 && blamesElections(run, c.Kind) {
 			all = append(all, fmt.Sprintf("the term rose by %d beside a crowd, from %s on (%s)", c.Impact.Elections, formatDuration(c.From), c.What))
 		}

@@ -23,14 +23,14 @@ func checkElectionCount(run *record.Run) Finding {
 		}
 	}
 	if watched > 0 {
-		f.What = fmt.Sprintf("no fault that left a healthy majority raised the term by more than %d%s", record.ElectionsMax, exceptByChance(run))
+		f.What = fmt.Sprintf("no fault that left a healthy majority raised the term by more than %d, except by chance", record.ElectionsMax)
 		f.Numbers = fmt.Sprintf("%d new terms in %s", elections, formatDuration(watched))
 	}
 	return withViolations(f, all)
 }
 
-// blamesElections reports whether the extra elections during faults of this kind violate an invariant. In a strict run
-// they always do. In other runs they must occur twice, and in at least half of these faults.
+// blamesElections reports whether the extra elections during faults of this kind violate an invariant. They must
+// occur twice, and in at least half of these faults.
 func blamesElections(run *record.Run, kind string) bool {
 	var all, extra int
 	for _, f := range run.Faults {
@@ -42,13 +42,5 @@ func blamesElections(run *record.Run, kind string) bool {
 			extra++
 		}
 	}
-	return run.Strict || (extra >= 2 && 2*extra >= all)
-}
-
-// exceptByChance returns the reservation that blamesElections adds to the text of an invariant that held.
-func exceptByChance(run *record.Run) string {
-	if run.Strict {
-		return ""
-	}
-	return ", except by chance"
+	return extra >= 2 && 2*extra >= all
 }

@@ -21,7 +21,6 @@ func TestExtraElectionsAreJudgedByTheirShare(t *testing.T) {
 			broken bool
 		}{
 			"once":                      {record.Run{Faults: []record.Fault{extra, calm}}, false},
-			"once in a strict run":      {record.Run{Faults: []record.Fault{extra, calm}, Strict: true}, true},
 			"twice":                     {record.Run{Faults: []record.Fault{extra, extra}}, true},
 			"twice in four":             {record.Run{Faults: []record.Fault{calm, calm, extra, extra}}, true},
 			"twice in five":             {record.Run{Faults: []record.Fault{extra, calm, calm, extra, calm}}, false},

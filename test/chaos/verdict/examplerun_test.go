@@ -30,7 +30,7 @@ func secs(seconds float64) time.Duration { return time.Duration(seconds * float6
 //	45 s  the clients leave
 func exampleRun() *record.Run {
 	r := &record.Run{
-		Seed: 1, TTL: secs(10), Grace: secs(5), KeepaliveTimeout: secs(9), Took: secs(70), Strict: true,
+		Seed: 1, TTL: secs(10), Grace: secs(5), KeepaliveTimeout: secs(9), Took: secs(70),
 		End: record.FinalState{
 			Applied: map[string]uint64{"n1": 900, "n2": 900, "n3": 900}, Digest: map[string]string{"n1": "d", "n2": "d", "n3": "d"},
 			Sessions: map[string]int{"n1": 0, "n2": 0, "n3": 0},

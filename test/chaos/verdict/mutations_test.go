@@ -21,6 +21,7 @@ func violatingMutations() []runMutation {
 		{"The log covers what is applied", "a log stays short", func(r *record.Run) { shortenLog(r, 10, 11, 12) }},
 		{"Elections are bounded", "three elections in a healthy majority", func(r *record.Run) {
 			r.Faults[0].Steady = record.SteadyPeriod{From: secs(31), To: secs(35), Elections: 3}
+			r.Faults = append(r.Faults, r.Faults[0]) // the repetition
 		}},
 		{"Status is true", "the status passes twice while a voter accepts no line", func(r *record.Run) {
 			r.Probes[0] = record.StatusProbe{First: probeRoundWithWrongStatus(), Second: probeRoundWithWrongStatus()}
@@ -238,7 +239,8 @@ func violatingMutations() []runMutation {
 		}},
 		{"Nobody waits for anybody", "a post that waits", func(r *record.Run) { setOpTimes(findPost(r, "b3"), 16, 19.5) }},
 		{"No crowd hurts the cluster", "an election", func(r *record.Run) {
-			r.Faults = append(r.Faults, record.Fault{Kind: "crowd-rush", From: secs(10), To: secs(12), Impact: record.CrowdImpact{Elections: 1}})
+			crowd := record.Fault{Kind: "crowd-rush", From: secs(10), To: secs(12), Impact: record.CrowdImpact{Elections: 1}}
+			r.Faults = append(r.Faults, crowd, crowd) // and its repetition
 		}},
 		{"No crowd hurts the cluster", "a node that becomes read-only", func(r *record.Run) {
 			r.Faults = append(r.Faults, record.Fault{Kind: "crowd-graces", From: secs(10), To: secs(12), Impact: record.CrowdImpact{ReadOnly: []string{"n1"}}})
@@ -285,6 +287,7 @@ func legalMutations() []runMutation {
 		{"indexes", "samples meet the installation of snapshots", func(r *record.Run) { shortenLog(r, 10, 11, 13) }},
 		{"elections", "one election with a split vote", func(r *record.Run) {
 			r.Faults[0].Steady = record.SteadyPeriod{From: secs(31), To: secs(35), Elections: 2}
+			r.Faults = append(r.Faults, r.Faults[0])
 		}},
 		{"status", "the status notices the fault in the second round", func(r *record.Run) { r.Probes[0].First = probeRoundWithWrongStatus() }},
 		{"status", "the voter serves in the second round", func(r *record.Run) {

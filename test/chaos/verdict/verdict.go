@@ -33,7 +33,7 @@ type Finding struct {
 	Picture string // name of a visualization file in the artifact directory; empty if there is none
 	Numbers string // measurements; may be empty
 
-	Undecided bool // there is no result, because the time limit was reached
+	Undecided bool // there is no result, because time ran out or the run had too little traffic
 	Unchecked bool // there is no result, because data is missing
 }
 
