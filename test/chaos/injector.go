@@ -92,7 +92,7 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 		err := s.injectNodeFault(ctx, f, seed, duration, running)
 		if err == nil && f.kind.Exclusive && s.finished[len(s.finished)-1].HasExtraElections() {
 			s.logf("%s is repeated, to see whether its elections were chance", f.name)
-			err = s.injectNodeFault(ctx, f, seed, duration, running)
+			err = s.injectNodeFault(ctx, f, seed+1, duration, running) // another seed, so that a crowd has new users
 		}
 		if err == nil {
 			return

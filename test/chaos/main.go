@@ -86,7 +86,7 @@ const usage = `Starts a cluster of real nodes, injects faults, repairs them, and
   go run ./test/chaos -prove                         run the builds with a planted bug; each must be detected
   go run ./test/chaos -list                          list all faults and all builds with a planted bug
 
-Exit status: 0 if no invariant was broken, 1 if one was, 2 if the run failed or, with -strict, is inconclusive.
+Exit status: 0 if no invariant was broken, 1 if one was, 2 if the run failed, lacks data or, with -strict, is inconclusive.
 
 `
 
