@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,13 +16,14 @@ import (
 )
 
 const (
-	snapshotsDir     = "snapshots" // raft dictates this name and the suffix below
+	snapshotsDir     = "snapshots" // raft dictates these two names and the suffix
+	stateFile        = "state.bin"
 	unfinishedSuffix = ".tmp"
 	snapshotsKept    = 2
 )
 
-// snapshotDir stores snapshots in files that only their owner can read, and deletes unfinished snapshots. Raft's own
-// store does neither.
+// snapshotDir stores snapshots in files that only their owner can read, deletes unfinished snapshots, and detects
+// damaged metadata. Raft's own store does none of this.
 type snapshotDir struct {
 	*raft.FileSnapshotStore
 	path string
@@ -135,11 +137,27 @@ func (s *snapshotDir) Create(v raft.SnapshotVersion, index, term uint64, c raft.
 	if err := makeTreePrivate(f.path); err != nil {
 		return nil, errors.Join(err, f.Cancel())
 	}
-	// Raft has created both files of the snapshot by now. It syncs their content, but not the directory with their names.
+	meta := &raft.SnapshotMeta{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci}
+	if err := writeMetaSum(f.path, meta); err != nil {
+		return nil, errors.Join(err, f.Cancel())
+	}
+	// Raft has created its two files by now. It syncs their content, but not the directory with their names.
 	if err := syncParentDir(f.statePath()); err != nil {
 		return nil, errors.Join(err, f.Cancel())
 	}
 	return f, nil
+}
+
+// Open implements raft.SnapshotStore. It verifies the checksums of the state and of the metadata.
+func (s *snapshotDir) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, source, err := s.FileSnapshotStore.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkMeta(filepath.Join(s.path, id), meta); err != nil {
+		return nil, nil, errors.Join(err, source.Close())
+	}
+	return meta, source, nil
 }
 
 // fileSink is a snapshot that is being written.
@@ -148,7 +166,7 @@ type fileSink struct {
 	path string // the snapshot's temporary directory
 }
 
-func (s *fileSink) statePath() string { return filepath.Join(s.path, "state.bin") }
+func (s *fileSink) statePath() string { return filepath.Join(s.path, stateFile) }
 
 // Close implements io.Closer and finishes the snapshot.
 func (s *fileSink) Close() error { return s.removeOnError(s.SnapshotSink.Close()) }

@@ -51,7 +51,7 @@ func Copies(dir string) int64 {
 	var largest int64
 	snapshots, _ := os.ReadDir(filepath.Join(dir, snapshotsDir))
 	for _, s := range snapshots {
-		largest = max(largest, sizeOrZero(filepath.Join(dir, snapshotsDir, s.Name(), "state.bin")))
+		largest = max(largest, sizeOrZero(filepath.Join(dir, snapshotsDir, s.Name(), stateFile)))
 	}
 	return sizeOrZero(filepath.Join(dir, "raft.db")) + 2*largest
 }
