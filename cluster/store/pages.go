@@ -109,7 +109,7 @@ type pageTree struct {
 	seen     map[uint64]bool // pages that were already visited
 }
 
-// checkSubtree checks a page and all its descendants. The page's keys must be in [low, high).
+// checkSubtree checks a page and all its descendants. The page's keys must begin with low and stay below high.
 func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 	p, err := t.readPage(id)
 	if err != nil {
@@ -140,12 +140,14 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 	return nil
 }
 
-// checkOrder checks that the keys of a page ascend within [low, high). A nil bound is open.
+// checkOrder checks that the keys of a page begin with low, ascend, and stay below high. A nil bound is open. bbolt
+// finds a page in its parent by the page's first key, so a write to a page with another first key damages the tree.
 func checkOrder(keys [][]byte, low, high []byte) error {
 	for i, k := range keys {
 		switch {
-		case i > 0 && bytes.Compare(keys[i-1], k) >= 0,
-			low != nil && bytes.Compare(k, low) < 0, high != nil && bytes.Compare(k, high) >= 0:
+		case i == 0 && low != nil && !bytes.Equal(k, low),
+			i > 0 && bytes.Compare(keys[i-1], k) >= 0,
+			high != nil && bytes.Compare(k, high) >= 0:
 			return errors.New("its keys are not in order")
 		}
 	}

@@ -152,3 +152,28 @@ func FuzzFlippedPages(f *testing.F) {
 		_ = checkPagesWithAllocLimit(t, b)
 	})
 }
+
+// bbolt finds a page in its parent by the page's first key. If the two keys differ, a later write panics.
+func TestLeafWhoseFirstKeyIsNotInItsBranchIsRefused(t *testing.T) {
+	intact := smallStore(t)
+	tree := readTrees(bytes.NewReader(intact), smallPage)[0]
+	if err := tree.checkSubtree(tree.root, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	leaves := 0
+	for id := range tree.seen {
+		damaged := bytes.Clone(intact)
+		page := damaged[id*smallPage:]
+		if id == tree.root || binary.NativeEndian.Uint16(page[8:]) != leafPageFlag {
+			continue
+		}
+		leaves++
+		binary.NativeEndian.PutUint32(page[pageHeaderSize+8:], 9) // the key grows by a byte, and stays in order
+		if checkPagesWithAllocLimit(t, damaged) == nil {
+			t.Errorf("the damage in page %d is not found", id)
+		}
+	}
+	if leaves == 0 {
+		t.Error("the store has no leaf below a branch")
+	}
+}
