@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,16 +165,25 @@ func (s *Stage) scanLogs() []string {
 			if err != nil {
 				continue
 			}
-			for _, bad := range []string{"panic", "DATA RACE", "fatal error", "has diverged"} {
-				const before, after = 200, 3000
-				if i := strings.Index(string(data), bad); i >= 0 {
-					found = append(found, fmt.Sprintf("%s of %s contains %q: %s", filepath.Base(path), n.name, bad, data[max(0, i-before):min(len(data), i+after)]))
-					break
-				}
+			if excerpt := findCrash(string(data)); excerpt != "" {
+				found = append(found, fmt.Sprintf("%s of %s says: %s", filepath.Base(path), n.name, excerpt))
 			}
 		}
 	}
 	return found
+}
+
+var crashPattern = regexp.MustCompile(`.*(panic|DATA RACE|fatal error|has diverged)`)
+
+// findCrash returns the first report of a panic, a data race or a diverged replica in a log, or "". The excerpt begins
+// with the line that names the cause, because a summary may show only one line.
+func findCrash(log string) string {
+	const maxBytes = 3000
+	at := crashPattern.FindStringIndex(log)
+	if at == nil {
+		return ""
+	}
+	return log[at[0]:min(len(log), at[1]+maxBytes)]
 }
 
 // SaveLogs copies the nodes' logs to the report directory. If includeData is set, it also copies their data

@@ -140,3 +140,13 @@ func TestFlipByteChangesAByte(t *testing.T) {
 		}
 	}
 }
+
+func TestExcerptOfCrashBeginsWithItsCause(t *testing.T) {
+	const before, crash = "n1 is ready\n", "fatal error: fault\n\nruntime/panic.go:1094\n"
+	if got := findCrash(before + crash); got != crash {
+		t.Errorf("got %q, want %q", got, crash)
+	}
+	if got := findCrash(before); got != "" {
+		t.Errorf("got %q from a log without a crash", got)
+	}
+}
