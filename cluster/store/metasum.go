@@ -21,7 +21,8 @@ func metaSum(m *raft.SnapshotMeta) string {
 	sum := crc32.NewIEEE()
 	fmt.Fprintf(sum, "%d %d %d %d\n", m.Version, m.Index, m.Term, m.ConfigurationIndex)
 	for _, s := range m.Configuration.Servers {
-		fmt.Fprintf(sum, "%d %s %s\n", s.Suffrage, s.ID, s.Address)
+		address := string([]rune(s.Address)) // replaces invalid UTF-8, as meta.json does
+		fmt.Fprintf(sum, "%d %s %s\n", s.Suffrage, s.ID, address)
 	}
 	return fmt.Sprintf("%08x\n", sum.Sum32())
 }
@@ -49,7 +50,7 @@ func checkMeta(dir string, m *raft.SnapshotMeta) error {
 	case err != nil:
 		return err
 	case string(stored) != metaSum(m):
-		return fmt.Errorf("the meta.json of snapshot %s does not match its checksum", m.ID)
+		return fmt.Errorf("in snapshot %s, meta.json and meta.sum do not match", m.ID)
 	}
 	return nil
 }

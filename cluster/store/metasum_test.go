@@ -66,6 +66,14 @@ func TestSnapshotOfReleaseWithoutMetaSumIsUsed(t *testing.T) {
 	}
 }
 
+func TestSnapshotWithAddressThatIsNotUTF8IsUsed(t *testing.T) {
+	s := newTestStore(t)
+	_, trans := raft.NewInmemTransport("me")
+	sink, err := s.Snapshots.Create(1, 100, 1, raft.Configuration{Servers: []raft.Server{{ID: "me", Address: "h\xe9:7201"}}}, 1, trans)
+	s.must(err)
+	s.must(sink.Close()) // reads the snapshot back
+}
+
 // A release with another checksum would take all stored snapshots for damaged.
 func TestMetaSumIsStable(t *testing.T) {
 	s, newest := newClosedStoreWithServers(t)

@@ -61,7 +61,10 @@ func validateBoltFile(path string, keys map[string]bool) (err error) {
 		if stable == nil {
 			return nil
 		}
-		return stable.ForEach(func(key, _ []byte) error {
+		return stable.ForEach(func(key, value []byte) error {
+			if name := string(key); (name == termKey || name == voteTermKey) && len(value) != 8 {
+				return newDamagedError(path, name+" is not a number")
+			}
 			keys[string(key)] = true
 			return nil
 		})
@@ -143,13 +146,15 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 // checkOrder checks that the keys of a page begin with low, ascend, and stay below high. A nil bound is open. bbolt
 // finds a page in its parent by the page's first key, so a write to a page with another first key damages the tree.
 func checkOrder(keys [][]byte, low, high []byte) error {
-	for i, k := range keys {
-		switch {
-		case i == 0 && low != nil && !bytes.Equal(k, low),
-			i > 0 && bytes.Compare(keys[i-1], k) >= 0,
-			high != nil && bytes.Compare(k, high) >= 0:
+	if low != nil && (len(keys) == 0 || !bytes.Equal(keys[0], low)) {
+		return errors.New("it does not begin with the key that its parent lists")
+	}
+	var previous []byte // an empty key is invalid too
+	for _, k := range keys {
+		if bytes.Compare(previous, k) >= 0 || (high != nil && bytes.Compare(k, high) >= 0) {
 			return errors.New("its keys are not in order")
 		}
+		previous = k
 	}
 	return nil
 }
@@ -223,8 +228,11 @@ func (t *pageTree) checkBucket(e []byte) error {
 	if root != 0 {
 		return t.checkSubtree(root, nil, nil)
 	}
-	_, err = pageKeys(inline)
-	return err
+	keys, err := pageKeys(inline)
+	if err != nil {
+		return err
+	}
+	return checkOrder(keys, nil, nil)
 }
 
 // leafValue returns the value of the leaf element e, which pageKeys must have checked.

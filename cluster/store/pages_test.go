@@ -3,14 +3,18 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/fnv"
 	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"moniker/test/support/long"
 )
 
 const smallPage = 1024
@@ -153,27 +157,60 @@ func FuzzFlippedPages(f *testing.F) {
 	})
 }
 
-// bbolt finds a page in its parent by the page's first key. If the two keys differ, a later write panics.
-func TestLeafWhoseFirstKeyIsNotInItsBranchIsRefused(t *testing.T) {
-	intact := smallStore(t)
-	tree := readTrees(bytes.NewReader(intact), smallPage)[0]
+// A byte of damage must either stop the node at its start, with advice, or never make bbolt panic.
+func TestStoreWithDamagedByteIsRefusedOrUsable(t *testing.T) {
+	long.Only(t, "it damages each byte of a file")
+	s := newTestStore(t, 60).addEntries(1, 70, 1)
+	s.must(errors.Join(
+		s.Stable.SetUint64([]byte(termKey), 1), s.Stable.SetUint64([]byte(voteTermKey), 1), s.Stable.Set([]byte(voteCandidateKey), []byte("me")),
+		s.Close()))
+	path := filepath.Join(s.dir, "raft.db")
+	intact, err := os.ReadFile(path)
+	s.must(err)
+	for _, at := range structuralOffsets(t, intact) {
+		for _, value := range []byte{0, intact[at] + 1} {
+			damaged := bytes.Clone(intact)
+			damaged[at] = value
+			s.must(os.Remove(path)) // a panic leaves the file locked
+			s.must(os.WriteFile(path, damaged, 0o600))
+			if p := panicOfUse(s.dir); p != nil {
+				t.Errorf("with %d at offset %d: %v", value, at, p)
+			}
+		}
+	}
+}
+
+// structuralOffsets returns the offsets of the bytes that are not zero in the header and first elements of each used
+// page, and in the whole root page, which holds the stable store.
+func structuralOffsets(t *testing.T, file []byte) (offsets []int) {
+	pageSize := os.Getpagesize()
+	tree := readTrees(bytes.NewReader(file), pageSize)[0]
 	if err := tree.checkSubtree(tree.root, nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	leaves := 0
-	for id := range tree.seen {
-		damaged := bytes.Clone(intact)
-		page := damaged[id*smallPage:]
-		if id == tree.root || binary.NativeEndian.Uint16(page[8:]) != leafPageFlag {
-			continue
-		}
-		leaves++
-		binary.NativeEndian.PutUint32(page[pageHeaderSize+8:], 9) // the key grows by a byte, and stays in order
-		if checkPagesWithAllocLimit(t, damaged) == nil {
-			t.Errorf("the damage in page %d is not found", id)
+	for at, b := range file {
+		id := uint64(at / pageSize)
+		if b != 0 && tree.seen[id] && (id == tree.root || at%pageSize < pageHeaderSize+3*elementSize) {
+			offsets = append(offsets, at)
 		}
 	}
-	if leaves == 0 {
-		t.Error("the store has no leaf below a branch")
+	return offsets
+}
+
+// panicOfUse opens a store and uses it as raft would. It returns the panic, or nil if there is none.
+func panicOfUse(dir string) (p any) {
+	s, err := Open(dir, "c/me", false, hclog.NewNullLogger())
+	if err != nil {
+		return nil
 	}
+	defer func() { p = recover() }()
+	_, _ = s.Stable.GetUint64([]byte(termKey))
+	_, _ = s.Stable.GetUint64([]byte(voteTermKey))
+	_ = s.Stable.SetUint64([]byte(termKey), 2)
+	for index := uint64(10); index <= 60; index += 10 {
+		_ = s.Log.StoreLog(&raft.Log{Index: 70 + index/10, Term: 2})
+		_ = s.Log.DeleteRange(1, index)
+	}
+	_ = s.Close()
+	return nil
 }
