@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"moniker/test/support/long"
 )
@@ -159,7 +161,7 @@ func FuzzFlippedPages(f *testing.F) {
 
 // A byte of damage must either stop the node at its start, with advice, or never make bbolt panic.
 func TestStoreWithDamagedByteIsRefusedOrUsable(t *testing.T) {
-	long.Only(t, "it damages each byte of a file")
+	long.Only(t, "it opens hundreds of damaged files")
 	s := newTestStore(t, 60).addEntries(1, 70, 1)
 	s.must(errors.Join(
 		s.Stable.SetUint64([]byte(termKey), 1), s.Stable.SetUint64([]byte(voteTermKey), 1), s.Stable.Set([]byte(voteCandidateKey), []byte("me")),
@@ -175,6 +177,8 @@ func TestStoreWithDamagedByteIsRefusedOrUsable(t *testing.T) {
 			s.must(os.WriteFile(path, damaged, 0o600))
 			if p := panicOfUse(s.dir); p != nil {
 				t.Errorf("with %d at offset %d: %v", value, at, p)
+			} else if isLocked(path) {
+				t.Errorf("with %d at offset %d, the file stays locked, so Salvage cannot read it", value, at)
 			}
 		}
 	}
@@ -213,4 +217,12 @@ func panicOfUse(dir string) (p any) {
 	}
 	_ = s.Close()
 	return nil
+}
+
+func isLocked(path string) bool {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err == nil {
+		_ = db.Close()
+	}
+	return errors.Is(err, bolterrors.ErrTimeout)
 }

@@ -62,12 +62,16 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 			return Store{}, err
 		}
 	}
+	var bolt *boltFile
 	defer func() {
 		if r := recover(); r != nil { // bbolt panics on damage that validateBoltFile does not find
 			err = newDamagedError(path, r)
 		}
+		if err != nil && bolt != nil {
+			err = errors.Join(err, bolt.Close())
+		}
 	}()
-	bolt, err := openFile(path, keys)
+	bolt, err = openFile(path, keys)
 	if err != nil {
 		if empty { // the next start would mistake a half-initialized file for a damaged one
 			_ = os.Remove(path)
@@ -75,15 +79,15 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 		return Store{}, explainError(path, err)
 	}
 	if err := checkOwner(bolt, path, owner, fresh); err != nil {
-		return Store{}, errors.Join(err, bolt.Close())
+		return Store{}, err
 	}
 	snapshots, err := openSnapshots(dir, log)
 	if err != nil {
-		return Store{}, errors.Join(err, bolt.Close())
+		return Store{}, err
 	}
 	s = Store{Log: bolt, Stable: bolt, Snapshots: snapshots, Closer: bolt, path: path, file: bolt, reap: snapshots.ReapSnapshots, retained: snapshotsKept}
 	if err := s.prepareForRaft(snapshots.keepOnly, log); err != nil {
-		return Store{}, errors.Join(err, bolt.Close())
+		return Store{}, err
 	}
 	s.prepared = true
 	return s, nil
