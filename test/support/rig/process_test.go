@@ -3,7 +3,9 @@ package rig
 import (
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -64,5 +66,19 @@ func TestTerminalShowsWhatIsTypedAndPrinted(t *testing.T) {
 	}
 	if exit, _ := term.Wait(deadline); exit != 4 || term.Screen.Text() != "alice\nhello alice\n5 30" || !term.Out.Has("hello alice\r\n") {
 		t.Errorf("exit status %d after %q; the screen is\n%s", exit, &term.Out, term.Screen.Text())
+	}
+}
+
+func TestProcessOnTerminalGetsSIGHUPUnderNohup(t *testing.T) {
+	RequireTools(t, "sh")
+	signal.Ignore(syscall.SIGHUP)
+	defer signal.Reset(syscall.SIGHUP)
+	term, err := StartInTerminal(exec.Command("sh", "-c", `kill -HUP $$; echo survived`), 30, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer term.Close()
+	if _, ok := term.Wait(deadline); !ok || term.Out.Has("survived") {
+		t.Errorf("SIGHUP did not end the process: %q", &term.Out)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
+	"syscall"
 
 	"github.com/creack/pty"
 )
@@ -18,6 +20,10 @@ type Terminal struct {
 
 // StartInTerminal starts a command on a terminal of its own, which the caller must close.
 func StartInTerminal(cmd *exec.Cmd, width, height int) (*Terminal, error) {
+	// Under nohup the command would inherit an ignored SIGHUP and outlive its terminal. A caught signal is not inherited.
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	t := &Terminal{Process: &Process{}, Screen: NewScreen(width, height)}
 	start := func(cmd *exec.Cmd) (err error) {
 		t.Keyboard, err = pty.StartWithSize(cmd, &pty.Winsize{Cols: uint16(width), Rows: uint16(height)})
