@@ -56,7 +56,7 @@ func (w *testCluster) recordConfigurations(proc process, in sim.Inspector) {
 		s.Stored, s.Used = in.Configurations(), in.Raft.GetConfiguration().Configuration().Servers
 		s.RaftApplied = in.Raft.AppliedIndex()
 		s.RaftLast = in.Raft.LastIndex()
-		if len(s.Stored) == 0 || in.IsWriting() || in.Raft.State() == raft.Shutdown {
+		if len(s.Stored) == 0 || in.IsWriting() || in.IsStopped() {
 			continue
 		}
 		w.mu.Lock()

@@ -346,7 +346,7 @@ func (n *Node) storeOwner() string { return n.c.authority.ClusterID() + "/" + st
 func (n *Node) openStore(logger hclog.Logger) (store.Store, error) {
 	if n.c.dir == "" {
 		n.disk = &disk{raftStore: n.log, snaps: n.snaps, onWrite: n.OnWrite, full: n.DiskFull, slow: n.slow}
-		return store.Store{Log: n.disk, Stable: n.disk, Snapshots: diskSnapshotStore{n.disk}}, nil
+		return store.Store{Log: n.disk, Stable: n.disk, Snapshots: diskSnapshotStore{n.disk}, Closer: n.disk}, nil
 	}
 	n.c.must(os.MkdirAll(n.Dir(), 0o700))
 	s, err := store.Open(n.Dir(), n.storeOwner(), !n.opened, logger)
@@ -354,8 +354,8 @@ func (n *Node) openStore(logger hclog.Logger) (store.Store, error) {
 		return s, err
 	}
 	n.opened = true
-	n.disk = &disk{raftStore: s.Log.(raftStore), snaps: s.Snapshots, onWrite: n.OnWrite, full: n.DiskFull, slow: n.slow}
-	s.Log, s.Stable, s.Snapshots = n.disk, n.disk, diskSnapshotStore{n.disk}
+	n.disk = &disk{raftStore: s.Log.(raftStore), snaps: s.Snapshots, files: s.Closer, onWrite: n.OnWrite, full: n.DiskFull, slow: n.slow}
+	s.Log, s.Stable, s.Snapshots, s.Closer = n.disk, n.disk, diskSnapshotStore{n.disk}, n.disk
 	return s, nil
 }
 
@@ -395,7 +395,7 @@ func (c *Cluster) Close() {
 	for _, n := range c.Nodes {
 		if n.done != nil {
 			n.Crash()
-			c.Await("the raft of "+n.Name+" stops", func() bool { return n.startedRaft.State() == raft.Shutdown })
+			c.Await("the raft of "+n.Name+" stops", n.Inspector().IsStopped)
 		}
 	}
 }

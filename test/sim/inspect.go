@@ -52,3 +52,7 @@ func (i Inspector) Configurations() (all []StoredConfiguration) {
 
 // IsWriting reports whether the process is blocked in a slow disk write.
 func (i Inspector) IsWriting() bool { return i.disk.writing.Load() > 0 }
+
+// IsStopped reports whether the process has shut Raft down. Raft's state alone does not tell, because its main loop
+// can still overwrite Shutdown with another state. The process closes its stores after that loop has ended.
+func (i Inspector) IsStopped() bool { return i.Raft.State() == raft.Shutdown || i.disk.closed.Load() }

@@ -37,8 +37,30 @@ func TestCloseWaitsForLeaderWithSlowHeartbeats(t *testing.T) {
 		go func() { _ = leader.Do(fsm.SetMotd{Text: "never committed"}) }()
 		synctest.Wait()
 		c.Close()
-		if state := leader.Inspector().Raft.State(); state != raft.Shutdown {
-			t.Errorf("after Close, raft's state is %v", state)
+		if in := leader.Inspector(); !in.IsStopped() {
+			t.Errorf("after Close, raft's state is %v", in.Raft.State())
+		}
+	})
+}
+
+// Raft is shut down in the middle of a step-down, which then overwrites the state Shutdown with Follower.
+func TestCloseReturnsIfRaftOverwritesItsShutdownState(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := NewWithRaftTuning(t, 2, slowDownHeartbeats)
+		leader := c.Leader()
+		r := leader.Inspector().Raft
+		r.RegisterObserver(raft.NewObserver(make(chan raft.Observation), false, func(o *raft.Observation) bool {
+			if _, ok := o.Data.(raft.LeaderObservation); ok {
+				r.Shutdown()
+			}
+			return false
+		}))
+		c.Others(leader)[0].Crash()
+		c.Await("the leader steps down", func() bool { return r.State() == raft.Follower })
+		c.Close()
+		if state := r.State(); state != raft.Follower {
+			t.Errorf("raft's state is %v, so it was not overwritten", state)
 		}
 	})
 }
