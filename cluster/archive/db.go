@@ -146,8 +146,10 @@ func (d *DB) Close() error {
 	defer d.writeMu.Unlock()
 	fault := d.currentFault()
 	if d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*corruptRecordsError))) {
-		_ = d.file.wipeUnusedSpace() // closing the connection triggers a checkpoint
-		d.file.bumpGeneration()
+		if _, _, err := d.file.sizes(); err == nil { // a write would mix this file's pages with those of a replacement
+			_ = d.file.wipeUnusedSpace() // closing the connection triggers a checkpoint
+			d.file.bumpGeneration()
+		}
 	}
 	d.setFault(fs.ErrClosed)
 	err := d.closeFile()

@@ -469,6 +469,25 @@ func TestOlderCopyOfFileIsReportedAsDamaged(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
+// An operator copies an older file over that of a running node, and stops the node. The copy is the larger file.
+func TestCloseDoesNotWriteToFileThatWasReplacedByOlderCopy(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := openTestDB(t, dir, 64)
+	writeRows(t, d, generateMessages(1, 300).Rows...)
+	must(t, d.Scrub(t.Context()))
+	old, err := os.ReadFile(d.path)
+	must(t, errors.Join(err, d.Close(), os.Remove(d.path)))
+
+	d = openTestDB(t, dir, 64)
+	writeRows(t, d, generateMessages(301, 1).Rows...)
+	must(t, d.Scrub(t.Context()))
+	must(t, errors.Join(os.WriteFile(d.path, old, 0o600), os.Chtimes(d.path, time.Time{}, time.Now().Add(time.Hour)), d.Close()))
+	now, err := os.ReadFile(d.path)
+	must(t, err)
+	assertEqual(t, "the copy is unchanged", string(now) == string(old), true)
+}
+
 func TestQueryDetectsThatFileWasReplacedByOlderCopy(t *testing.T) {
 	t.Parallel()
 	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, 2).Rows
