@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"moniker/cluster/internal/peer"
 	"moniker/fsm/archival"
@@ -21,12 +22,30 @@ func lastCompleteEntry(at id.Event) id.Index {
 // copyEntries copies the rows and erasures of the given entries from a peer. It returns the peer's coverage,
 // including any gaps and holes that the peer discovered during the copy.
 func (f *backfiller) copyEntries(ctx context.Context, from peerReport, entries archival.Ranges) (archival.Coverage, error) {
-	for _, r := range entries {
-		if err := f.copyVersionRange(ctx, &from, toVersionRange(r)); err != nil {
+	for _, v := range versionsToCopy(from.Coverage, entries) {
+		if err := f.copyVersionRange(ctx, &from, v); err != nil {
 			return from.Coverage, fmt.Errorf("copy from %s: %w", f.nodeName(from.node), err)
 		}
 	}
 	return from.Coverage, nil
+}
+
+// versionsToCopy returns the versions under which a peer may have stored the changes of the given entries. A made-up
+// version at the end of a later range that the peer lacks can stand for such a change, and other peers need not have
+// that version. It comes first, because the entries count as covered as soon as they are copied.
+func versionsToCopy(theirs archival.Coverage, entries archival.Ranges) (all []versionRange) {
+	if len(entries) == 0 {
+		return nil
+	}
+	for _, r := range slices.Concat(theirs.Gaps, theirs.Holes, theirs.Lost) {
+		if r.Through > entries[0].After {
+			all = append(all, versionRange{archival.MadeUpVersion(r.Through).Previous(), archival.End(r.Through)})
+		}
+	}
+	for _, r := range entries {
+		all = append(all, toVersionRange(r))
+	}
+	return all
 }
 
 // copyVersionRange copies the rows and erasures in the range v from a peer. It adds the gaps and holes that the pages
