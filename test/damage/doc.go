@@ -13,6 +13,8 @@
 //
 // # Limits
 //
+// A record counts as destroyed if the damage hits the start of its key, and a stray row in the search index is no copy.
+//
 // The write-ahead log is not damaged. A node may show old text until it has checked a file whose damage no read can
 // detect.
 //

@@ -101,6 +101,7 @@ func (s sqliteImage) parseBTreePage(n int) (kind int, cells, children []int) {
 
 // record is a table row parsed from a leaf page.
 type record struct {
+	keyType  int // SQLite's serial type of the first column
 	columns  [][]byte
 	from, to int   // file offsets of the last column, excluding the part in overflow pages
 	overflow []int // numbers of the overflow pages
@@ -143,6 +144,7 @@ func (s sqliteImage) parseRecord(n, at int) (r record) {
 		r.overflow = append(r.overflow, next)
 		payload = append(payload, s.page(next)[4:]...)
 	}
+	r.keyType = readBigEndian(payload, 1, 1)
 	r.columns = splitColumns(payload[:size])
 	if len(r.columns) > 0 {
 		r.from = pageOffset(n) + at + size - len(r.columns[len(r.columns)-1])
@@ -173,6 +175,13 @@ func splitColumns(payload []byte) (columns [][]byte) {
 	return columns
 }
 
+// hasKey reports whether the record still begins with a rowid or an event id. Otherwise the damage has hit the bytes
+// that tell a record from the text of a message, and the record is destroyed.
+func (r record) hasKey() bool {
+	const rowid, blobOf12Bytes = 0, 36
+	return r.keyType == rowid || (r.keyType == blobOf12Bytes && r.columns[0][0] == 0)
+}
+
 // decode decodes the last column into v, and reports whether its checksum and encoding are valid.
 func (r record) decode(owner string, v wire.Coded) bool {
 	data := r.columns[len(r.columns)-1]
@@ -187,14 +196,17 @@ func (r record) decode(owner string, v wire.Coded) bool {
 }
 
 // readableRecords returns the intact rows and erasures of all leaf pages, including pages that are unreachable from
-// any B-tree.
+// any B-tree. A page of the search index holds no copy, even if a lost write has left rows in it, because that index is
+// rebuilt and not salvaged.
 func (s sqliteImage) readableRecords(owner string) (b archival.Batch) {
 	const rowColumns, erasureColumns = 7, 8
+	owners := s.pageOwners()
 	for n := 1; n <= s.pageCount(); n++ {
 		for _, r := range s.records(n) {
 			var row archival.Row
 			var e archival.Erasure
 			switch {
+			case owners[n] == "postings" || !r.hasKey():
 			case len(r.columns) == rowColumns && r.decode(owner, &row):
 				b.Rows = append(b.Rows, row)
 			case len(r.columns) == erasureColumns && r.decode(owner, &e):
