@@ -2,6 +2,7 @@ package damage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
@@ -179,7 +180,7 @@ func splitColumns(payload []byte) (columns [][]byte) {
 // that tell a record from the text of a message, and the record is destroyed.
 func (r record) hasKey() bool {
 	const rowid, blobOf12Bytes = 0, 36
-	return r.keyType == rowid || (r.keyType == blobOf12Bytes && r.columns[0][0] == 0)
+	return r.keyType == rowid || (r.keyType == blobOf12Bytes && bytes.HasPrefix(r.columns[0], []byte{0}))
 }
 
 // decode decodes the last column into v, and reports whether its checksum and encoding are valid.
@@ -196,8 +197,8 @@ func (r record) decode(owner string, v wire.Coded) bool {
 }
 
 // readableRecords returns the intact rows and erasures of all leaf pages, including pages that are unreachable from
-// any B-tree. A page of the search index holds no copy, even if a lost write has left rows in it, because that index is
-// rebuilt and not salvaged.
+// any B-tree. A page of the search index holds no copy, even if a lost write has left rows in it, because the repair of
+// a single row does not search other pages.
 func (s sqliteImage) readableRecords(owner string) (b archival.Batch) {
 	const rowColumns, erasureColumns = 7, 8
 	owners := s.pageOwners()
@@ -232,7 +233,7 @@ func (s sqliteImage) pageOwners() map[int]string {
 		}
 		for _, r := range s.records(n) {
 			for _, more := range r.overflow {
-				names[more] = name
+				names[more] = cmp.Or(names[more], name)
 			}
 			if name == "schema" && len(r.columns) == 5 {
 				walk(readBigEndian(r.columns[3], 0, len(r.columns[3])), string(r.columns[1]))
