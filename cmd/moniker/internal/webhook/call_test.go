@@ -26,6 +26,8 @@ func TestOnlyWordsForWholeChannelCall(t *testing.T) {
 		{"", `{"text":"@all down","link_names":1}`, content{"@all down\n@here", true}},
 		{"", `{"text":"<!here> @Channel","link_names":1}`, content{"@here @Channel", true}},
 		{"/hooks", `{"text":"@channel down"}`, content{"@channel down\n@here", true}},
+		{"/hooks", `{"text":"<!all> down"}`, content{"@here down", true}},
+		{"/hooks", `{"text":"&lt;!all> down"}`, content{"<!all> down", false}},
 		{"/hooks", `{"text":"@here down"}`, content{"@ here down\n@here", false}},
 		{"/hooks", "{\"text\":\"`@all` @allan @all/x\"}", content{"`@all` @allan @all/x", false}},
 	} {

@@ -27,7 +27,7 @@ const (
 var (
 	// referencePattern matches only Slack's known <...> forms. Other text in angle brackets is preserved, because
 	// senders such as Alertmanager do not escape < and >.
-	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:(?:mailto|tel|sms|sips?|callto|facetime|skype|xmpp|matrix|geo):|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
+	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:(?:mailto|tel|sms|sips?|callto|facetime|skype|xmpp|matrix|geo):|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone|!all)(?:\|([^<>]*))?>`)
 	entities         = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
 	markers          = strings.NewReplacer(callMarker, "@here", hereMarker, "@here")
 	atHere           = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
