@@ -43,9 +43,13 @@ func colourCodePattern() *regexp.Regexp {
 	return regexp.MustCompile("\x03([0-9]{1,2}(,[0-9]{1,2})?)?|\x04([0-9A-Fa-f]{6}(,[0-9A-Fa-f]{6})?)?")
 }
 
-// fromIRC strips colour and formatting codes from IRC text.
+// atHere matches the word that alerts a room even in verbatim text.
+var atHere = regexp.MustCompile(`(?i)([@＠])(here)`)
+
+// fromIRC strips colour and formatting codes from IRC text, and breaks up each @here.
 func fromIRC(text string) string {
-	return strings.TrimSpace(stripControlChars(colourCodePattern().ReplaceAllString(strings.ToValidUTF8(text, "?"), "")))
+	text = stripControlChars(colourCodePattern().ReplaceAllString(strings.ToValidUTF8(text, "?"), ""))
+	return strings.TrimSpace(atHere.ReplaceAllString(text, "$1 $2"))
 }
 
 // stripControlChars removes control characters.
