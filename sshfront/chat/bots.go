@@ -70,6 +70,15 @@ func findBotCommand(c Call, typed string) (botCommand, bool) {
 	return botCommand{}, false
 }
 
+// isTakenByBot reports whether a built-in command yields to a bot in the user's current place.
+func isTakenByBot(c Call, cmd Command) bool {
+	if !cmd.yieldsToBots {
+		return false
+	}
+	_, offered := findBotCommand(c, cmd.Name)
+	return offered
+}
+
 // explainUnavailableBotCommand explains that the typed command is unavailable because its bot cannot post in the
 // current place. It returns "" if no such bot offers the command, or if the bot is muted.
 func explainUnavailableBotCommand(c Call, typed string) string {
@@ -92,7 +101,9 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 // runnableCommandNames returns the names and aliases of built-in commands that are checked for typos.
 func runnableCommandNames() (all []string) {
 	for _, cmd := range commandTable {
-		all = append(append(all, cmd.Name), cmd.Also...)
+		if !cmd.yieldsToBots {
+			all = append(append(all, cmd.Name), cmd.Also...)
+		}
 	}
 	return slices.DeleteFunc(all, func(name string) bool { return name == "q" }) // bots may offer commands such as /qa
 }

@@ -182,6 +182,7 @@ type Command struct {
 	discardsText       bool // the free text is a parting message, which is not sent
 	takesKeyCode       bool // the arguments may hold a /key add code, even across several lines
 	helpMentionsExpiry bool // the help text describes when the user's nickname expires
+	yieldsToBots       bool // a bot that offers the name gets the line; never set for a command that takes private text
 }
 
 // unlimitedWords is the MaxWords value for a command that checks its argument count itself.
@@ -437,7 +438,7 @@ func (l Line) Run(c Call) Outcome {
 	if l.misdirected {
 		return c.refusef("Not done and not sent: enter /%s on its own, and then the other lines. To send them all here, begin with two slashes.", l.name)
 	}
-	if !l.known {
+	if !l.known || isTakenByBot(c, l.command) {
 		if o, ok := findBotCommand(c, l.name); ok {
 			if err := c.actor().CheckNoKeyCodeLeak(l.args); err != nil {
 				return c.errorOutcome(err)

@@ -32,7 +32,9 @@ func Complete(before, word string, c Call) []Candidate {
 		word = "/" + name
 	}
 	if before == "" && Parse(word).Command {
-		return toCandidates(append(completeCommandName("", word), completeBotCommand(c, word)...), " ")
+		builtIn := completeCommandName("", word)
+		ofBots := slices.DeleteFunc(completeBotCommand(c, word), func(name string) bool { return slices.Contains(builtIn, name) })
+		return toCandidates(append(builtIn, ofBots...), " ")
 	}
 	if l := Parse(before); l.Command {
 		if l.command.Complete == nil {

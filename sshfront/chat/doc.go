@@ -37,8 +37,9 @@
 //  4. Add a step to chatSteps in test/e2e/commands_test.go, and a call to recordChatCalls in
 //     test/compat/calls_test.go. Only long runs check these two.
 //
-// A bot that offers the new name, or a name one typo away, keeps it. Users then call the bot's command as /NAME@BOT, so
-// say that in the changelog.
+// A running bot may offer the new name, or a name one typo away. Set yieldsToBots, so that the bot still gets its lines.
+// A command that takes private text must not yield. Users then call the bot's command as /NAME@BOT, so say that in the
+// changelog.
 //
 // A command for `ssh HOST` belongs in sshfront/internal/exec instead, and needs a row in fronttest.Interfaces.
 //

@@ -36,7 +36,7 @@ func runHelp(c Call) Outcome {
 	if strings.EqualFold(name, "keys") {
 		return answer(keyBindingsHelp(c))
 	}
-	if cmd, ok := findCommand(name); ok {
+	if cmd, ok := findCommand(name); ok && !isTakenByBot(c, cmd) {
 		return answer(commandHelp(c, cmd))
 	}
 	if o, ok := findBotCommand(c, name); ok {

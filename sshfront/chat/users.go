@@ -65,6 +65,15 @@ func userCommands() []Command {
 			Synonyms: []string{"whoami"},
 		},
 		{
+			// The command has no Reads, because a line that goes to a bot is a write.
+			Name: ops.RollCommand, Usage: "[#ROOM] [ID]", MaxWords: 2, NeedsPlace: alwaysTrue, yieldsToBots: true,
+			Help: "show who has answered a call (@all) in this room or in ROOM, and who is missing. An answer is a reaction to the " +
+				"call, a message in its room, or joining or writing in a room of yours that it names. Without ID, your own call of the " +
+				"last hour counts, or else the newest",
+			Run:      runRollcall,
+			Complete: completeOwnRoom,
+		},
+		{
 			Name: "ignore", Usage: "[NAME]",
 			Reads: hasNoArgs,
 			Help: "hide all that NAME writes and does, under any nickname and on any node. They are not notified. Without NAME, " +

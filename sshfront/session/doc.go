@@ -25,6 +25,7 @@
 //	keyboard.go    turns bytes into keys and lines; paste.go splits a long paste
 //	script.go      handles the line ends of scripts with a pty
 //	runner.go      sends messages and runs commands, one at a time
+//	roll.go        prints the roll of the user's own call
 //	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick
 //	suspension.go  detaches an unresponsive client, and reattaches it later
 //	codes.go       redeems a code that adds the key to another user

@@ -42,7 +42,7 @@ type Reader struct {
 	Archive Archive // if nil, only in-memory messages are available
 	Who     id.Identity
 
-	Ignored bool // include messages from ignored users
+	Ignored bool // include the messages and reactions of ignored users
 
 	// Versions makes the reader fetch all rows from the archive, because only the archive records which event last
 	// changed a message. If a read falls back to memory, each row's Version equals its ID, and the read reports
@@ -137,8 +137,11 @@ func (r Reader) filterReadable(p page) page {
 	for some := range slices.Chunk(p.Rows, itemsPerLock) {
 		r.View(func(st *fsm.State) {
 			prefs := st.Profiles().Of(r.Who)
+			if r.Ignored {
+				prefs.Ignores = nil
+			}
 			for _, row := range some {
-				if span, may := st.Readable(r.Who, row.Place); may && row.ID.After(span.After) && (r.Ignored || !prefs.Ignoring(row.From)) {
+				if span, may := st.Readable(r.Who, row.Place); may && row.ID.After(span.After) && !prefs.Ignoring(row.From) {
 					row.Reactions = VisibleReactions(row.Reactions, prefs)
 					rows = append(rows, row)
 				}

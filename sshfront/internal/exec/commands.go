@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
 
@@ -62,6 +63,7 @@ A room that is open to you is joined at the first message.`,
 			help: `A private room lists all its readers: connected, offline and invited users, and
 those who are locked out. An open room lists its connected members.`,
 		},
+		{name: ops.RollCommand, args: "ROOM [ID]", summary: "show who has answered a call", help: rollcallHelp, run: command.rollcall},
 		{name: "whois", args: "[--json] NAME", summary: "show who owns a nickname", run: command.whois},
 		{name: "export", summary: "print all your data as JSON lines", help: exportHelp, run: command.export},
 		{name: "admin", args: "...", summary: "manage the cluster (operators only)", prose: true, run: command.runAdmin},

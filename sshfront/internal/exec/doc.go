@@ -15,6 +15,7 @@
 //	mentions.go  mentions, which builds on read.go
 //	bounds.go    parses --before, --after, --since and --until
 //	search.go    search
+//	rollcall.go  rollcall
 //	list.go      who, whois and rooms
 //
 // # Sessions and nicknames

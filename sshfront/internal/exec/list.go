@@ -25,10 +25,14 @@ func (c command) beginRead() error {
 	if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil {
 		return err
 	}
+	c.warnIfStale()
+	return nil
+}
+
+func (c command) warnIfStale() {
 	if text := c.Host.CutOffIn(c.Client.Lang()); text != "" {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s. This is what it knew before.", text))
 	}
-	return nil
 }
 
 // printTable prints a table. Its width is limited only if the client has a terminal.

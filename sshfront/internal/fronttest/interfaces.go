@@ -138,6 +138,7 @@ var Interfaces = []Interface{
 	ExecCommandInterface("mentions --after", ShowsHistory|Resumes|OnlyMentions, CanRead, "mentions --after {old}"),
 	ExecCommandInterface("who", 0, CanList, "who --json"),
 	ExecCommandInterface("members", 0, CanList, "members --json {place}"),
+	ExecCommandInterface("rollcall", 0, CanList, "rollcall --json {place}"),
 	ExecCommandInterface("whois", 0, CanList, "whois --json bob"),
 	ExecCommandInterface("rooms", 0, CanList, "rooms"),
 	ExecCommandInterface("export", 0, CanList, "export"),

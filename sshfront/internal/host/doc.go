@@ -52,6 +52,7 @@
 //	backlog.go      reads history in pages
 //	quote.go        finds the messages that replies quote
 //	mentions.go     selects the messages that are addressed to a user
+//	roll.go         waits for the answers to a call
 //	follower.go     reads history and then live events, for exec commands and bots
 //	routes.go       which sessions an event is routed to
 //	presence.go     which logins and logouts are announced

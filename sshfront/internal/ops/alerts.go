@@ -8,9 +8,10 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
 
@@ -34,31 +35,64 @@ var leadingSign = regexp.MustCompile(`^(?:\s*\n)?\p{Zs}?[@＠]`)
 // alert says how a message addresses its whole room.
 type alert struct {
 	form fsm.Form // fsm.Here, with fsm.Call for a call; may be zero
-	word string   // the text's call word without the @, even if it has no effect; may be empty
+	word string   // the text's call word or "here", without the @, even if it has no effect; may be empty
 }
 
 // findAlert decides whether a message asks for a call or an @here.
 func (a Actor) findAlert(m Message) alert {
 	verbatim := m.Form&fsm.Verbatim != 0
 	word := a.findSignedWord(m.Text, verbatim, callWords...)
+	hasHere := a.findSignedWord(m.Text, verbatim, hereWord) != ""
 	switch {
 	case m.Call, word != "" && !m.IsRelayed && a.isCallIntended(m.Text, verbatim):
 		return alert{fsm.Here | fsm.Call, word}
-	case a.findSignedWord(m.Text, verbatim, hereWord) != "":
+	case hasHere && !a.isExactMemberNick(hereWord):
 		return alert{fsm.Here, word}
+	case hasHere && word == "":
+		return alert{word: hereWord}
 	}
 	return alert{word: word}
 }
 
-// findSignedWord returns the first of the words that a text has after an @, or "". A member's nickname does not count.
+// usableCallWords returns the call words that are not the nickname of a member. If all are, they all call, so that
+// nicknames cannot turn calls off.
+func (a Actor) usableCallWords() []string {
+	if usable := slices.DeleteFunc(slices.Clone(callWords), a.isExactMemberNick); len(usable) > 0 {
+		return usable
+	}
+	return callWords
+}
+
+// isExactMemberNick reports whether a member of the actor's room has a nickname, in any case. A look-alike such as ALI
+// for "all" does not count.
+func (a Actor) isExactMemberNick(name string) bool {
+	n, err := nick.Parse(name)
+	return err == nil && fsm.Query(a.View, func(st *fsm.State) bool {
+		has := st.Lease().Name(n.Key)
+		return has.State != lease.Free && st.Rooms().In(a.Place, has.Owner)
+	})
+}
+
+// accentedRivals keeps a member such as Áll from being taken for a word. It implements render.Rivals.
+type accentedRivals struct {
+	actor Actor
+	word  string
+}
+
+func (r accentedRivals) Own(spelling string) bool {
+	n, _ := nick.Parse(spelling)
+	return n.Key != r.word && r.actor.isExactMemberNick(spelling)
+}
+
+// findSignedWord returns the first of the words that a text has after an @, or "".
 func (a Actor) findSignedWord(text string, verbatim bool, words ...string) string {
 	if a.PartnerNick != "" || !strings.ContainsAny(text, "@＠") {
 		return ""
 	}
 	present := a.memberNickMatcher()
 	for _, word := range words {
-		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: mention.OtherUsers{View: a.View}}
-		if search.In(text, verbatim, present) && !present(word) {
+		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a, word}}
+		if search.In(text, verbatim, present) {
 			return word
 		}
 	}
@@ -74,7 +108,7 @@ func (a Actor) isCallIntended(text string, verbatim bool) bool {
 		size := len(leadingSign.FindString(text))
 		text = text[:size] + withoutSigns.Replace(text[size:])
 	}
-	return a.findSignedWord(text, verbatim, callWords...) != ""
+	return a.findSignedWord(text, verbatim, a.usableCallWords()...) != ""
 }
 
 // AddressesRoom reports whether a text has @here, @all or a similar word, even if the word has no effect.
@@ -107,8 +141,13 @@ func (a Actor) explainIdleWord(word string, m Message) string {
 	switch {
 	case word == "":
 		return ""
+	case word == hereWord:
+		return a.Lang.Text("@here alerted nobody else, because it is the nickname of a member of %s.", a.Place)
 	case m.IsRelayed:
 		return a.Lang.Text("@%s in a bot's verbatim text calls nobody.", word)
+	}
+	if usable := a.usableCallWords(); !slices.Contains(usable, word) {
+		return a.Lang.Text("This called nobody, because %s is the nickname of a member of %s. To call, use @%s.", word, a.Place, usable[0])
 	}
 	return a.Lang.Text("This @%s calls nobody. To call, put it at the very start of a message.", word)
 }

@@ -199,10 +199,12 @@ func (a Actor) findMessage(at id.Event) (archival.Row, bool) {
 	reader.Ignored = true
 	recent := reader
 	recent.Archive = nil
-	if row, found := recent.Find("", at); found {
-		return row, true
+	row, found := recent.Find("", at)
+	if !found {
+		row, found = reader.Find("", at)
 	}
-	return reader.Find("", at)
+	row.Reactions = chathistory.VisibleReactions(row.Reactions, a.Profile())
+	return row, found
 }
 
 // MessageSelector selects a message in the actor's place by counting back from the newest message.

@@ -1,0 +1,44 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront/internal/ops"
+)
+
+// A wait computes the whole roll again and again, because a deletion can take an answer back. The pause grows with the
+// time that a roll takes, so that a wait in a large room uses only a small share of a core.
+const (
+	minRollPause    = 500 * time.Millisecond
+	maxRollPause    = 10 * time.Second
+	rollPauseFactor = 20
+)
+
+// maxCallLag is how long a node waits to apply a call that was sent through another node.
+const maxCallLag = 2 * time.Second
+
+// AwaitRoll returns the roll of a call in the actor's room as soon as all have answered, or else after the timeout. It
+// returns an error if the roll is refused or ctx ends. Any goroutine may call it.
+func AwaitRoll(ctx context.Context, a ops.Actor, call id.Event, timeout time.Duration) (ops.Roll, error) {
+	start := time.Now()
+	for fsm.Query(a.View, (*fsm.State).Applied) < call.Index && time.Since(start) < maxCallLag {
+		if !sleepOrWake(ctx, catchUpPoll, nil) {
+			return ops.Roll{}, context.Cause(ctx)
+		}
+	}
+	for {
+		began := time.Now()
+		roll, err := a.Roll(call)
+		left := timeout - time.Since(start)
+		if err != nil || len(roll.Missing) == 0 || left <= 0 {
+			return roll, err
+		}
+		pause := max(minRollPause, rollPauseFactor*time.Since(began))
+		if !sleepOrWake(ctx, min(pause, maxRollPause, left), nil) {
+			return ops.Roll{}, context.Cause(ctx)
+		}
+	}
+}
