@@ -177,6 +177,16 @@ func TestEchoExampleIgnoresBotsAndNotices(t *testing.T) {
 	assertRepliesOnlyToHumans(t, h, "echo", "ping")
 }
 
+// assertNoAlert checks that no message has called a room or alerted it with @here.
+func assertNoAlert(t *testing.T, w *fakecluster.Cluster, name string) {
+	t.Helper()
+	w.N1.View(func(st *fsm.State) {
+		if r, _ := st.Rooms().Room(name); r.Alerted != 0 || r.Called.ByBot != 0 {
+			t.Errorf("%s was alerted: %+v", name, r)
+		}
+	})
+}
+
 func TestRemindExamplePostsReminders(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
@@ -199,6 +209,9 @@ func TestRemindExamplePostsReminders(t *testing.T) {
 	})
 	alice.Type("/remind 1ms here too\r")
 	alice.WaitForText("alice: here too")
+	alice.Type("/op tea\r/remind 1ms @all @Here\r") // A moderator may call.
+	alice.WaitForText("alice: @all @ Here")
+	assertNoAlert(t, w, "#ops")
 }
 
 func TestIRCExampleBridgesRoomAndChannel(t *testing.T) {
@@ -245,6 +258,9 @@ func TestIRCExampleBridgesRoomAndChannel(t *testing.T) {
 	fmt.Fprint(conn, "PRIVMSG #tea :/quit \x02\x0304,12now\x0f\r\nPRIVMSG #tea :\x01ACTION waves\x01\r\n")
 	alice.WaitForText("<ivan> /quit now")
 	alice.WaitForText("* ivan waves")
+	fmt.Fprint(conn, "PRIVMSG #tea :thanks @all and @\x02here\r\n")
+	alice.WaitForText("thanks @all and @ here")
+	assertNoAlert(t, w, "#lobby")
 
 	bob.Send(`{"do":"say","room":"#lobby","text":"psst (notice)"}`)
 	shows(" NOTICE #tea :<bob> psst (notice)\r\n")

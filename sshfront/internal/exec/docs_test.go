@@ -69,6 +69,7 @@ func TestDocumentedExampleCommandsWork(t *testing.T) {
 	if said := strings.Join(w.PostedTexts("#ops"), "|"); ran < 8 || said != "Build 214 is done|from a program" {
 		t.Errorf("%d commands have run, and in #ops stands %s", ran, said)
 	}
+	_, section, _ = strings.Cut(section, "\n## JSON output\n")
 	_, example, _ := strings.Cut(section, "```json\n")
 	example, _, _ = strings.Cut(example, "\n")
 	var e record.Event

@@ -2,6 +2,9 @@ package mention_test
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -108,5 +111,64 @@ func TestVerbatimTextCallsOnlyFromPerson(t *testing.T) {
 		f.Open(fronttest.InterfaceByName("bot for a person"), f.MustDial(), "ops").Input(request)
 		f.WaitIdle()
 		bot.AssertShown(`"here":true,"call":true`)
+	})
+}
+
+func TestNicknameNeverStopsAlertInSilence(t *testing.T) {
+	const called = "Called"
+	for _, c := range []struct {
+		members, outsider, text, note string
+	}{
+		{members: "ALI", text: "@all", note: called},
+		{members: "a11", text: "＠ａｌｌ", note: called},
+		{members: "r00m", text: "@room", note: called},
+		{members: "Áll", text: "@all", note: called},
+		{outsider: "all", text: "＠ａｌｌ", note: called},
+		{members: "All", text: "@everyone @all", note: called},
+		{members: "all everyone channel room 所有人", text: "@all", note: called},
+		{members: "All", text: "@all", note: "This called nobody, because all is the nickname of a member of #ops. To call, use @everyone."},
+		{members: "all everyone", text: "＠ｅｖｅｒｙｏｎｅ", note: "To call, use @channel."},
+		{members: "here", text: "@here", note: "@here alerted nobody else"},
+		{members: "Áll", text: "@Áll", note: ""},
+	} {
+		for _, command := range []string{"send --markdown ops", "send ops"} {
+			t.Run(command+" "+c.text, func(t *testing.T) {
+				fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+					for name := range strings.FieldsSeq(c.members) {
+						f.OtherSessions[name], _ = f.Attach(name)
+						f.JoinRoom(name, "ops")
+					}
+					if c.outsider != "" {
+						f.Attach(c.outsider)
+					}
+					_, _, note := fronttest.StartServer(f.T, f.Cluster.N1, nil).ExecWithInput("bob", command, c.text)
+					if isLastMessageCall(f) != (c.note == called) || !strings.Contains(note, c.note) || (c.note == "") != (note == "") {
+						t.Errorf("%s with %+v: the call is %t, and the note is %q", command, c, isLastMessageCall(f), note)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestManualsFilterKeepsOtherPeoplesTextFromAlerting(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/scripts.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	filter := exec.Command("sh", "-c", regexp.MustCompile(`sed '[^']*'`).FindString(string(page)))
+	filter.Env = append(os.Environ(), "LC_ALL=C") // as under cron
+	filter.Stdin = strings.NewReader("@all first\nReplace @Channel, @here\n＠ａｌｌ 所有人\n@所有人\n@\x1b[1Ceveryone\n")
+	filtered, err := filter.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		fronttest.StartServer(f.T, f.Cluster.N1, nil).ExecWithInput("bob", "send --lines --markdown ops", string(filtered))
+		sent := f.InMemoryMessages("ops")
+		f.AssertEqual("messages", len(sent), 5)
+		for _, m := range sent {
+			f.AssertEqual(m.Text+" alerts", m.Here, false)
+		}
 	})
 }

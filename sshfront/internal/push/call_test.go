@@ -134,15 +134,38 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 			bot.Send(`{"do":"command","room":"#ops","text":"/me needs @all"}`)
 			return bot.WaitForEvent("done").Text
 		}
-		f.AssertEqual("answer", call(), "Called 5 members: 1 is connected, and 2 more have push. Neither: dave, quiet.\n1 of the team is not in #ops.")
+		f.AssertEqual("answer", call(), "Called 5 members: 1 is connected, and 2 more have push. Neither: dave, quiet.\n1 of the team is not in #ops.\n"+
+			"Also not alerted: newcomer.\nTo see who has answered: ssh HOST rollcall ops")
 		f.expectWithin(time.Minute, "#ops bob: needs @all")
 
 		f.Cluster.AdvanceAndRenew(11 * id.Minute)
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
+		f.ApplyAsUser("bob", fsm.Invite{Room: "#ops", Who: testkey.ID("newcomer")})
 		f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
-		f.AssertEqual("without history", call(), "Called 5 members: 1 is connected, and 0 more have push. Neither: alice, dave, ignoring, quiet.")
+		f.AssertEqual("without history", call(), "Called 5 members: 1 is connected, and 0 more have push. Neither: alice, dave, ignoring, quiet.\n"+
+			"Also not alerted: newcomer.\n#ops keeps no messages, so it has no roll call.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)
 		f.expectWithin(time.Minute)
+	})
+}
+
+func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		for _, name := range []string{"away", "idle", "pushed", "silenced", "mentions", "ignoring"} {
+			f.OtherSessions[name], _ = f.Attach(name)
+			f.JoinRoom(name, "ops")
+		}
+		f.subscribe("pushed", "on")
+		f.subscribe("silenced", "on")
+		f.ApplyAsUser("away", fsm.SetAway{Away: true})
+		f.ApplyAsUser("pushed", fsm.SetAway{Away: true})
+		f.ApplyAsUser("idle", fsm.SetIdle{Idle: true})
+		f.ApplyAsUser("silenced", fsm.SetNotify{Room: "#ops", Level: profile.NotifyNothing})
+		f.ApplyAsUser("mentions", fsm.SetNotify{Room: "#ops", Level: profile.NotifyMentions})
+		f.ApplyAsUser("ignoring", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
+		_, _, note := f.server.Exec("bob", "send ops @all")
+		f.AssertEqual("answer", note, "moniker: Called 8 members: 7 are connected, and 1 more has push.\n"+
+			"moniker: Also not alerted: away, idle, silenced.\nmoniker: To see who has answered: ssh HOST rollcall ops\n")
 	})
 }
 

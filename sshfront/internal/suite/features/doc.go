@@ -3,6 +3,7 @@
 //	guests_test.go         users without a key
 //	newcomers_test.go      habits from IRC and from other terminals, and reserved nicknames
 //	offline_user_test.go   messages to users who are offline
+//	own_roll_test.go       the roll that a terminal prints after its user's call
 //	read_position_test.go  when read positions advance, and how they reach other sessions
 //	scheduling_test.go     which work waits for the scheduler
 //	search_test.go         /search and the search command
