@@ -58,13 +58,20 @@ func speakerName(i int) string { return fmt.Sprint("speaker", i) }
 // addListeners logs in the given number of users with terminals, spread over addrs and with limited concurrency. The
 // users are numbered consecutively from the given starting number.
 func (c *clientPool) addListeners(addrs []string, first, users, concurrency int) error {
-	slots, errs := make(chan struct{}, concurrency), make([]error, users)
+	return runConcurrently(users, concurrency, func(i int) error {
+		return retry(func() error { return c.login(addrs[i%len(addrs)], userName(first+i), true, nil) })
+	})
+}
+
+// runConcurrently calls f for each number below count, with limited concurrency. It returns the first error.
+func runConcurrently(count, concurrency int, f func(i int) error) error {
+	slots, errs := make(chan struct{}, concurrency), make([]error, count)
 	var wg sync.WaitGroup
-	for i := range users {
+	for i := range count {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			errs[i] = retry(func() error { return c.login(addrs[i%len(addrs)], userName(first+i), true, nil) })
+			errs[i] = f(i)
 		})
 	}
 	wg.Wait()

@@ -49,6 +49,16 @@
 // one in ten is connected. The stand-in answers after 50 ms. The time runs from the caller's keyboard to the last answer,
 // and its baseline is the same requests from a bare HTTP client, 16 at a time. The room has 25 messages a second.
 //
+// # Roll call
+//
+// The scenario "rollcall" calls a team of -users members on three nodes, and then a team ten times as large. Nine in
+// ten members answer, with as many messages as the team has members. A room keeps only 1,000 messages in memory, so the
+// roll reads the rest from the archive. Its time is that of "rollcall --json" on an open connection to a follower, in 11
+// repetitions. The limits beside it are meant for the default -users. The scenario fails if a roll has wrong counts.
+//
+// Ten scripts then start "rollcall --wait" together on that follower, and time out after 10 times -seconds. The room has
+// 25 messages a second, and a tenth of -users have a terminal. The baseline is the same traffic before the scripts start.
+//
 // # Comparison with ssh-chat
 //
 // The scenario "compare" needs Linux. It runs three rooms on one node, on three nodes and on an unmodified ssh-chat,
@@ -98,6 +108,7 @@
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
 //	push.go        the large room with push off, and with an ntfy server that answers or hangs
 //	call.go        the pushes of an @all
+//	rollcall.go    the roll of a call, and the room while scripts wait for it
 //	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
@@ -157,7 +168,7 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
-		{"call", measureCalls},
+		{"call", measureCalls}, {"rollcall", measureRollCalls},
 		{"compare", measureComparison},
 	}
 }
@@ -186,7 +197,7 @@ func run(args []string, out io.Writer) error {
 	front := flags.Int("front", 0, "short for -only front -users N")
 	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
-	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere and scale 5 times, size 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere and scale 5 times, size and rollcall 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")
