@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/long"
 )
 
 // withCall runs a test in which alice has called #ops, and the team's other members are bob and carol.
@@ -203,4 +204,16 @@ func TestRollCountsOnlyRoomThatCallNames(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRollcallStopsReadingAtItsLimit(t *testing.T) {
+	long.Only(t, "it posts 40 MiB")
+	withCall(t, "@all", func(f *fronttest.Fixture, call id.Event) {
+		text := strings.Repeat("🔥", 4000)
+		for range (40 << 20) / len(text) {
+			f.Post("bob", "ops", text)
+		}
+		f.Post("carol", "ops", "here")
+		f.RunCommand(rollcallLine("", call)).AssertExited(1, `Missing: carol\. .* too many messages follow the call`)
+	})
 }
