@@ -115,6 +115,7 @@ func runSSHHelpCommands(t *testing.T, d *demoCluster) {
 		"HOST rooms [--json]":         answers(`{"room":"#lobby"`, "rooms", "--json"),
 		"HOST who [--json]":           answers("[", "who", "--json"),
 		"HOST members [--json] ROOM":  answers("STATUS", "members", "lobby"),
+		"HOST rollcall ROOM [ID]":     func() { runRollcallOfOwnCall(t, d) },
 		"HOST whois [--json] NAME":    answers(`"nick":"alice"`, "whois", "--json", "alice"),
 		"HOST export":                 answers(`"text":"by ssh"`, "export"),
 		"HOST help [COMMAND]":         answers("--after ID", "help", "tail"),
@@ -132,6 +133,13 @@ func runSSHHelpCommands(t *testing.T, d *demoCluster) {
 		commands[m[1]]()
 	}
 	d.mustAdmin(t, "operator", "remove", key)
+}
+
+// runRollcallOfOwnCall calls a room whose only member is the caller, so that no user is missing.
+func runRollcallOfOwnCall(t *testing.T, d *demoCluster) {
+	d.runSSH(t, "alice", "alice", "n2", "/join #alone\n@all hello\n").Want(t, exitOK)
+	d.runSSH(t, "alice", "alice", "n2", "", "rollcall", "alone").Want(t, exitOK, "0 of 0 have answered alice's call")
+	d.runSSH(t, "alice", "alice", "n2", "", "part", "alone").Want(t, exitOK)
 }
 
 // chatSteps returns a step for each command that /help lists. Bob types the lines that begin with
@@ -179,6 +187,11 @@ func chatSteps() []commandStep {
 		{"/ban bob 2h again", `bob is banned from #ops for 2 h`},
 		{"/bans", `bob +banned`},
 		{"/unban bob", `bob is no longer banned from #ops`},
+		{"/part", `#lobby on n1`},
+		{"/join #db", `#db alice> `},
+		{"bob: /join #db", `#db bob> `},
+		{"@all the disks are full", `Called 1 member`},
+		{"/rollcall", `(?s)0 of 1 have answered alice's call.*Missing: bob\.`},
 		{"/part", `#lobby on n1`},
 		{"/join #den", `#den alice> `},
 		{"/leave", `#lobby on n1`},

@@ -11,9 +11,10 @@
 // own demo cluster run alongside the fault tests, three at a time.
 //
 // TestFirstExampleOfEveryPageWorks sets up a cluster as docs/install.md says, and runs the first example of each page
-// of the manual against it. Other tests also read their commands and configuration files from the manual.
+// of the manual against it. Other tests also read their commands and configuration files from the manual. The
+// outage*_test.go files play docs/outage.md: a day on which the phones ring, a day on which they do not, and the drill.
 //
 // The tests in mainpath_test.go and push_test.go need only Go. All others that start nodes are long runs
 // (MONIKER_LONG=1), because they need OpenSSH. Those with network namespaces also need Linux, root, ip and nft. The
-// test with a real ntfy server also needs the flag -ntfy, which `.ci/run ntfy` sets.
+// tests with a real ntfy server also need the flag -ntfy, which `.ci/run ntfy` sets.
 package e2e

@@ -86,14 +86,14 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 	return hosts
 }
 
-// startNodesByManual starts the nodes on chat1, chat2 and chat3, and returns the process of chat1.
-func startNodesByManual(t *testing.T, hosts map[string]*namedHost) *rig.Process {
+// startNodesByManual starts the nodes on chat1, chat2 and chat3, and returns their processes by name.
+func startNodesByManual(t *testing.T, hosts map[string]*namedHost) map[string]*rig.Process {
 	t.Helper()
 	single := hosts["chat1"].start(shellLines(installSection(t, "One server"))[0], " is ready")
 	node := restartWithPeers(t, single, hosts["chat1"], " is starting") // A server without users is ready only with its peers.
-	startOtherNodes(t, hosts["chat1"], hosts["chat2"], hosts["chat3"])
+	others := startOtherNodes(t, hosts["chat1"], hosts["chat2"], hosts["chat3"])
 	node.Out.Await(t, " is ready")
-	return node
+	return map[string]*rig.Process{"chat1": node, "chat2": others[0], "chat3": others[1]}
 }
 
 // cutFirstExample returns the content of a page's first sh block, and the text after that block.

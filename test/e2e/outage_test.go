@@ -17,6 +17,8 @@ const (
 	hostsFileTTL = 6 * time.Second // Go reads /etc/hosts again after 5 s
 )
 
+var outageNodes = []string{"chat1", "chat2", "chat3"}
+
 // outageDay plays docs/outage.md with 12 colleagues, who share one laptop. alice calls, bob runs moniker chat, dave has
 // replaced his key, and lena has never logged in.
 type outageDay struct {
@@ -24,10 +26,12 @@ type outageDay struct {
 	hosts            map[string]*namedHost
 	page             string
 	plain, certified []string
+	nodes            map[string]*rig.Process
 	phones           map[string]*rig.Output // the subscriptions, by user
 }
 
-func TestDayOfOutageWithNtfy(t *testing.T) {
+// prepareOutageDay starts ntfy and three nodes, and sets up the team. The named nodes get a token that ntfy refuses.
+func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
 	if !*useNtfy {
 		t.Skip("only with -ntfy: it runs ntfy")
 	}
@@ -40,15 +44,22 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 		d.hosts[h.name] = h
 	}
 	d.startNtfy()
-	leader := startNodesByManual(t, d.hosts)
+	for _, node := range withBadToken {
+		d.hosts[node].writeFile("token", madeUpPushToken)
+	}
+	d.nodes = startNodesByManual(t, d.hosts)
 	d.setUpTeam()
+	return d
+}
+
+func TestDayOfOutageWithNtfy(t *testing.T) {
+	d := prepareOutageDay(t)
 	d.runExample("# When all else is down", "").Want(t, exitOK, "renew", "12 members. Without push: 4. Locked out if single sign-on fails: 6.")
 	bob := d.openTerminal("moniker chat -p 2222", "bob", "chat1")
 
 	d.issueCertificates(expired)
 	d.stopDNS()
-	d.mustRun("chat1", "moniker admin node lead chat1")
-	stopNode(t, leader, syscall.SIGKILL)
+	d.killLeader()
 	bob.waitFor("reconnected to", waitTimeout)
 
 	d.installCard()
@@ -59,11 +70,50 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 	bob.waitFor("@all the database is down", waitTimeout)
 	d.checkPhones()
 	d.letEverybodyIn()
+	alice.waitForMatch(0, `11 of 11 have answered alice's call`, waitTimeout)
 
-	d.runExample("## The timeline", "")
-	if timeline := d.mustRun("chat2", "cat timeline.jsonl").Out; strings.Count(timeline, "I am here") != 12 || !strings.Contains(timeline, `"call":true`) {
-		t.Errorf("the timeline is:\n%s", timeline)
+	d.restartNode("chat1")
+	d.checkTimeline()
+}
+
+// killLeader makes chat1 the leader, and kills it.
+func (d outageDay) killLeader() {
+	d.mustRun("chat1", "moniker admin node lead chat1")
+	stopNode(d.T, d.nodes["chat1"], syscall.SIGKILL)
+}
+
+// restartNode starts a stopped node with its command from docs/install.md.
+func (d outageDay) restartNode(name string) {
+	grow := shellLines(installSection(d.T, "Grow to three nodes"))
+	line := grow[2]
+	if name == "chat1" {
+		line = grow[1]
 	}
+	d.nodes[name] = d.hosts[name].start(line, name+" is ready")
+}
+
+func (d outageDay) colleagues() []string { return slices.Concat(d.plain, d.certified) }
+
+// typeLines sends lines as a user, in a session without a terminal. It needs the card.
+func (d outageDay) typeLines(user, node string, lines ...string) rig.Result {
+	d.Helper()
+	return d.hosts["laptop"].run(loginLine("ssh", user, node), strings.Join(lines, "\n")+"\n").Want(d.T, exitOK)
+}
+
+// runCommand runs `ssh HOST command` as a user. It needs the card.
+func (d outageDay) runCommand(user, node, command string) rig.Result {
+	d.Helper()
+	return d.hosts["laptop"].run(loginLine("ssh", user, node)+" "+command, "")
+}
+
+// example returns the first example under a heading of the page, and the text after that example.
+func (d outageDay) example(heading string) (script, rest string) {
+	d.Helper()
+	_, section, found := strings.Cut(d.page, heading)
+	if !found {
+		d.Fatalf("the page has no heading %q", heading)
+	}
+	return cutFirstExample(section)
 }
 
 func (d outageDay) mustRun(host, script string) rig.Result {
@@ -75,8 +125,7 @@ func (d outageDay) mustRun(host, script string) rig.Result {
 // runExample runs the first example under a heading on a node. userAndKey replaces the example's colleague.
 func (d outageDay) runExample(heading, userAndKey string) rig.Result {
 	d.Helper()
-	_, section, _ := strings.Cut(d.page, heading)
-	script, _ := cutFirstExample(section)
+	script, _ := d.example(heading)
 	return d.mustRun("chat2", strings.ReplaceAll(script, "frank FINGERPRINT", userAndKey))
 }
 
@@ -98,7 +147,11 @@ func (d outageDay) startNtfy() {
 	h.demo.launch(d.T, h.shellCommandLine("ntfy serve --config server.yml")...)
 	rig.Eventually(d.T, waitTimeout, "ntfy is ready", func() bool { return h.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
 	d.mustRun("ntfy", "export NTFY_CONFIG_FILE=server.yml NTFY_PASSWORD=unused\n"+setup)
-	h.demo.env = append(h.demo.env, "MONIKER_PUSH="+outageNtfy, "MONIKER_PUSH_TOKEN=@"+filepath.Join(h.home, "token"))
+	token := d.mustRun("ntfy", "cat token").Out
+	for _, node := range outageNodes {
+		d.hosts[node].writeFile("token", token)
+	}
+	h.demo.env = append(h.demo.env, "MONIKER_PUSH="+outageNtfy, "MONIKER_PUSH_TOKEN=@token")
 }
 
 // setUpTeam plays the months before the outage. No push is sent, so no node has a connection to ntfy.
@@ -109,6 +162,8 @@ func (d outageDay) setUpTeam() {
 	}
 	d.issueCertificates(validToday)
 	d.syncTeam()
+	d.mustRun("chat2", "moniker admin setting set here.members 5") // The team is over this limit, as a large team is over the default.
+	d.mustRun("chat2", mustFindInOutput(d.T, d.page, `moniker admin setting set here\.members \d+`))
 	for _, user := range []string{"alice", "erin", "jon"} {
 		laptop.run(loginLine("ssh -p 2222", user, "chat2"), "hello\n").Want(d.T, exitOK)
 	}
@@ -183,7 +238,25 @@ func (d outageDay) letEverybodyIn() {
 		laptop.run(loginLine("ssh", user, "chat2")+" who", "").Want(d.T, exitOK)
 	}
 	d.mustRun("chat2", "moniker admin team sync team") // as a cron job would
-	for _, user := range slices.Concat(d.plain, d.certified) {
-		laptop.run(loginLine("ssh", user, "chat2"), "I am here\n").Want(d.T, exitOK, user+"  I am here")
+	for _, user := range d.colleagues() {
+		d.typeLines(user, "chat2", "I am here").Want(d.T, exitOK, user+"  I am here")
+	}
+}
+
+// checkTimeline lets each colleague post in #inc-db. A member then saves that room as the page says.
+func (d outageDay) checkTimeline() {
+	for _, user := range d.colleagues() {
+		d.typeLines(user, "chat1", "/join #inc-db", "my part is done")
+	}
+	script, _ := d.example("## The timeline")
+	d.mustRun("laptop", `printf 'Host *\n  User carol\n  IdentityFile ~/carol\n' >> .ssh/config`)
+	d.mustRun("laptop", script)
+	timeline := d.mustRun("laptop", "cat timeline.txt")
+	for _, user := range d.colleagues() {
+		timeline.Want(d.T, exitOK, user+": my part is done")
+	}
+	lobby := d.mustRun("laptop", "ssh chat1 history --json lobby").Out
+	if strings.Count(lobby, "I am here") != 12 || !strings.Contains(lobby, `"call":true`) {
+		d.Errorf("the history of #lobby is:\n%s", lobby)
 	}
 }

@@ -95,6 +95,9 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		p := run(t, d.env, "hello from the README\n", args[0], append([]string{"-T"}, args[1:]...)...)
 		p.Want(t, 0)
 		return "ssh"
+	case strings.HasPrefix(l, "git log "):
+		runCommitMessageCommand(t, d, l)
+		return "script"
 	case strings.Contains(l, " moniker.conf"): // TestFirstExampleOfEveryPageWorks runs these commands too.
 		return "ssh config"
 	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
@@ -129,6 +132,21 @@ func runArchiveCommand(t *testing.T, d *demoCluster, l string) {
 	}
 	runMoniker(t, d.env, "admin", "--dir", d.dir, "operator", "add", d.path("keys", "alice.pub")).Want(t, 0)
 	run(t, d.env, "", "sh", "-c", l).Want(t, 0, "is complete")
+}
+
+// runCommitMessageCommand runs the documented command that posts a commit message in #ops. The message has call words,
+// which must alert no user.
+func runCommitMessageCommand(t *testing.T, d *demoCluster, l string) {
+	t.Helper()
+	rig.RequireTools(t, "git")
+	const commit = `cd "$0"; git init -q; git -c user.name=alice -c user.email=alice@example.org commit -q --allow-empty -m "$1"; `
+	l = strings.Replace(l, "-p 2222 alice@chat1", "-F "+d.path("ssh_config")+" alice@n1", 1)
+	d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
+	run(t, d.env, "", "sh", "-ec", commit+l, t.TempDir(), "@Channel ＠all @here").Want(t, exitOK)
+	posted := d.runSSH(t, "alice", "alice", "n1", "", "history", "--json", "ops").Want(t, exitOK, "(at)Channel (at)all (at)here")
+	if strings.Contains(posted.Out, `"call":true`) || strings.Contains(posted.Out, `"here":true`) {
+		t.Errorf("%s alerts the room: %s", l, posted)
+	}
 }
 
 // withDemoDir returns the arguments of an admin command with --dir set to the demo's directory.

@@ -150,8 +150,8 @@ func restartWithPeers(t *testing.T, node *rig.Process, first *namedHost, awaited
 	return first.start(grow[1], awaited)
 }
 
-// startOtherNodes follows the last two steps of "Grow to three nodes".
-func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) {
+// startOtherNodes follows the last two steps of "Grow to three nodes", and returns the processes of the others.
+func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) []*rig.Process {
 	t.Helper()
 	grow := shellLines(installSection(t, "Grow to three nodes"))
 	var nodes []*rig.Process
@@ -165,6 +165,7 @@ func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) {
 		}
 	}
 	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
+	return nodes
 }
 
 func TestOneServerGrowsToThree(t *testing.T) {

@@ -1,0 +1,117 @@
+package e2e
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"moniker/test/support/rig"
+)
+
+// shortDrillWait replaces the 15 minutes of the page in the one run that waits in vain. The other colleagues must
+// answer within it.
+const shortDrillWait = 15 * time.Second * slower
+
+// TestDrillOfManualWithNtfy runs the drill of docs/outage.md once to success, and once for each cause of a failure. The
+// runs share a cluster and depend on their order.
+func TestDrillOfManualWithNtfy(t *testing.T) {
+	d := prepareOutageDay(t)
+	rig.RequireTools(t, "jq")
+	d.installCard()
+	script := d.setUpDrill()
+	everybody := d.colleagues()
+
+	t.Log("All answer.")
+	run := d.startDrill(script)
+	for _, phone := range d.phones {
+		phone.Await(t, `"priority":5`)
+	}
+	d.answerDrill(run, 1, everybody)
+	d.checkDrillResult(run, exitOK, `^12 of 12 have answered drill's call of .* in #lobby\.\n$`)
+
+	t.Log("The call is too soon. All have answered the older call.")
+	d.resetTestPushLimits()
+	run = d.startDrill(script)
+	d.checkDrillResult(run, exitRefused, `^$`)
+	run.Err.Await(t, "That message called nobody")
+
+	t.Log("The message is refused, so the script gets no ID.")
+	d.resetTestPushLimits()
+	d.mustRun("chat1", "moniker admin setting set here.interval 0; moniker admin mute add drill")
+	run = d.startDrill(script)
+	d.checkDrillResult(run, exitRefused, `^$`)
+	run.Err.Await(t, "--wait needs the ID")
+	d.mustRun("chat1", "moniker admin mute remove drill")
+
+	t.Log("A colleague does not answer.")
+	d.resetTestPushLimits()
+	run = d.startDrill(strings.Replace(script, "--wait 15m", "--wait "+shortDrillWait.String(), 1)) // Only this run differs from the page.
+	d.answerDrill(run, 2, slices.DeleteFunc(d.colleagues(), func(user string) bool { return user == "kim" }))
+	d.checkDrillResult(run, exitRefused, `^11 of 12 have answered .*\nMissing: kim\.\n$`)
+
+	t.Log("A follower has a bad token. All answer.")
+	d.hosts["chat2"].writeFile("token", madeUpPushToken)
+	d.resetTestPushLimits() // The restart also reads the token.
+	d.mustRun("chat1", "moniker admin node lead chat1")
+	run = d.startDrill(script)
+	d.answerDrill(run, 3, everybody)
+	d.checkDrillResult(run, exitRefused, `^chat2 cannot push\n12 of 12 have answered .*\n$`)
+	run.Err.Await(t, "HTTP 401")
+}
+
+// resetTestPushLimits restarts each node, because a node takes only one `/notify test` a minute from a user.
+func (d outageDay) resetTestPushLimits() {
+	for _, node := range outageNodes {
+		stopNode(d.T, d.nodes[node], syscall.SIGINT)
+		d.restartNode(node)
+	}
+}
+
+// setUpDrill creates the drill's account as the page says, and returns the page's script. The page's two commands need
+// one machine with a node, the key and the card, which is chat3.
+func (d outageDay) setUpDrill() (script string) {
+	for _, file := range []string{".ssh/config", ".ssh/known_hosts"} {
+		d.hosts["chat3"].writeFile(file, d.mustRun("laptop", "cat "+file).Out)
+	}
+	key := d.mustRun("chat3", "cat .ssh/id_ed25519.pub").Out
+	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")
+	setup, rest := d.example("### A drill")
+	d.mustRun("chat3", setup)
+	script, _ = cutFirstExample(rest)
+	return script
+}
+
+// startDrill runs a script as cron does: without a terminal, input or the user's environment.
+func (d outageDay) startDrill(script string) *rig.Process {
+	h := d.hosts["chat3"]
+	h.writeFile("drill", script)
+	return h.demo.launch(d.T, h.shellCommandLine(`setsid -w env -i HOME="$HOME" PATH="$PATH" sh drill </dev/null`)...)
+}
+
+// answerDrill waits until #lobby has the given number of calls, and lets the users answer. The drill must still be
+// running before the last answer.
+func (d outageDay) answerDrill(run *rig.Process, calls int, users []string) {
+	d.Helper()
+	rig.Eventually(d.T, waitTimeout, "the drill calls", func() bool {
+		history := d.runCommand("alice", "chat1", "history --json lobby").Out
+		return run.Ended() || strings.Count(history, `"call":true`) == calls
+	})
+	for _, user := range users {
+		if run.Ended() {
+			d.Fatalf("the drill has not waited for %s:\n%s%s", user, &run.Out, &run.Err)
+		}
+		d.runCommand(user, "chat1", "send lobby here").Want(d.T, exitOK)
+	}
+}
+
+// checkDrillResult waits for the drill's end, and checks its exit status and its standard output.
+func (d outageDay) checkDrillResult(run *rig.Process, wantExit int, wantPattern string) {
+	d.Helper()
+	exit, ended := run.Wait(waitTimeout)
+	if !ended || exit != wantExit || !regexp.MustCompile(wantPattern).MatchString(run.Out.String()) {
+		d.Fatalf("the drill has ended: %t, with the status %d. Want %d and %s in\n%s%s", ended, exit, wantExit, wantPattern, &run.Out, &run.Err)
+	}
+}
