@@ -29,6 +29,19 @@ func buildRelease(t *testing.T, r release) string {
 	if r.name == *recordAs && *programFlag != "" {
 		return *programFlag
 	}
+	return buildFromHistory(t, r, releasedProgram{pkg: "./cmd/moniker"})
+}
+
+// releasedProgram is a main package in the source of a release.
+type releasedProgram struct {
+	pkg    string
+	patch  string // shell command that changes the source before the build; may be empty
+	suffix string // distinguishes the cached binary from the release's other binaries, so it must change with patch
+}
+
+// buildFromHistory returns the path of a program's binary, which it builds once per machine.
+func buildFromHistory(t *testing.T, r release, p releasedProgram) string {
+	t.Helper()
 	if exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").Run() != nil {
 		rig.SkipUnavailable(t, "this checkout has no history that reaches "+r.commit+"; git fetch --unshallow --tags brings it")
 	}
@@ -37,7 +50,7 @@ func buildRelease(t *testing.T, r release) string {
 		cache = t.TempDir()
 	}
 	cache = filepath.Join(cache, "moniker-releases")
-	built := filepath.Join(cache, r.commit+"-"+runtime.Version()+"-"+runtime.GOARCH)
+	built := filepath.Join(cache, r.commit+"-"+runtime.Version()+"-"+runtime.GOARCH+p.suffix)
 	if _, err := os.Stat(built); err == nil {
 		return built
 	}
@@ -54,8 +67,8 @@ func buildRelease(t *testing.T, r release) string {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(work)
-	const script = `git -C ../.. archive "$1" | tar -x -C "$2" && cd "$2" && go build -buildvcs=false "$3" -ldflags=-s -o program ./cmd/moniker`
-	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", r.commit, work, rig.Unoptimized).CombinedOutput(); err != nil {
+	const script = `git -C ../.. archive "$1" | tar -x -C "$2" && cd "$2" && eval "$4" && go build -buildvcs=false "$3" -ldflags=-s -o program "$5"`
+	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", r.commit, work, rig.Unoptimized, p.patch, p.pkg).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", r.name, err, out)
 	}
 	if err := os.Rename(filepath.Join(work, "program"), built); err != nil {

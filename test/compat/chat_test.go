@@ -101,21 +101,30 @@ func startChat(t *testing.T, program, user string, nodes ...*node) (*rig.Process
 // home directory with the user's key and the nodes' host key. OpenSSH is not available to it.
 func clientCommand(t *testing.T, program, command, user string, nodes []*node) *exec.Cmd {
 	t.Helper()
-	var addrs []string
+	home := createClientHome(t, user, nodes)
+	cmd := exec.Command(program, command, user+"@"+strings.Join(sshAddrs(nodes), ","))
+	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}
+	cmd.Dir = home
+	return cmd
+}
+
+func sshAddrs(nodes []*node) (addrs []string) {
 	for _, n := range nodes {
 		addrs = append(addrs, n.SSH)
 	}
+	return addrs
+}
+
+// createClientHome returns a temporary home directory with the user's key and the nodes' host key.
+func createClientHome(t *testing.T, user string, nodes []*node) string {
+	t.Helper()
 	home := t.TempDir()
 	private, err := ssh.MarshalPrivateKey(rig.PrivateKey(user), "")
 	must(t, err)
 	must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519"), pem.EncodeToMemory(private), 0o600))
-	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, readHostKey(t, nodes[0].Dir))+"\n"), 0o600))
-
-	cmd := exec.Command(program, command, user+"@"+strings.Join(addrs, ","))
-	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}
-	cmd.Dir = home
-	return cmd
+	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(sshAddrs(nodes), readHostKey(t, nodes[0].Dir))+"\n"), 0o600))
+	return home
 }
 
 // readHostKey returns the public SSH host key from a node's data directory.

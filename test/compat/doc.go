@@ -58,6 +58,9 @@
 // TestBridgesWorkWithNodesOfAnotherRelease does the same for `moniker irc` and `moniker webhook`. A release is built
 // once and cached in moniker-releases in the user's cache directory.
 //
+// The tests in rollcall_test.go ask a current node for the roll of a call that nodes of 0.6.0 took, and type /rollcall
+// while a bot that is built from 0.6.0 offers that command.
+//
 // TestScriptsWithPtyDeliverWhatReleasesDelivered runs scripts through `ssh -tt`, expect and a Go client against the
 // releases and the current code. The tests in drafts_test.go carry unsent text from one version to the other.
 //
