@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"moniker/fsm"
@@ -37,6 +38,7 @@ func AwaitRoll(ctx context.Context, a ops.Actor, call id.Event, timeout time.Dur
 			return roll, err
 		}
 		pause := max(minRollPause, rollPauseFactor*time.Since(began))
+		pause += rand.N(pause / 2) // so that waits which began together do not all compute at once
 		if !sleepOrWake(ctx, min(pause, maxRollPause, left), nil) {
 			return ops.Roll{}, context.Cause(ctx)
 		}

@@ -67,7 +67,7 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 	members, outsiders := a.expectedUsers()
 	a.visitCallable(append(members, outsiders...), call.From, func(st *fsm.State, who id.Identity) {
 		reacted := slices.ContainsFunc(call.Reactions, func(re history.Reaction) bool { return slices.Contains(re.Who, who) })
-		joined := slices.ContainsFunc(joinable, func(name string) bool { return hasJoinedAfter(st, name, who, call.ID) })
+		joined := slices.ContainsFunc(joinable, func(name string) bool { return a.hasJoinedAfter(st, name, who, call.ID) })
 		if wrote[who] || reacted || joined {
 			r.Answered = append(r.Answered, bestKnownNick(st, who))
 		} else {
@@ -193,13 +193,14 @@ func (a Actor) findAuthorsAfter(after id.Event, rooms []string) (authors map[id.
 	return authors, incomplete
 }
 
-// hasJoinedAfter reports whether a user is in a room, and has joined it after an event by their own act.
-func hasJoinedAfter(st *fsm.State, name string, who id.Identity, after id.Event) bool {
+// hasJoinedAfter reports whether a user is in a room, and has joined it after an event by their own act. The cluster
+// itself puts a user who is in no room into the lobby and the default rooms. A join of those therefore counts only if the
+// user was in the actor's room already. The user's other rooms must not matter, because the actor may not know them.
+func (a Actor) hasJoinedAfter(st *fsm.State, name string, who id.Identity, after id.Event) bool {
 	joined := JoinEvent(st, name, who)
 	if !joined.After(after) {
 		return false
 	}
-	// The cluster itself puts a user who is in no room into the lobby, and in the same entry into the default rooms.
-	hasOlderRoom := slices.ContainsFunc(st.Rooms().Of(who), func(other string) bool { return JoinEvent(st, other, who).Index < joined.Index })
-	return hasOlderRoom || JoinEvent(st, room.Lobby, who).Index != joined.Index
+	r, _ := st.Rooms().Room(name)
+	return !r.Permanent() || (st.Rooms().In(a.Place, who) && JoinEvent(st, a.Place, who).Index < joined.Index)
 }

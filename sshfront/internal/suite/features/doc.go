@@ -5,10 +5,12 @@
 //	offline_user_test.go   messages to users who are offline
 //	own_roll_test.go       the roll that a terminal prints after its user's call
 //	read_position_test.go  when read positions advance, and how they reach other sessions
+//	roll_random_test.go    the roll call, compared with roll_model_test.go after the actions of roll_scenario_test.go
 //	scheduling_test.go     which work waits for the scheduler
 //	search_test.go         /search and the search command
 //
-// The tests are fixed scenarios and use no seeds. Repeat them to look for a failure that depends on timing:
+// The test of the roll call names its seed, and RAPID_SEED selects those of its long run. The other tests are fixed
+// scenarios. Repeat them to look for a failure that depends on timing:
 //
 //	go test ./sshfront/internal/suite/features -race -cpu 1 -count 20
 package features

@@ -1,105 +1,13 @@
 package features
 
 import (
-	"encoding/json"
-	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"testing"
-	"testing/synctest"
 	"time"
 
-	"pgregory.net/rapid"
-
-	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/record"
-	"moniker/test/support/long"
 )
-
-// rollSteps is the number of random actions of one seed.
-const rollSteps = 400
-
-// TestRollMatchesModel lets users act at random, and compares the rolls that they ask for with a model. The model
-// records the commands that the cluster has accepted, and never reads the cluster's state. The test also checks that a
-// roll and a refusal reveal nothing about a room that the asker is not in.
-func TestRollMatchesModel(t *testing.T) {
-	seeds := long.Size(1, 12, 60)
-	covered := map[string]int{}
-	played := 0
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			playRollSeed(t, seed, covered)
-			played++
-		})
-	}
-	if testing.Short() || played < seeds {
-		return
-	}
-	for _, name := range rollCases {
-		t.Logf("%4d %s", covered[name], name)
-		if covered[name] == 0 {
-			t.Errorf("no roll was decided by this case: %s", name)
-		}
-	}
-}
-
-// TestRollMatchesModelOnFreshSeeds draws its seeds from RAPID_SEED.
-func TestRollMatchesModelOnFreshSeeds(t *testing.T) {
-	long.Only(t, "it plays many seeds")
-	rapid.Check(t, func(r *rapid.T) {
-		seed := rapid.Uint64().Draw(r, "seed")
-		if !t.Failed() { // a smaller seed is no simpler, so rapid must not shrink it
-			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { playRollSeed(t, seed, map[string]int{}) })
-		}
-	})
-}
-
-func playRollSeed(t *testing.T, seed uint64, covered map[string]int) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newRollScenario(t, seed, covered)
-		for range rollSteps {
-			s.doRandomAction()
-			if s.oneIn(2) {
-				s.askRandomly()
-			}
-		}
-	})
-}
-
-// rollCases lists what must decide at least one roll on the fixed seeds.
-var rollCases = []string{
-	"answered: reaction", "answered: message in the call's room", "answered: join of the call's private room",
-	"answered: message in a named room", "answered: join of a named room",
-	"answered: join of a named lobby", "answered: join of a named default room",
-	"answered: reaction, ignored by the asker", "answered: message in the call's room, ignored by the asker",
-	"answered: reaction, call not in memory", "answered: message in the call's room, answer not in memory",
-	"answered: message in a named room, answer not in memory", "answered: message in a named room, has left it",
-	"answered: before a rename", "answered: in a room that an edit named", "answered: join after an earlier part",
-
-	"missing: login", "missing: read", "missing: DM", "missing: acted before the call", "missing: edit of an older message",
-	"missing: reaction to another message", "missing: join of the call's open room",
-	"missing: automatic join of the lobby", "missing: automatic join of a default room",
-	"missing: room is not named", "missing: room's name is similar", "missing: room was named before an edit",
-	"missing: asker is not in the open room", "missing: asker is not in the private room",
-	"missing: room keeps nothing", "missing: undone by a deletion", "missing: undone by a clear",
-	"missing: undone by an erasure", "missing: undone by a part", "missing: undone by a kick",
-	"missing: undone by a room ban", "missing: undone by a removal", "missing: undone by the room's end",
-
-	"listed: team member outside the room", "listed: invited", "listed: member outside the team", "listed: never logged in",
-	"left out: bot", "left out: banned", "left out: leaver", "left out: invited to an open room",
-	"left out: team member outside the private room",
-
-	"chosen: own call", "chosen: own call is too old", "chosen: newest call is deleted", "chosen: older call by ID",
-	"roll: all have answered", "roll: asker is not the caller", "roll: a call would be too soon", "roll: slash command",
-	"roll: moderator of a read-only room", "roll: incomplete",
-
-	"refused: not in the open room", "refused: not in the private room", "refused: muted", "refused: read-only",
-	"refused: only moderators may call", "refused: room keeps nothing", "refused: no call", "refused: ID is no call",
-	"refused: ID of a deleted call", "refused: ID from another room",
-}
 
 // modelUser is what the model knows about a user.
 type modelUser struct {
@@ -291,8 +199,20 @@ func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
 		return false, "asker is not in the open room"
 	case d.kind == deedMessage && d.room.keepsNothing:
 		return false, "room keeps nothing"
+	case d.kind == deedJoin && d.room.isPermanent() && !m.wasMemberBefore(d, call.room):
+		return false, "join that may have been automatic"
 	}
 	return true, rule
+}
+
+// isPermanent reports whether the cluster puts users into the room by itself.
+func (r *modelRoom) isPermanent() bool { return r.name == lobbyName || r.isDefault }
+
+// wasMemberBefore reports whether the user of a deed is in a room, and has been since before the deed.
+func (m *rollModel) wasMemberBefore(d *deed, r *modelRoom) bool {
+	return slices.ContainsFunc(m.deeds, func(join *deed) bool {
+		return join.isJoin() && join.who == d.who && join.room == r && join.undoneBy == "" && join.number < d.number
+	})
 }
 
 // classifyDeed reports whether a deed is of a kind and in a room that can answer a call, and names the rule.
@@ -305,6 +225,8 @@ func classifyDeed(d, call *deed) (bool, string) {
 			return true, "reaction"
 		}
 	}
+	// The cluster does not record that a room was a default room, so an automatic join of it then passes for a join.
+	isJoin := d.kind == deedJoin || d.kind == deedAutoJoin && !d.room.isPermanent()
 	here := d.room == call.room
 	named := slices.Contains(call.names, d.room.name)
 	isSimilar := func(name string) bool {
@@ -323,15 +245,15 @@ func classifyDeed(d, call *deed) (bool, string) {
 		return true, "message in the call's room"
 	case d.kind == deedMessage:
 		return true, "message in a named room"
-	case d.kind == deedJoin && here && d.room.private:
+	case isJoin && here && d.room.private:
 		return true, "join of the call's private room"
-	case d.kind == deedJoin && !named:
+	case isJoin && !named:
 		return false, "join of the call's open room"
-	case d.kind == deedJoin && d.room.name == lobbyName:
+	case isJoin && d.room.name == lobbyName:
 		return true, "join of a named lobby"
-	case d.kind == deedJoin && d.room.isDefault:
+	case isJoin && d.room.isDefault:
 		return true, "join of a named default room"
-	case d.kind == deedJoin:
+	case isJoin:
 		return true, "join of a named room"
 	case d.kind == deedAutoJoin && !named:
 		return false, "unrelated"
@@ -345,14 +267,13 @@ func classifyDeed(d, call *deed) (bool, string) {
 	return false, string(d.kind)
 }
 
-// roll returns the keys of the users who have answered a call, and of those who are missing. The users whose keys are
-// in doubted count as missing.
-func (m *rollModel) roll(call *deed, asker *modelUser, doubted []string) (answered, missing []string) {
+// roll returns the keys of the users who have answered a call, and of those who are missing.
+func (m *rollModel) roll(call *deed, asker *modelUser) (answered, missing []string) {
 	for _, u := range m.users {
 		if listed, _ := m.isOnRoll(u, call); !listed {
 			continue
 		}
-		if len(m.answersOf(u, call, asker)) > 0 && !slices.Contains(doubted, u.key) {
+		if len(m.answersOf(u, call, asker)) > 0 {
 			answered = append(answered, u.key)
 		} else {
 			missing = append(missing, u.key)
@@ -369,15 +290,6 @@ func (m *rollModel) answersOf(u *modelUser, call *deed, asker *modelUser) []*dee
 		counts, _ := m.isAnswer(d, call, asker)
 		return counts
 	})
-}
-
-// mayDoubt reports whether a roll may name a user as missing. A roll may err only in that direction. The model allows
-// the error only if the user's sole answer is the join of their oldest room, because the cluster does not record
-// whether that join was automatic.
-func (m *rollModel) mayDoubt(u *modelUser, call *deed, asker *modelUser) bool {
-	answers := m.answersOf(u, call, asker)
-	joins := m.findDeeds(func(d *deed) bool { return d.who == u && d.isJoin() && d.undoneBy == "" })
-	return len(answers) == 1 && len(joins) > 0 && answers[0] == joins[0]
 }
 
 // isIncomplete reports whether a roll may say that it could not read all messages, and whether it must. It may if the
@@ -417,189 +329,4 @@ func (m *rollModel) keysOf(nicks []string) (keys []string) {
 		keys = append(keys, "?"+nick)
 	}
 	return keys
-}
-
-// askRandomly lets a user ask for a roll, and checks the result.
-func (s *rollScenario) askRandomly() {
-	r := s.pickRoom()
-	if call := s.pickCall(); call != nil && !s.oneIn(4) {
-		r = s.rooms[call.room.name]
-	}
-	asker := s.pickMember(r)
-	if s.oneIn(8) {
-		asker = pickOne(s, s.users)
-	}
-	if !s.mayLogIn(asker) {
-		return
-	}
-	var given *deed
-	switch n := s.random.IntN(10); {
-	case n < 3:
-		given = s.pickRecent(func(d *deed) bool { return d.isCall && d.room.name == r.name })
-	case n < 4:
-		given = s.pickRecent(func(d *deed) bool { return d.isCall || d.kind == deedMessage && d.room == r && d.number%4 == 0 })
-	}
-	call, rule := s.chooseCall(asker, r, given, s.cluster.WallTime())
-	if call == nil {
-		s.covered["refused: "+rule]++
-		s.checkRefusal(asker, r, given, rule)
-		return
-	}
-	s.covered["chosen: "+rule]++
-	s.checkRoll(asker, call, given)
-	s.countCases(asker, call)
-}
-
-// unusedID is the ID of an event that is no message.
-const unusedID = "2-1"
-
-func (s *rollScenario) checkRefusal(asker *modelUser, r *modelRoom, given *deed, why string) {
-	name := r.name[1:]
-	got := s.exec(asker, "rollcall --json "+name+" "+idOf(given))
-	if got.status != 1 || got.out != "" || got.errors == "" {
-		s.failf("%+v, want a refusal (%s)", got, why)
-	}
-	// The refusal must not reveal that a hidden room exists, or that an ID belongs to a room that the asker is not in.
-	if r.private && !r.members[asker] && r.invitedBy[asker] == nil && !asker.operator {
-		other := s.exec(asker, "rollcall --json nowhere "+idOf(given))
-		other.errors = strings.ReplaceAll(other.errors, "nowhere", name)
-		if got != other {
-			s.failf("a private room gives %+v, but a room that does not exist gives %+v", got, other)
-		}
-	}
-	if !r.members[asker] || given != nil && !given.room.members[asker] {
-		other := s.exec(asker, "rollcall --json "+name+" "+unusedID)
-		if given != nil {
-			other.errors = strings.ReplaceAll(other.errors, unusedID, idOf(given))
-		}
-		if got != other {
-			s.failf("the refusal is %+v, but an ID that is no message gives %+v", got, other)
-		}
-	}
-}
-
-// idOf returns a message's ID as a command takes it, and "" for nil.
-func idOf(message *deed) string {
-	if message == nil {
-		return ""
-	}
-	return record.ID(message.id).String()
-}
-
-func (s *rollScenario) checkRoll(asker *modelUser, call, given *deed) {
-	arguments := call.room.name[1:] + " " + idOf(given)
-	result := s.exec(asker, "rollcall --json "+arguments)
-	var got struct {
-		ID, Room, Nick    string
-		Owner             id.Identity
-		Time              time.Time
-		Answered, Missing []string
-		Incomplete        bool
-	}
-	decoder := json.NewDecoder(strings.NewReader(result.out))
-	decoder.DisallowUnknownFields() // a further field could reveal another room
-	if err := decoder.Decode(&got); err != nil {
-		s.failf("%+v: %v, want the roll of %s", result, err, idOf(call))
-	}
-	var doubted []string
-	for _, u := range s.users {
-		if slices.Contains(s.keysOf(got.Missing), u.key) && s.mayDoubt(u, call, asker) {
-			doubted = append(doubted, u.key)
-		}
-	}
-	visible := s.visibleTo(asker)
-	answered, missing := visible.roll(call, asker, doubted)
-	status := min(len(missing), 1)
-	switch {
-	case got.ID != idOf(call) || got.Room != call.room.name || got.Owner != call.who.identity(),
-		got.Nick != call.nick || !got.Time.Equal(call.time):
-		s.failf("%+v, want the call %s by %s at %v", result, idOf(call), call.nick, call.time)
-	case !slices.Equal(s.keysOf(got.Answered), answered) || !slices.Equal(s.keysOf(got.Missing), missing) || result.status != status:
-		s.failf("%+v, want the status %d, answered %v, missing %v", result, status, answered, missing)
-	}
-	may, must := visible.isIncomplete(call)
-	if len(missing) > 0 && must {
-		s.covered["roll: incomplete"]++
-	}
-	if got.Incomplete && (!may || len(missing) == 0) || !got.Incomplete && must && len(missing) > 0 {
-		s.failf("%+v, want incomplete to be %v", result, !got.Incomplete)
-	}
-
-	switch {
-	case s.oneIn(10):
-		result = s.exec(asker, "rollcall "+arguments)
-		if result.status != status {
-			s.failf("%+v, want the status %d", result, status)
-		}
-		s.checkRollText(result.out, answered, missing)
-	case given == nil && s.oneIn(20):
-		s.covered["roll: slash command"]++
-		s.checkRollText(s.enterLine(asker, "/rollcall "+call.room.name), answered, missing)
-	}
-}
-
-var missingLine = regexp.MustCompile(`Missing: (.*)\.`)
-
-func (s *rollScenario) checkRollText(text string, answered, missing []string) {
-	var nicks []string
-	if match := missingLine.FindStringSubmatch(text); match != nil {
-		nicks = strings.Split(match[1], ", ")
-	}
-	count := fmt.Sprintf("%d of %d ", len(answered), len(answered)+len(missing))
-	if !slices.Equal(s.keysOf(nicks), missing) || len(missing) > 0 && !strings.Contains(text, count) {
-		s.failf("%q, want answered %v, missing %v", text, answered, missing)
-	}
-}
-
-// countCases records which rules have decided a roll. An answer decides only if it is the user's only answer.
-func (s *rollScenario) countCases(asker *modelUser, call *deed) {
-	countIf := func(happened bool, name string) {
-		if happened {
-			s.covered[name]++
-		}
-	}
-	answered, missing := s.roll(call, asker, nil)
-	countIf(len(missing) == 0 && len(answered) > 0, "roll: all have answered")
-	countIf(asker != call.who, "roll: asker is not the caller")
-	countIf(s.cluster.WallTime().Before(call.room.nextCall[asker.bot]), "roll: a call would be too soon")
-	countIf(call.room.readOnly && !asker.operator, "roll: moderator of a read-only room")
-	for _, u := range s.users {
-		listed, rule := s.isOnRoll(u, call)
-		if !listed {
-			s.covered["left out: "+rule]++
-			continue
-		}
-		s.covered["listed: "+rule]++
-		switch answers := s.answersOf(u, call, asker); len(answers) {
-		case 0:
-			for _, d := range s.findDeeds(func(d *deed) bool { return d.who == u }) {
-				_, rule := s.isAnswer(d, call, asker)
-				countIf(d.number > call.number || rule == "acted before the call", "missing: "+rule)
-			}
-		case 1:
-			if s.mayDoubt(u, call, asker) {
-				continue
-			}
-			d := answers[0]
-			_, rule := s.isAnswer(d, call, asker)
-			rule = "answered: " + rule
-			parts := s.findDeeds(func(old *deed) bool { return old.who == u && old.room == d.room && old.undoneBy == "a part" })
-			s.covered[rule]++
-			countIf(asker.ignores[u], rule+", ignored by the asker")
-			countIf(!s.isInMemory(call), rule+", call not in memory")
-			countIf(d.kind == deedMessage && !s.isInMemory(d), rule+", answer not in memory")
-			countIf(!d.room.members[u], rule+", has left it")
-			countIf(u.renamed > d.number, "answered: before a rename")
-			countIf(d.room != call.room && !slices.Contains(call.firstNames, d.room.name), "answered: in a room that an edit named")
-			countIf(d.kind == deedJoin && len(parts) > 0, "answered: join after an earlier part")
-		}
-	}
-}
-
-// isInMemory reports whether the state still has a message. Only the coverage depends on it.
-func (s *rollScenario) isInMemory(message *deed) bool {
-	return fsm.Query(s.cluster.N1.View, func(st *fsm.State) bool {
-		_, found := st.History().Find(message.room.name, message.id)
-		return found
-	})
 }

@@ -112,6 +112,7 @@ func (s *rollScenario) doRandomAction() {
 		{3, func() { s.flood(member, r) }},
 		{3, func() { s.clear(member, r) }},
 		{6, func() { s.part(member, r) }},
+		{4, func() { s.rejoin(member, s.rooms[lobbyName]) }},
 		{4, func() { s.kick(user, r) }},
 		{3, func() { s.leaveAllRooms(user) }},
 		{2, func() { s.toggleRoomBan(s.pickMarked(user, func(u *modelUser) bool { return r.banned[u] }), r) }},
@@ -330,6 +331,11 @@ func (s *rollScenario) part(u *modelUser, r *modelRoom) {
 	if u != s.founder && s.isAccepted(u, fsm.Part{Room: r.name}) {
 		s.recordDeparture(u, r, "a part")
 	}
+}
+
+func (s *rollScenario) rejoin(u *modelUser, r *modelRoom) {
+	s.part(u, r)
+	s.join(u, r)
 }
 
 func (s *rollScenario) kick(u *modelUser, r *modelRoom) {
