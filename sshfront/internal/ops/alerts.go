@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
@@ -63,25 +64,24 @@ func (a Actor) usableCallWords() []string {
 	return callWords
 }
 
-// isExactMemberNick reports whether a member of the actor's room has a nickname, in any case. A look-alike such as ALI
-// for "all" does not count.
-func (a Actor) isExactMemberNick(name string) bool {
-	n, err := nick.Parse(name)
-	return err == nil && fsm.Query(a.View, func(st *fsm.State) bool {
-		has := st.Lease().Name(n.Key)
+// isExactMemberNick reports whether a member of the actor's room has a word as their nickname, in any case. A look-alike
+// such as ALI for "all" does not count.
+func (a Actor) isExactMemberNick(word string) bool {
+	return fsm.Query(a.View, func(st *fsm.State) bool {
+		has := st.Lease().Name(word)
 		return has.State != lease.Free && st.Rooms().In(a.Place, has.Owner)
 	})
 }
 
-// accentedRivals keeps a member such as Áll from being taken for a word. It implements render.Rivals.
+// accentedRivals keeps the mention of a user such as Áll from being taken for a word. It implements render.Rivals.
 type accentedRivals struct {
-	actor Actor
-	word  string
+	view lookup.View
+	word string
 }
 
 func (r accentedRivals) Own(spelling string) bool {
-	n, _ := nick.Parse(spelling)
-	return n.Key != r.word && r.actor.isExactMemberNick(spelling)
+	n, err := nick.Parse(spelling)
+	return err == nil && n.Key != r.word && fsm.Query(r.view, func(st *fsm.State) bool { return st.Lease().Name(n.Key).State != lease.Free })
 }
 
 // findSignedWord returns the first of the words that a text has after an @, or "".
@@ -91,7 +91,7 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	}
 	present := a.memberNickMatcher()
 	for _, word := range words {
-		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a, word}}
+		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a.View, word}}
 		if search.In(text, verbatim, present) {
 			return word
 		}
