@@ -209,8 +209,8 @@ func TestRemindExamplePostsReminders(t *testing.T) {
 	})
 	alice.Type("/remind 1ms here too\r")
 	alice.WaitForText("alice: here too")
-	alice.Type("/op tea\r/remind 1ms @all @Here\r") // A moderator may call.
-	alice.WaitForText("alice: @all @ Here")
+	alice.Type("/op tea\r/remind 1ms @all ＠hére\r") // A moderator may call.
+	alice.WaitForText("alice: (at)all (at)hére")
 	assertNoAlert(t, w, "#ops")
 }
 
@@ -259,7 +259,7 @@ func TestIRCExampleBridgesRoomAndChannel(t *testing.T) {
 	alice.WaitForText("<ivan> /quit now")
 	alice.WaitForText("* ivan waves")
 	fmt.Fprint(conn, "PRIVMSG #tea :thanks @all and @\x02here\r\n")
-	alice.WaitForText("thanks @all and @ here")
+	alice.WaitForText("thanks (at)all and (at)here")
 	assertNoAlert(t, w, "#lobby")
 
 	bob.Send(`{"do":"say","room":"#lobby","text":"psst (notice)"}`)

@@ -38,7 +38,7 @@ func main() {
 	remote.onMessage = func(who, text string, emote bool) {
 		text = fromIRC(text)
 		if text != "" {
-			// The text is verbatim, so that an @all from IRC rings no phones.
+			// The text is verbatim, because IRC has no markup.
 			c.Send(client.Request{Do: "say", Room: *room, Text: prefixAuthor(who, text, emote), Verbatim: true}, logError)
 		}
 	}

@@ -43,13 +43,13 @@ func colourCodePattern() *regexp.Regexp {
 	return regexp.MustCompile("\x03([0-9]{1,2}(,[0-9]{1,2})?)?|\x04([0-9A-Fa-f]{6}(,[0-9A-Fa-f]{6})?)?")
 }
 
-// atHere matches the word that alerts a room even in verbatim text.
-var atHere = regexp.MustCompile(`(?i)([@＠])(here)`)
+// withoutSigns keeps other people's text from alerting a room with @all or @here.
+var withoutSigns = strings.NewReplacer("@", "(at)", "＠", "(at)")
 
-// fromIRC strips colour and formatting codes from IRC text, and breaks up each @here.
+// fromIRC strips colour and formatting codes from IRC text, and replaces each @.
 func fromIRC(text string) string {
 	text = stripControlChars(colourCodePattern().ReplaceAllString(strings.ToValidUTF8(text, "?"), ""))
-	return strings.TrimSpace(atHere.ReplaceAllString(text, "$1 $2"))
+	return strings.TrimSpace(withoutSigns.Replace(text))
 }
 
 // stripControlChars removes control characters.

@@ -11,15 +11,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"regexp"
 	"strings"
 	"time"
 
 	"moniker/sshfront/bot/client"
 )
 
-// atHere matches the word that alerts a room even in verbatim text.
-var atHere = regexp.MustCompile(`(?i)([@＠])(here)`)
+// withoutSigns keeps other people's text from alerting a room with @all or @here.
+var withoutSigns = strings.NewReplacer("@", "(at)", "＠", "(at)")
 
 func main() {
 	if len(os.Args) < 2 {
@@ -59,8 +58,7 @@ func logError(_ client.Event, err error) {
 // scheduleReminder acknowledges a /remind command and starts a timer that posts the reminder.
 func scheduleReminder(c *client.Client, e client.Event) {
 	post := func(text string) {
-		// The text is a user's. It is verbatim, so that an @all in it rings no phones.
-		r := client.Request{Do: "say", Room: e.Room, Text: atHere.ReplaceAllString(text, "$1 $2"), Verbatim: true}
+		r := client.Request{Do: "say", Room: e.Room, Text: withoutSigns.Replace(text)}
 		if e.Private {
 			r.To, r.ToOwner = e.Nick, e.Owner
 		}
