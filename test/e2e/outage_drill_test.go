@@ -58,7 +58,7 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	d.mustRun("chat1", "moniker admin node lead chat1")
 	run = d.startDrill(script)
 	d.answerDrill(run, 3, everybody)
-	d.checkDrillResult(run, exitRefused, `^chat2 cannot push\n12 of 12 have answered .*\n$`)
+	d.checkDrillResult(run, exitRefused, `^chat2: the push test failed\n12 of 12 have answered .*\n$`)
 	run.Err.Await(t, "HTTP 401")
 }
 
@@ -73,10 +73,11 @@ func (d outageDay) resetTestPushLimits() {
 // setUpDrill creates the drill's account as the page says, and returns the page's script. The page's two commands need
 // one machine with a node, the key and the card, which is chat3.
 func (d outageDay) setUpDrill() (script string) {
-	for _, file := range []string{".ssh/config", ".ssh/known_hosts"} {
-		d.hosts["chat3"].writeFile(file, d.mustRun("laptop", "cat "+file).Out)
-	}
-	key := d.mustRun("chat3", "cat .ssh/id_ed25519.pub").Out
+	d.hosts["chat3"].writeFile(".ssh/known_hosts", d.mustRun("laptop", "cat .ssh/known_hosts").Out)
+	_, block, _ := strings.Cut(d.page, "Match user drill\n")
+	block, _, _ = strings.Cut(block, "```")
+	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("laptop", "cat .ssh/config").Out+"Match user drill\n"+block)
+	key := d.mustRun("chat3", "ssh-keygen -q -t ed25519 -N '' -f .ssh/drill; cat .ssh/drill.pub").Out
 	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")
 	setup, rest := d.example("### A drill")
 	d.mustRun("chat3", setup)
