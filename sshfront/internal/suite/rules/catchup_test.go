@@ -47,18 +47,7 @@ func connectWhileStarting(s *fronttest.Fixture, change fsm.Command) *fronttest.C
 	return v
 }
 
-// prepareCompleteRollForCarol makes carol a moderator of #ops, and has everybody answer her call.
-func prepareCompleteRollForCarol(s *fronttest.Fixture) {
-	s.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("carol"), On: true})
-	s.ApplyAsUser("carol", fsm.Post{Room: "#ops", Text: "@all", Form: fsm.Here | fsm.Call})
-	s.Post("alice", "ops", "here")
-	s.Post("bob", "ops", "here")
-}
-
 func checkSecondKeyWaitsForStartingNode(s *fronttest.Fixture) {
-	if s.Interface.Name == "rollcall" {
-		prepareCompleteRollForCarol(s)
-	}
 	s.User = "carol"
 	v := connectWhileStarting(s, fsm.AssignKey{Who: testkey.ID("carol"), Key: aliceKey})
 	v.AssertNotShown("another user", "This key now logs in")

@@ -228,7 +228,13 @@ func TestEveryInterfaceEnforcesEveryRule(t *testing.T) {
 			}
 			t.Run(r.name+"/"+w.Name, func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { r.check(fronttest.NewFixture(t, w)) })
+				synctest.Test(t, func(t *testing.T) {
+					s := fronttest.NewFixture(t, w)
+					if w.Name == "rollcall" {
+						prepareCompleteRoll(s)
+					}
+					r.check(s)
+				})
 			})
 		}
 	}
@@ -236,6 +242,16 @@ func TestEveryInterfaceEnforcesEveryRule(t *testing.T) {
 		if cells[w.Name] == 0 {
 			t.Errorf("no rule applies to the way %q", w.Name)
 		}
+	}
+}
+
+// prepareCompleteRoll lets rollcall succeed in #ops, as the other commands do without preparation. All members become
+// moderators, so that they may ask, and all have answered a call.
+func prepareCompleteRoll(s *fronttest.Fixture) {
+	s.ApplyAsUser("bob", fsm.Post{Room: "#ops", Text: "@all", Form: fsm.Here | fsm.Call})
+	for _, name := range []string{"alice", "carol"} {
+		s.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID(name), On: true})
+		s.Post(name, "ops", "here")
 	}
 }
 
