@@ -142,6 +142,13 @@ func (a Actor) historyReader() chathistory.Reader {
 	return chathistory.Reader{View: a.View, Archive: a.Archive, Who: a.Who}
 }
 
+// readerWithIgnored returns a history reader that also returns the messages and reactions of users whom the actor ignores.
+func (a Actor) readerWithIgnored() chathistory.Reader {
+	reader := a.historyReader()
+	reader.Ignored = true
+	return reader
+}
+
 // Profile returns the actor's preferences and ignore list.
 func (a Actor) Profile() profile.Row {
 	return fsm.Query(a.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(a.Who) })

@@ -195,16 +195,13 @@ func (a Actor) lastDirectMessageAuthor() (writer User, found bool) {
 
 // findMessage looks up a message by ID in all of the actor's places, including messages from ignored users.
 func (a Actor) findMessage(at id.Event) (archival.Row, bool) {
-	reader := a.historyReader()
-	reader.Ignored = true
+	reader := a.readerWithIgnored()
 	recent := reader
 	recent.Archive = nil
-	row, found := recent.Find("", at)
-	if !found {
-		row, found = reader.Find("", at)
+	if row, found := recent.Find("", at); found {
+		return row, true
 	}
-	row.Reactions = chathistory.VisibleReactions(row.Reactions, a.Profile())
-	return row, found
+	return reader.Find("", at)
 }
 
 // MessageSelector selects a message in the actor's place by counting back from the newest message.

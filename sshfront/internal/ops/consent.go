@@ -200,9 +200,7 @@ func (a Actor) mayHaveMessages(place string) bool {
 
 // mayHaveMatch reports whether any message matches q. It also returns true if the search could not be completed.
 func (a Actor) mayHaveMatch(q chathistory.Query) bool {
-	reader := a.historyReader()
-	reader.Ignored = true
-	cursor := reader.Open(q)
+	cursor := a.readerWithIgnored().Open(q)
 	rows, missing := cursor.Next(chathistory.Budget{Rows: 1, Pages: 1})
 	return len(rows) > 0 || !cursor.Done() || missing.Unavailable != nil
 }

@@ -25,7 +25,7 @@ const (
 
 // Roll says who has answered a call. It is computed from what the asker may see, so nothing is stored for it. It does
 // not use logins or read positions, because reconnect loops, cron jobs and direct messages change those while the user
-// is absent.
+// is absent. It disregards the asker's ignore list.
 type Roll struct {
 	Room              string
 	Call              history.Message
@@ -107,13 +107,6 @@ func explainNoRoll(place string) *lang.Phrase {
 	return lang.New("%s keeps no messages, so it has no roll call.", place)
 }
 
-// rollReader returns a reader that disregards the actor's ignore list, so that all members get the same roll.
-func (a Actor) rollReader() chathistory.Reader {
-	reader := a.historyReader()
-	reader.Ignored = true
-	return reader
-}
-
 func isCall(row *archival.Row) bool { return row.Call && !row.Deleted() }
 
 // findCall returns the call that Roll describes for an ID.
@@ -121,7 +114,7 @@ func (a Actor) findCall(callID id.Event) (history.Message, error) {
 	if callID.IsZero() {
 		return a.findNewestCall()
 	}
-	switch rows, missing := a.rollReader().Get(chathistory.Ref{Place: a.Place, ID: callID}); {
+	switch rows, missing := a.readerWithIgnored().Get(chathistory.Ref{Place: a.Place, ID: callID}); {
 	case missing.Unavailable != nil:
 		return history.Message{}, &Refusal{Code: fsm.NotThere, Phrase: missing.ExplainUnavailable()}
 	case len(rows) == 0, rows[0].Deleted():
@@ -143,7 +136,7 @@ func (a Actor) findNewestCall() (history.Message, error) {
 		return history.Message{}, noCall
 	}
 	for _, q := range []chathistory.Query{own, all} {
-		switch rows, missing := a.rollReader().Open(q).Next(chathistory.Budget{Rows: 1}); {
+		switch rows, missing := a.readerWithIgnored().Open(q).Next(chathistory.Budget{Rows: 1}); {
 		case len(rows) > 0:
 			return rows[0].Message, nil
 		case missing.Unavailable != nil:
@@ -174,7 +167,7 @@ func (a Actor) ownRoomsNamedIn(text string) (named []string) {
 // read all those messages, it also returns the reason.
 func (a Actor) findAuthorsAfter(after id.Event, rooms []string) (authors map[id.Identity]bool, incomplete *lang.Phrase) {
 	authors = map[id.Identity]bool{}
-	cursor := a.rollReader().Open(chathistory.Query{
+	cursor := a.readerWithIgnored().Open(chathistory.Query{
 		Places: chathistory.FullHistorySpans(rooms...), After: after, Forward: true, Match: chathistory.IsNotDeleted,
 		Filter: func(row *archival.Row) bool {
 			authors[row.From] = true
