@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/room"
+	"moniker/sshfront/record"
 )
 
 // newCalledCluster returns a cluster in which alice has called #ops. bob is its other member.
@@ -15,7 +16,7 @@ func newCalledCluster(t *testing.T) (w *testCluster, callID string) {
 	w.join("alice", "#ops")
 	w.join("bob", "#ops")
 	call := w.mustApplyAsUser("alice", fsm.Post{Room: "#ops", Text: "@all", Form: fsm.Here | fsm.Call}.By).Event
-	return w, fmt.Sprintf("%d-%d", call.Index, call.Sub)
+	return w, record.ID(call).String()
 }
 
 func TestRollcallTakesRoomAndID(t *testing.T) {

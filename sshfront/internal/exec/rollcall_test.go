@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/record"
 	"moniker/test/support/long"
 )
 
@@ -34,7 +35,7 @@ func withCall(t *testing.T, text string, test func(f *fronttest.Fixture, call id
 }
 
 func rollcallLine(options string, call id.Event) string {
-	return fmt.Sprintf("rollcall %s ops %d-%d", options, call.Index, call.Sub)
+	return fmt.Sprintf("rollcall %s ops %s", options, record.ID(call))
 }
 
 func TestRollcallPrintsRollInEnglishAndInUsersZone(t *testing.T) {
@@ -59,7 +60,7 @@ func TestRollcallJSONHasFormOfManual(t *testing.T) {
 		var got, want map[string]any
 		f.Must(json.Unmarshal(regexp.MustCompile(`(?m)^\{.*"answered".*$`).Find(page), &want))
 		f.Must(json.Unmarshal([]byte(f.RunCommand("rollcall --json ops").Stdout.String()), &got))
-		want["id"] = fmt.Sprintf("%d-%d", call.Index, call.Sub)
+		want["id"] = record.ID(call).String()
 		want["time"] = "2026-01-06T10:30:01Z"
 		want["owner"] = string(testkey.ID("alice"))
 		want["missing"] = []any{"carol"}
