@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// modelUser is what the model knows about a user.
+// modelUser is the model's record of a user.
 type modelUser struct {
 	key      string // the name of the user's test key
 	nick     string
@@ -23,7 +23,7 @@ type modelUser struct {
 	ignores  map[*modelUser]bool
 }
 
-// modelRoom is what the model knows about a room. A room that reopens under the same name is a new modelRoom.
+// modelRoom is the model's record of a room. A room that reopens under the same name is a new modelRoom.
 type modelRoom struct {
 	name         string
 	private      bool
