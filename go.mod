@@ -39,6 +39,7 @@ require (
 	github.com/yuin/goldmark v1.8.7
 	golang.org/x/term v0.49.0
 	modernc.org/sqlite v1.63.0
+	rsc.io/qr v0.2.0
 )
 
 require (

@@ -36,9 +36,9 @@ func TestMentioningAbsentUserNotifiesSender(t *testing.T) {
 		"ask dave":                  "dave" + left,
 		"请张伟看一下":                    "张伟" + left,
 		"carol, bob: look":          "carol is away: lunch\nbob" + left,
-		"erin: look":                "erin is not in #dev and will not see this.",
-		"thanks, @erin.":            "erin is not in #dev and will not see this.",
-		"@erin你好":                   "erin is not in #dev and will not see this.",
+		"erin: look":                "erin is not in #dev and will not see this unless they join.",
+		"thanks, @erin.":            "erin is not in #dev and will not see this unless they join.",
+		"@erin你好":                   "erin is not in #dev and will not see this unless they join.",
 		"erin has said so":          "",
 		"write to me@erin.org":      "",
 		"see https://x.org/bob now": "",
@@ -122,8 +122,8 @@ func TestEveryMentionOfFormerMemberNotifiesSender(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob")
 	w.wantNotice("alice", "bob: are you there", "")
 	w.mustRunAndApply("bob", "/part #dev")
-	w.wantNotice("alice", "bob: please restart db2", "bob is not in #dev and will not see this.")
-	w.wantNotice("alice", "@bob hello?", "bob is not in #dev and will not see this.")
+	w.wantNotice("alice", "bob: please restart db2", "bob is not in #dev and will not see this unless they join.")
+	w.wantNotice("alice", "@bob hello?", "bob is not in #dev and will not see this unless they join.")
 }
 
 func TestSenderIsNotifiedOnceThatConversationPartnerIsOffline(t *testing.T) {

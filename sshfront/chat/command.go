@@ -113,6 +113,7 @@ type Outcome struct {
 
 	ListUnread bool // also list the unread mentions that are not in the Shown field
 	TryDesktop bool // send a test desktop notification in every supported format, and a test push if push is on
+	OfferScan  bool // end the reply, or the text of Done, with a QR code of the user's push address
 
 	// These fields are passed through to ops.Change.
 	audit            func() string

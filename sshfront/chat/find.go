@@ -50,7 +50,7 @@ func infoCommands() []Command {
 		{
 			Name: "help", Usage: "[COMMAND|keys]", MaxWords: unlimitedWords,
 			Reads: alwaysTrue,
-			Help:  "list the commands, explain COMMAND, or list the keyboard shortcuts",
+			Help:  "list the commands, explain COMMAND, or list the keyboard shortcuts. /help call and /help push explain how to reach phones",
 			Run:   runHelp,
 			Complete: func(c Call, before, word string) []string {
 				found := completeCommandName(before, word)
@@ -58,8 +58,8 @@ func infoCommands() []Command {
 				case before != "" || word == "":
 				case word[0] == '/':
 					found = append(found, completeBotCommand(c, word)...)
-				case strings.HasPrefix("keys", strings.ToLower(word)):
-					found = append(found, "keys")
+				default:
+					found = append(found, filterByPrefix([]string{"call", "keys", "push"}, word)...)
 				}
 				return found
 			},

@@ -42,6 +42,9 @@ func runHelp(c Call) Outcome {
 	if o, ok := findBotCommand(c, name); ok {
 		return answer(commandHelp(c, o.helpEntry(c)))
 	}
+	if text := explainSubject(c, name); text != "" {
+		return answer(text)
+	}
 	text, _ := unknownCommandText(c, name)
 	return refuse(text)
 }
@@ -91,6 +94,9 @@ func helpOverview(c Call) string {
 	const column = 8 // column where the commands start
 	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help COMMAND explains a command, and /help keys lists the keys. Alt-Up " +
 		"selects a message to reply to. Tab completes, Ctrl-D leaves."))}
+	if c.AtScreen {
+		rows = append(rows, c.wrapText(c.Lang.Text("@all calls the room, also on phones: /help call, /help push")))
+	}
 	rows = append(rows, wrapItems(c.Width, column, padRight(column, c.Lang.Text("common")), commonCommands, " "))
 	for _, t := range helpTopics {
 		var names []string

@@ -102,7 +102,7 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = placesToSearch(c, st), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
 	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.NotificationsEnabled(p.Name) })
 	if !b.next.IsZero() {
@@ -130,6 +130,20 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 		}
 	}
 	return found
+}
+
+// placesToSearch returns the user's places with their messages in memory. A person also gets the messages from before
+// they joined a room, because a first entry lists those.
+func placesToSearch(c Call, st *fsm.State) []mention.Place {
+	places := mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc())
+	if !c.AtScreen {
+		return places
+	}
+	for i, p := range places {
+		readable, _ := st.Readable(c.Who, p.Name)
+		places[i] = p.WithMessagesAfter(st, readable.After)
+	}
+	return places
 }
 
 // findOlderMentions returns the second or a later page of /mentions, and advances cursor b to the next page.

@@ -26,8 +26,9 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 		return c.refusef("Push needs a registered nickname, which stays yours while you are away: /register")
 	}
 	return Outcome{
-		Propose: fsm.SetPush{Value: value, Topic: topicPrefix + strings.ToLower(rand.Text())}.By,
-		Done:    func() string { return describeSubscription(c) },
+		Propose:   fsm.SetPush{Value: value, Topic: topicPrefix + strings.ToLower(rand.Text())}.By,
+		Done:      func() string { return describeSubscription(c) },
+		OfferScan: true,
 	}
 }
 
@@ -40,12 +41,17 @@ func describeSubscription(c Call) string {
 	case prefs.PushTopic == "":
 		return texts.PushRenewal(c.Lang, prefs)
 	}
-	effect := c.Lang.Text("It shows who wrote to you. /set push text adds the message. /notify test tries it.")
+	address := c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic
+	withText := prefs.Get(profile.Push) == profile.Text
 	switch {
 	case prefs.PushExposed:
-		effect = texts.PushRenewal(c.Lang, prefs)
-	case prefs.Get(profile.Push) == profile.Text:
-		effect = c.Lang.Text("It shows the message, so the ntfy server can read it. /notify test tries it.")
+		return address + "\n" + texts.PushRenewal(c.Lang, prefs)
+	case c.Brief && withText: // The address comes last for a person, so that it fits on one screen with the QR code.
+		return c.Lang.Text("A push shows the message, so the ntfy server can read it. /notify test sends one.") + "\n" + address
+	case c.Brief:
+		return c.Lang.Text("A push shows who wrote to you. /set push text adds the message. /notify test sends one.") + "\n" + address
+	case withText:
+		return address + "\n" + c.Lang.Text("It shows the message, so the ntfy server can read it. /notify test tries it.")
 	}
-	return c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic + "\n" + effect
+	return address + "\n" + c.Lang.Text("It shows who wrote to you. /set push text adds the message. /notify test tries it.")
 }

@@ -292,7 +292,7 @@ func TestNickMatchingIgnoresAccentsUnlessAmbiguous(t *testing.T) {
 	want("alice", "/search all from:jose", "dos")
 	want("alice", "/search all from:JOSÉ", "uno")
 	want("José", "/mentions", "@JOSÉ hola")
-	want("Jose", "/mentions", "@jose ven")
+	want("Jose", "/mentions", "@jose mira|@jose ven") // the first is from before Jose joined
 }
 
 func TestSearchReportsScannedTimeRange(t *testing.T) {

@@ -36,7 +36,7 @@ func runSlashSet(c Call) Outcome {
 	case !ok:
 		return c.refusef("There is no preference %s. The preferences are %s.", texts.Shorten(typed), texts.JoinWithAnd(c.Lang, settingNames()))
 	case value == "" && d.Name == profile.Push:
-		return answer(strings.TrimSpace(explainSetting(c, d) + "\n" + describeSubscription(c)))
+		return Outcome{Answer: strings.TrimSpace(explainSetting(c, d) + "\n" + describeSubscription(c)), OfferScan: true}
 	case value == "":
 		return answer(explainSetting(c, d))
 	}

@@ -23,7 +23,7 @@
 //	status.go      updates the prompt and the status row
 //	resume.go      saves and restores the state with which "moniker chat" fails over
 //	keyboard.go    turns bytes into keys and lines; paste.go splits a long paste
-//	script.go      handles the line ends of scripts with a pty
+//	script.go      handles clients with a pty that end their lines with line feeds
 //	runner.go      sends messages and runs commands, one at a time
 //	roll.go        prints the roll of the user's own call
 //	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick

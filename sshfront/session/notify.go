@@ -3,16 +3,30 @@ package session
 import (
 	"context"
 
+	"moniker/fsm"
+	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/push"
 	"moniker/sshfront/internal/texts"
 )
 
-// testNotifications implements /notify test. A person can go on typing while the ntfy server is asked. The next line
-// of a program waits, so that the result is printed before the session ends.
+// showPushQRCode shows the QR code that subscribes a phone to the user's pushes. It shows none for an address that a
+// thief may know.
+func (b *base) showPushQRCode() {
+	prefs := fsm.Query(b.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(b.client.Identity()) })
+	if b.host.PushURL != "" && prefs.PushTopic != "" && !prefs.PushExposed {
+		b.screen.ShowQRCode(b.screen.Text("On Android, you can scan this instead:"), push.AndroidLink(b.host.PushURL, prefs.PushTopic))
+	}
+}
+
+// testNotifications implements /notify test. For a person who has turned on push but not desktop notifications, it
+// tests only push. A person can go on typing while the ntfy server is asked. The next line of a program waits, so that
+// the result is printed before the session ends.
 func (b *base) testNotifications(l chat.Line) {
 	testPush := host.PushTest(b.client, b.screen.Prefs.Lang)
-	if testPush == nil || b.screen.CanNotify() {
+	wantsDesktop := b.screen.NotificationsEnabled() || !b.screen.HasViewer()
+	if testPush == nil || (wantsDesktop && b.screen.CanNotify()) {
 		b.screen.SendTestNotifications()
 	}
 	if testPush == nil {

@@ -209,7 +209,7 @@ func (r *lineRunner) runCommand(l chat.Line) {
 	case out.Take != nil:
 		r.login.startClaim(l, *out.Take)
 	case out.Propose != nil:
-		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), nextRoom: out.Go})
+		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), nextRoom: out.Go, offerScan: out.OfferScan})
 	}
 }
 
@@ -245,6 +245,9 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	default:
 		r.screen.ShowResponse(out.Answer)
 	}
+	if out.OfferScan && out.Propose == nil {
+		r.showPushQRCode()
+	}
 	if out.Focus != 0 {
 		r.timeline.SetFocus(out.Focus == chat.FocusOn)
 	}
@@ -256,9 +259,10 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 // proposal is a state machine command together with the line that produced it.
 type proposal struct {
 	ops.Change
-	line     chat.Line
-	message  bool
-	nextRoom string // the room to enter once the proposal is accepted
+	line      chat.Line
+	message   bool
+	nextRoom  string // the room to enter once the proposal is accepted
+	offerScan bool   // see chat.Outcome.OfferScan
 }
 
 // propose sends a command to the cluster.
@@ -329,6 +333,9 @@ func (r *lineRunner) handleAccepted(p proposal) {
 		r.places.enterRequestedPlace(p.line, p.nextRoom, "")
 	}
 	r.showSuccessNote(p)
+	if p.offerScan {
+		r.showPushQRCode()
+	}
 }
 
 func (r *lineRunner) showSuccessNote(p proposal) {

@@ -27,6 +27,11 @@ const (
 // callWords are the words with which other chat systems address a whole room. With an @, each asks for a call.
 var callWords = []string{"all", "everyone", "channel", "room", "所有人"}
 
+// AddressesWholeRoom reports whether a word in lower case is a call word or "here".
+func AddressesWholeRoom(word string) bool {
+	return word == hereWord || slices.Contains(callWords, word)
+}
+
 // incidentalSign matches text in which an @ addresses nobody: root@all, Redis's +@all, \@all, @all/package and quotations.
 var incidentalSign = regexp.MustCompile(`(?:^|[\s"'=(])(?:[\w.-]*\w|[+\\-])@[[:alpha:]]|@\w+/\w|(?m:^ *> .*)`)
 

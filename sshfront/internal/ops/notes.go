@@ -167,11 +167,8 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 	}
 	p, _ := st.People().Get(r.ID)
 	_, _, private := room.Partners(place)
-	if readerStatus(st, place, r.ID) == record.ReaderInvited {
-		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", r.Name, place), nil
-	}
 	if !private && !st.Rooms().In(place, r.ID) {
-		return a.Lang.Text("%s is not in %s and will not see this.", r.Name, place), nil // always warn, because the user never gets the message
+		return a.outsiderNote(st, place, r.User), nil // always warn, because nothing alerts the user
 	}
 	if len(st.Lease().Owned(r.ID)) == 0 {
 		n, _ := nick.Parse(r.Name)
@@ -195,6 +192,18 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.Lang.Text("%s is %s", r.Name, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
 	}
 	return "", nil
+}
+
+// outsiderNote says whether a user who is not in a room can still see a message there. A first entry lists the recent
+// mentions.
+func (a Actor) outsiderNote(st *fsm.State, place string, u User) string {
+	switch r, _ := st.Rooms().Room(place); {
+	case r.Keeps == room.KeepsNothing:
+		return a.Lang.Text("%s is not in %s and will not see this.", u.Name, place)
+	case readerStatus(st, place, u.ID) == record.ReaderInvited:
+		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Name, place)
+	}
+	return a.Lang.Text("%s is not in %s and will not see this unless they join.", u.Name, place)
 }
 
 // hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. The message

@@ -20,5 +20,6 @@
 //	schedule.go  which mailbox is served next
 //	compose.go   what a push says: rule 2
 //	ntfy.go      the request
+//	link.go      the link that subscribes a phone
 //	limiter.go   pauses all requests when the server fails or limits the rate
 package push

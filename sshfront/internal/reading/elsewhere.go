@@ -28,6 +28,9 @@ func (t *Tracker) WasSeenAhead(m chathistory.Ref) bool { return slices.Contains(
 // advanceElsewhere advances a position, at most to upTo. It passes the seen messages, and the ordinary messages that
 // the user has read while viewing the place.
 func (t *Tracker) advanceElsewhere(place string, upTo id.Event, seen map[id.Event]bool) {
+	if t.awaitsFirstEntry(place) {
+		return
+	}
 	rule := t.config.Rule()
 	unread := messageRange{place, t.position(place), t.limitToSeen(place, upTo)}
 	attended := t.attended.LastShown(place)
@@ -41,6 +44,17 @@ func (t *Tracker) advanceElsewhere(place string, upTo id.Event, seen map[id.Even
 		t.markRead(place, at)
 		t.readElsewhere = true
 	}
+}
+
+// awaitsFirstEntry reports whether the position of a room must stay at the user's join, because the room has earlier
+// messages. That position is the only record that a person has not been shown them.
+func (t *Tracker) awaitsFirstEntry(place string) bool {
+	if t.config.IsProgram || !fsm.Query(t.config.Host.View, func(st *fsm.State) bool { return t.IsUnvisited(st, place) }) {
+		return false
+	}
+	q := chathistory.Query{Places: chathistory.FullHistorySpans(place), Before: t.position(place)}
+	earlier, _ := t.config.User.Client().Past().Open(q).Next(chathistory.Budget{Rows: 1})
+	return len(earlier) > 0
 }
 
 // advancePastSeen advances read positions past the messages that the user has seen. It covers the places that match

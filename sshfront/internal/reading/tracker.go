@@ -86,6 +86,12 @@ func (t *Tracker) positionInState(st *fsm.State, place string) id.Event {
 	return stored.Max(t.LocalPosition(place))
 }
 
+// IsUnvisited reports whether the user is in a room and has read nothing there since joining, at any terminal.
+func (t *Tracker) IsUnvisited(st *fsm.State, place string) bool {
+	m, isMember := st.Rooms().Member(room.Participant{Place: place, Who: t.config.User.Client().Identity()})
+	return isMember && t.positionInState(st, place) == m.Since
+}
+
 func (t *Tracker) markRead(place string, at id.Event) {
 	if place != "" && at.After(t.LocalPosition(place)) {
 		t.config.Screen.MarkRead(place, at)

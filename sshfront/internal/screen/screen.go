@@ -8,6 +8,7 @@
 //	presence.go   coalescing of joins and leaves into one line
 //	reactions.go  coalescing of reactions into one line
 //	scroll.go     tracking of the rows that are still visible
+//	qrcode.go     QR codes in half blocks
 //	notify.go     desktop notifications and the window title
 //	prefs.go      the user's settings
 //	terminal.go   terminal properties reported by the client

@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/fsmtime"
@@ -84,7 +83,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		switch kind {
 		case arrivalLogin:
 			a.notices = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
-			a.unvisited = unvisitedDefaultRooms(st, who, place)
+			a.unvisited = t.unvisitedDefaultRooms(st, place)
 		case arrivalAfterAbsence:
 			a.notices = chat.InvitationsIn(l, st, who)
 		}
@@ -123,12 +122,11 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 	return a
 }
 
-// unvisitedDefaultRooms returns the default rooms, other than the current place, that a user has not read since
+// unvisitedDefaultRooms returns the default rooms, other than the current place, that the user has not read since
 // joining them. The user may have joined at an earlier login without a terminal.
-func unvisitedDefaultRooms(st *fsm.State, who id.Identity, current string) (names []string) {
+func (t *Timeline) unvisitedDefaultRooms(st *fsm.State, current string) (names []string) {
 	for _, name := range st.Rooms().Defaults() {
-		m, in := st.Rooms().Member(room.Participant{Place: name, Who: who})
-		if in && name != current && st.Rooms().ReadAt(m.Participant) == m.Since {
+		if name != current && t.reading.IsUnvisited(st, name) {
 			names = append(names, name)
 		}
 	}
@@ -176,6 +174,10 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.reading.Reset(t.reading.Positions())
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
+	if !before.Known && t.screen.HasViewer() {
+		t.addUnvisitedRooms(&r, a.unvisited)
+	}
+	r.isPushOfferDue = t.isNewOrLongAbsent(before)
 	t.recordHeading(&a)
 	t.screen.ShowResponse(t.greeting(&a, before))
 	if len(a.unvisited) > 0 && t.screen.HasViewer() {
@@ -189,6 +191,9 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 		news = lang.New("%s since you left at %s", r.countPhrase(), t.screen.FormatTime(before.Left))
 	}
 	t.showRecap(r, news, false, cause)
+	if r.firstEntry && len(r.before) > 0 { // The next login must not list the earlier mentions again.
+		t.reading.Printed(a.at.Event, cause)
+	}
 	if cause == reading.Requested {
 		t.EventAtLastKey = t.LastShownEvent()
 	}
@@ -220,12 +225,14 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	switch {
 	case t.identity().Guest():
 		nickname = s.Text("You are a guest: the nickname is yours until you leave. To keep one, log in with an SSH key. To create a key: %s", texts.MakeKey)
+	case t.user.Actor().HasTeamName() && s.HasViewer():
+		nickname = ""
 	case t.user.Actor().HasTeamName():
 		nickname = s.Text("%s is your nickname in the team, and does not expire.", name)
 	case a.registrationTTL > 0:
 		nickname = s.Text("You keep your nickname for %s after each visit, and get DMs while offline.", texts.RoundedDuration(a.registrationTTL))
 	}
-	return s.Text("Welcome, %s. /help lists the commands. Times are %s.", name, zone) + "\n" + nickname + "\n" + here
+	return s.Text("Welcome, %s. /help lists the commands. Times are %s.", name, zone) + "\n" + joinLines(nickname, here)
 }
 
 // Resume shows a reconnected terminal what it has missed, below its earlier output. absence is how long the user was

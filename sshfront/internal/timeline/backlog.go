@@ -20,6 +20,7 @@ type backlog struct {
 	newMessages []mention.Place   // the places that may be shown, with the messages that are new to this terminal
 	before      []history.Message // older messages of the place, shown as context
 	resumeAfter id.Event          // the last event that a resuming terminal has processed; otherwise zero
+	firstEntry  bool              // a person enters the room for the first time
 	noRetention bool              // the place is a room that retains no messages
 	missing     chathistory.Missing
 }
@@ -36,6 +37,7 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 		here = mention.Place{Name: place}
 	}
 	b := backlog{kind: kind, unread: []mention.Place{here}, inView: 1}
+	b.firstEntry = !kind.isResume() && t.screen.HasViewer() && t.reading.IsUnvisited(st, place)
 	if kind != arrivalSwitch {
 		isHere := func(p mention.Place) bool { return p.Name == place }
 		b.unread = append(b.unread, slices.DeleteFunc(mention.UnreadPlaces(st, t.identity(), read), isHere)...)

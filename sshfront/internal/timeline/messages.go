@@ -79,6 +79,7 @@ func (t *Timeline) handleNewMessage(e *turn.Event) {
 			t.recordUnasked(&p)
 		}
 	}
+	t.offerPushAfter(&p)
 }
 
 // ShowResults shows the messages that a command has found. On a terminal, search results are numbered.

@@ -32,10 +32,13 @@ type recap struct {
 	old     int              // number of old messages at the start of the lines slice
 	missed  int              // number of new messages from other users, including those not printed
 	skipped int              // number of new messages omitted before the first printed one
+	earlier int              // at a first entry, the number of messages found before the printed ones
+
+	isPushOfferDue bool // the recap ends with pushOffer if the user can take it
 
 	changed missedChanges
 	notes   []string      // notices shown after the messages
-	forUser []mention.Hit // unread mentions and direct messages in the places that may be shown
+	forUser []mention.Hit // unread mentions and direct messages in the places that may be shown, and those of firstentry.go
 }
 
 // countPhrase returns the number of new messages as a phrase, such as "3 messages".
@@ -82,6 +85,9 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 	// Messages that never count as unread, such as the user's own, go above the marker.
 	for r.old < len(r.lines) && !rule.CanCountAsUnread(&r.lines[r.old].Message) {
 		r.old++
+	}
+	if b.firstEntry {
+		t.addFirstEntry(&r)
 	}
 	r.changed = t.findRecapChanges(&r)
 	fold := b.kind != arrivalResume // After a quick reconnect, messages look as if they had arrived live.
@@ -243,12 +249,14 @@ func (t *Timeline) showMentionList(list []displayMessage, more int) {
 	}
 }
 
-// recapHints returns notes about the messages that a recap omits. The notes are printed last, so that they stay on
-// the screen.
+// recapHints returns notes about the messages that a recap omits, and the offer of push. The notes are printed last,
+// so that they stay on the screen.
 func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if r.skipped > 0 {
 		all = append(all, lang.New("Skipped %s before the last %d: /history %s %d",
 			lang.Count(r.skipped, "message"), maxPrinted, t.Title(), r.skipped+maxPrinted))
+	} else if r.earlier > 0 {
+		all = append(all, lang.New("%s has earlier messages: /history %d", t.Title(), r.earlier+len(r.before)+len(r.newMessages[0].Messages)))
 	}
 	rule := t.mentionRule()
 	var expired, open []string
@@ -275,6 +283,9 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if len(open) > 0 {
 		all = append(all, lang.New("Older unread messages of %s have not been searched for mentions yet. They are searched once you are there, and stay unread until then.",
 			formatPlaceList(open)))
+	}
+	if (r.isPushOfferDue || r.hasNewCall()) && t.canOfferPush() {
+		all = append(all, pushOffer)
 	}
 	return all
 }

@@ -12,7 +12,9 @@
 //	arrival.go        handles logins, reconnects and switching places
 //	heading.go        describes the place of arrival
 //	backlog.go        finds the messages to show on arrival
+//	firstentry.go     adds the mentions from before the user joined a room
 //	recap.go          prints those messages
+//	pushoffer.go      offers push to a team member who has it off
 //	read.go           reports printed messages and keys to package reading
 //	unlisted.go       finds mentions that were too many to print
 //	unread.go         counts unread messages in other places

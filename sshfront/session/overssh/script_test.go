@@ -94,12 +94,13 @@ func TestScriptDraftIsNotEnteredAfterKick(t *testing.T) {
 	})
 }
 
-func TestLineFeedIsExplainedOnceToScripts(t *testing.T) {
-	for first, want := range map[string]int{"": 1, "\r": 0, "\x1b[1;3R": 0} {
+func TestLineFeedIsExplainedOnceUntilCarriageReturnIsSent(t *testing.T) {
+	const ofPerson, pasteStart = "\x1b[1;3R", "\x1b[200~"
+	for first, want := range map[string]int{"": 1, "\r": 0, ofPerson: 1, ofPerson + "\r": 0, pasteStart: 0, pasteStart + "a\nb": 0} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			alice := o.H1.LogInToLobby("alice")
 			o.Press(alice, first, "one\n", "two\n")
-			if got := strings.Count(alice.Out.String(), "A line feed begins"); got != want {
+			if got := strings.Count(alice.Out.String(), "(Ctrl-M)"); got != want {
 				t.Errorf("after %q the hint is shown %d times", first, got)
 			}
 		})

@@ -298,7 +298,7 @@ func TestTeamMemberSeesPendingMessagesAndInvitesAtFirstLogin(t *testing.T) {
 	alice.Type("/msg bob good morning\r")
 	alice.WaitForText("next login")
 	bob := h.LogInWithKey("ubuntu", "bob", true)
-	for _, text := range []string{"Welcome, bob.", "bob is your nickname in the team", "good morning", "/join #team", "#lobby bob>"} {
+	for _, text := range []string{"Welcome, bob.", "good morning", "/join #team", "#lobby bob>"} {
 		bob.WaitForText(text)
 	}
 }

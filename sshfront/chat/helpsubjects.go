@@ -1,0 +1,37 @@
+package chat
+
+import (
+	"strings"
+
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+)
+
+// explainSubject returns the help on a subject that is no command, or "" if name is not such a subject.
+func explainSubject(c Call, name string) string {
+	name = strings.ToLower(name)
+	word, isSigned := strings.CutPrefix(name, "@")
+	switch {
+	case name == "push", name == "ntfy", name == "推送":
+		return explainPush(c)
+	case name == "call", name == "calls", name == "呼叫", isSigned && ops.AddressesWholeRoom(word):
+		return explainCalls(c)
+	}
+	return ""
+}
+
+func explainCalls(c Call) string {
+	return c.wrapText(c.Lang.Text("@all in a message calls the room. Every member is alerted, and those with push get it on their phone at once. "+
+		"You are told whom the call cannot reach, and /rollcall shows who has answered.")) + "\n" +
+		c.wrapText(c.Lang.Text("To answer a call, write in its room, or join the room that it names. @here alerts only connected members. See also /help push."))
+}
+
+func explainPush(c Call) string {
+	text := c.wrapText(c.Lang.Text("Push sends calls to your phone at once, and mentions and DMs if they stay unread. "+
+		"Install the ntfy app, type /set push on, and subscribe to the address that you get. /notify test tries it.")) + "\n" +
+		c.wrapText(c.Lang.Text("/set push shows the address again, /set push text adds the text of messages, and /set push off ends it. See also /help call."))
+	if c.pushURL == "" {
+		text += "\n" + c.wrapText(texts.NoPush(c.Lang, c.Self))
+	}
+	return text
+}
