@@ -170,3 +170,11 @@ func TestAbsenceNoticeOmitsAwayTextOfIgnoredUser(t *testing.T) {
 	w.mustRunAndApply("alice", "/ignore bob")
 	w.wantNotice("alice", "ask bob", "bob is away")
 }
+
+func TestRoomThatKeepsNothingPromisesOutsiderNothing(t *testing.T) {
+	w := newRetentionCluster(t)
+	w.connect("erin", 1)
+	w.mustRunAndApply("alice", "/invite erin")
+	w.mustRunAndApply("alice", "/keep nothing")
+	w.wantNotice("alice", "@erin look", "erin is not in #ops and will not see this.")
+}

@@ -1,0 +1,90 @@
+package overssh
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/internal/fronttest"
+)
+
+const pushOffer = "To get calls on your phone"
+
+func TestLatecomerMatchesGoldenScreens(t *testing.T) {
+	for _, width := range []int{80, 40} {
+		synctest.Test(t, func(t *testing.T) {
+			const height = 100
+			h := startTeamServer(t)
+			h.Cluster.MustApply(h.Cluster.N1.Inc, defaultRoomCommand("#ops"))
+			alice := logInAsPerson(h, "alice", width, height)
+			enter(alice, "/join #ops", "@all the database is down, go to #inc-db", "/private #inc-db", "/invite heidi", "@heidi please restore the backup")
+			for i := range 21 {
+				enter(alice, fmt.Sprint("step ", i))
+			}
+			heidi := logInAsPerson(h, "heidi", width, height)
+			enter(heidi, "/join #inc-db", "/mentions", "/help", "/help @all", "/help push")
+			checkGolden(t, fmt.Sprint("latecomer-", width), heidi.ScreenWithSize(width, 2*height)+"\n")
+		})
+	}
+}
+
+func assertOffers(t *testing.T, when string, u *fronttest.User, want int) {
+	t.Helper()
+	if got := strings.Count(u.Out.String(), pushOffer); got != want {
+		t.Errorf("%s: push is offered %d times in\n%s", when, got, u.Out.String())
+	}
+}
+
+func TestPushIsOfferedAtFirstLoginAndAfterWeek(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		visit := func(when string, offers int, lines ...string) {
+			t.Helper()
+			u := logInAsPerson(h, "heidi", 80, 24)
+			enter(u, append(lines, "/quit")...)
+			assertOffers(t, when, u, offers)
+		}
+		const day = 24 * id.Hour
+		visit("first login", 1)
+		h.Cluster.AdvanceAndRenew(6 * day)
+		visit("after six days", 0)
+		h.Cluster.AdvanceAndRenew(8 * day)
+		visit("after eight days", 1, "/set push on")
+		h.Cluster.AdvanceAndRenew(8 * day)
+		visit("with push", 0)
+	})
+}
+
+func TestPushIsOfferedWithCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		alice, bob, heidi := logInAsPerson(h, "alice", 80, 24), logInAsPerson(h, "bob", 80, 24), logInAsPerson(h, "heidi", 80, 24)
+		enter(heidi, "/quit")
+		enter(alice, "@bob no call", "@all the database is down")
+		assertOffers(t, "the caller", alice, 1)
+		assertOffers(t, "a connected member", bob, 2)
+
+		heidi = logInAsPerson(h, "heidi", 80, 24)
+		enter(heidi, "/join #dev", "/join #lobby", "/history", "/mentions")
+		assertOffers(t, "a member who logs in later", heidi, 1)
+	})
+}
+
+func TestPushIsOfferedOnlyToPersonWhoCanUseIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		withoutPush := logInAsPerson(fronttest.StartServer(t, h.Cluster.N2, nil), "bob", 80, 24)
+		pipe := h.LogInWithKey("heidi", "heidi", false)
+		time.Sleep(time.Second)
+		enter(logInAsPerson(h, "alice", 80, 24), "@all the database is down")
+		for name, u := range map[string]*fronttest.User{"a node without push": withoutPush, "a pipe": pipe} {
+			u.WaitForText("the database is down")
+			assertOffers(t, name, u, 0)
+		}
+		pipe.WaitForText("heidi is your nickname in the team, and does not expire.")
+		withoutPush.AssertNotShown("does not expire")
+	})
+}
