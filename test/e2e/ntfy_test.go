@@ -22,6 +22,16 @@ import (
 
 var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, which take two minutes")
 
+// requireNtfy skips the test without the flag -ntfy, and requires ntfy and the other tools. The test's name must
+// contain "Ntfy", so that `.ci/run ntfy` runs it.
+func requireNtfy(t *testing.T, otherTools ...string) {
+	t.Helper()
+	if !*useNtfy {
+		t.Skip("only with -ntfy: it runs ntfy")
+	}
+	rig.RequireTools(t, append(otherTools, "ntfy")...)
+}
+
 // readNtfySteps returns the manual's server.yml and its script that writes the file "token".
 func readNtfySteps(t *testing.T, dir string) (config, setup string) {
 	t.Helper()
@@ -118,10 +128,7 @@ func (c pushCluster) subscribe(t *testing.T, user, keyword string) subscription 
 
 // The steps share a cluster, because each push takes real time, and the last step searches what the others have left.
 func TestPushThroughNtfy(t *testing.T) {
-	if !*useNtfy {
-		t.Skip("only with -ntfy: it runs ntfy, and waits for pushes")
-	}
-	rig.RequireTools(t, "ntfy", "prometheus-alertmanager", "curl")
+	requireNtfy(t, "prometheus-alertmanager", "curl")
 	c := startPushCluster(t)
 	c.launch(t, program, "admin", "--dir", c.path("n2"), "watch")
 	watch := c.launch(t, program, "admin", "--dir", c.path("n2"), "watch", "--json")
@@ -162,6 +169,26 @@ func TestPushThroughNtfy(t *testing.T) {
 	outputs["another user's terminal"] = mallory.transcript()
 	assertNoSecret(t, outputs, alice.topic, bob.topic, c.token, madeUpPushToken)
 	assertNoSecret(t, readAllFiles(t, c.dir), c.token, madeUpPushToken)
+}
+
+// By default, ntfy refuses the 31st subscription from one address.
+func TestNtfyOfManualAcceptsSubscriptionsOfWholeOffice(t *testing.T) {
+	const phones = 40
+	requireNtfy(t)
+	d := prepareDemo(t)
+	d.env = append(d.env, "NTFY_VISITOR_REQUEST_LIMIT_EXEMPT_HOSTS=127.0.0.2") // The phones have 127.0.0.1, and are not exempt as nodes are.
+	url, _ := startNtfy(t, d)
+	client := http.Client{Transport: &http.Transport{ResponseHeaderTimeout: waitTimeout}}
+	for i := range phones {
+		response, err := client.Get(fmt.Sprintf("%s/moniker-phone%d/json", url, i))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close() // All subscriptions stay open until the test ends.
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("subscription %d of %d has the status %s", i+1, phones, response.Status)
+		}
+	}
 }
 
 func fireAlert(t *testing.T, url, name, summary string) {
@@ -225,6 +252,16 @@ func (c pushCluster) collectOutputs(t *testing.T) map[string]string {
 	for name, url := range c.monitors {
 		all["the status page of "+name] = getPage(t, url, name)
 		all["the metrics of "+name] = getPage(t, url+"/metrics", "\nmoniker_push_enabled 1\n", "\nmoniker_push_dropped_total 0\n")
+	}
+	maps.Copy(all, c.collectLogs(t))
+	return all
+}
+
+// collectLogs returns each node's log and the output of the program's processes, by their source.
+func (c pushCluster) collectLogs(t *testing.T) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, name := range nodeNames() {
 		log, err := os.ReadFile(c.path(name, "log"))
 		if !strings.Contains(string(log), "DEBUG") {
 			t.Errorf("%s has no log at debug level: %v", name, err)

@@ -32,10 +32,7 @@ type outageDay struct {
 
 // prepareOutageDay starts ntfy and three nodes, and sets up the team. The named nodes get a token that ntfy refuses.
 func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
-	if !*useNtfy {
-		t.Skip("only with -ntfy: it runs ntfy")
-	}
-	rig.RequireTools(t, "ntfy", "curl")
+	requireNtfy(t, "curl")
 	d := outageDay{
 		T: t, hosts: map[string]*namedHost{}, page: readRepoFile(t, "docs/outage.md"), phones: map[string]*rig.Output{},
 		plain: strings.Fields("alice bob carol dave erin kim"), certified: strings.Fields("frank gina hugo ines jon lena"),

@@ -14,13 +14,13 @@ import (
 	"moniker/test/support/rig"
 )
 
-// tmuxPane runs OpenSSH in tmux, to test against a real and widely used terminal.
+// tmuxPane runs OpenSSH or another client in tmux, to test against a real and widely used terminal.
 type tmuxPane struct {
 	t      *testing.T
 	name   string
 	socket string
 	env    []string
-	status string // file with ssh's exit status
+	status string // file with the client's exit status
 }
 
 // logInWithTmux logs a user in from a new tmux server with the given window size.
@@ -32,6 +32,13 @@ func (d *demoCluster) logInWithTmux(t *testing.T, name, node string, width, heig
 // startTmuxPane runs ssh with sshArgs in a new tmux server and waits for the chat prompt.
 func (d *demoCluster) startTmuxPane(t *testing.T, name string, width, height int, sshArgs []string) *tmuxPane {
 	t.Helper()
+	return d.startClientInTmux(t, name, width, height, append([]string{"ssh"}, sshArgs...))
+}
+
+// startClientInTmux runs a command line in a new tmux server and waits for the chat prompt. NO_COLOR is set in its
+// environment.
+func (d *demoCluster) startClientInTmux(t *testing.T, name string, width, height int, line []string) *tmuxPane {
+	t.Helper()
 	rig.RequireTools(t, "tmux")
 	dir := rig.SocketDir(t)
 	p := &tmuxPane{
@@ -39,8 +46,8 @@ func (d *demoCluster) startTmuxPane(t *testing.T, name string, width, height int
 		socket: filepath.Join(dir, "s"), status: filepath.Join(dir, "status"),
 	}
 	args := []string{"-f", "/dev/null", "-u", "new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
-		"sh", "-c", `ssh "$@"; echo $? >"$0"`, p.status}
-	args = append(args, sshArgs...)
+		"sh", "-c", `"$@"; echo $? >"$0"`, p.status}
+	args = append(args, line...)
 	p.runTmux(append(args, ";", "set", "remain-on-exit", "on", ";", "set", "status", "off")...)
 	pid, err := strconv.Atoi(p.runTmux("display-message", "-p", "#{pid}"))
 	if err != nil {
@@ -50,8 +57,13 @@ func (d *demoCluster) startTmuxPane(t *testing.T, name string, width, height int
 		p.runTmux("kill-server")
 		rig.Eventually(t, waitTimeout, "tmux has ended", func() bool { return !isAlive(pid) })
 	})
-	rig.Eventually(t, waitTimeout, name+" has a prompt", func() bool { return strings.HasSuffix(p.screen(), "#lobby "+name+">") })
+	rig.Eventually(t, waitTimeout, name+" has a prompt", func() bool { return p.endsWithPrompt(p.screen(), "#lobby") })
 	return p
+}
+
+// endsWithPrompt reports whether a screen ends with the prompt of a room. In a narrow window it has no nickname.
+func (p *tmuxPane) endsWithPrompt(screen, room string) bool {
+	return strings.HasSuffix(screen, room+" "+p.name+">") || strings.HasSuffix(screen, room+">")
 }
 
 // runTmux runs a tmux command and returns its output.
