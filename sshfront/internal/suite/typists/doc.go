@@ -5,10 +5,11 @@
 //	audience_test.go    a message reaches only the audience that its writer saw on the screen
 //	held_lines_test.go  a line is held only if its audience is in doubt
 //	seen_test.go        a message is marked read only after the user has seen it
+//	entry_test.go       the first entry into a room lists the earlier mentions once
 //	alerts_test.go      a webhook's post is neither lost nor repeated
 //	places_test.go      no client is shown text from a place that its user cannot read
 //
-// The first four share the simulation in simulation_test.go. The test of places draws its steps with package rapid.
+// The first five share the simulation in simulation_test.go. The test of places draws its steps with package rapid.
 //
 // # More seeds
 //

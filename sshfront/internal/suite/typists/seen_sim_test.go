@@ -3,7 +3,6 @@ package typists
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -26,8 +25,8 @@ type readPositionSim struct {
 	readPositionChecker
 	places  map[string]string // place names, keyed by what the user types (#ROOM or @NAME)
 	devices []*device
-	floods  int        // remaining number of bursts that may exceed maxPrinted
-	lapses  *rand.Rand // decides when leases end
+	floods  int // remaining number of bursts that may exceed maxPrinted
+	lapses  *lapser
 
 	finishing bool // no more messages arrive
 }
@@ -51,7 +50,10 @@ func newReadPositionSim(d *simulation, cases map[coverageCase]int) *readPosition
 		d: d, user: d.addActor("alice", plainSSH, simRooms...), limit: maxPrinted, cases: cases,
 		lines: map[string]*sentMessage{}, unread: map[string][]*sentMessage{},
 	}}
-	r.lapses = rand.New(rand.NewPCG(d.seed, 1))
+	r.lapses = newLapser(d, func(read int64) {
+		r.record("  the leases ended before read %d", read)
+		r.cases[metLapse] += len(r.unreadForUser())
+	})
 	for _, name := range simRooms {
 		r.places[name] = name
 	}
@@ -117,6 +119,7 @@ func (r *readPositionSim) step(maxDevices int) {
 // finish makes a new terminal read everything, so that every message of the run is checked.
 func (r *readPositionSim) finish() {
 	r.finishing = true
+	r.lapses.disabled = true
 	r.idle(reportTime + time.Second)
 	for len(r.devices) > 0 {
 		r.dropDevice(r.devices[0])
@@ -182,7 +185,7 @@ func (r *readPositionSim) logIn(clientKind string) *device {
 	r.views = append(r.views, v.deviceView)
 	r.devices = append(r.devices, v)
 	r.d.users = append(r.d.users, v.actor)
-	defer r.mayLapseAfterGrant()()
+	defer r.lapses.mayLapseAfterGrant()()
 	if clientKind == overIRC {
 		r.limit = maxReplayed
 		startIRCDevice(r, v)
@@ -198,7 +201,7 @@ func (r *readPositionSim) useDevice(v *device) {
 	switch link := r.d.currentConn(v.actor); {
 	case v.suspended != nil:
 		r.record("%s wakes", v.label)
-		defer r.mayLapseAfterGrant()()
+		defer r.lapses.mayLapseAfterGrant()()
 		v.suspended.Suspend(false)
 		v.suspended = nil
 		r.idle(time.Second)
@@ -245,7 +248,7 @@ func (r *readPositionSim) failOver() {
 	began := time.Now()
 	r.record("nodes die")
 	r.d.spawn(func() { r.postRandomMessages() })
-	defer r.mayLapseAfterGrant()()
+	defer r.lapses.mayLapseAfterGrant()()
 	r.d.killNode()
 	for _, v := range slices.Clone(r.devices) {
 		switch {

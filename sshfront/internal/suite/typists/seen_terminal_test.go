@@ -141,7 +141,7 @@ func (t *terminalDevice) send(keys string) {
 func (t *terminalDevice) press(keys, line string) {
 	if line == "" || strings.HasPrefix(line, "/join") || strings.HasPrefix(line, "/query") {
 		defer t.clearReturnedLine(line)
-		defer t.r.mayLapse(func() bool { return true })()
+		defer t.r.lapses.mayLapse(func() bool { return true })()
 	}
 	t.send(keys)
 	expected := slices.DeleteFunc(t.r.unreadForUser(), func(l *sentMessage) bool { return !t.v.printed[l] || l.seen })
