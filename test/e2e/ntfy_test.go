@@ -171,9 +171,9 @@ func TestPushThroughNtfy(t *testing.T) {
 	assertNoSecret(t, readAllFiles(t, c.dir), c.token, madeUpPushToken)
 }
 
-// By default, ntfy refuses the 31st subscription from one address.
+// By default, ntfy refuses the 31st subscription from one address, and the 61st request.
 func TestNtfyOfManualAcceptsSubscriptionsOfWholeOffice(t *testing.T) {
-	const phones = 40
+	const phones = 100
 	requireNtfy(t)
 	d := prepareDemo(t)
 	d.env = append(d.env, "NTFY_VISITOR_REQUEST_LIMIT_EXEMPT_HOSTS=127.0.0.2") // The phones have 127.0.0.1, and are not exempt as nodes are.
