@@ -171,10 +171,15 @@ func TestAbsenceNoticeOmitsAwayTextOfIgnoredUser(t *testing.T) {
 	w.wantNotice("alice", "ask bob", "bob is away")
 }
 
-func TestRoomThatKeepsNothingPromisesOutsiderNothing(t *testing.T) {
+func TestNoticeSaysHowOutsiderCanSeeMention(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.connect("erin", 1)
+	w.mustRunAndApply("alice", "/private")
+	w.wantNotice("alice", "@erin look", "erin is not in #ops and will not see this unless they are invited.")
 	w.mustRunAndApply("alice", "/invite erin")
+	w.wantNotice("alice", "@erin look", "erin is invited to #ops, and can read its history after joining.")
+
+	w.mustRunAndApply("alice", "/join #dev")
 	w.mustRunAndApply("alice", "/keep nothing")
-	w.wantNotice("alice", "@erin look", "erin is not in #ops and will not see this.")
+	w.wantNotice("alice", "@erin look", "erin is not in #dev and will not see this.")
 }

@@ -14,16 +14,16 @@ func explainSubject(c Call, name string) string {
 	switch {
 	case name == "push", name == "ntfy", name == "推送":
 		return explainPush(c)
-	case name == "call", name == "calls", name == "呼叫", isSigned && ops.AddressesWholeRoom(word):
+	case name == "call", name == "calls", name == "all", name == "呼叫", isSigned && ops.AddressesWholeRoom(word):
 		return explainCalls(c)
 	}
 	return ""
 }
 
 func explainCalls(c Call) string {
-	return c.wrapText(c.Lang.Text("@all in a message calls the room. Every member is alerted, and those with push get it on their phone at once. "+
+	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone at once. "+
 		"You are told whom the call cannot reach, and /rollcall shows who has answered.")) + "\n" +
-		c.wrapText(c.Lang.Text("To answer a call, write in its room, or join the room that it names. @here alerts only connected members. See also /help push."))
+		c.wrapText(c.Lang.Text("To answer a call, write in its room, or in the room that it names. @here alerts only connected members. See also /help push."))
 }
 
 func explainPush(c Call) string {

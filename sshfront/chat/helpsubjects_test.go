@@ -11,7 +11,7 @@ func TestHelpExplainsCallsAndPushInBothLanguages(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for want, subjects := range map[string][]string{
-		"/rollcall":    {"call", "CALLS", "@all", "＠all", "@channel", "@here", "@所有人", "呼叫"},
+		"/rollcall":    {"call", "CALLS", "all", "@all", "＠all", "@channel", "@here", "@所有人", "呼叫"},
 		"/set push on": {"push", "/push", "Push", "ntfy", "推送"},
 	} {
 		for _, subject := range subjects {

@@ -16,7 +16,7 @@ import (
 func (b *base) showPushQRCode() {
 	prefs := fsm.Query(b.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(b.client.Identity()) })
 	if b.host.PushURL != "" && prefs.PushTopic != "" && !prefs.PushExposed {
-		b.screen.ShowQRCode(b.screen.Text("On Android, you can scan this instead:"), push.AndroidLink(b.host.PushURL, prefs.PushTopic))
+		b.screen.ShowQRCode(b.screen.Text("On Android, install ntfy and scan this:"), push.AndroidLink(b.host.PushURL, prefs.PushTopic))
 	}
 }
 

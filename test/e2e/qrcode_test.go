@@ -69,10 +69,10 @@ func TestNtfyAddressIsWholeWithAndWithoutCode(t *testing.T) {
 		hasCode       bool
 	}{
 		{user: "forty", width: 40, height: 24, hasCode: true},
-		{user: "smallest", width: 37, height: 21, hasCode: true},
+		{user: "smallest", width: 37, height: 22, hasCode: true},
 		{user: "sixteen", width: 80, height: 24, variable: "TERM=screen", hasCode: true},
 		{user: "narrow", width: 36, height: 24},
-		{user: "low", width: 80, height: 20},
+		{user: "low", width: 80, height: 21},
 		{user: "nocolor", width: 80, height: 24, variable: "NO_COLOR=1"},
 		{user: "colouroff", width: 80, height: 24, setting: "/set colour off\r"},
 	} {

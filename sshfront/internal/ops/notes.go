@@ -202,6 +202,8 @@ func (a Actor) outsiderNote(st *fsm.State, place string, u User) string {
 		return a.Lang.Text("%s is not in %s and will not see this.", u.Name, place)
 	case readerStatus(st, place, u.ID) == record.ReaderInvited:
 		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Name, place)
+	case r.Private:
+		return a.Lang.Text("%s is not in %s and will not see this unless they are invited.", u.Name, place)
 	}
 	return a.Lang.Text("%s is not in %s and will not see this unless they join.", u.Name, place)
 }

@@ -6,7 +6,7 @@
 //  3. A mention or direct message must be on the screen at that key. Otherwise it is printed again first.
 //  4. A place has one read position, which stops before the first message that must stay unread.
 //  5. A program reads the ordinary messages of its place as they are printed.
-//  6. If a room has messages from before a person joined, its position stays until they have entered it.
+//  6. If a person was mentioned in a room before joining, its position stays until they have entered it.
 //
 // A position is reported to the cluster once the client has acknowledged the output.
 //

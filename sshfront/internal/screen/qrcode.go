@@ -8,7 +8,7 @@ import (
 
 const (
 	qrMargin     = 2 // width of the white border in modules; the standard's 4 would not fit 40 by 24 cells
-	rowsOfPrompt = 2 // the prompt and the status row
+	rowsBesideQR = 3 // the line above the label, the label, and the prompt
 
 	// The colours are explicit, because scanners fail on an inverted code. Themes redefine only the first 16 colours.
 	blackOnWhite256 = "\x1b[38;5;16;48;5;231m"
@@ -25,7 +25,7 @@ func (s *Screen) ShowQRCode(label, text string) {
 	}
 	width, height := s.term.Cells()
 	modules := code.Size + 2*qrMargin
-	if modules > width || (modules+1)/2+rowsOfPrompt > height {
+	if modules > width || (modules+1)/2+rowsBesideQR > height {
 		return
 	}
 	colors := blackOnWhite256

@@ -15,7 +15,7 @@ import (
 const longAbsence = 7 * 24 * id.Hour
 
 // pushOffer is shown at a first login, after a long absence, and with a call. Nothing is stored for it.
-var pushOffer = lang.New("@all calls the team. To get calls on your phone: /set push on")
+var pushOffer = lang.New("@all calls everybody in a room. To get calls on your phone: /set push on")
 
 // canOfferPush reports whether the user is a team member at a screen, and could turn push on.
 func (t *Timeline) canOfferPush() bool {

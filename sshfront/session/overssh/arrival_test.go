@@ -2,6 +2,7 @@ package overssh
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,33 @@ func TestLatecomerMatchesGoldenScreens(t *testing.T) {
 			heidi := logInAsPerson(h, "heidi", width, height)
 			enter(heidi, "/join #inc-db", "/mentions", "/help", "/help @all", "/help push")
 			checkGolden(t, fmt.Sprint("latecomer-", width), heidi.ScreenWithSize(width, 2*height)+"\n")
+		})
+	}
+}
+
+func TestFirstEntryListsNoKeywords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		alice, heidi := logInAsPerson(h, "alice", 80, 24), logInAsPerson(h, "heidi", 80, 24)
+		enter(alice, "/join #alerts", "@heidi you own the pager")
+		enter(alice, slices.Repeat([]string{"db2 is firing"}, 25)...)
+		enter(heidi, "/set keywords firing", "/join #alerts")
+		heidi.WaitForText("you own the pager\r\n")
+		heidi.WaitForText("-- 1 message for you")
+	})
+}
+
+func TestMentionInUnvisitedRoomStaysUnreadOnlyAfterEarlierMention(t *testing.T) {
+	for earlier, want := range map[string]string{"old news": "unread: 0", "@heidi an old task": "unread: 1"} {
+		synctest.Test(t, func(t *testing.T) {
+			h := startTeamServer(t)
+			h.Cluster.MustApply(h.Cluster.N1.Inc, defaultRoomCommand("#news"))
+			alice := logInAsPerson(h, "alice", 80, 24)
+			enter(alice, "/join #news", earlier)
+			heidi := logInAsPerson(h, "heidi", 80, 24)
+			enter(alice, "@heidi please read the runbook")
+			enter(heidi, "/mentions", "/mentions")
+			heidi.WaitForText(want)
 		})
 	}
 }

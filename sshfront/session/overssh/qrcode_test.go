@@ -60,8 +60,8 @@ func TestPushAddressAndItsQRCodeShareOneScreen(t *testing.T) {
 		enter(alice, "/set push on")
 		screen := alice.ScreenWithSize(80, height)
 		topic := pushTopic.FindString(screen)
-		above, below, _ := strings.Cut(screen, "scan this instead:\n")
-		if !strings.HasSuffix(above, "keep it secret:\nhttps://ntfy.example.org/"+topic+"\nOn Android, you can ") {
+		above, below, _ := strings.Cut(screen, "scan this:\n")
+		if !strings.HasSuffix(above, "keep it secret:\nhttps://ntfy.example.org/"+topic+"\nOn Android, install ntfy and ") {
 			t.Fatalf("the screen shows\n%s", screen)
 		}
 		want, err := qr.Encode("ntfy://ntfy.example.org/"+topic, qr.L)
@@ -90,11 +90,11 @@ func TestQRCodeIsDrawnOnlyWhereItCanBeScanned(t *testing.T) {
 		answer, first string
 		colours       string // empty if the code is left out
 	}{
-		"smallest window":  {term, 37, 21, probeAnswer, "", in256},
+		"smallest window":  {term, 37, 22, probeAnswer, "", in256},
 		"16 colours":       {"xterm", 80, 24, probeAnswer, "", in16},
 		"light theme":      {term, 80, 24, probeAnswer, "/set theme light", in256},
 		"too narrow":       {term, 36, 24, probeAnswer, "", ""},
-		"too low":          {term, 80, 20, probeAnswer, "", ""},
+		"too low":          {term, 80, 21, probeAnswer, "", ""},
 		"no colours":       {term, 80, 24, probeAnswer, "/set colour off", ""},
 		"mono":             {"vt100", 80, 24, probeAnswer, "", ""},
 		"wide characters":  {term, 80, 24, "\x1b[1;4R", "", ""},

@@ -94,6 +94,21 @@ func TestScriptDraftIsNotEnteredAfterKick(t *testing.T) {
 	})
 }
 
+func TestLineFeedIsNotExplainedAfterFailover(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)
+		alice.WaitForText("#lobby alice> ")
+		o.Press(alice, "first\r")
+		alice.MakeNodeUnreachable("n1")
+		alice.WaitForText("reconnected to n2")
+		o.Press(alice, "one\n", "two\r")
+		o.AssertAlicePosted("#lobby", "first", "one\ntwo")
+		if shown := alice.WaitForText("two"); strings.Contains(shown, "A line feed begins") {
+			t.Errorf("alice is shown\n%s", shown)
+		}
+	})
+}
+
 func TestLineFeedIsExplainedOnceUntilCarriageReturnIsSent(t *testing.T) {
 	const ofPerson, pasteStart = "\x1b[1;3R", "\x1b[200~"
 	for first, want := range map[string]int{"": 1, "\r": 0, ofPerson: 1, ofPerson + "\r": 0, pasteStart: 0, pasteStart + "a\nb": 0} {

@@ -24,9 +24,11 @@ const (
 // with scripts. The rooms already have messages. Leases end in the middle of steps, nodes die, the user is kicked, and
 // rooms are closed and created again. The test checks the output of every client after every step:
 //
-//   - A first entry lists the mentions and calls among the 200 messages before its recap, and no older ones. A first
-//     login also lists those of the default rooms that it joins. A list holds 200 mentions, and counts the others.
-//   - A first entry prints the line about earlier messages exactly if the room has messages before the recap.
+//   - A first entry lists the mentions and calls among the 200 messages before its recap, and none that is over 220
+//     messages before the join. A first login also lists those of the default rooms that it joins. A list holds 200
+//     mentions, and counts the others.
+//   - A first entry prints the line about earlier messages exactly if the room has messages before the recap. A room
+//     without earlier mentions counts as entered once the user has seen one of its mentions from another room.
 //   - A mention from before the join is listed only once. checkNotRepeated has the exceptions.
 //   - No client prints a message of a room that the user is not in, a deleted message, or a message of an ignored
 //     user. A muted room lists nothing.
@@ -201,11 +203,7 @@ func (c *entryChecker) checkRoom(v *entryClient, r *entryRoom, out stepOutput) {
 	switch {
 	case mayBeFirst:
 		before := messagesBefore(r, out.recaps[r.name])
-		end := min(len(before), s.since) // skipped unread messages need not count towards the bound
-		if v.visited[r] {                // the terminal omits the part of the recap that it printed before the user left
-			end = min(end, len(messagesBefore(r, lastMessages(c.filterVisible(r.messages), recapLength))))
-		}
-		searchable = slices.Concat(lastMessages(c.filterVisible(r.messages[:end]), searchedMessages), r.messages[end:])
+		searchable = c.messagesWithinBound(r)
 		if len(s.entries) == 0 && !s.readByScript && !v.visited[r] {
 			c.checkFirstEntry(v, r, before, out)
 		}
@@ -236,6 +234,11 @@ func (c *entryChecker) checkRoom(v *entryClient, r *entryRoom, out stepOutput) {
 	}
 }
 
+// messagesWithinBound returns the messages from before the user's join that a first entry may list.
+func (c *entryChecker) messagesWithinBound(r *entryRoom) []*roomMessage {
+	return lastMessages(c.filterVisible(r.messages[:r.membership.since]), recapLength+searchedMessages)
+}
+
 // messagesBefore returns the messages of a room that precede its recap.
 func messagesBefore(r *entryRoom, recap []*roomMessage) []*roomMessage {
 	if len(recap) == 0 {
@@ -259,7 +262,9 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 	if unread > maxPrinted { // the line about skipped messages takes the place of the other line
 		lines += out.skipped[r.name]
 	}
-	if lines < min(earlier, 1) || lines > min(len(before), 1) {
+	glanced := slices.ContainsFunc(r.messages[s.since:], func(m *roomMessage) bool { return len(m.printed) > 0 })
+	isLineDue := earlier > 0 && (!glanced || slices.ContainsFunc(lastMessages(c.filterVisible(before), searchedMessages), isForUser) && !s.muted)
+	if (isLineDue && lines == 0) || lines > min(len(before), 1) {
 		c.reportViolation(v, "prints %d lines about earlier messages of %s, which has %d", lines, r.name, earlier)
 	}
 	searched := lastMessages(before, searchedMessages)
@@ -269,10 +274,10 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 	c.countIf(r.isReopened, enteredReopened)
 	c.countIf(listed && c.step.login == v, listedAtLogin)
 	c.countIf(listed && s.byCommand, listedAfterJoin)
-	c.countIf(listed && slices.ContainsFunc(r.messages[s.since:], func(m *roomMessage) bool { return len(m.printed) > 0 }), listedAfterGlance)
+	c.countIf(listed && glanced, listedAfterGlance)
 	c.countIf(len(searched) == searchedMessages && slices.Contains(out.listed, searched[0]), listedAtBound)
-	if beyond := len(before) - searchedMessages - 1; beyond >= 0 && earlier == len(before) {
-		c.countIf(listed && before[beyond].forUser, skippedAtBound)
+	if beyond := s.since - recapLength - searchedMessages - 1; beyond >= 0 && len(c.filterVisible(r.messages)) == len(r.messages) {
+		c.countIf(listed && r.messages[beyond].forUser, skippedAtBound)
 	}
 }
 
