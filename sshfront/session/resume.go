@@ -50,7 +50,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	}
 	if saved.Typed != nil {
 		r.keyboard.consumed = max(0, saved.Typed.Taken)
-		r.keyboard.lineEnds.explained = r.keyboard.consumed > 0 // An earlier node has seen how the terminal ends lines.
+		r.keyboard.lineEnds.explained = r.keyboard.consumed > 0 // The user has probably ended a line on an earlier node.
 		moves := func(l resume.Line) bool { return chat.Parse(safe.Text(l.Text)).Moves() }
 		if i := slices.IndexFunc(saved.Typed.Lines, moves); i >= 0 && who.Name == "" {
 			r.queue.RestoreLines(&resume.Typed{Lines: saved.Typed.Lines[i:]}, r.decodeLine) // Restore the pending switch, because the next input is intended for its place.

@@ -47,13 +47,14 @@ func (t *Tracker) advanceElsewhere(place string, upTo id.Event, seen map[id.Even
 }
 
 // awaitsFirstEntry reports whether the position of a room must stay at the user's join, because earlier messages
-// mention the user. That position is the only record that the first entry must still list them.
+// may mention the user. That position is the only record that the first entry must still list them.
 func (t *Tracker) awaitsFirstEntry(place string) bool {
 	if t.config.IsProgram || !fsm.Query(t.config.Host.View, func(st *fsm.State) bool { return t.IsUnvisited(st, place) }) {
 		return false
 	}
 	rule := t.config.Rule()
-	return len(rule.FindEarlier(t.config.User.Client().Past(), place).Hits) > 0
+	earlier := rule.FindEarlier(t.config.User.Client().Past(), place)
+	return len(earlier.Hits) > 0 || earlier.Err != nil
 }
 
 // advancePastSeen advances read positions past the messages that the user has seen. It covers the places that match

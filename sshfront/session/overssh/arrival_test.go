@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fronttest"
 )
 
@@ -57,6 +59,26 @@ func TestMentionInUnvisitedRoomStaysUnreadOnlyAfterEarlierMention(t *testing.T) 
 			heidi.WaitForText(want)
 		})
 	}
+}
+
+func TestFirstEntryOutlastsUnavailableArchive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		h.Cluster.Set(setting.LimitRoomMessages, 20)
+		h.Cluster.MustApply(h.Cluster.N1.Inc, defaultRoomCommand("#news"))
+		alice := logInAsPerson(h, "alice", 80, 24)
+		enter(alice, "/join #news", "@heidi an old task")
+		enter(alice, slices.Repeat([]string{"news"}, 40)...)
+		h.Cluster.Log.Archive.Fail(archival.ErrIncomplete)
+		heidi := logInAsPerson(h, "heidi", 80, 24)
+		heidi.WaitForText("Older messages may be missing")
+		enter(alice, "@heidi hello")
+		enter(heidi, "hi")
+		heidi.AssertNotShown("an old task")
+		h.Cluster.Log.Archive.Fail(nil)
+		enter(heidi, "/join #news")
+		heidi.WaitForText("an old task")
+	})
 }
 
 func assertOffers(t *testing.T, when string, u *fronttest.User, want int) {
