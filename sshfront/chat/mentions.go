@@ -135,10 +135,10 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 // placesToSearch returns the user's places with their messages in memory. A person also gets the messages from before
 // they joined a room, because a first entry lists those.
 func placesToSearch(c Call, st *fsm.State) []mention.Place {
-	places := mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc())
 	if !c.AtScreen {
-		return places
+		return mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc())
 	}
+	places := mention.UnreadPlaces(st, c.Who, c.readPositionFunc())
 	for i, p := range places {
 		readable, _ := st.Readable(c.Who, p.Name)
 		places[i] = p.WithMessagesAfter(st, readable.After)

@@ -34,7 +34,7 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 
 // describeSubscription shows the address of the user's pushes, or why there is none. It returns "" if push is off.
 func describeSubscription(c Call) string {
-	prefs := fsm.Query(c.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(c.Who) })
+	prefs := c.actor().Profile()
 	switch {
 	case c.pushURL == "":
 		return texts.NoPush(c.Lang, c.Self)

@@ -3,8 +3,6 @@ package session
 import (
 	"context"
 
-	"moniker/fsm"
-	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/push"
@@ -14,7 +12,7 @@ import (
 // showPushQRCode shows the QR code that subscribes a phone to the user's pushes. It shows none for an address that a
 // thief may know.
 func (b *base) showPushQRCode() {
-	prefs := fsm.Query(b.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(b.client.Identity()) })
+	prefs := b.client.Actor().Profile()
 	if b.host.PushURL != "" && prefs.PushTopic != "" && !prefs.PushExposed {
 		b.screen.ShowQRCode(b.screen.Text("On Android, install ntfy and scan this:"), push.AndroidLink(b.host.PushURL, prefs.PushTopic))
 	}

@@ -6,14 +6,14 @@ import (
 	"moniker/sshfront/internal/chathistory"
 )
 
-// MaxEarlier is how many messages from before a user's join are searched at their first entry into a room. It covers
+// maxEarlier is how many messages from before a user's join are searched at their first entry into a room. It covers
 // the 20 messages that an entry prints, and 200 more.
-const MaxEarlier = 220
+const maxEarlier = 220
 
 // Earlier is the result of searching the messages of a room that precede a user's join.
 type Earlier struct {
 	Hits     []Hit // oldest first
-	Searched int   // the number of messages, at most MaxEarlier
+	Searched int   // the number of messages, at most maxEarlier
 	Err      error // why the archive was unavailable, or nil
 }
 
@@ -25,7 +25,7 @@ func (r *Rule) FindEarlier(reader chathistory.Reader, name string) Earlier {
 		return m
 	})
 	q := chathistory.Query{Places: chathistory.FullHistorySpans(name), Before: member.Since, Filter: chathistory.CollapseTombstones()}
-	rows, missing := reader.Open(q).Next(chathistory.Budget{Rows: MaxEarlier})
+	rows, missing := reader.Open(q).Next(chathistory.Budget{Rows: maxEarlier})
 	withoutKeywords := *r
 	withoutKeywords.search.Keywords = ""
 	hits := withoutKeywords.Find([]Place{{Name: name, Read: member.Since, Messages: chathistory.Messages(rows)}})

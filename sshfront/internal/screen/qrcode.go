@@ -19,8 +19,11 @@ const (
 // ShowQRCode shows a label, and below it a QR code of text. It shows neither unless a person's terminal can draw the
 // whole code at once.
 func (s *Screen) ShowQRCode(label, text string) {
+	if !s.canDrawBlocks() {
+		return
+	}
 	code, err := qr.Encode(text, qr.L)
-	if err != nil || !s.canDrawBlocks() {
+	if err != nil { // The text is too long for any code.
 		return
 	}
 	width, height := s.term.Cells()

@@ -174,8 +174,10 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.reading.Reset(t.reading.Positions())
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
-	if !before.Known && t.screen.HasViewer() {
-		t.addUnvisitedRooms(&r, a.unvisited)
+	if !before.Known && t.screen.HasViewer() { // A first login joins the default rooms, but starts in the lobby.
+		for _, name := range a.unvisited {
+			t.addEarlierMentions(&r, name)
+		}
 	}
 	r.isPushOfferDue = t.isNewOrLongAbsent(before)
 	t.recordHeading(&a)

@@ -12,7 +12,7 @@ import (
 )
 
 // longAbsence is the absence after which a login offers push again.
-const longAbsence = 7 * 24 * id.Hour
+const longAbsence = 7 * id.Day
 
 // pushOffer is shown at a first login, after a long absence, and with a call. Nothing is stored for it.
 var pushOffer = lang.New("@all calls everybody in a room. To get calls on your phone: /set push on")

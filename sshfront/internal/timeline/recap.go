@@ -32,8 +32,8 @@ type recap struct {
 	old     int              // number of old messages at the start of the lines slice
 	missed  int              // number of new messages from other users, including those not printed
 	skipped int              // number of new messages omitted before the first printed one
-	earlier int              // at a first entry, the number of messages found before the printed ones
 
+	beforeJoin     int  // at a first entry, the number of messages found before the user's join, printed or not
 	isPushOfferDue bool // the recap ends with pushOffer if the user can take it
 
 	changed missedChanges
@@ -87,7 +87,7 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		r.old++
 	}
 	if b.firstEntry {
-		t.addFirstEntry(&r)
+		r.beforeJoin = t.addEarlierMentions(&r, here.Name)
 	}
 	r.changed = t.findRecapChanges(&r)
 	fold := b.kind != arrivalResume // After a quick reconnect, messages look as if they had arrived live.
@@ -255,8 +255,8 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if r.skipped > 0 {
 		all = append(all, lang.New("Skipped %s before the last %d: /history %s %d",
 			lang.Count(r.skipped, "message"), maxPrinted, t.Title(), r.skipped+maxPrinted))
-	} else if r.earlier > 0 {
-		all = append(all, lang.New("%s has earlier messages: /history %d", t.Title(), r.earlier+len(r.before)+len(r.newMessages[0].Messages)))
+	} else if r.beforeJoin > len(r.before) {
+		all = append(all, lang.New("%s has earlier messages: /history %d", t.Title(), r.beforeJoin+len(r.newMessages[0].Messages)))
 	}
 	rule := t.mentionRule()
 	var expired, open []string

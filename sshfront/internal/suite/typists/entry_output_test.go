@@ -16,7 +16,7 @@ var (
 	taggedPattern  = regexp.MustCompile(`^\d\d:\d\d.?#`) // a message from outside the current room
 )
 
-// stepOutput is what one client printed during one step of TestFirstEntryListsEarlierMentions.
+// stepOutput holds the output of one client during one step of TestFirstEntryListsEarlierMentions.
 type stepOutput struct {
 	printed []*roomMessage // all messages, in the order of the output
 	listed  []*roomMessage // the messages between the "for you" marker and its closing marker
