@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/sshfront/amount"
@@ -17,6 +18,43 @@ const (
 	defaultBackupEvery = "24h"
 	defaultBackupKeep  = "7"
 )
+
+// backupDirTimeout is how long a starting node waits for each lookup of its backup directory.
+const backupDirTimeout = time.Second
+
+// lookUpBackupDir returns the result of lookup, or fallback after backupDirTimeout. The backup directory may be on a
+// network share that hangs, and the node must start without it. A lookup that hangs cannot be canceled, so it is
+// abandoned.
+func lookUpBackupDir[T any](lookup func() T, fallback T) T {
+	result := make(chan T, 1)
+	go func() { result <- lookup() }()
+	select {
+	case r := <-result:
+		return r
+	case <-time.After(backupDirTimeout):
+		return fallback
+	}
+}
+
+// backupDirValue is the value of --backup-dir. It implements pflag.Value.
+type backupDirValue string
+
+func (v *backupDirValue) String() string { return string(*v) }
+func (v *backupDirValue) Type() string   { return "string" }
+
+func (v *backupDirValue) Set(typed string) error {
+	*v = backupDirValue(lookUpBackupDir(func() string { return cli.ExpandPath(typed) }, typed))
+	return nil
+}
+
+// checkBackupDir returns an error if the backup directory is inside the data directory.
+func checkBackupDir(backupDir, dataDir string) error {
+	if backupDir == "" || !lookUpBackupDir(func() bool { return isInsideDir(backupDir, dataDir) }, false) {
+		return nil
+	}
+	return cmdio.UsageError("--backup-dir is in the node's data directory, "+cli.Path(dataDir)+".",
+		"That directory is emptied before a restore. Choose one outside of it, best on another disk.")
+}
 
 func checkBackupIntervalFlag(flag, value string) error {
 	if every, err := amount.Span(value); err != nil || every < time.Second || every == amount.Forever {

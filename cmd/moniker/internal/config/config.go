@@ -97,9 +97,8 @@ func (c Config) EffectiveNodeSettings(prev folder.Record) folder.Record {
 // if options are missing or conflict. hasRecord reports whether the data directory contains a saved record.
 func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error) {
 	r := c.EffectiveNodeSettings(prev)
-	if r.BackupDir != "" && isInsideDir(r.BackupDir, c.Dir) {
-		return r, cmdio.UsageError("--backup-dir is in the node's data directory, "+cli.Path(c.Dir)+".",
-			"That directory is emptied before a restore. Choose one outside of it, best on another disk.")
+	if err := checkBackupDir(r.BackupDir, c.Dir); err != nil {
+		return r, err
 	}
 	if hasRecord && prev.Node != "" && r.Name != prev.Name {
 		advice := "Start it as " + prev.Name + ", or use another data directory: --dir OTHER\n" +

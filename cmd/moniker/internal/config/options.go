@@ -28,7 +28,7 @@ type persistentOption struct {
 	usage    string
 	check    func(flag, value string) error // validates the value; if nil, any value is accepted
 	optional bool                           // the value "off" clears the option
-	path     bool                           // the value is a file or directory path
+	backups  bool                           // the value is the path of the backup directory
 	list     bool                           // the option is repeatable and takes comma-separated values
 	hidden   bool
 }
@@ -67,7 +67,7 @@ func persistentOptions(c *Config, r *folder.Record) []persistentOption {
 			usage: "format of the log: text (the default) or json"},
 		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
 			usage: "lowest severity to log: debug, info (the default), warn or error"},
-		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, optional: true, path: true,
+		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, optional: true, backups: true,
 			usage: "existing directory for scheduled backups, local or shared by the nodes; \"off\" stops the backups"},
 		{flag: "backup-every", given: &c.BackupEvery, saved: &r.BackupEvery, check: checkBackupIntervalFlag,
 			usage: "create a backup when the newest in --backup-dir reaches this age (default " + defaultBackupEvery + ")"},
@@ -87,8 +87,8 @@ func (c *Config) DefineOptions(flags *pflag.FlagSet, names ...string) {
 		switch {
 		case len(names) > 0 && !slices.Contains(names, o.flag):
 			continue
-		case o.path:
-			cli.PathVar(flags, o.given, o.flag, o.usage)
+		case o.backups:
+			flags.Var((*backupDirValue)(o.given), o.flag, o.usage)
 		case o.list:
 			flags.Var((*ListValue)(o.given), o.flag, o.usage)
 		default:
@@ -137,7 +137,7 @@ func (c Config) ApplyOptions(r folder.Record) folder.Record {
 		if o.optional && *o.saved == offValue {
 			*o.saved = ""
 		}
-		if abs, err := filepath.Abs(*o.saved); o.path && *o.saved != "" && err == nil { // the next start may have a different working directory
+		if abs, err := filepath.Abs(*o.saved); o.backups && *o.saved != "" && err == nil { // the next start may have a different working directory
 			*o.saved = abs
 		}
 	}
