@@ -33,6 +33,9 @@ func newCompany(n *node, r *rand.Rand) *company {
 		switch name {
 		case victim:
 			first = slices.Insert(slices.Clone(first), r.IntN(2), c.stolen)
+			if r.IntN(2) == 0 { // a forge lists the stolen key until its owner deletes it there too
+				second = append(slices.Clone(second), c.stolen)
+			}
 		case leaver:
 			second, third = nil, nil
 		case "fay", "gus":
@@ -58,6 +61,11 @@ func newCompany(n *node, r *rand.Rand) *company {
 		}
 	}
 	c.sync(current)
+	for _, l := range current {
+		if admitted := c.accountOf(l.credential) == c.accounts[l.nick]; admitted == (l.credential == c.stolen) {
+			c.Fatalf("after the second file, %v logs in: %v", l, admitted)
+		}
+	}
 	c.learn(slices.Concat(c.old, current, c.right))
 	return c
 }

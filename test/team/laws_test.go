@@ -194,3 +194,18 @@ func TestKeyUnderOperatorsNickMovesByOneRoundOfAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacementKeyIsAdmittedWhileStolenKeyIsStillListed(t *testing.T) {
+	desk, stolen, replacement := plainKey("ann", "desk"), plainKey("ann", "stolen"), plainKey("ann", "replacement")
+	for level := uint64(5); level <= fsm.Newest; level++ {
+		n := startNode(t, level)
+		n.sync(fileOf(desk, stolen))
+		n.visit(desk, "ann", fsm.RemoveKey{Key: stolen.print}.By)
+		for _, f := range []file{fileOf(desk, stolen, replacement), fileOf(stolen, replacement)} {
+			exit, out := n.sync(f)
+			if exit != 0 || n.accountOf(replacement) != desk.print.Own() || n.accountOf(stolen) != "" || !strings.Contains(out, "stays out") {
+				t.Errorf("level %d: the sync must admit only the new key, and name the stolen one. It exits with %d:\n%s", level, exit, out)
+			}
+		}
+	}
+}

@@ -138,8 +138,9 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 	if doubt := p.conflict(a); doubt != nil {
 		return doubt
 	}
+	contested := p.isContested(a) // needs all of the account's lines, also those whose keys stay out
 	a.keys = p.keysToAdmit(a)
-	q := p.question(a)
+	q := p.question(a, contested)
 	consent := confirmed || (p.caller.Yes && !q.takesKey && !q.contested)
 	switch {
 	case len(a.keys) == 0:

@@ -32,9 +32,15 @@ func (q *question) addf(hint, format string, args ...any) {
 
 func (q *question) reason() string { return strings.Join(q.reasons, ", and because ") }
 
+// isContested reports whether the file has a key of an existing account under another nickname.
+func (p *planner) isContested(a account) bool {
+	underAnotherNick := func(key id.Fingerprint) bool { return p.inFile[key] && !a.lists(key) }
+	return accountExists(p.state, a.identity) && slices.ContainsFunc(p.state.Keys().Prints(a.identity), underAnotherNick)
+}
+
 // question returns the question about an account. It has no reasons if the changes need no consent.
-func (p *planner) question(a account) *question {
-	s, q := p.state, &question{}
+func (p *planner) question(a account, contested bool) *question {
+	s, q := p.state, &question{contested: contested}
 	user := describeUser(s, a.identity)
 	if a.isRenamed(s) {
 		hint := fmt.Sprintf("Until you agree, the account's keys in the file log in under the old nickname.\n"+
@@ -46,7 +52,6 @@ func (p *planner) question(a account) *question {
 	target, targetHint := "a new account", "Check the nickname, because a new account keeps its first key for good."
 	if exists {
 		target, targetHint = "the existing account of "+user+", with its rights, rooms and direct messages", a.nickOwnerHint(s)
-		q.contested = slices.ContainsFunc(s.Keys().Prints(a.identity), func(key id.Fingerprint) bool { return p.inFile[key] && !a.lists(key) })
 	}
 	if q.contested {
 		q.advice = append(q.advice, "The file has a key of "+user+" under another nickname. Check that no lines are swapped.")
