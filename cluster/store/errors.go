@@ -76,7 +76,7 @@ func explainError(path string, err error) error {
 // findDataDir returns the node's data directory that contains path.
 func findDataDir(path string) string {
 	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Lstat(filepath.Join(dir, "raft.db")); err == nil {
+		if _, err := os.Lstat(filepath.Join(dir, fileName)); err == nil {
 			return dir
 		}
 	}

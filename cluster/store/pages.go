@@ -2,15 +2,14 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
+	"iter"
 	"math"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 
@@ -38,51 +37,54 @@ const (
 	logBucket    = "logs"
 )
 
-// validateBoltFile returns an error that names the file if bbolt would panic on one of its pages. Otherwise it adds
-// the keys of the stable store to keys.
-func validateBoltFile(path string, keys map[string]bool) (err error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // acquires the file lock
+// validateBoltFile returns an error that names the file if bbolt would panic on one of its pages. Otherwise it returns
+// the content of the stable store, which is empty if one of the two buckets is missing.
+func validateBoltFile(path string) (stable map[string]string, err error) {
+	db, err := bbolt.Open(path, 0o600, readOnlyOptions()) // acquires the file lock
 	if errors.Is(err, bolterrors.ErrTimeout) || errors.As(err, new(syscall.Errno)) {
-		return explainError(path, err)
+		return nil, explainError(path, err)
 	} else if err != nil { // bbolt has no error value for a truncated file
-		return newDamagedError(path, err)
+		return nil, newDamagedError(path, err)
 	}
 	defer db.Close()
 	f, err := os.Open(path)
 	if err != nil {
-		return explainError(path, err)
+		return nil, explainError(path, err)
 	}
 	defer f.Close()
 	if err := checkPages(f, db.Info().PageSize); err != nil {
-		return newDamagedError(path, err)
+		return nil, newDamagedError(path, err)
 	}
-	return db.View(func(tx *bbolt.Tx) error {
-		stable := tx.Bucket([]byte(stableBucket))
-		if stable == nil {
+	stable = map[string]string{}
+	return stable, db.View(func(tx *bbolt.Tx) error {
+		bucket := tx.Bucket([]byte(stableBucket))
+		if bucket == nil || tx.Bucket([]byte(logBucket)) == nil {
 			return nil
 		}
-		return stable.ForEach(func(key, value []byte) error {
+		return bucket.ForEach(func(key, value []byte) error {
 			if name := string(key); (name == termKey || name == voteTermKey) && len(value) != 8 {
 				return newDamagedError(path, name+" is not a number")
 			}
-			keys[string(key)] = true
+			stable[string(key)] = string(value)
 			return nil
 		})
 	})
 }
 
+// readOnlyOptions returns the options with which bbolt changes nothing, and at first reads only the meta pages.
+func readOnlyOptions() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: time.Second} }
+
 // checkPages checks all pages that can be reached from the newest valid meta page.
 func checkPages(r io.ReaderAt, pageSize int) error {
-	trees := readTrees(r, pageSize)
-	if len(trees) == 0 {
+	tree := readNewestTree(r, pageSize)
+	if tree == nil {
 		return errors.New("neither of its first two pages is valid")
 	}
-	return trees[0].checkSubtree(trees[0].root, nil, nil)
+	return tree.checkSubtree(tree.root, nil, nil)
 }
 
-// readTrees returns the tree of each valid meta page, newest first. bbolt copies the pages that it changes, so the
-// older tree is the whole file as it was before its last write.
-func readTrees(r io.ReaderAt, pageSize int) (trees []*pageTree) {
+// readNewestTree returns the tree of the newest valid meta page, or nil if there is none.
+func readNewestTree(r io.ReaderAt, pageSize int) (newest *pageTree) {
 	for i := range int64(2) {
 		m := make([]byte, metaSize)
 		if _, err := r.ReadAt(m, i*int64(pageSize)+pageHeaderSize); err != nil {
@@ -94,12 +96,12 @@ func readTrees(r io.ReaderAt, pageSize int) (trees []*pageTree) {
 		t.root = binary.NativeEndian.Uint64(m[16:])
 		t.pages = binary.NativeEndian.Uint64(m[40:])
 		t.txid = binary.NativeEndian.Uint64(m[48:])
-		if binary.NativeEndian.Uint32(m) == metaMagic && sum.Sum64() == binary.NativeEndian.Uint64(m[56:]) && t.pages <= math.MaxInt64/t.pageSize {
-			trees = append(trees, t)
+		valid := binary.NativeEndian.Uint32(m) == metaMagic && sum.Sum64() == binary.NativeEndian.Uint64(m[56:]) && t.pages <= math.MaxInt64/t.pageSize
+		if valid && (newest == nil || t.txid > newest.txid) {
+			newest = t
 		}
 	}
-	slices.SortFunc(trees, func(a, b *pageTree) int { return cmp.Compare(b.txid, a.txid) })
-	return trees
+	return newest
 }
 
 // pageTree reads the pages of one transaction without trusting them.
@@ -255,67 +257,39 @@ func parseBucket(value []byte) (root uint64, inline []byte, err error) {
 	return root, inline, nil
 }
 
-// get returns the value of a key in a bucket, or nil if there is none. It fails if a page on the way is damaged.
-func (t *pageTree) get(bucket string, key []byte) ([]byte, error) {
-	clear(t.seen)
-	value, err := t.searchSubtree(t.root, []byte(bucket))
-	if err != nil {
-		return nil, err
-	}
-	root, inline, err := parseBucket(value)
-	switch {
-	case err != nil:
-		return nil, err
-	case root == 0:
-		return t.searchPage(inline, key)
-	}
-	return t.searchSubtree(root, key)
-}
-
-func (t *pageTree) searchSubtree(id uint64, key []byte) ([]byte, error) {
-	p, err := t.readPage(id)
-	if err != nil {
-		return nil, err
-	}
-	return t.searchPage(p, key)
-}
-
-func (t *pageTree) searchPage(p, key []byte) ([]byte, error) {
-	keys, err := pageKeys(p)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkOrder(keys, nil, nil); err != nil {
-		return nil, err
-	}
-	i, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
-	if !found {
-		i = max(i-1, 0) // a branch lists the first key of each child
-	}
-	e := p[pageHeaderSize+i*elementSize:]
-	switch {
-	case binary.NativeEndian.Uint16(p[8:]) == branchPageFlag:
-		return t.searchSubtree(binary.NativeEndian.Uint64(e[8:]), key)
-	case found:
-		return leafValue(e), nil
-	}
-	return nil, nil
-}
-
-// forEachLeafValue visits the values of all intact leaves in the file, even of those that are not in the tree.
-func (t *pageTree) forEachLeafValue(visit func(key, value []byte)) {
+// forEachValue visits the keys and values in all intact leaves of a file, and in their inline buckets. It ignores the
+// tree, so it also visits freed leaves and those below a damaged branch.
+func forEachValue(file *io.SectionReader, pageSize int, visit func(key, value []byte)) {
+	t := &pageTree{r: file, pageSize: uint64(pageSize), pages: uint64(file.Size()) / uint64(pageSize), seen: map[uint64]bool{}}
 	for id := range t.pages {
 		clear(t.seen)
 		p, err := t.readPage(id)
-		if errors.Is(err, io.EOF) { // the file is shorter than its meta page says
-			return
-		}
-		if err != nil || binary.NativeEndian.Uint16(p[8:]) != leafPageFlag {
+		if err != nil {
 			continue
+		}
+		for key, e := range leafElements(p) {
+			if binary.NativeEndian.Uint32(e)&bucketLeafFlag == 0 {
+				visit(key, leafValue(e))
+			} else if root, inline, err := parseBucket(leafValue(e)); err == nil && root == 0 {
+				for key, e := range leafElements(inline) {
+					visit(key, leafValue(e))
+				}
+			}
+		}
+	}
+}
+
+// leafElements iterates over the keys and elements of a page. It yields nothing unless the page is an intact leaf.
+func leafElements(p []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, element []byte) bool) {
+		if binary.NativeEndian.Uint16(p[8:]) != leafPageFlag {
+			return
 		}
 		keys, _ := pageKeys(p) // a damaged page has none
 		for i, key := range keys {
-			visit(key, leafValue(p[pageHeaderSize+i*elementSize:]))
+			if !yield(key, p[pageHeaderSize+i*elementSize:]) {
+				return
+			}
 		}
 	}
 }

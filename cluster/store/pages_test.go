@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -85,12 +86,8 @@ func checkPagesWithAllocLimit(t *testing.T, b []byte) error {
 	if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(64*len(b)+1<<20) {
 		t.Fatalf("a store of %d bytes took %d to walk", len(b), spent)
 	}
-	for _, tree := range readTrees(bytes.NewReader(b), smallPage) { // Salvage must not panic or loop either
-		log := newDamagedLog(tree, 0)
-		for index := uint64(0); index < 256; index += 16 {
-			_ = log.GetLog(index, new(raft.Log))
-		}
-	}
+	file := io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
+	forEachValue(file, smallPage, func(key, value []byte) { decodeEntry(key, value) }) // Salvage must not panic or loop either
 	return err
 }
 
@@ -188,7 +185,7 @@ func TestStoreWithDamagedByteIsRefusedOrUsable(t *testing.T) {
 // page, and in the whole root page, which holds the stable store.
 func structuralOffsets(t *testing.T, file []byte) (offsets []int) {
 	pageSize := os.Getpagesize()
-	tree := readTrees(bytes.NewReader(file), pageSize)[0]
+	tree := readNewestTree(bytes.NewReader(file), pageSize)
 	if err := tree.checkSubtree(tree.root, nil, nil); err != nil {
 		t.Fatal(err)
 	}

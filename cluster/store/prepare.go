@@ -73,6 +73,14 @@ type inventory struct {
 	recorded       uint64             // last index of the newest snapshot ever completed, as stored under snapshotKey
 }
 
+// snapshotEnd returns the position of the last entry in the newest readable snapshot, or zeros if there is none.
+func (c inventory) snapshotEnd() position {
+	if c.newest == nil {
+		return position{}
+	}
+	return position{c.newest.Index, c.newest.Term}
+}
+
 // prepareForRaft makes sure that raft can start on the store, or returns an error that explains why it cannot. Raft
 // starts from the newest readable snapshot. It panics if any log entry after that snapshot is missing, and starts as
 // a new node if the store is empty.
@@ -81,12 +89,9 @@ type inventory struct {
 // deletes the entries before the missing range. If the process crashed while installing the snapshot, it deletes the
 // whole log. It also deletes damaged snapshots, because they would count towards raft's limit of retained snapshots.
 func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog.Logger) error {
-	c, err := s.readInventory()
+	c, err := s.checkInventory()
 	if err != nil {
 		return err
-	}
-	if what := c.describeLoss(); what != "" {
-		return newDamagedError(filepath.Dir(s.path), what)
 	}
 	if c.contiguousFrom > max(c.first, 1) {
 		log.Info("deleting entries that a snapshot has replaced", "from", c.first, "to", c.contiguousFrom-1)
@@ -116,12 +121,21 @@ func (s Store) undoInterruptedBootstrap() error {
 	return s.Stable.SetUint64([]byte(termKey), 0)
 }
 
+// checkInventory returns the inventory of the store, or an error if the store has lost data.
+func (s Store) checkInventory() (inventory, error) {
+	c, err := s.readInventory()
+	if err != nil {
+		return c, err
+	}
+	if what := c.describeLoss(); what != "" {
+		return c, newDamagedError(filepath.Dir(s.path), what)
+	}
+	return c, nil
+}
+
 // describeLoss describes the data that the store has lost, or returns "" if nothing is lost.
 func (c inventory) describeLoss() string {
-	var base uint64
-	if c.newest != nil {
-		base = c.newest.Index
-	}
+	base := c.snapshotEnd().index
 	lost := func(from, to uint64) string {
 		return fmt.Sprintf("entries %d to %d are in neither the log nor a snapshot that can be read", from, to)
 	}
@@ -176,14 +190,9 @@ func (s Store) readInventory() (c inventory, err error) {
 	return c, nil
 }
 
-// entryReader is the part of raft.LogStore that reads an entry.
-type entryReader interface {
-	GetLog(index uint64, entry *raft.Log) error
-}
-
 // readEntry reads an entry and checks it for damage. It does not wrap raft.ErrLogNotFound, because raft compares it
 // with ==.
-func readEntry(log entryReader, index uint64, l *raft.Log) error {
+func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	err := log.GetLog(index, l)
 	if err == nil {
 		err = checkEntry(*l)

@@ -3,10 +3,9 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"os"
 	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -28,16 +27,35 @@ func Salvage(dir, owner string) (Store, error) {
 	if err != nil {
 		return Store{}, err
 	}
-	var newest raft.SnapshotMeta
-	if c.newest != nil {
-		newest = *c.newest
-	}
-	return s, memory.StoreLogs(readableEntries(filepath.Join(dir, "raft.db"), owner, newest))
+	return s, memory.StoreLogs(scanEntriesAfter(filepath.Join(dir, fileName), owner, c.snapshotEnd()))
 }
 
-// readableEntries returns the intact entries of raft.db that continue a snapshot without a gap.
-func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // reads only the meta pages
+// position identifies a log entry.
+type position struct{ index, term uint64 }
+
+// scanEntriesAfter returns the intact entries in raft.db that follow a position without a gap.
+func scanEntriesAfter(path, owner string, last position) (entries []*raft.Log) {
+	found := scanEntries(path, owner, last.index)
+	if entry, ok := found[last.index]; ok && entry.Term != last.term {
+		return nil // see discardSupersededLog
+	}
+	for {
+		entry, ok := found[last.index+1]
+		if !ok || entry.Term < last.term { // an older term comes from a freed leaf
+			return entries
+		}
+		entries = append(entries, &entry)
+		last = position{entry.Index, entry.Term}
+	}
+}
+
+// scanEntries returns the intact entries in all leaves of raft.db from an index on, or none if the file has another
+// owner. It does not follow the tree, because a page whose write was lost looks intact, but points to older pages.
+//
+// A freed leaf may hold an entry that a later leader has replaced, so the highest term wins. That is the wrong entry if
+// the replacement is destroyed, or has a lower term as in figure 8 of the Raft paper.
+func scanEntries(path, owner string, from uint64) map[uint64]raft.Log {
+	db, err := bbolt.Open(path, 0o600, readOnlyOptions()) // for the lock and the page size
 	if err != nil {
 		return nil
 	}
@@ -47,70 +65,22 @@ func readableEntries(path, owner string, snapshot raft.SnapshotMeta) []*raft.Log
 		return nil
 	}
 	defer f.Close()
-	trees := readTrees(f, db.Info().PageSize)
-	hasOtherOwner := func(t *pageTree) bool {
-		have, _ := t.get(stableBucket, []byte(ownerKey)) // its page may be the damaged one
-		return have != nil && string(have) != owner
-	}
-	if len(trees) == 0 || slices.ContainsFunc(trees, hasOtherOwner) {
-		return nil
-	}
-	return newDamagedLog(trees[0], snapshot.Index).entriesAfter(snapshot)
-}
-
-// damagedLog reads the entries that raft-boltdb has stored in a file with damaged pages. bbolt itself cannot reach the
-// intact leaves below a damaged branch.
-type damagedLog struct {
-	tree *pageTree
-	// found has the entries of all leaves, by index. It is used only where the tree is damaged, because a freed leaf may
-	// hold an entry that a later leader has replaced. Of several entries, it has the one of the highest term.
-	// That is a replaced entry only if the damage has destroyed its replacement.
-	found map[uint64]raft.Log
-}
-
-// newDamagedLog scans a file for the entries from an index on.
-func newDamagedLog(tree *pageTree, from uint64) damagedLog {
-	found := map[uint64]raft.Log{}
-	tree.forEachLeafValue(func(key, value []byte) {
-		var entry raft.Log
-		intact := decodeEntry(value, &entry) == nil && bytes.Equal(key, entryKey(entry.Index)) && checkEntry(entry) == nil
-		if intact && entry.Index >= from && entry.Term > found[entry.Index].Term {
+	found, owners := map[uint64]raft.Log{}, map[string]bool{}
+	forEachValue(io.NewSectionReader(f, 0, sizeOrZero(path)), db.Info().PageSize, func(key, value []byte) {
+		if string(key) == ownerKey {
+			owners[string(value)] = true
+		} else if entry, ok := decodeEntry(key, value); ok && entry.Index >= from && entry.Term > found[entry.Index].Term {
 			found[entry.Index] = entry
 		}
 	})
-	return damagedLog{tree, found}
+	if len(owners) > 0 && !owners[owner] { // the owner's page may be the damaged one
+		return nil
+	}
+	return found
 }
 
-func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
-
-func decodeEntry(value []byte, entry *raft.Log) error {
-	return codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(entry)
-}
-
-// GetLog reads one entry.
-func (l damagedLog) GetLog(index uint64, entry *raft.Log) error {
-	value, damage := l.tree.get(logBucket, entryKey(index))
-	if value != nil {
-		return decodeEntry(value, entry)
-	}
-	found, ok := l.found[index]
-	if damage == nil || !ok {
-		return raft.ErrLogNotFound
-	}
-	*entry = found
-	return nil
-}
-
-func (l damagedLog) entriesAfter(snapshot raft.SnapshotMeta) (entries []*raft.Log) {
-	var last raft.Log
-	if l.GetLog(snapshot.Index, &last) == nil && last.Index == snapshot.Index && last.Term != snapshot.Term {
-		return nil // see discardSupersededLog
-	}
-	for index, term := snapshot.Index+1, snapshot.Term; ; index++ {
-		entry := new(raft.Log)
-		if readEntry(l, index, entry) != nil || entry.Term < term { // an older term comes from a freed leaf
-			return entries
-		}
-		entries, term = append(entries, entry), entry.Term
-	}
+// decodeEntry decodes an entry as raft-boltdb has stored it, and reports whether it is intact.
+func decodeEntry(key, value []byte) (entry raft.Log, ok bool) {
+	err := codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(&entry)
+	return entry, err == nil && bytes.Equal(key, binary.BigEndian.AppendUint64(nil, entry.Index)) && checkEntry(entry) == nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -20,7 +21,13 @@ func (s *testStore) flipBit(index uint64) {
 	var entry raft.Log
 	s.must(s.Log.GetLog(index, &entry))
 	entry.Data[len(entry.Data)-1] ^= 1
-	s.must(s.Log.StoreLog(&entry))
+	s.replaceEntry(entry)
+}
+
+// replaceEntry overwrites an entry, and leaves no intact copy in a freed page.
+func (s *testStore) replaceEntry(entry raft.Log) {
+	s.t.Helper()
+	s.must(errors.Join(s.Log.StoreLog(&entry), s.Rewrite(s.t.Context())))
 }
 
 func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
@@ -28,11 +35,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
 	}
 	retype := func(to raft.LogType, data []byte) func(*testStore) {
-		return func(f *testStore) { f.must(f.Log.StoreLog(&raft.Log{Index: 5, Term: 1, Type: to, Data: data})) }
-	}
-	deleteLastEntries := func(f *testStore) {
-		f.flipBit(2)
-		f.must(f.Log.DeleteRange(5, 6)) // a freed page still has them
+		return func(f *testStore) { f.replaceEntry(raft.Log{Index: 5, Term: 1, Type: to, Data: data}) }
 	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
@@ -40,7 +43,6 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}{
 		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
 		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
-		"the last write deleted entries":    {deleteLastEntries, 4},
 		"an unknown type":                   {retype(16, nil), 4},
 		"a command typed as a no-op":        {retype(raft.LogNoop, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)), 4},
 		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
@@ -58,6 +60,9 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 			if err := f.open(false); !errors.As(err, &refusal) || refusal.Do != JoinAnew {
 				t.Fatalf("Open reports no damage: %v", err)
 			}
+			if _, err := OpenReadOnly(f.dir, "c/me"); !errors.As(err, &refusal) || refusal.Do != JoinAnew {
+				t.Fatalf("OpenReadOnly reports no damage: %v", err)
+			}
 			s, err := Salvage(f.dir, "c/me")
 			f.must(err)
 			snapshots, err := s.Snapshots.List()
@@ -69,8 +74,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	}
 }
 
-// A damaged leaf costs its entries after the snapshot, and those that follow. A meta page may cost the last write,
-// and any other page costs nothing.
+// A damaged leaf costs its entries after the snapshot, and those that follow. Any other page costs nothing.
 func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 	const snapshot, last = 40, 80
 	f := newTestStore(t, snapshot)
@@ -86,9 +90,6 @@ func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 		file := bytes.Clone(intact)
 		page := file[at : at+size]
 		want := uint64(last)
-		if at < 2*size {
-			want--
-		}
 		for index := uint64(last); index > snapshot; index-- {
 			if bytes.Contains(page, mark(index)) {
 				want = index - 1
@@ -104,64 +105,51 @@ func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 	}
 }
 
-// addLargeEntries adds entries of which few fit into a page, in one write.
-func (s *testStore) addLargeEntries(from, to, term uint64) {
+// appendAsFreedPages appends the pages of an older version of raft.db to the file. bbolt reuses freed pages at random,
+// so a test cannot rely on those that it leaves.
+func (s *testStore) appendAsFreedPages(old []byte) {
 	s.t.Helper()
-	var entries []*raft.Log
-	for index := from; index <= to; index++ {
-		data := fsm.EncodeEntry(nil, fsm.Stamp{Term: term}, 0, nil)
-		entries = append(entries, &raft.Log{Index: index, Term: term, Data: data, Extensions: make([]byte, os.Getpagesize()/4)})
-	}
-	s.must(s.Log.StoreLogs(entries))
-}
-
-// The log has been cut back by a leader of term 2, so freed leaves hold entries of term 1 that must not return.
-func TestSalvageRestoresLogBelowDamagedBranch(t *testing.T) {
-	const sector = 512
-	size := os.Getpagesize()
-	snapshot := uint64(size / 10) // enough entries for a tree of three levels
-	f := newTestStore(t, snapshot)
-	f.addLargeEntries(2, snapshot+40, 1)
-	old, err := os.ReadFile(f.path)
-	f.must(err)
-	f.must(f.Log.DeleteRange(snapshot+3, snapshot+40))
-	f.addLargeEntries(snapshot+3, snapshot+5, 2)
-	f.must(f.Close())
-	file, err := os.ReadFile(f.path)
-	f.must(err)
-	for page := range slices.Chunk(old, size) { // bbolt reuses freed pages at random, so append all old pages
+	file, size := s.readFile(), os.Getpagesize()
+	for page := range slices.Chunk(bytes.Clone(old), size) {
 		binary.NativeEndian.PutUint64(page, uint64(len(file)/size))
 		file = append(file, page...)
 	}
-	tree := readTrees(bytes.NewReader(file), size)[0]
-	tree.pages = uint64(len(file) / size)
-	if stale := newDamagedLog(tree, 0).found[snapshot+6]; stale.Term != 1 {
+	s.must(os.WriteFile(filepath.Join(s.dir, fileName), file, 0o600))
+}
+
+func (s *testStore) readFile() []byte {
+	s.t.Helper()
+	file, err := os.ReadFile(filepath.Join(s.dir, fileName))
+	s.must(err)
+	return file
+}
+
+// termsAfter returns the terms of the entries after an index.
+func termsAfter(t *testing.T, log raft.LogStore, index uint64) (terms []uint64) {
+	t.Helper()
+	for last, _ := log.LastIndex(); index < last; index++ {
+		var entry raft.Log
+		if err := log.GetLog(index+1, &entry); err != nil {
+			t.Fatal(err)
+		}
+		terms = append(terms, entry.Term)
+	}
+	return terms
+}
+
+func TestSalvageIgnoresEntriesThatLaterLeaderReplaced(t *testing.T) {
+	f := newTestStore(t, 3).addEntries(2, 20, 1)
+	old := f.readFile()
+	f.must(f.Log.DeleteRange(6, 20))
+	f.must(f.addEntries(6, 8, 2).Close())
+	f.appendAsFreedPages(old)
+	if scanEntries(f.path, "c/me", 0)[9].Term != 1 {
 		t.Fatal("no freed leaf continues the log")
 	}
-	_, err = tree.get(logBucket, entryKey(snapshot+1))
+	s, err := Salvage(f.dir, "c/me")
 	f.must(err)
-	var branches [][]byte
-	for id := range tree.seen {
-		if page := file[int(id)*size:][:size]; binary.NativeEndian.Uint16(page[8:]) == branchPageFlag {
-			branches = append(branches, page)
-		}
-	}
-	if len(branches) != 2 {
-		t.Fatalf("%d branches lead to an entry, want 2", len(branches))
-	}
-	for _, page := range branches {
-		intact := bytes.Clone(page)
-		for at := 0; at < size; at += sector {
-			clear(page[at : at+sector])
-			var terms []uint64
-			for _, entry := range newDamagedLog(tree, snapshot).entriesAfter(raft.SnapshotMeta{Index: snapshot, Term: 1}) {
-				terms = append(terms, entry.Term)
-			}
-			if want := []uint64{1, 1, 2, 2, 2}; !slices.Equal(terms, want) {
-				t.Errorf("without the sector at %d of a branch, the entries have the terms %v, want %v", at, terms, want)
-			}
-			copy(page, intact)
-		}
+	if got, want := termsAfter(t, s.Log, 3), []uint64{1, 1, 2, 2, 2}; !slices.Equal(got, want) {
+		t.Errorf("the entries have the terms %v, want %v", got, want)
 	}
 }
 

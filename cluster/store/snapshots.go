@@ -30,22 +30,27 @@ type snapshotDir struct {
 	log  hclog.Logger
 }
 
-// openSnapshots opens the snapshot store in a node's data directory and deletes unfinished snapshots. No other
-// process may be using the directory.
+// removeUnfinishedSnapshots deletes the snapshots that a crash has interrupted. No other process may be using the data
+// directory.
+func removeUnfinishedSnapshots(dir string, log hclog.Logger) error {
+	unfinished, err := filepath.Glob(filepath.Join(dir, snapshotsDir, "*"+unfinishedSuffix))
+	if err != nil {
+		return err
+	}
+	for _, p := range unfinished {
+		if err := os.RemoveAll(p); err != nil {
+			return explainError(p, err)
+		}
+		log.Info("deleted a snapshot that was not finished", "name", filepath.Base(p))
+	}
+	return nil
+}
+
+// openSnapshots opens the snapshot store in a node's data directory.
 func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 	path := filepath.Join(dir, snapshotsDir)
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, explainError(path, err)
-	}
-	unfinished, err := filepath.Glob(filepath.Join(path, "*"+unfinishedSuffix))
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range unfinished {
-		if err := os.RemoveAll(p); err != nil {
-			return nil, explainError(p, err)
-		}
-		log.Info("deleted a snapshot that was not finished", "name", filepath.Base(p))
 	}
 	if err := makeTreePrivate(path); err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func Copies(dir string) int64 {
 	for _, s := range snapshots {
 		largest = max(largest, sizeOrZero(filepath.Join(dir, snapshotsDir, s.Name(), stateFile)))
 	}
-	return sizeOrZero(filepath.Join(dir, "raft.db")) + 2*largest
+	return sizeOrZero(filepath.Join(dir, fileName)) + 2*largest
 }
 
 func sizeOrZero(path string) int64 {

@@ -4,6 +4,8 @@
 // The package guarantees that raft starts with a contiguous log that continues from a readable snapshot. If that is
 // impossible, or if acknowledged votes or entries are lost, Open returns an Error that describes the problem and the
 // remedy. A failing disk halts the node, and Store.BusyFor reveals a stalled disk. Raft detects neither by itself.
+//
+// OpenReadOnly and Salvage read the store of a stopped node as the source of a new cluster, and change none of its data.
 package store
 
 import (
@@ -17,11 +19,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// ownerKey is the key in raft.db that records which node and cluster the file belongs to.
-const ownerKey = "moniker.store"
+const (
+	fileName = "raft.db"
+	ownerKey = "moniker.store" // the key in raft.db that records which node and cluster the file belongs to
+)
 
 // Store holds raft's log, vote and snapshots. Tests may set the exported fields to in-memory stores.
 type Store struct {
@@ -47,70 +50,78 @@ type Store struct {
 // new store. If fresh is false, Open rejects a store without an owner, because a node that lost its log and vote must
 // not rejoin as if it still had them. Errors about the directory have type *Error.
 func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) {
-	path := filepath.Join(dir, "raft.db")
-	empty, keys := false, map[string]bool{}
-	switch info, err := os.Stat(path); {
-	case errors.Is(err, os.ErrNotExist) || (err == nil && info.Size() == 0):
-		empty = true
-		if !fresh {
-			return Store{}, newDataLossError(path)
-		}
-	case err != nil:
-		return Store{}, explainError(path, err)
-	default:
-		if err := validateBoltFile(path, keys); err != nil {
-			return Store{}, err
-		}
+	path := filepath.Join(dir, fileName)
+	keys, err := checkFile(path, owner, fresh)
+	if err != nil {
+		return Store{}, err
 	}
-	var bolt *boltFile
-	defer func() {
-		if r := recover(); r != nil { // bbolt panics on damage that validateBoltFile does not find
-			err = newDamagedError(path, r)
-		}
-		if err != nil && bolt != nil {
-			err = errors.Join(err, bolt.Close())
-		}
-	}()
-	bolt, err = openFile(path, keys)
+	defer closeAfterFailure(path, &s, &err)
+	empty := sizeOrZero(path) == 0
+	bolt, err := openFile(path, keys)
 	if err != nil {
 		if empty { // the next start would mistake a half-initialized file for a damaged one
 			_ = os.Remove(path)
 		}
 		return Store{}, explainError(path, err)
 	}
-	if err := checkOwner(bolt, path, owner, fresh); err != nil {
-		return Store{}, err
+	s = Store{Log: bolt, Stable: bolt, Closer: bolt, path: path, file: bolt, retained: snapshotsKept}
+	if !keys[ownerKey] {
+		if err := bolt.Set([]byte(ownerKey), []byte(owner)); err != nil {
+			return s, explainError(path, err)
+		}
+	}
+	if err := removeUnfinishedSnapshots(dir, log); err != nil {
+		return s, err
 	}
 	snapshots, err := openSnapshots(dir, log)
 	if err != nil {
-		return Store{}, err
+		return s, err
 	}
-	s = Store{Log: bolt, Stable: bolt, Snapshots: snapshots, Closer: bolt, path: path, file: bolt, reap: snapshots.ReapSnapshots, retained: snapshotsKept}
+	s.Snapshots, s.reap = snapshots, snapshots.ReapSnapshots
 	if err := s.prepareForRaft(snapshots.keepOnly, log); err != nil {
-		return Store{}, err
+		return s, err
 	}
 	s.prepared = true
 	return s, nil
 }
 
-// checkOwner writes the owner into a new store, and returns an error if an existing store
-// has another owner or none.
-func checkOwner(bolt *boltFile, path, owner string, fresh bool) error {
-	have, err := bolt.Get([]byte(ownerKey))
-	switch {
-	case err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound):
-		return explainError(path, err)
-	case len(have) > 0 && string(have) != owner:
-		return &Error{What: fmt.Sprintf("%s belongs to another node or cluster (%s)", path, have)}
-	case len(have) > 0:
-		return nil
-	case !fresh:
-		return newDataLossError(path)
+// checkFile returns the keys of the stable store in raft.db. It returns an error if the file has a damaged page,
+// another owner, or no owner although it is not fresh. It only reads, because a write to a damaged file can overwrite
+// pages that Salvage needs.
+func checkFile(path, owner string, fresh bool) (keys map[string]bool, err error) {
+	var stable map[string]string
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, os.ErrNotExist):
+	case err != nil:
+		return nil, explainError(path, err)
+	case info.Size() > 0:
+		if stable, err = validateBoltFile(path); err != nil {
+			return nil, err
+		}
 	}
-	if err := bolt.Set([]byte(ownerKey), []byte(owner)); err != nil {
-		return explainError(path, err)
+	switch have := stable[ownerKey]; {
+	case have == "" && !fresh:
+		return nil, newDataLossError(path)
+	case have != "" && have != owner:
+		return nil, &Error{What: fmt.Sprintf("%s belongs to another node or cluster (%s)", path, have)}
 	}
-	return nil
+	keys = map[string]bool{}
+	for key := range stable {
+		keys[key] = true
+	}
+	return keys, nil
+}
+
+// closeAfterFailure closes and clears a store that could not be opened completely. It must be deferred, because it also
+// turns a panic into an error. bbolt panics on damage that validateBoltFile does not find.
+func closeAfterFailure(path string, s *Store, err *error) {
+	if r := recover(); r != nil {
+		*err = newDamagedError(path, r)
+	}
+	if *err != nil {
+		*err = errors.Join(*err, s.Close())
+		*s = Store{}
+	}
 }
 
 // RaftLog returns the log store to pass to raft. cached is the number of recent entries to cache in memory. Call
