@@ -29,7 +29,7 @@ func (d *DB) Check(ctx context.Context) error {
 	running := &runningCheck{cancel, make(chan struct{})}
 	var c *conn // a new connection, because an existing one's page cache could hide damage
 	err := d.withWriter(false, func(*file) (err error) {
-		if c, err = connect(d.path, d.seed); err == nil {
+		if c, err = d.connect(); err == nil {
 			d.check = running
 		}
 		return err
@@ -50,7 +50,7 @@ func (d *DB) Check(ctx context.Context) error {
 	if stopped := cmp.Or(d.currentFault(), context.Cause(ctx)); stopped != nil {
 		return stopped
 	}
-	if err == nil {
+	if err == nil && d.readOnly == nil {
 		err = d.file.update(found.applyCorrections)
 	}
 	return d.recordError(cmp.Or(err, d.publishStats(), found.damage))

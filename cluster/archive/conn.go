@@ -40,8 +40,11 @@ type conn struct {
 }
 
 // connect opens a connection to an existing database file.
-func connect(path string, seed uint32) (*conn, error) {
-	name := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/"), RawQuery: "mode=rw"}
+func connect(path string, seed uint32) (*conn, error) { return connectWith(path, seed, "mode=rw") }
+
+// connectWith opens a connection with the parameters of https://www.sqlite.org/uri.html.
+func connectWith(path string, seed uint32, parameters string) (*conn, error) {
+	name := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/"), RawQuery: parameters}
 	raw, err := new(sqlite.Driver).Open(name.String())
 	if err != nil {
 		return nil, err

@@ -39,7 +39,8 @@ type DB struct {
 	seed     uint32
 	log      hclog.Logger
 	indexer  *indexer
-	pageWork int // work budget for one page of results
+	pageWork int             // work budget for one page of results
+	readOnly *readOnlyAccess // nil unless OpenReadOnly has opened the archive
 
 	readers chan *conn // idle read connections; they are nil while there is no file
 
@@ -70,6 +71,18 @@ type DB struct {
 // fold normalizes text for searching, as described at archival.Query. Open succeeds on a damaged file, and the other
 // methods then report the damage until Rebuild repairs it.
 func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, error) {
+	d, err := newDB(dir, owner, fold, log)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.recordError(d.openFile()); err != nil && !errors.Is(err, archival.ErrDamaged) {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// newDB returns an archive whose file is not open yet.
+func newDB(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, error) {
 	path, err := filepath.Abs(filepath.Join(dir, File))
 	if err != nil {
 		return nil, err
@@ -77,14 +90,17 @@ func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, e
 	if target, err := filepath.EvalSymlinks(path); err == nil { // SQLite puts its auxiliary files next to the link's target
 		path = target
 	}
-	d := &DB{
+	return &DB{
 		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork, checkpointedAt: time.Now(),
 		readers: make(chan *conn, maxReaders), searches: newSearchScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
+	}, nil
+}
+
+func (d *DB) connect() (*conn, error) {
+	if d.readOnly != nil {
+		return connectWith(d.path, d.seed, d.readOnly.parameters)
 	}
-	if err := d.recordError(d.openFile()); err != nil && !errors.Is(err, archival.ErrDamaged) {
-		return nil, errors.Join(err, d.Close())
-	}
-	return d, nil
+	return connect(d.path, d.seed)
 }
 
 // openFile opens the archive file if it exists. The caller must have drained d.readers, which openFile refills.
@@ -95,16 +111,18 @@ func (d *DB) openFile() (err error) {
 			d.readers <- c
 		}
 	}()
-	if err := installReplacement(d.path); err != nil {
-		return err
+	if d.readOnly == nil {
+		if err := cleanUpFiles(d.path); err != nil {
+			return err
+		}
 	}
-	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
-		return removeFiles(d.path+"-wal", d.path+"-shm")
+	if isMissing(d.path) {
+		return nil
 	}
 	if d.raw.db, err = os.OpenFile(d.path, os.O_RDWR, 0); err != nil { // SQLite would silently fall back to read-only mode
 		return err
 	}
-	c, err := connect(d.path, d.seed)
+	c, err := d.connect()
 	if err != nil {
 		return err
 	}
@@ -116,7 +134,7 @@ func (d *DB) openFile() (err error) {
 		return err
 	}
 	for i := range readers {
-		if readers[i], err = connect(d.path, d.seed); err != nil {
+		if readers[i], err = d.connect(); err != nil {
 			return err
 		}
 		readers[i].exec(readerSettings)
@@ -125,6 +143,19 @@ func (d *DB) openFile() (err error) {
 		}
 	}
 	return d.publishStats()
+}
+
+// cleanUpFiles finishes an interrupted replacement, and deletes the auxiliary files of an archive that does not exist.
+func cleanUpFiles(path string) error {
+	if err := installReplacement(path); err != nil || !isMissing(path) {
+		return err
+	}
+	return removeFiles(path+"-wal", path+"-shm")
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // closeFile waits for all reads to finish, drains d.readers, and closes the file.
@@ -155,6 +186,9 @@ func (d *DB) Close() error {
 	err := d.closeFile()
 	for range maxReaders {
 		d.readers <- nil
+	}
+	if d.readOnly != nil {
+		return errors.Join(err, removeFiles(d.readOnly.temporary...))
 	}
 	return err
 }
@@ -230,7 +264,7 @@ func (d *DB) withWriter(create bool, change func(*file) error) error {
 		d.stopCheckLocked(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
 	due := wal-d.file.walSizeAtCheckpoint > checkpointWALBytes || (wal > 0 && time.Since(d.checkpointedAt) >= checkpointInterval)
-	if err == nil && d.check == nil && (due || (lowOnSpace && wal > 0)) {
+	if err == nil && d.check == nil && d.readOnly == nil && (due || (lowOnSpace && wal > 0)) {
 		// The writer waits for readers only if disk space is low or the WAL has grown very large.
 		if err = classifyError(d.checkpoint(lowOnSpace || wal > 8*checkpointWALBytes)); errors.Is(err, errDiskFull) || errors.Is(err, errBusy) {
 			err = nil // the change may still fit

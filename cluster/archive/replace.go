@@ -2,7 +2,6 @@ package archive
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -88,7 +87,7 @@ func installReplacement(path string) error {
 	if err := removeFiles(path+unfinishedSuffix, path+unfinishedSuffix+"-wal", path+unfinishedSuffix+"-shm", path+unfinishedSuffix+"-journal"); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(path + finishedSuffix); errors.Is(err, fs.ErrNotExist) {
+	if isMissing(path + finishedSuffix) {
 		return nil
 	}
 	if old, err := os.Stat(path); err == nil && old.Size() > 0 {

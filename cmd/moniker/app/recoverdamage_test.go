@@ -2,6 +2,7 @@ package app
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/test/support/dirtree"
 	"moniker/test/support/long"
 )
 
@@ -53,6 +55,28 @@ func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
 				t.Errorf("the damaged file was not kept: %v", err)
 			}
 		})
+	}
+}
+
+func TestRecoverChangesNothingWithoutConsent(t *testing.T) {
+	t.Parallel()
+	c, stop := startNodeWithMessages(t)
+	must(t, stop())
+	recoverFromCopy(t, c) // the quickest way to a snapshot
+	_, stop = startAndWait(t, c)
+	runOverSSH(t, c, "alice", "send lobby struck by the damage", "")
+	must(t, stop())
+	path := filepath.Join(c.Dir, "raft.db")
+	intact, err := os.ReadFile(path)
+	must(t, err)
+	for name, file := range map[string][]byte{"intact": intact, "damaged": bytes.ReplaceAll(intact, []byte("struck"), []byte("Struck"))} {
+		must(t, os.WriteFile(path, file, 0o600))
+		before := dirtree.Read(t, c.Dir)
+		_, preview, errs := runMoniker(t, "recover", "--dir", c.Dir, "--from-copy")
+		wantContains(t, preview+errs, "Type yes", "nothing was changed")
+		if !maps.Equal(dirtree.Read(t, c.Dir), before) {
+			t.Errorf("the %s directory has changed", name)
+		}
 	}
 }
 

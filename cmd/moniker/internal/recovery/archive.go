@@ -39,6 +39,18 @@ func OpenArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.
 	return db, nil
 }
 
+// openArchiveToInspect opens the archive read-only. It opens it for writing only if the archive cannot be read before an
+// interrupted recovery is finished, or before it is migrated.
+func openArchiveToInspect(f *folder.Folder, r folder.Record) (*archive.DB, error) {
+	if _, err := os.Lstat(f.Path(pendingChangesFile)); errors.Is(err, fs.ErrNotExist) {
+		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), render.NewSearchable())
+		if !errors.Is(err, archive.ErrNeedsWrite) {
+			return db, err
+		}
+	}
+	return OpenArchive(f, r, hclog.NewNullLogger())
+}
+
 func writePendingChanges(f *folder.Folder, q cluster.Sequel) error {
 	var e wire.Encoder
 	q.Code(e.Coder())

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
@@ -154,15 +153,15 @@ func readMemberRecord(dir, command string) (r folder.Record, err error) {
 	return r, nil
 }
 
-// ReadStoppedNode reads the store of a stopped node. If the store is damaged, it returns what can still be read, and
-// a description of the damage.
+// ReadStoppedNode reads the store of a stopped node, and does not change it. If the store is damaged, it returns what
+// can still be read, and a description of the damage.
 func ReadStoppedNode(ctx context.Context, dir string, r folder.Record, errs io.Writer) (stored cluster.Remains, damage string, err error) {
 	var done, all atomic.Uint64
 	defer cli.ProgressContext(ctx, errs, func() string {
 		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))
 	})()
 	owner := r.Cluster + "/" + r.Node
-	disk, err := store.Open(dir, owner, false, hclog.NewNullLogger())
+	disk, err := store.OpenReadOnly(dir, owner)
 	damage = storeDamage(err)
 	if damage != "" {
 		disk, err = store.Salvage(dir, owner)

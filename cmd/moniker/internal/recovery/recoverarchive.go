@@ -24,7 +24,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, stor
 	if !stored.State.HasArchive() {
 		return "", 0, nil
 	}
-	db, err := OpenArchive(f, r, hclog.NewNullLogger())
+	db, err := openArchiveToInspect(f, r)
 	if err != nil {
 		return "", 0, err
 	}
