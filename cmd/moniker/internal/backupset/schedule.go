@@ -120,7 +120,7 @@ func failureHint(err error) string {
 	case errors.Is(err, fs.ErrNotExist):
 		return ": create or mount the directory of --backup-dir"
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return ": let the node's user write to the directory of --backup-dir. Under systemd it must be in ReadWritePaths"
+		return ": if --backup-dir is a mount point, mount it. Otherwise let the node's user write to it, and under systemd keep it in /var/backups/moniker"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return ": free some space for --backup-dir. Old backups are deleted only after a good one"
 	}
