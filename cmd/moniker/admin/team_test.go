@@ -273,7 +273,7 @@ func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
 		r.Width = width
 		expectExactOutput(t, f.runRequest(r), 1, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
 			"moniker: cy was not changed, because cy had left and would get the old direct messages back.\n"+
-			"  If a key was lost, replace it. If the user was erased, as by /forget, delete their lines.\n"+
+			"  If a key was lost, replace or delete its line first. If the user was erased, as by /forget, delete their lines.\n"+
 			"  To agree, repeat the command with: --confirm cy\n")
 	}
 	f := newTeamAfterDepartures(t)

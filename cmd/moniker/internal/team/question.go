@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 )
 
-const lockedOutHint = "If a key was lost, replace it. If the user was erased, as by /forget, delete their lines."
+const lockedOutHint = "If a key was lost, replace or delete its line first. If the user was erased, as by /forget, delete their lines."
 
 // question holds the reasons why the changes to an account need consent. Each change could give one user access to
 // another user's messages.
