@@ -188,7 +188,7 @@ func (d *DB) Close() error {
 		d.readers <- nil
 	}
 	if d.readOnly != nil {
-		return errors.Join(err, removeFiles(d.readOnly.temporary...))
+		return errors.Join(err, d.readOnly.restoreFiles())
 	}
 	return err
 }

@@ -2,6 +2,8 @@ package archive
 
 import (
 	"errors"
+	"io/fs"
+	"os"
 
 	"github.com/hashicorp/go-hclog"
 	"modernc.org/sqlite"
@@ -24,7 +26,9 @@ func OpenReadOnly(dir, owner string, fold func(string) string) (*DB, error) {
 	if !isMissing(d.path + finishedSuffix) {
 		return nil, ErrNeedsWrite
 	}
-	d.readOnly = newReadOnlyAccess(d.path)
+	if d.readOnly, err = newReadOnlyAccess(d.path); err != nil {
+		return nil, err
+	}
 	err = d.openFile()
 	if e, ok := errors.AsType[*sqlite.Error](err); ok && e.Code() == sqlite3.SQLITE_READONLY {
 		return nil, errors.Join(ErrNeedsWrite, d.Close())
@@ -35,22 +39,35 @@ func OpenReadOnly(dir, owner string, fold func(string) string) (*DB, error) {
 	return d, nil
 }
 
-// readOnlyAccess describes how SQLite reads an archive without leaving a trace. Even a read-only connection creates the
-// WAL and its index if they are missing, and by default rebuilds an existing index.
+// readOnlyAccess lets SQLite read an archive without leaving a trace. Even a read-only connection creates the WAL if it
+// is missing, and rebuilds the WAL's index. The parameter readonly_shm would spare the index, but then SQLite cannot open
+// a WAL that has only a header or a damaged one.
 type readOnlyAccess struct {
-	parameters string   // for connectWith
-	temporary  []string // the files that SQLite creates, and that Close deletes
+	path       string
+	parameters string // for connectWith
+	hadWAL     bool
+	walIndex   []byte // the earlier content; nil if there was no such file
 }
 
-func newReadOnlyAccess(path string) *readOnlyAccess {
-	a := &readOnlyAccess{parameters: "mode=ro"}
-	if isMissing(path + "-wal") {
-		a.temporary = append(a.temporary, path+"-wal")
+func newReadOnlyAccess(path string) (*readOnlyAccess, error) {
+	walIndex, err := os.ReadFile(path + "-shm")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
-	if isMissing(path + "-shm") {
-		a.temporary = append(a.temporary, path+"-shm")
-	} else {
-		a.parameters += "&readonly_shm=1" // SQLite builds the index in memory
+	a := &readOnlyAccess{path: path, parameters: "mode=ro", hadWAL: !isMissing(path + "-wal"), walIndex: walIndex}
+	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
+		a.parameters += "&immutable=1" // otherwise SQLite deletes the WAL of an empty file
 	}
-	return a
+	return a, nil
+}
+
+// restoreFiles undoes what SQLite has done to the auxiliary files. All connections must be closed.
+func (a *readOnlyAccess) restoreFiles() (err error) {
+	if !a.hadWAL {
+		err = removeFiles(a.path + "-wal")
+	}
+	if a.walIndex == nil {
+		return errors.Join(err, removeFiles(a.path+"-shm"))
+	}
+	return errors.Join(err, os.WriteFile(a.path+"-shm", a.walIndex, 0o600))
 }

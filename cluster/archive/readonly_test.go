@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"errors"
 	"maps"
 	"os"
@@ -26,7 +27,9 @@ func TestReadOnlyArchiveChangesNoFile(t *testing.T) {
 		"killed":            {func(string) error { return nil }, 40, nil},
 		"stopped":           {func(path string) error { return openTestDB(t, filepath.Dir(path), 64).Close() }, 40, nil},
 		"without WAL index": {func(path string) error { return os.Remove(path + "-shm") }, 40, nil},
-		"damaged WAL":       {func(path string) error { return os.WriteFile(path+"-wal", make([]byte, 9000), 0o600) }, 30, nil},
+		"damaged WAL":       {func(path string) error { return os.WriteFile(path+"-wal", bytes.Repeat([]byte{7}, 9000), 0o600) }, 30, nil},
+		"only a WAL header": {func(path string) error { return os.Truncate(path+"-wal", walHeaderSize) }, 30, nil},
+		"empty file":        {func(path string) error { return os.Truncate(path, 0) }, 0, archival.ErrDamaged},
 		"large WAL":         {func(path string) error { return os.Truncate(path+"-wal", 2*checkpointWALBytes) }, 40, nil},
 		"only a WAL":        {os.Remove, 0, nil},
 		"unfinished repair": {func(path string) error { return os.WriteFile(path+unfinishedSuffix, nil, 0o600) }, 40, nil},

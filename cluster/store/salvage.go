@@ -55,18 +55,13 @@ func scanEntriesAfter(path, owner string, last position) (entries []*raft.Log) {
 // A freed leaf may hold an entry that a later leader has replaced, so the highest term wins. That is the wrong entry if
 // the replacement is destroyed, or has a lower term as in figure 8 of the Raft paper.
 func scanEntries(path, owner string, from uint64) map[uint64]raft.Log {
-	db, err := bbolt.Open(path, 0o600, readOnlyOptions()) // for the lock and the page size
-	if err != nil {
-		return nil
-	}
-	defer db.Close()
 	f, err := os.Open(path)
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
 	found, owners := map[uint64]raft.Log{}, map[string]bool{}
-	forEachValue(io.NewSectionReader(f, 0, sizeOrZero(path)), db.Info().PageSize, func(key, value []byte) {
+	forEachValue(io.NewSectionReader(f, 0, sizeOrZero(path)), readPageSize(path), func(key, value []byte) {
 		if string(key) == ownerKey {
 			owners[string(value)] = true
 		} else if entry, ok := decodeEntry(key, value); ok && entry.Index >= from && entry.Term > found[entry.Index].Term {
@@ -77,6 +72,17 @@ func scanEntries(path, owner string, from uint64) map[uint64]raft.Log {
 		return nil
 	}
 	return found
+}
+
+// readPageSize returns the page size of raft.db. If both meta pages are destroyed, it assumes that this machine has
+// created the file.
+func readPageSize(path string) int {
+	db, err := bbolt.Open(path, 0o600, readOnlyOptions())
+	if err != nil {
+		return os.Getpagesize()
+	}
+	defer db.Close()
+	return db.Info().PageSize
 }
 
 // decodeEntry decodes an entry as raft-boltdb has stored it, and reports whether it is intact.

@@ -37,6 +37,12 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 	retype := func(to raft.LogType, data []byte) func(*testStore) {
 		return func(f *testStore) { f.replaceEntry(raft.Log{Index: 5, Term: 1, Type: to, Data: data}) }
 	}
+	clearMetaPages := func(f *testStore) {
+		f.must(f.Close())
+		file := f.readFile()
+		clear(file[:2*os.Getpagesize()])
+		f.must(os.WriteFile(f.path, file, 0o600))
+	}
 	for name, c := range map[string]struct {
 		harm func(*testStore)
 		last uint64
@@ -47,6 +53,7 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		"a command typed as a no-op":        {retype(raft.LogNoop, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)), 4},
 		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
 		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
+		"no meta page":                      {clearMetaPages, 6},
 		"an empty file":                     {truncate(0), 0},
 		"only one page":                     {truncate(os.Getpagesize()), 0},
 		"only the meta pages":               {truncate(2 * os.Getpagesize()), 0},
