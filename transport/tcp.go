@@ -16,14 +16,22 @@ type Network interface {
 // connection fails.
 const deadPeerTimeout = 5 * time.Second
 
+// maxSegmentSize keeps packets within 1,280 bytes, the minimum MTU of IPv6. It leaves room for the fixed headers of
+// IPv6 and TCP. The kernel subtracts TCP options, such as timestamps and SACK blocks, from each segment.
+const maxSegmentSize = 1280 - 40 - 20
+
 // TCP is the Network used in production. A connection fails within about 5 s if the remote machine stops responding.
 // On an idle connection, TCP keepalives detect the failure. The kernel sends no keepalives while data is
 // unacknowledged, so TCP_USER_TIMEOUT covers that case on systems that support the option.
+//
+// On Linux, a connection also works over a path that silently drops packets above 1,280 bytes, such as a tunnel with a
+// wrong MTU. The TCP handshake announces the segment size, so the limit holds in both directions, whichever side dials.
 type TCP struct{}
 
 // Listen opens a TCP address.
 func (TCP) Listen(addr string) (net.Listener, error) {
-	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig()}
+	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig(), Control: limitSegmentSize}
+	config.SetMultipathTCP(false) // Many kernels refuse TCP_MAXSEG on a Multipath TCP socket, which is Go's default.
 	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, err
@@ -33,7 +41,7 @@ func (TCP) Listen(addr string) (net.Listener, error) {
 
 // Dial connects to a TCP address.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAliveConfig: keepAliveConfig()}
+	dialer := net.Dialer{KeepAliveConfig: keepAliveConfig(), Control: limitSegmentSize}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

@@ -52,6 +52,44 @@ func TestTCPSetsKeepaliveAndUserTimeout(t *testing.T) {
 	}
 }
 
+// The other side of each connection is a plain socket, which must learn the limit from the TCP handshake.
+func TestTCPLimitsSegmentsInBothDirections(t *testing.T) {
+	plainListen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+	plainDial := func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	for name, c := range map[string]struct {
+		listen func(string) (net.Listener, error)
+		dial   func(context.Context, string) (net.Conn, error)
+	}{
+		"dialer":   {plainListen, TCP{}.Dial},
+		"listener": {TCP{}.Listen, plainDial},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, err := c.listen("127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.Close()
+			out, err := c.dial(t.Context(), l.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer out.Close()
+			in, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer in.Close()
+			for side, conn := range map[string]net.Conn{"dialled": out, "accepted": in} {
+				if got := socketOption(t, conn, unix.IPPROTO_TCP, unix.TCP_MAXSEG); got > 1220 {
+					t.Errorf("the %s side sends segments of %d bytes, want at most 1220", side, got)
+				}
+			}
+		})
+	}
+}
+
 // The test covers a handshake, a call, joining and the end of Run on the loopback interface.
 func TestPortWorksOverRealSockets(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
