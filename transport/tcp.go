@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -20,18 +21,25 @@ const deadPeerTimeout = 5 * time.Second
 // IPv6 and TCP. The kernel subtracts TCP options, such as timestamps and SACK blocks, from each segment.
 const maxSegmentSize = 1280 - 40 - 20
 
+// LimitSegmentSize is a Control function for a net.Dialer or net.ListenConfig. On Linux, it makes a TCP connection work
+// over a path that silently drops packets above 1,280 bytes, such as a tunnel with a wrong MTU. The TCP handshake
+// announces the segment size, so the limit holds in both directions. It never fails, because most paths work without
+// the limit.
+func LimitSegmentSize(_, _ string, raw syscall.RawConn) error {
+	_ = raw.Control(func(fd uintptr) { _ = setMaxSegmentSize(fd, maxSegmentSize) })
+	return nil
+}
+
 // TCP is the Network used in production. A connection fails within about 5 s if the remote machine stops responding.
 // On an idle connection, TCP keepalives detect the failure. The kernel sends no keepalives while data is
 // unacknowledged, so TCP_USER_TIMEOUT covers that case on systems that support the option.
-//
-// On Linux, a connection also works over a path that silently drops packets above 1,280 bytes, such as a tunnel with a
-// wrong MTU. The TCP handshake announces the segment size, so the limit holds in both directions, whichever side dials.
+// All connections use LimitSegmentSize.
 type TCP struct{}
 
 // Listen opens a TCP address.
 func (TCP) Listen(addr string) (net.Listener, error) {
-	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig(), Control: limitSegmentSize}
-	config.SetMultipathTCP(false) // Many kernels refuse TCP_MAXSEG on a Multipath TCP socket, which is Go's default.
+	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig(), Control: LimitSegmentSize}
+	config.SetMultipathTCP(false) // it is Go's default, but many kernels refuse TCP_MAXSEG on such a socket
 	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, err
@@ -41,7 +49,7 @@ func (TCP) Listen(addr string) (net.Listener, error) {
 
 // Dial connects to a TCP address.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAliveConfig: keepAliveConfig(), Control: limitSegmentSize}
+	dialer := net.Dialer{KeepAliveConfig: keepAliveConfig(), Control: LimitSegmentSize}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

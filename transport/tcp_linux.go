@@ -3,19 +3,14 @@ package transport
 import (
 	"net"
 	"os"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// limitSegmentSize sets TCP_MAXSEG before a socket connects or listens. Accepted connections inherit the limit. It
-// ignores errors, because most paths work without the limit.
-func limitSegmentSize(_, _ string, raw syscall.RawConn) error {
-	_ = raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_MAXSEG, maxSegmentSize)
-	})
-	return nil
+// setMaxSegmentSize sets TCP_MAXSEG before a socket connects or listens. Accepted connections inherit the option.
+func setMaxSegmentSize(fd uintptr, size int) error {
+	return unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_MAXSEG, size)
 }
 
 // setUserTimeout limits how long sent data may stay unacknowledged.

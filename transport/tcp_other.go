@@ -4,13 +4,12 @@ package transport
 
 import (
 	"net"
-	"syscall"
 	"time"
 )
 
-// limitSegmentSize does nothing on other systems than Linux. Before a socket is connected, macOS and FreeBSD accept
+// setMaxSegmentSize does nothing on other systems than Linux. Before a socket is connected, macOS and FreeBSD accept
 // only sizes up to their default of about 512 bytes.
-func limitSegmentSize(string, string, syscall.RawConn) error { return nil }
+func setMaxSegmentSize(uintptr, int) error { return nil }
 
 // setUserTimeout does nothing on systems without TCP_USER_TIMEOUT. There, the deadlines of the
 // protocols detect a dead peer.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/internal/dnscache"
+	"moniker/transport"
 )
 
 const (
@@ -27,7 +28,7 @@ func newPushTransport(r dnscache.Resolver) pushTransport {
 	// A request that times out does not close an HTTP/2 connection, so without pings every retry would use the dead one.
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pushPingTimeout, PingTimeout: pushPingTimeout}
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		return t.addresses.Dial(ctx, &net.Dialer{Timeout: pushDialTimeout}, network, address)
+		return t.addresses.Dial(ctx, &net.Dialer{Timeout: pushDialTimeout, Control: transport.LimitSegmentSize}, network, address)
 	}
 	return t
 }

@@ -19,6 +19,7 @@ import (
 	"moniker/cmd/moniker/internal/webhook"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
+	"moniker/transport"
 )
 
 // webhookCommand holds the options and I/O streams of one run of `moniker webhook`.
@@ -79,7 +80,7 @@ func (w *webhookCommand) run(ctx context.Context, nodes *sshclient.Nodes) (err e
 	if w.secret, w.secretFile, err = loadOrCreateSecret(w.secretFile, "webhook-secret"); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", w.listen)
+	l, err := transport.TCP{}.Listen(w.listen)
 	if err != nil {
 		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", w.listen, cli.Reason(err))
 	}

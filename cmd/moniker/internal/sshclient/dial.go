@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -21,6 +22,7 @@ import (
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/safe"
+	"moniker/transport"
 )
 
 const (
@@ -156,10 +158,7 @@ func (d *Dialer) connect(ctx context.Context, h *host, offer *keyOffer) (*ssh.Cl
 	if o, ok := h.proxy(); ok {
 		return d.dialProxy(ctx, h, o, offer)
 	}
-	var tcp net.Dialer
-	if h.referrer != nil {
-		tcp.Control = h.referrer.checkDialAddress
-	}
+	tcp := net.Dialer{Control: h.prepareSocket}
 	connectCtx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	nc, err := d.addresses.Dial(connectCtx, &tcp, h.network(), h.address())
@@ -168,6 +167,16 @@ func (d *Dialer) connect(ctx context.Context, h *host, offer *keyOffer) (*ssh.Cl
 	}
 	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 	return d.logIn(ctx, h, offer, pendingConn{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, onHostKey: func() {}})
+}
+
+// prepareSocket is the net.Dialer.Control function for connections to the host.
+func (h *host) prepareSocket(network, address string, raw syscall.RawConn) error {
+	if h.referrer != nil {
+		if err := h.referrer.checkDialAddress(address); err != nil {
+			return err
+		}
+	}
+	return transport.LimitSegmentSize(network, address, raw)
 }
 
 // pendingConn is a connection to a node before the SSH handshake.

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -124,9 +123,8 @@ func (r *referringNode) isAllowedIP(ip netip.Addr) bool {
 	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
 }
 
-// checkDialAddress is a net.Dialer.Control function that rejects resolved IP addresses that are not allowed for a
-// learned node.
-func (r *referringNode) checkDialAddress(_, address string, _ syscall.RawConn) error {
+// checkDialAddress rejects a resolved IP address that is not allowed for a learned node.
+func (r *referringNode) checkDialAddress(address string) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !r.isAllowedIP(to.Addr()) {
 		return lang.New("is no address of a node")
 	}
