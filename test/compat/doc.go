@@ -61,6 +61,9 @@
 // The tests in rollcall_test.go ask a current node for the roll of a call that nodes of 0.6.0 took, and type /rollcall
 // while a bot that is built from 0.6.0 offers that command.
 //
+// The tests in narrowpath_test.go run nodes and clients over a path that silently drops packets above 1,280 bytes, also
+// beside 0.6.0. Each has its own network namespace, so they need root.
+//
 // TestScriptsWithPtyDeliverWhatReleasesDelivered runs scripts through `ssh -tt`, expect and a Go client against the
 // releases and the current code. The tests in drafts_test.go carry unsent text from one version to the other.
 //
