@@ -62,7 +62,7 @@ func TestClusterFormsOverNarrowPath(t *testing.T) {
 	for family, host := range map[string]string{"IPv4": "127.0.0.1", "IPv6": "[::1]"} {
 		t.Run(family, func(t *testing.T) {
 			if _, err := os.Stat("/proc/net/if_inet6"); err != nil && family == "IPv6" {
-				t.Skip("this kernel has no IPv6")
+				rig.SkipUnavailable(t, "this kernel has no IPv6")
 			}
 			withOwnPath(t, func(p path) {
 				p.narrow()
