@@ -176,7 +176,7 @@ func (d *DB) Close() error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	fault := d.currentFault()
-	if d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*corruptRecordsError))) {
+	if d.readOnly == nil && d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*corruptRecordsError))) {
 		if _, _, err := d.file.sizes(); err == nil { // a write would mix this file's pages with those of a replacement
 			_ = d.file.wipeUnusedSpace() // closing the connection triggers a checkpoint
 			d.file.bumpGeneration()
@@ -188,7 +188,7 @@ func (d *DB) Close() error {
 		d.readers <- nil
 	}
 	if d.readOnly != nil {
-		return errors.Join(err, d.readOnly.restoreFiles())
+		d.readOnly.restoreFiles()
 	}
 	return err
 }

@@ -55,19 +55,21 @@ func newReadOnlyAccess(path string) (*readOnlyAccess, error) {
 		return nil, err
 	}
 	a := &readOnlyAccess{path: path, parameters: "mode=ro", hadWAL: !isMissing(path + "-wal"), walIndex: walIndex}
-	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
-		a.parameters += "&immutable=1" // otherwise SQLite deletes the WAL of an empty file
+	if info, err := os.Stat(path); err == nil && info.Size() < pageSize {
+		a.parameters += "&immutable=1" // otherwise SQLite deletes the WAL if it takes the file for empty
 	}
 	return a, nil
 }
 
-// restoreFiles undoes what SQLite has done to the auxiliary files. All connections must be closed.
-func (a *readOnlyAccess) restoreFiles() (err error) {
+// restoreFiles undoes what SQLite has done to the auxiliary files. All connections must be closed. It ignores errors,
+// because an empty WAL does no harm, and SQLite rebuilds the index whenever it opens the archive.
+func (a *readOnlyAccess) restoreFiles() {
 	if !a.hadWAL {
-		err = removeFiles(a.path + "-wal")
+		_ = os.Remove(a.path + "-wal")
 	}
 	if a.walIndex == nil {
-		return errors.Join(err, removeFiles(a.path+"-shm"))
+		_ = os.Remove(a.path + "-shm")
+	} else {
+		_ = os.WriteFile(a.path+"-shm", a.walIndex, 0o600)
 	}
-	return errors.Join(err, os.WriteFile(a.path+"-shm", a.walIndex, 0o600))
 }

@@ -30,6 +30,7 @@ func TestReadOnlyArchiveChangesNoFile(t *testing.T) {
 		"damaged WAL":       {func(path string) error { return os.WriteFile(path+"-wal", bytes.Repeat([]byte{7}, 9000), 0o600) }, 30, nil},
 		"only a WAL header": {func(path string) error { return os.Truncate(path+"-wal", walHeaderSize) }, 30, nil},
 		"empty file":        {func(path string) error { return os.Truncate(path, 0) }, 0, archival.ErrDamaged},
+		"one byte":          {func(path string) error { return os.Truncate(path, 1) }, 0, archival.ErrDamaged},
 		"large WAL":         {func(path string) error { return os.Truncate(path+"-wal", 2*checkpointWALBytes) }, 40, nil},
 		"only a WAL":        {os.Remove, 0, nil},
 		"unfinished repair": {func(path string) error { return os.WriteFile(path+unfinishedSuffix, nil, 0o600) }, 40, nil},

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
 
 	"moniker/fsm"
 )
@@ -157,6 +159,21 @@ func TestSalvageIgnoresEntriesThatLaterLeaderReplaced(t *testing.T) {
 	f.must(err)
 	if got, want := termsAfter(t, s.Log, 3), []uint64{1, 1, 2, 2, 2}; !slices.Equal(got, want) {
 		t.Errorf("the entries have the terms %v, want %v", got, want)
+	}
+}
+
+func TestSalvageReadsFileOfMachineWithOtherPageSize(t *testing.T) {
+	f := newTestStore(t, 3)
+	f.must(errors.Join(f.Close(), os.Remove(f.path)))
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: f.path, BoltOptions: &bbolt.Options{PageSize: 4 * os.Getpagesize()}})
+	f.must(err)
+	f.Log = bolt
+	f.addEntries(2, 6, 1)
+	f.must(bolt.Close())
+	s, err := Salvage(f.dir, "c/me")
+	f.must(err)
+	if last, _ := s.Log.LastIndex(); last != 6 {
+		t.Errorf("the entries end at %d, want 6", last)
 	}
 }
 

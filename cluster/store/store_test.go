@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
+	"moniker/test/support/dirtree"
 	"moniker/test/support/long"
 )
 
@@ -66,8 +68,12 @@ func TestStoreThatLostItsDataIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = s.Close()
+	before := dirtree.Read(t, dir)
 	assertOpenFails(t, dir, "c/other", false, "belongs to another")
 	assertOpenFails(t, dir, "c/other", true, "belongs to another")
+	if !maps.Equal(dirtree.Read(t, dir), before) {
+		t.Error("the refusal has changed the store")
+	}
 	if err := os.Truncate(path, 0); err != nil {
 		t.Fatal(err)
 	}

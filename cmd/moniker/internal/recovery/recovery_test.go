@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cluster"
+	"moniker/cluster/archive"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/fsm"
@@ -46,6 +47,32 @@ func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {
 		}
 		if err := errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: 12}), db.Close()); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestPreviewReadsArchiveAfterInterruptedRecoveryOrRepair(t *testing.T) {
+	f, err := folder.Open(t.TempDir(), folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	at := id.Event{Index: 7}
+	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
+	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
+	interruptRecovery := func() error { return writePendingChanges(f, q) }
+	interruptRepair := func() error { return os.Rename(f.Path(archive.File), f.Path(archive.File+"-ready")) }
+	for step, interrupt := range []func() error{interruptRecovery, interruptRepair} {
+		if err := interrupt(); err != nil {
+			t.Fatal(err)
+		}
+		db, err := openArchiveToInspect(f, folder.Record{Cluster: "c", Node: "n"})
+		if err != nil {
+			t.Fatalf("step %d: %v", step, err)
+		}
+		messages := db.Size().Messages
+		if err := db.Close(); err != nil || messages != 1 {
+			t.Errorf("step %d: %d messages, want 1: %v", step, messages, err)
 		}
 	}
 }
