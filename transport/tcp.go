@@ -24,7 +24,7 @@ const maxSegmentSize = 1280 - 40 - 20
 // LimitSegmentSize is a Control function for a net.Dialer or net.ListenConfig. On Linux, it makes a TCP connection work
 // over a path that silently drops packets above 1,280 bytes, such as a tunnel with a wrong MTU. The TCP handshake
 // announces the segment size, so the limit holds in both directions. It never fails, because most paths work without
-// the limit.
+// the limit. A listener must turn Multipath TCP off, because many kernels refuse the option on such a socket.
 func LimitSegmentSize(_, _ string, raw syscall.RawConn) error {
 	_ = raw.Control(func(fd uintptr) { _ = setMaxSegmentSize(fd, maxSegmentSize) })
 	return nil
@@ -39,7 +39,7 @@ type TCP struct{}
 // Listen opens a TCP address.
 func (TCP) Listen(addr string) (net.Listener, error) {
 	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig(), Control: LimitSegmentSize}
-	config.SetMultipathTCP(false) // it is Go's default, but many kernels refuse TCP_MAXSEG on such a socket
+	config.SetMultipathTCP(false)
 	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, err

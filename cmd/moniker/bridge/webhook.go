@@ -80,7 +80,9 @@ func (w *webhookCommand) run(ctx context.Context, nodes *sshclient.Nodes) (err e
 	if w.secret, w.secretFile, err = loadOrCreateSecret(w.secretFile, "webhook-secret"); err != nil {
 		return err
 	}
-	l, err := transport.TCP{}.Listen(w.listen)
+	tcp := net.ListenConfig{Control: transport.LimitSegmentSize} // transport.TCP would give up on a sender after 5 s
+	tcp.SetMultipathTCP(false)
+	l, err := tcp.Listen(context.Background(), "tcp", w.listen)
 	if err != nil {
 		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", w.listen, cli.Reason(err))
 	}
