@@ -178,7 +178,7 @@ func TestQueryWindowRefersToSameUserAfterReconnect(t *testing.T) {
 	alice.sync("PRIVMSG bob :hello")
 	bob.quit()
 	alice.readUntil("QUIT")
-	mallory := n.connect("mallory", "bob")
+	mallory := n.takeNick("mallory", "bob")
 	mallory.sync("PRIVMSG alice :it is me")
 	alice = n.logIn("alice")
 	refusal := strings.Fields(alice.sendAndExpect("PRIVMSG bob :secret", "404 alice bob :Not sent, ... bob[...]")[0])

@@ -134,6 +134,18 @@ func (n *testNode) connect(keyOwner, nick string, caps ...string) *ircClient {
 	return u
 }
 
+// takeNick connects a client with a nickname whose owner has quit. It first waits until the nickname is free, which is
+// later than the QUIT that other clients see.
+func (n *testNode) takeNick(keyOwner, nick string) *ircClient {
+	n.Helper()
+	rig.Eventually(n.T, testTimeout, nick+" is free", func() bool {
+		var out rig.Output
+		exit := app.Main(n.Context(), []string{"admin", "--dir", n.dir, "nick", "list"}, app.Streams{Out: &out, Err: &out})
+		return exit == cli.Done && !strings.Contains(out.String(), "\n"+nick+" ")
+	})
+	return n.connect(keyOwner, nick)
+}
+
 // logIn connects a client and consumes all lines that the bridge sends at login.
 func (n *testNode) logIn(nick string, caps ...string) *ircClient {
 	u := n.connect(nick, nick, caps...)

@@ -241,7 +241,7 @@ func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
 	bob.sync("PRIVMSG alice :hi", "PRIVMSG #lobby :by the first")
 	bob.quit()
 	alice.readUntil("QUIT")
-	mallory := n.connect("mallory", "bob")
+	mallory := n.takeNick("mallory", "bob")
 	mallory.sync()
 	alice.expect(":bob[...] JOIN #lobby")
 	mallory.sync("PRIVMSG alice :it is me")

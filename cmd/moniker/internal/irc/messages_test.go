@@ -141,7 +141,7 @@ func TestConversationsWithOldAndNewNickOwnerStaySeparate(t *testing.T) {
 	secret := tagValue(alice.sync("PRIVMSG bob :secret")[0], "msgid")
 	bob.quit()
 	alice.readUntil("QUIT")
-	n.connect("mallory", "bob").sync("PRIVMSG alice :hi")
+	n.takeNick("mallory", "bob").sync("PRIVMSG alice :hi")
 	alice.sync()
 	alice.sendAndExpect("CHATHISTORY TARGETS timestamp=2200-01-01T00:00:00.000Z "+longAgo+" 1", "CHATHISTORY TARGETS bob[...] ...")
 	alice.sendAndExpect("REDACT bob "+secret, ":alice REDACT bob "+secret)

@@ -172,7 +172,7 @@ func TestUserQueriesAndUserModesReturnStandardReplies(t *testing.T) {
 	bob.sync("PRIVMSG alice :hi")
 	bob.quit()
 	alice.readUntil("QUIT")
-	later := n.connect("later", "bob")
+	later := n.takeNick("later", "bob")
 	later.sync("AWAY :lunch", "MONIKER register")
 	alias, _, _ := strings.Cut(alice.expect(":bob[...] JOIN #lobby")[0][1:], "!")
 	host := alias[len("bob[") : len(alias)-1]
