@@ -17,7 +17,7 @@ import (
 // never changes its entries.
 func OpenReadOnly(dir, owner string) (s Store, err error) {
 	path := filepath.Join(dir, fileName)
-	if _, err := checkFile(path, owner, false); err != nil {
+	if _, _, err := checkFile(path, owner, false); err != nil {
 		return Store{}, err
 	}
 	snapshots, err := openSnapshots(dir, hclog.NewNullLogger())

@@ -51,12 +51,11 @@ type Store struct {
 // not rejoin as if it still had them. Errors about the directory have type *Error.
 func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) {
 	path := filepath.Join(dir, fileName)
-	keys, err := checkFile(path, owner, fresh)
+	keys, empty, err := checkFile(path, owner, fresh)
 	if err != nil {
 		return Store{}, err
 	}
 	defer closeAfterFailure(path, &s, &err)
-	empty := sizeOrZero(path) == 0
 	bolt, err := openFile(path, keys)
 	if err != nil {
 		if empty { // the next start would mistake a half-initialized file for a damaged one
@@ -85,31 +84,32 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	return s, nil
 }
 
-// checkFile returns the keys of the stable store in raft.db. It returns an error if the file has a damaged page,
-// another owner, or no owner although it is not fresh. It only reads, because a write to a damaged file can overwrite
-// pages that Salvage needs.
-func checkFile(path, owner string, fresh bool) (keys map[string]bool, err error) {
+// checkFile returns the keys of the stable store in raft.db, and reports whether the file is missing or empty. It
+// returns an error if the file has a damaged page, another owner, or no owner although it is not fresh. It only reads,
+// because a write to a damaged file can overwrite pages that Salvage needs.
+func checkFile(path, owner string, fresh bool) (keys map[string]bool, empty bool, err error) {
 	var stable map[string]string
 	switch info, err := os.Stat(path); {
-	case errors.Is(err, os.ErrNotExist):
+	case errors.Is(err, os.ErrNotExist) || (err == nil && info.Size() == 0):
+		empty = true
 	case err != nil:
-		return nil, explainError(path, err)
-	case info.Size() > 0:
+		return nil, false, explainError(path, err)
+	default:
 		if stable, err = validateBoltFile(path); err != nil {
-			return nil, err
+			return nil, false, err
 		}
 	}
 	switch have := stable[ownerKey]; {
 	case have == "" && !fresh:
-		return nil, newDataLossError(path)
+		return nil, false, newDataLossError(path)
 	case have != "" && have != owner:
-		return nil, &Error{What: fmt.Sprintf("%s belongs to another node or cluster (%s)", path, have)}
+		return nil, false, &Error{What: fmt.Sprintf("%s belongs to another node or cluster (%s)", path, have)}
 	}
 	keys = map[string]bool{}
 	for key := range stable {
 		keys[key] = true
 	}
-	return keys, nil
+	return keys, empty, nil
 }
 
 // closeAfterFailure closes and clears a store that could not be opened completely. It must be deferred, because it also
