@@ -14,16 +14,24 @@ import (
 	"moniker/test/support/long"
 )
 
-func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
-	long.Only(t, "it starts a node several times")
-	t.Parallel()
+// stoppedNodeWithSnapshot returns a stopped single server whose log has these messages after its snapshot.
+func stoppedNodeWithSnapshot(t *testing.T, messages ...string) Config {
+	t.Helper()
 	c, stop := startNodeWithMessages(t)
 	must(t, stop())
 	recoverFromCopy(t, c) // the quickest way to a snapshot
 	_, stop = startAndWait(t, c)
-	runOverSSH(t, c, "alice", "send lobby before the damage", "")
-	runOverSSH(t, c, "alice", "send lobby struck by the damage", "")
+	for _, text := range messages {
+		runOverSSH(t, c, "alice", "send lobby "+text, "")
+	}
 	must(t, stop())
+	return c
+}
+
+func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
+	long.Only(t, "it starts a node several times")
+	t.Parallel()
+	c := stoppedNodeWithSnapshot(t, "before the damage", "struck by the damage")
 	intact, err := os.ReadFile(filepath.Join(c.Dir, "raft.db"))
 	must(t, err)
 
@@ -60,12 +68,7 @@ func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
 
 func TestRecoverChangesNothingWithoutConsent(t *testing.T) {
 	t.Parallel()
-	c, stop := startNodeWithMessages(t)
-	must(t, stop())
-	recoverFromCopy(t, c) // the quickest way to a snapshot
-	_, stop = startAndWait(t, c)
-	runOverSSH(t, c, "alice", "send lobby struck by the damage", "")
-	must(t, stop())
+	c := stoppedNodeWithSnapshot(t, "struck by the damage")
 	path := filepath.Join(c.Dir, "raft.db")
 	intact, err := os.ReadFile(path)
 	must(t, err)

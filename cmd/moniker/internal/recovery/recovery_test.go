@@ -3,10 +3,8 @@ package recovery
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,18 +20,31 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/test/support/dirtree"
 	"moniker/test/support/memlog"
 )
 
-func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {
+// openDataDir opens an empty data directory until the test ends.
+func openDataDir(t *testing.T) *folder.Folder {
+	t.Helper()
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	t.Cleanup(func() { f.Close() })
+	return f
+}
+
+// sequelWithOneMessage returns the changes of the entries up to 9.
+func sequelWithOneMessage() cluster.Sequel {
 	at := id.Event{Index: 7}
 	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
 	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
+	return q
+}
+
+func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {
+	f, q := openDataDir(t), sequelWithOneMessage()
 	for _, through := range []id.Index{9, 12} { // the second iteration simulates a crash that undid the file's removal
 		if err := writePendingChanges(f, q); err != nil {
 			t.Fatal(err)
@@ -52,14 +63,7 @@ func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {
 }
 
 func TestPreviewReadsArchiveAfterInterruptedRecoveryOrRepair(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	at := id.Event{Index: 7}
-	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
-	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
+	f, q := openDataDir(t), sequelWithOneMessage()
 	interruptRecovery := func() error { return writePendingChanges(f, q) }
 	interruptRepair := func() error { return os.Rename(f.Path(archive.File), f.Path(archive.File+"-ready")) }
 	for step, interrupt := range []func() error{interruptRecovery, interruptRepair} {
@@ -86,11 +90,7 @@ func TestRecoveryPreviewShowsLastLogIndexAndTerm(t *testing.T) {
 }
 
 func TestDataDirIsUnchangedIfRestoredFilesFailVerification(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
+	f := openDataDir(t)
 	hostKey, _, err := folder.NewHostKey()
 	if err != nil {
 		t.Fatal(err)
@@ -106,33 +106,15 @@ func TestDataDirIsUnchangedIfRestoredFilesFailVerification(t *testing.T) {
 	if err := begin(valid); err != nil {
 		t.Fatal(err)
 	}
-	before := readTree(t, f.Dir())
+	before := dirtree.Read(t, f.Dir())
 	for name, r := range map[string]folder.Record{
 		"a snapshot with an address that is too long": {Name: "n1", SSH: strings.Repeat("x", member.MaxAddr) + ":1", Peer: valid.Peer},
 		"a record without an address":                 {Name: "n1", Peer: valid.Peer},
 	} {
-		if err := begin(r); err == nil || !maps.Equal(readTree(t, f.Dir()), before) {
+		if err := begin(r); err == nil || !maps.Equal(dirtree.Read(t, f.Dir()), before) {
 			t.Fatalf("%s has changed the data directory: %v", name, err)
 		}
 	}
-}
-
-// readTree returns the contents of all files below dir by path. A directory has empty contents.
-func readTree(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	files := map[string]string{}
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		var data []byte
-		if err == nil && !entry.IsDir() {
-			data, err = os.ReadFile(path)
-		}
-		files[path] = string(data)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
 }
 
 func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
