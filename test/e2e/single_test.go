@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -104,14 +103,14 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2")
 	server, friend := hosts[0], hosts[1]
 	line := shellLines(installSection(t, "One server"))[0]
-	if !slices.Contains(shellLines(readRepoFile(t, "README.md")), line) {
-		t.Errorf("the README lacks %s", line)
-	}
 	server.run("moniker serve", "").Want(t, 2, line)
-	node := server.start(line, "id_ed25519.pub\n")
+	node := server.start(line, "team sync FILE\n")
 	login := strings.Replace(mustFindInOutput(t, node.Out.String(), "ssh .*NAME@.*"), "NAME", "bob", 1)
 	friend.run(login, "hello\n").Want(t, exitOK, "bob  hello")
+	friend.run("ssh-keygen -lf .ssh/known_hosts", "").Want(t, exitOK, mustFindInOutput(t, node.Out.String(), `SHA256:\S+`))
+	server.writeFile("FILE", "bob "+friend.run("cat .ssh/id_ed25519.pub", "").Out)
 	server.run(mustFindInOutput(t, node.Out.String(), "moniker admin .*"), "").Want(t, exitOK)
+	server.run(shellLines(installSection(t, "One server"))[2], "").Want(t, exitOK) // adds an operator
 	server.run(mustFindInOutput(t, node.Out.String(), "ssh -p .*")+" admin status", "").Want(t, exitOK, "1 of 1 voters")
 	server.run(line, "").Want(t, exitRefused, "in use by a running node")
 	server.run(line+" --dir other", "").Want(t, exitRefused, ":2222 is in use", "--ssh")
@@ -133,8 +132,8 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	const join = "moniker serve --dir data --name chat2 --ssh :2222 --peer :7201 --advertise-peer chat2:7201 --join chat1:7201 --token @token"
 	friend.run(join, "").Want(t, exitRefused, "connection refused")
 	stopNode(t, node, syscall.SIGINT)
-	if node.Out.Has("To become an operator") {
-		t.Errorf("a server with an operator says\n%s", &node.Out)
+	if node.Out.Has("To admit only your team") {
+		t.Errorf("a server with a team says\n%s", &node.Out)
 	}
 	server.start(line+strings.Replace(mustFindInOutput(t, token.Err, " --peer .*"), "HOST", "chat1", 1), " is ready")
 	friend.start(join, " is ready")

@@ -10,6 +10,7 @@ import (
 	_ "time/tzdata" // so that users' time zones are known on every machine
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
@@ -28,6 +29,7 @@ import (
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
 	"moniker/fsm"
+	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/transport"
 )
@@ -111,15 +113,15 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	if err != nil {
 		return err
 	}
-	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
+	sshListener, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
 	}
-	defer ssh.Close()
-	warnIfResolvedToLoopback(out.Log, ssh, r.SSH, "--ssh")
+	defer sshListener.Close()
+	warnIfResolvedToLoopback(out.Log, sshListener, r.SSH, "--ssh")
 	if r.Peers != "" { // keep the port closed while waiting for peers, so that clients and load balancers skip this node
-		ssh.Close()
-		ssh = nil
+		sshListener.Close()
+		sshListener = nil
 	}
 	peerNetwork, clock := networkAndClock(c)
 	peer, err := listen(peerNetwork, r.Peer, "--peer")
@@ -130,7 +132,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		folder: f, network: network, clock: clock, ssh: sshListener, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
@@ -340,7 +342,8 @@ func closeUnstartedNode(node *cluster.Node, cause error) error {
 	return errors.Join(cause, node.Run(ended))
 }
 
-// announceReady prints how to log in. On a standalone server, it also prints the first setup steps for the owner.
+// announceReady prints how to log in. On a standalone server, it also prints the host key, and how
+// to restrict access.
 func announceReady(p nodeDeps, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
 	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
@@ -350,8 +353,9 @@ func announceReady(p nodeDeps, node *cluster.Node) {
 	if login := config.RemoteLoginCommand(p.record, config.HostName()); login != "" {
 		p.out.Announce("From other machines: %s", login)
 	}
-	operators := fsm.Query(node.View, func(s *fsm.State) int { return s.Members().OperatorsLen() })
-	if operators == 0 {
-		p.out.Announce("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
+	p.out.Announce("The host key that ssh asks about is %s", ssh.FingerprintSHA256(p.hostKeys.Get()[0].PublicKey()))
+	admitsAnyKey := fsm.Query(node.View, func(s *fsm.State) bool { return s.Settings().Get(setting.Allowlist) == 0 })
+	if admitsAnyKey {
+		p.out.Announce("To admit only your team's keys: moniker admin --dir %s team sync FILE", cli.QuoteArg(p.folder.Dir()))
 	}
 }
