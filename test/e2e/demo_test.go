@@ -31,6 +31,7 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 	lines = append(lines,
 		`Talk   Run an ssh command above in another terminal\. Any nickname works\.`,
 		`       For a second user: ssh -F `+quoted+`/ssh_config bob@n2`,
+		`       Use moniker chat in place of ssh to keep chatting when your node dies\.`,
 		`Look   moniker admin --dir `+quoted+` status`,
 		fmt.Sprintf(`       You are an operator: ssh -p %d 127\.0\.0\.1 admin nick list`, d.port),
 		`Break  kill -9 (\d+) +to restart: moniker serve --dir `+quoted+`/n\d`,

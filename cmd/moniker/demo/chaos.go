@@ -130,7 +130,7 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 	case !healed:
 		c.printf("chaos is over. %s\n", notConnectedMessage(c.currentView()))
 	default:
-		c.printf("chaos is over, and all nodes are connected. The longest time without a majority was\n%.1f s, measured by a read every %d ms.\n",
+		c.printf("chaos is over, and all nodes are connected.\nThe longest time without a majority was %.1f s, measured by a read every %d ms.\n",
 			worst.Seconds(), probeInterval.Milliseconds())
 	}
 }

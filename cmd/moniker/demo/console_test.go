@@ -181,7 +181,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	})
 	s.sendKeys("\x03")
 	s.expect(`n3 reconnected\r`)
-	s.expect(`chaos is over, and all nodes are connected\. The longest time without a majority was\s+\d+\.\d s,`)
+	s.expect(`chaos is over, and all nodes are connected\.\r\nThe longest time without a majority was \d+\.\d s,`)
 	s.expect(all)
 
 	s.sendKeys("pause 3\r")

@@ -126,6 +126,9 @@ func (s welcomeScreen) String() string {
 		line("Talk   Run an ssh command above in another terminal.")
 	}
 	line("       For a second user: %s", s.sampleUserLogin("bob", s.nodes[1%len(s.nodes)]))
+	if len(s.nodes) > 1 {
+		line("       Use moniker chat in place of ssh to keep chatting when your node dies.")
+	}
 	if s.hasPrompt {
 		line("Look   Type status here, or run: moniker admin --dir %s status", dir)
 	} else {

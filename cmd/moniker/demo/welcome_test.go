@@ -26,6 +26,7 @@ func TestWelcomeScreenMatchesExpectedText(t *testing.T) {
   n3   ssh -p 2203 alice@127.0.0.1   pid 48213
 Talk   Run an ssh command above in another terminal. Any nickname works.
        For a second user: ssh -F moniker-demo/ssh_config bob@n2
+       Use moniker chat in place of ssh to keep chatting when your node dies.
 Look   moniker admin --dir moniker-demo status
        You are an operator: ssh -p 2201 127.0.0.1 admin nick list
 Break  kill -9 48211         to restart: moniker serve --dir moniker-demo/n1
@@ -98,6 +99,7 @@ func TestWelcomeScreenListsPromptCommands(t *testing.T) {
   n3   ssh -p 2203 alice@127.0.0.1   pid 48213   leader
 Talk   Run an ssh command above in another terminal. Any nickname works.
        For a second user: ssh -F moniker-demo/ssh_config bob@n3
+       Use moniker chat in place of ssh to keep chatting when your node dies.
 Look   Type status here, or run: moniker admin --dir moniker-demo status
        You are an operator: ssh -p 2202 127.0.0.1 admin nick list
 Break  Type kill 3 here, and then start 3. Type help for other faults.
