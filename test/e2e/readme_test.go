@@ -51,7 +51,9 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
-	case l == "moniker serve --init": // TestInitFlagAloneStartsUsableServer runs this command.
+	case l == "go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1": // TestReadmeDemoDoesWhatItsPictureShows runs this command.
+		return "chat"
+	case l == "moniker serve --init --push "+publicPushServer: // TestReadmeLeadsTeamToRollCallWithNtfy runs this command.
 		return "one server"
 	case slices.Contains(diskRunbook(t), l): // TestRunbookRecoversFromFullDisksOnAllNodes runs these commands.
 		return "package"

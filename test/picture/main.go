@@ -23,6 +23,9 @@ import (
 	"moniker/test/support/rig"
 )
 
+// title is the README's command for alice.
+const title = "go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1"
+
 const (
 	maxDuration = 2 * time.Minute // limit for one run, excluding the build
 	stopTimeout = 10 * time.Second
@@ -92,6 +95,7 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 		{from: bob, keys: "you are on n1, the leader. Ready for `kill -9`?\r", shown: "Ready"},
 		{from: alice, keys: "go ahead, I will keep typing\r", shown: "alice  go ahead"},
 		{from: alice, keys: "still alice, and this line ", shown: "and this line", kill: true},
+		{from: alice, shown: "reconnected to"},
 		{from: bob, keys: "n1 is **dead**. @alice are you there?\r", shown: "are you there"},
 		{from: alice, keys: "was half typed when it died :tada:\r", shown: "alice  still alice"},
 	} {
@@ -120,7 +124,7 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 	if err := alice.waitFor(ctx, degraded); err != nil {
 		return nil, err
 	}
-	return drawSVG("moniker chat alice@n1", alice.Screen.Cells(), alice.Screen.Cursor()), nil
+	return drawSVG(title, alice.Screen.Cells(), alice.Screen.Cursor()), nil
 }
 
 // killNode kills the process that runs in the given data directory.

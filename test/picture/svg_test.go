@@ -47,7 +47,7 @@ func TestTerminalOutputIsRenderedAsSVG(t *testing.T) {
 	}
 }
 
-// The screenshot in the README must be small, well-formed and show messages from all three users.
+// The screenshot in the README must be small and well-formed, and show messages from both users.
 func TestCheckedInScreenshotIsValid(t *testing.T) {
 	svg, err := os.ReadFile("../../docs/chat.svg")
 	if err != nil {
@@ -57,8 +57,12 @@ func TestCheckedInScreenshotIsValid(t *testing.T) {
 		t.Errorf("the picture has %d bytes, want less than 30,000", len(svg))
 	}
 	shown := parseSVGTexts(t, string(svg))
-	if !slices.Contains(shown, "moniker chat alice@n1") {
-		t.Error("the picture has no title")
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Contains(strings.Split(string(readme), "\n"), shown[0]) {
+		t.Errorf("the title %q is not a command of the README", shown[0])
 	}
 	if !strings.Contains(strings.Join(shown, "\n"), "2 of 3 voters up") {
 		t.Error("the picture shows no dead node")
@@ -67,6 +71,13 @@ func TestCheckedInScreenshotIsValid(t *testing.T) {
 		message := regexp.MustCompile(`^\d\d:\d\d[ >] *` + user + `  \S`)
 		if !slices.ContainsFunc(shown, message.MatchString) {
 			t.Errorf("the picture has no message of %s:\n%s", user, strings.Join(shown, "\n"))
+		}
+		colours := map[string]bool{}
+		for _, m := range regexp.MustCompile(`fill="(#\w+)"[^>]*> *`+user+`<`).FindAllSubmatch(svg, -1) {
+			colours[string(m[1])] = true
+		}
+		if len(colours) != 1 {
+			t.Errorf("the nickname %s has the colours %v, want one", user, colours)
 		}
 	}
 }

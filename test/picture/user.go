@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"moniker/sshfront/line"
 	"moniker/test/support/rig"
 )
 
@@ -24,7 +25,8 @@ const (
 // user is a chat user who runs a client in an emulated terminal.
 type user struct {
 	*rig.Terminal
-	name string
+	name            string
+	answeredQueries int // queries for the background colour
 }
 
 // connect starts a client and waits until the user is logged in.
@@ -34,19 +36,15 @@ func connect(ctx context.Context, name string, client *exec.Cmd) (*user, error) 
 	if err != nil {
 		return nil, err
 	}
-	u := &user{term, name}
-	err = u.waitFor(ctx, "Welcome, "+name)
-	if err == nil {
-		_, err = u.Keyboard.WriteString(darkBackground)
-	}
-	if err != nil {
+	u := &user{Terminal: term, name: name}
+	if err := u.waitFor(ctx, "Welcome, "+name); err != nil {
 		u.Close()
 		return nil, err
 	}
 	return u, nil
 }
 
-// waitFor waits until text and the prompt are on the screen.
+// waitFor waits until text and the prompt are on the screen. It then answers any new query for the background colour.
 func (u *user) waitFor(ctx context.Context, text string) error {
 	var screen string
 	shown := func() bool {
@@ -58,6 +56,18 @@ func (u *user) waitFor(ctx context.Context, text string) error {
 	}
 	if u.Ended() {
 		return fmt.Errorf("the client of %s ended with status %d:\n%s", u.name, u.ExitCode(), u.Screen.Text())
+	}
+	return u.answerBackgroundQueries()
+}
+
+// answerBackgroundQueries replies as a dark terminal does. Each node asks when a session starts or resumes on it, and
+// chooses the colours of nicknames by the reply.
+func (u *user) answerBackgroundQueries() error {
+	for u.answeredQueries < strings.Count(u.Out.String(), line.AskBackground) {
+		if _, err := u.Keyboard.WriteString(darkBackground); err != nil {
+			return err
+		}
+		u.answeredQueries++
 	}
 	return nil
 }

@@ -1,0 +1,103 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"moniker/test/support/rig"
+)
+
+// publicPushServer is the ntfy server that the README names. Tests replace it with their own.
+const publicPushServer = "https://ntfy.sh"
+
+// TestReadmeDemoDoesWhatItsPictureShows logs alice and bob in with the README's first commands, and kills alice's node
+// at the demo's prompt.
+func TestReadmeDemoDoesWhatItsPictureShows(t *testing.T) {
+	readme := readRepoFile(t, "README.md")
+	d := prepareDemo(t)
+	prompt := d.startOnTerminal(t)
+	logIn := func(user string) *terminal {
+		line := mustFindInOutput(t, readme, `(?m)^.* -F moniker-demo/ssh_config `+user+`@n\d$`)
+		line = strings.NewReplacer("go run ./cmd/moniker", program, "moniker-demo", d.dir).Replace(line)
+		term := newTerminal(t, user, d.env, strings.Fields(line)...)
+		term.waitForPrompt("#lobby " + user + ">")
+		return term
+	}
+	alice, bob := logIn("alice"), logIn("bob")
+	bob.sendLine("are you ready")
+	alice.waitForMessage("bob", "are you ready", waitTimeout)
+	alice.typeKeys("half a li")
+	alice.waitForPrompt("#lobby alice> half a li")
+
+	prompt.runStep(commandStep{mustFindInOutput(t, readme, `kill \d`), `killed\. .*leader`})
+	alice.waitForMatch(0, "reconnected to n[23]", waitTimeout)
+	bob.sendLine("your node is dead")
+	alice.waitForMessage("bob", "your node is dead", waitTimeout)
+	alice.sendLine("ne")
+
+	for _, user := range []*terminal{alice, bob} {
+		user.waitForMessage("alice", "half a line", waitTimeout)
+		user.assertMessageOnce("bob", "are you ready")
+		user.assertMessageOnce("bob", "your node is dead")
+	}
+	prompt.typeKeys("\x03")
+	prompt.waitForExit()
+}
+
+// TestReadmeLeadsTeamToRollCallWithNtfy follows "Run it for your team". An ntfy server with its default settings stands
+// in for the public one.
+func TestReadmeLeadsTeamToRollCallWithNtfy(t *testing.T) {
+	requireNtfy(t, "curl", "ssh", "ssh-keygen")
+	_, section, _ := strings.Cut(readRepoFile(t, "README.md"), "\n## Run it for your team\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	hosts := newNamedHosts(t, "chat1", "laptop", "ntfy")
+	server, laptop, ntfy := hosts[0], hosts[1], hosts[2]
+	ntfy.demo.launch(t, ntfy.shellCommandLine("ntfy serve --listen-http :8080")...)
+	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return ntfy.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
+
+	server.start(strings.Replace(mustFindInOutput(t, section, "moniker serve .*"), publicPushServer, outageNtfy, 1), " is ready")
+	var team strings.Builder
+	for _, user := range []string{"alice", "bob", "carol"} {
+		keygen(t, filepath.Join(laptop.home, user))
+		fmt.Fprint(&team, user, " ", laptop.run("cat "+user+".pub", "").Want(t, exitOK).Out)
+	}
+	server.writeFile("team", team.String())
+	server.run(mustFindInOutput(t, section, "moniker admin .*"), "").Want(t, exitOK)
+
+	login := func(user string) string {
+		return loginLine(mustFindInOutput(t, section, `ssh -p \d+`), user, "chat1")
+	}
+	var phones []*rig.Process
+	for _, user := range []string{"bob", "carol"} {
+		answer := laptop.run(login(user), mustFindInOutput(t, section, `/set push \w+`)+"\n").Want(t, exitOK)
+		phones = append(phones, laptop.start("curl -sSN "+outageNtfy+"/"+findTopic(t, outageNtfy, answer.Out)+"/json", `"open"`))
+	}
+
+	const prompt = "#lobby alice>"
+	_, screen, _ := strings.Cut(section, prompt+" ")
+	screen, _, _ = strings.Cut(screen, "```")
+	call, rollCall, _ := strings.Cut(screen, prompt+" ")
+	alice := newTerminal(t, "alice", laptop.demo.env, laptop.shellCommandLine(login("alice"))...)
+	alice.waitForPrompt(prompt)
+	alice.playExample(call)
+	for _, phone := range phones {
+		phone.Out.Await(t, `"priority":5`)
+		if phone.Out.Has("please answer") {
+			t.Errorf("ntfy has seen the text: %s", &phone.Out)
+		}
+	}
+	laptop.run(login("bob"), "here\n").Want(t, exitOK)
+	alice.waitForMessage("bob", "here", waitTimeout)
+	alice.playExample(rollCall)
+}
+
+// playExample types the first line of an example, and waits for its other lines. They may show another time of day.
+func (p *terminal) playExample(example string) {
+	p.t.Helper()
+	typed, shown, _ := strings.Cut(strings.TrimSpace(example), "\n")
+	pattern := regexp.MustCompile(`\d\d:\d\d`).ReplaceAllLiteralString(regexp.QuoteMeta(shown), `\d\d:\d\d`)
+	p.runStep(commandStep{typed, strings.ReplaceAll(pattern, "\n", `\s+`)})
+}
