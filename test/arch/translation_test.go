@@ -60,6 +60,9 @@ func TestChineseManualMatchesEnglishManual(t *testing.T) {
 		if m.pages[page] == "" {
 			t.Errorf("%s is not among the pages", page)
 		}
+		if !strings.Contains(m.pages[translation], "本页是机器翻译") {
+			t.Errorf("%s does not say that it is a machine translation", translation)
+		}
 		for _, d := range diffTranslation(m.pages[page], m.pages[translation]) {
 			t.Errorf("%s: %s", translation, d)
 		}
