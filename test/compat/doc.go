@@ -69,8 +69,9 @@
 //
 // TestBurstsOfFaultsDoNotBreakRollingUpgrade and TestBurstsOfFaultsDoNotBreakAdminUpgrade upgrade a cluster while
 // nodes are killed, suspended, demoted and made leader. TestJobsOfReleasesSurviveUpgradeDuringBursts also runs the
-// scripts and jobs from each release's manual meanwhile, and adds a rollback. The flags -rounds and -seed run these
-// tests on more clusters, and -artifacts keeps the data directories.
+// scripts and jobs from each release's manual meanwhile, with the release's webhook and from 0.5.0 on its bot echo.py,
+// and adds a rollback. The flags -rounds and -seed run these tests on more clusters, and -artifacts keeps the data
+// directories.
 //
 // The mode determines which tests run:
 //

@@ -30,6 +30,7 @@ type jobs struct {
 
 	periodic, readers *jobGroup
 	tail, mentions    reader
+	echo              *echoBot // nil before 0.5.0
 
 	// Each of these fields belongs to one job until that job has stopped.
 	sent, alerts   []string // acknowledged lines
@@ -80,6 +81,8 @@ func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile s
 	s.schedule("monitor", 500*time.Millisecond, s.monitor)
 	if from.level >= 5 {
 		s.schedule("members", time.Second, auditReaders)
+		s.echo = startEchoBot(t, from, nodes)
+		s.schedule("echo bot", 250*time.Millisecond, s.echo.ask)
 	}
 	if from.level >= 6 {
 		s.schedule("team list", time.Second, auditTeam)
@@ -290,6 +293,9 @@ func (s *jobs) finish() {
 	s.tail.check(t, lobby)
 	s.mentions.check(t, slices.DeleteFunc(lobby, func(m event) bool { return !strings.HasPrefix(m.Text, "carol:") }))
 	s.readers.stop()
+	if s.echo != nil {
+		s.echo.check(t, s.nodes)
+	}
 }
 
 // checkSequence reports the first difference between two sequences.

@@ -9,9 +9,9 @@ import (
 	"moniker/fsm"
 )
 
-// TestJobsOfReleasesSurviveUpgradeDuringBursts runs the scripts and jobs from a release's manual while its cluster is
-// upgraded, rolled back and upgraded again during bursts of faults. In each phase, one colleague leaves the key file
-// and another joins it.
+// TestJobsOfReleasesSurviveUpgradeDuringBursts runs the scripts, jobs and bots from a release's manual while its
+// cluster is upgraded, rolled back and upgraded again during bursts of faults. In each phase, one colleague leaves the
+// key file and another joins it. A release that has the newest feature level gets no `admin upgrade`.
 func TestJobsOfReleasesSurviveUpgradeDuringBursts(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -50,14 +50,16 @@ func upgradeWithJobs(r *upgradeTrial, from release) {
 	installOnEachNode("upgrade", program)
 	installOnEachNode("rollback", buildRelease(t, from))
 	installOnEachNode("second upgrade", program)
-	r.runDuringBurst(func(b *faultBurst) {
-		replaceColleague()
-		b.startAdminCommand("upgrade")
-	})
-	r.nodes[0].RetryAdmin(t, "upgrade") // The faults may have prevented the first attempt.
-	checkPhase("across admin upgrade")
+	if from.level < fsm.Newest {
+		r.runDuringBurst(func(b *faultBurst) {
+			replaceColleague()
+			b.startAdminCommand("upgrade")
+		})
+		r.nodes[0].RetryAdmin(t, "upgrade") // The faults may have prevented the first attempt.
+		checkPhase("across admin upgrade")
+	}
 	replaceColleague()
-	checkPhase("after admin upgrade")
+	checkPhase("at the newest feature level")
 
 	j.finish()
 	if j.monitoredLevel != fsm.Newest {
@@ -81,7 +83,7 @@ func (s *staff) colleague(number int) string {
 }
 
 func (s *staff) users() []string {
-	return []string{"alice", "bob", "carol", "ci", "alerts", "logger", s.colleague(s.leavers)}
+	return []string{"alice", "bob", "carol", "ci", "alerts", "echo", "logger", s.colleague(s.leavers)}
 }
 
 func (s *staff) syncCommand() string {
