@@ -353,7 +353,7 @@ func announceReady(p nodeDeps, node *cluster.Node) {
 	if login := config.RemoteLoginCommand(p.record, config.HostName()); login != "" {
 		p.out.Announce("From other machines: %s", login)
 	}
-	p.out.Announce("The host key that ssh asks about is %s", ssh.FingerprintSHA256(p.hostKeys.Get()[0].PublicKey()))
+	p.out.Announce("SSH host key: %s", ssh.FingerprintSHA256(p.hostKeys.Get()[0].PublicKey()))
 	admitsAnyKey := fsm.Query(node.View, func(s *fsm.State) bool { return s.Settings().Get(setting.Allowlist) == 0 })
 	if admitsAnyKey {
 		p.out.Announce("To admit only your team's keys: moniker admin --dir %s team sync FILE", cli.QuoteArg(p.folder.Dir()))
