@@ -27,9 +27,8 @@ func TestGoBotBuildsInItsOwnModule(t *testing.T) {
 	dir := filepath.Join(d.base, "mybot")
 	run(t, os.Environ(), "", "sh", "-ec", "mkdir \"$0\"; cd \"$0\"\n"+build, dir).Want(t, exitOK)
 
-	keygen(t, filepath.Join(dir, "bot.key"))
-	start = strings.NewReplacer("-F none -p 2222", "-F "+d.keylessConfig(t), "@chat1", "@n1").Replace(start)
-	d.launch(t, "sh", "-ec", "cd \"$0\"\nexec "+start, dir)
+	start = strings.NewReplacer("./mybot", "exec ./mybot", "-F none -p 2222", "-F "+d.keylessConfig(t), "@chat1", "@n1").Replace(start)
+	d.launch(t, "sh", "-ec", "cd \"$0\"\n"+start, dir)
 	rig.Eventually(t, waitTimeout, "the bot offers its command", func() bool {
 		return strings.Contains(d.mustAdmin(t, "bot", "list").Out, "remind")
 	})
