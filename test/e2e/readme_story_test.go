@@ -73,7 +73,10 @@ func TestReadmeLeadsTeamToRollCallWithNtfy(t *testing.T) {
 	var phones []*rig.Process
 	for _, user := range []string{"bob", "carol"} {
 		answer := laptop.run(login(user), mustFindInOutput(t, section, `/set push \w+`)+"\n").Want(t, exitOK)
-		phones = append(phones, laptop.start("curl -sSN "+outageNtfy+"/"+findTopic(t, outageNtfy, answer.Out)+"/json", `"open"`))
+		phone := laptop.start("curl -sSN "+outageNtfy+"/"+findTopic(t, outageNtfy, answer.Out)+"/json", `"open"`)
+		laptop.run(login(user), mustFindInOutput(t, section, `/notify \w+`)+"\n").Want(t, exitOK)
+		phone.Out.Await(t, `"event":"message"`)
+		phones = append(phones, phone)
 	}
 
 	const prompt = "#lobby alice>"
