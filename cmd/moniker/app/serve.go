@@ -342,8 +342,8 @@ func closeUnstartedNode(node *cluster.Node, cause error) error {
 	return errors.Join(cause, node.Run(ended))
 }
 
-// announceReady prints how to log in. On a standalone server, it also prints the host key, and how
-// to restrict access.
+// announceReady prints how to log in. On a standalone server, it also prints the host key, and how to restrict
+// access.
 func announceReady(p nodeDeps, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
 	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
