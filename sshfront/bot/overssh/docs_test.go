@@ -37,7 +37,7 @@ func TestDocumentedShellCommandsWork(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	_, port, _ := net.SplitHostPort(h.Addr)
-	commands := docCodeBlocks(t, "sh", 2)
+	commands := docCodeBlocks(t, "sh", 4)[:2] // TestGoBotBuildsInItsOwnModule in test/e2e runs the other two.
 	for i, command := range commands {
 		before, after, found := strings.Cut(command, "-p 2222 ")
 		if !found {
