@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/reading"
 	"moniker/sshfront/lang"
 )
@@ -56,7 +57,8 @@ func (t *Timeline) KeyPressed() {
 }
 
 // reprintOffscreenMessages prints the current text of the oldest messages that scrolled off the screen unseen, and
-// returns the messages that it printed.
+// returns the messages that it printed. It omits a message if it was deleted meanwhile, or if the user has since muted
+// its room or ignored its author.
 func (t *Timeline) reprintOffscreenMessages(scrolled []chathistory.Ref) []chathistory.Ref {
 	n := min(len(scrolled), maxPrinted)
 	if n == 0 {
@@ -67,10 +69,11 @@ func (t *Timeline) reprintOffscreenMessages(scrolled []chathistory.Ref) []chathi
 		t.reading.KeepUnread(m.Place, m.ID)
 	}
 	var listed []displayMessage
+	rule := t.mentionRule()
 	rows, missing := t.user.Client().Past().Get(refs...)
 	for _, row := range rows {
 		refs = slices.DeleteFunc(refs, func(r chathistory.Ref) bool { return r.ID == row.ID })
-		if !row.Deleted() {
+		if rule.ClassifyWithMention(row.Place, &row.Message, true) == mention.ForUser {
 			listed = append(listed, displayMessage{place: row.Place, Message: row.Message})
 		}
 	}

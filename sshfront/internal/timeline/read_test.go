@@ -125,6 +125,27 @@ func TestKeypressDoesNotReprintDeletedOrAlreadyReadMessages(t *testing.T) {
 	})
 }
 
+func TestKeypressDoesNotReprintMessagesThatAnotherTerminalHasHidden(t *testing.T) {
+	for command, repeated := range map[string]string{
+		"/notify #spare mentions": "1 from m001",
+		"/notify #spare nothing":  "none",
+		"/ignore bob":             "none",
+	} {
+		t.Run(command, func(t *testing.T) {
+			withTerminalFixture(t, func(d *terminalFixture) {
+				desk := d.alice
+				d.logIn()
+				d.press("/focus #ops\r") // This terminal must not read the mention.
+				d.sendToAlice("spare", 1)
+				d.postFiller("ops", 30)
+				d.press(command + "\r")
+				d.alice = desk
+				d.AssertEqual("repeated", summarizeMentions(d.press("x")), repeated)
+			})
+		})
+	}
+}
+
 func TestMentionStaysUnreadIfEarlierMessagesWereNotPrinted(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.postFiller("spare", 1)
