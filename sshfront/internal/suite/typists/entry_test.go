@@ -262,7 +262,9 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 	if unread > maxPrinted { // the line about skipped messages takes the place of the other line
 		lines += out.skipped[r.name]
 	}
-	glanced := slices.ContainsFunc(r.messages[s.since:], func(m *roomMessage) bool { return len(m.printed) > 0 })
+	glanced := slices.ContainsFunc(r.messages, func(m *roomMessage) bool { // A first login lists mentions from before the join.
+		return slices.ContainsFunc(m.printed, func(p printing) bool { return p.membership == s })
+	})
 	isLineDue := earlier > 0 && (!glanced || slices.ContainsFunc(lastMessages(c.filterVisible(before), searchedMessages), isForUser) && !s.muted)
 	if (isLineDue && lines == 0) || lines > min(len(before), 1) {
 		c.reportViolation(v, "prints %d lines about earlier messages of %s, which has %d", lines, r.name, earlier)
