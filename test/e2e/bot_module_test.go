@@ -13,8 +13,7 @@ import (
 // TestGoBotBuildsInItsOwnModule follows "Write a bot in Go" in docs/bots.md.
 func TestGoBotBuildsInItsOwnModule(t *testing.T) {
 	long.Only(t, "go mod tidy may download modules")
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/bots.md"), "\n## Write a bot in Go\n")
-	build, rest := cutFirstExample(section)
+	build, rest := cutFirstExample(readSection(t, "docs/bots.md", "Write a bot in Go"))
 	start, _ := cutFirstExample(rest)
 	d := startDemo(t)
 	clone, err := filepath.Abs(filepath.Join("..", ".."))
@@ -30,7 +29,7 @@ func TestGoBotBuildsInItsOwnModule(t *testing.T) {
 	start = strings.NewReplacer("./mybot", "exec ./mybot", "-F none -p 2222", "-F "+d.keylessConfig(t), "@chat1", "@n1").Replace(start)
 	d.launch(t, "sh", "-ec", "cd \"$0\"\n"+start, dir)
 	rig.Eventually(t, waitTimeout, "the bot offers its command", func() bool {
-		return strings.Contains(d.mustAdmin(t, "bot", "list").Out, "remind")
+		return strings.Contains(d.mustAdmin(t, "bot", "list", "--json").Out, `"commands":["remind"]`)
 	})
 	alice := d.logIn(t, "alice", "n2")
 	alice.runStep(commandStep{"/remind 0s tea", "alice: tea"})

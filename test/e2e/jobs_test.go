@@ -34,8 +34,7 @@ func (j jobDir) writeFile(name, text string) {
 }
 
 func forgeScript(t *testing.T) string {
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/access.md"), "\n## Keys from a forge\n")
-	script, _ := cutFirstExample(section)
+	script, _ := cutFirstExample(readSection(t, "docs/access.md", "Keys from a forge"))
 	return script
 }
 

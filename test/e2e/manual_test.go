@@ -66,8 +66,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 		}
 	})
 	t.Run("printed ssh_config", func(t *testing.T) {
-		_, section, _ := strings.Cut(readRepoFile(t, "docs/connect.md"), "\n## When a node fails\n")
-		script, _ := cutFirstExample(section)
+		script, _ := cutFirstExample(readSection(t, "docs/connect.md", "When a node fails"))
 		hosts["laptop"].writeFile("example", script)
 		hosts["laptop"].run("sh -e example", "hello again\n").Want(t, exitOK, "alice  hello again")
 	})

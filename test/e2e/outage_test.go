@@ -141,14 +141,20 @@ func (d outageDay) startNtfy() {
 	h := d.hosts["ntfy"]
 	config, setup := readNtfySteps(d.T, h.home)
 	h.writeFile("server.yml", "listen-http: :8080\n"+config)
-	h.demo.launch(d.T, h.shellCommandLine("ntfy serve --config server.yml")...)
-	rig.Eventually(d.T, waitTimeout, "ntfy is ready", func() bool { return h.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
+	h.serveNtfy("--config server.yml")
 	d.mustRun("ntfy", "export NTFY_CONFIG_FILE=server.yml NTFY_PASSWORD=unused\n"+setup)
 	token := d.mustRun("ntfy", "cat token").Out
 	for _, node := range outageNodes {
 		d.hosts[node].writeFile("token", token)
 	}
 	h.demo.env = append(h.demo.env, "MONIKER_PUSH="+outageNtfy, "MONIKER_PUSH_TOKEN=@token")
+}
+
+// serveNtfy starts ntfy with the given options, and waits until it answers at outageNtfy.
+func (h *namedHost) serveNtfy(options string) {
+	h.t.Helper()
+	h.demo.launch(h.t, h.shellCommandLine("ntfy serve "+options)...)
+	rig.Eventually(h.t, waitTimeout, "ntfy is ready", func() bool { return h.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
 }
 
 // setUpTeam plays the months before the outage. No push is sent, so no node has a connection to ntfy.

@@ -51,12 +51,10 @@ func TestReadmeDemoDoesWhatItsPictureShows(t *testing.T) {
 // in for the public one.
 func TestReadmeLeadsTeamToRollCallWithNtfy(t *testing.T) {
 	requireNtfy(t, "curl", "ssh", "ssh-keygen")
-	_, section, _ := strings.Cut(readRepoFile(t, "README.md"), "\n## Run it for your team\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section := readSection(t, "README.md", "Run it for your team")
 	hosts := newNamedHosts(t, "chat1", "laptop", "ntfy")
 	server, laptop, ntfy := hosts[0], hosts[1], hosts[2]
-	ntfy.demo.launch(t, ntfy.shellCommandLine("ntfy serve --listen-http :8080")...)
-	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return ntfy.run("curl -s "+outageNtfy+"/v1/health", "").Exit == exitOK })
+	ntfy.serveNtfy("--listen-http :8080")
 
 	server.start(strings.Replace(mustFindInOutput(t, section, "moniker serve .*"), publicPushServer, outageNtfy, 1), " is ready")
 	var team strings.Builder

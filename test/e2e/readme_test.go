@@ -230,9 +230,18 @@ func backupRunbook(t *testing.T) []string {
 // diskRunbook returns the commands that docs/troubleshooting.md gives for a full disk.
 func diskRunbook(t *testing.T) []string {
 	t.Helper()
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/troubleshooting.md"), "\n## A disk fills\n")
+	return shellLines(readSection(t, "docs/troubleshooting.md", "A disk fills"))
+}
+
+// readSection returns the text between a second-level heading of a Markdown page and the next one.
+func readSection(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, section, found := strings.Cut(readRepoFile(t, page), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", page, heading)
+	}
 	section, _, _ = strings.Cut(section, "\n## ")
-	return shellLines(section)
+	return section
 }
 
 // shellLines returns the command lines in the sh blocks of a Markdown text.

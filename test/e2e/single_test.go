@@ -15,9 +15,7 @@ import (
 // installSection returns the section of docs/install.md with the given heading.
 func installSection(t *testing.T, heading string) string {
 	t.Helper()
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/install.md"), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	return readSection(t, "docs/install.md", heading)
 }
 
 // namedHost is a machine with its own host name and home directory, so that documented commands can run on it
