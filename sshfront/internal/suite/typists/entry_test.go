@@ -251,7 +251,7 @@ func messagesBefore(r *entryRoom, recap []*roomMessage) []*roomMessage {
 // may or may not count as earlier messages and towards the bounds, because a deleted message leaves a placeholder.
 func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*roomMessage, out stepOutput) {
 	s := r.membership
-	unread := len(r.messages) - s.since
+	unread := len(r.messages) - s.since - c.countReadFromAfar(r)
 	for _, m := range c.filterVisible(lastMessages(r.messages, min(max(recapLength, unread+recapContext), maxPrinted))) {
 		if !slices.Contains(out.recaps[r.name], m) {
 			c.reportViolation(v, "omits %s from the recap of a first entry", m)
@@ -259,12 +259,10 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 	}
 	earlier := len(c.filterVisible(before))
 	lines := out.earlier[r.name]
-	if unread > maxPrinted { // the line about skipped messages takes the place of the other line
+	if len(r.messages)-s.since > maxPrinted { // the line about skipped messages takes the place of the other line
 		lines += out.skipped[r.name]
 	}
-	glanced := slices.ContainsFunc(r.messages, func(m *roomMessage) bool { // A first login lists mentions from before the join.
-		return slices.ContainsFunc(m.printed, func(p printing) bool { return p.membership == s })
-	})
+	glanced := slices.ContainsFunc(r.messages, wasPrintedToMember) // a first login also lists mentions from before the join
 	isLineDue := earlier > 0 && (!glanced || slices.ContainsFunc(lastMessages(c.filterVisible(before), searchedMessages), isForUser) && !s.muted)
 	if (isLineDue && lines == 0) || lines > min(len(before), 1) {
 		c.reportViolation(v, "prints %d lines about earlier messages of %s, which has %d", lines, r.name, earlier)
@@ -281,6 +279,25 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 	if beyond := s.since - recapLength - searchedMessages - 1; beyond >= 0 && len(c.filterVisible(r.messages)) == len(r.messages) {
 		c.countIf(listed && r.messages[beyond].forUser, skippedAtBound)
 	}
+}
+
+// wasPrintedToMember reports whether a client has printed the message during the user's current membership.
+func wasPrintedToMember(m *roomMessage) bool {
+	return slices.ContainsFunc(m.printed, func(p printing) bool { return p.membership == m.room.membership })
+}
+
+// countReadFromAfar returns how many messages after the join the user may have read before entering the room. A mention
+// that is printed in another room becomes read only if the messages before it are read too.
+func (c *entryChecker) countReadFromAfar(r *entryRoom) (read int) {
+	for i, m := range r.messages[r.membership.since:] {
+		switch {
+		case wasPrintedToMember(m):
+			read = i + 1
+		case !c.isHidden(m):
+			return read
+		}
+	}
+	return read
 }
 
 // checkListed checks that the output lists the mentions among the searched messages, unless the user has already been
