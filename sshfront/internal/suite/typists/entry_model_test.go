@@ -58,10 +58,14 @@ type printing struct {
 	at         time.Time
 	membership *membership
 	fromAfar   bool // a login listed a message of a default room without entering that room
+	awaitsKey  bool // the room stays unread until a key, because the output came unasked or its list was full
 }
 
 // isReported reports whether the client has had the time to confirm the output, and its node to commit the position.
 func (p printing) isReported() bool {
+	if p.awaitsKey {
+		return false
+	}
 	deadline := p.at.Add(reportTime)
 	for _, lost := range p.client.lostAt {
 		if !lost.Before(p.at) && lost.Before(deadline) {

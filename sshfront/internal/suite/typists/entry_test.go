@@ -107,6 +107,7 @@ type entryChecker struct {
 type entryStep struct {
 	login      *entryClient // the client that logged in
 	firstLogin bool         // that login is the user's first of any kind
+	typist     *entryClient // the client that pressed keys
 	lapsed     bool
 	missed     int  // how many mentions the output should have listed, and did not
 	kicked     bool // the user was kicked while an entry read the archive
@@ -263,7 +264,10 @@ func (c *entryChecker) checkFirstEntry(v *entryClient, r *entryRoom, before []*r
 		lines += out.skipped[r.name]
 	}
 	glanced := slices.ContainsFunc(r.messages, wasPrintedToMember) // a first login also lists mentions from before the join
-	isLineDue := earlier > 0 && (!glanced || slices.ContainsFunc(lastMessages(c.filterVisible(before), searchedMessages), isForUser) && !s.muted)
+	hasEarlierMention := slices.ContainsFunc(lastMessages(c.filterVisible(before), searchedMessages), func(m *roomMessage) bool {
+		return m.forUser && m.predatesJoin()
+	})
+	isLineDue := earlier > 0 && (!glanced || hasEarlierMention && !s.muted)
 	if (isLineDue && lines == 0) || lines > min(len(before), 1) {
 		c.reportViolation(v, "prints %d lines about earlier messages of %s, which has %d", lines, r.name, earlier)
 	}
@@ -347,6 +351,8 @@ func (c *entryChecker) checkNotRepeated(v *entryClient, m *roomMessage, mayBeFir
 
 func (c *entryChecker) recordStep(v *entryClient, out stepOutput) {
 	now := time.Now()
+	isAsked := (v == c.step.login || v == c.step.typist) && !c.step.kicked
+	awaitsKey := !isAsked || out.omitted > 0
 	for _, m := range out.printed {
 		m.printed = append(m.printed, printing{client: v, at: now, membership: m.room.membership})
 		if m.forUser {
@@ -357,7 +363,7 @@ func (c *entryChecker) recordStep(v *entryClient, out stepOutput) {
 		}
 	}
 	for _, m := range out.listed {
-		m.listings = append(m.listings, printing{v, now, m.room.membership, !slices.Contains(out.entered, m.room.name)})
+		m.listings = append(m.listings, printing{v, now, m.room.membership, !slices.Contains(out.entered, m.room.name), awaitsKey})
 	}
 	for _, name := range out.entered {
 		r := c.rooms[name]
@@ -367,7 +373,7 @@ func (c *entryChecker) recordStep(v *entryClient, out stepOutput) {
 		case v.isScript:
 			s.readByScript = true
 		default:
-			s.entries = append(s.entries, printing{client: v, at: now})
+			s.entries = append(s.entries, printing{client: v, at: now, awaitsKey: awaitsKey})
 		}
 	}
 	if c.step.login == v && !v.isScript {
