@@ -157,6 +157,22 @@ func TestMentionStaysUnreadIfEarlierMessagesWereNotPrinted(t *testing.T) {
 	})
 }
 
+func TestMentionsFromBeforeJoinDoNotHoldBackUnreadMention(t *testing.T) {
+	withTerminalFixture(t, func(d *terminalFixture) {
+		d.press("/join #spare\r/part\r")
+		d.press("/quit\r")
+		d.sendToAlice("spare", 220) // more than one list holds
+		d.RunCommand("join spare")
+		d.postFiller("spare", 1)
+		d.sendToAlice("spare", 1)
+		d.postFiller("spare", 203) // The recap no longer reaches the unread mention.
+
+		d.AssertEqual("first entry", summarizeMentions(d.logIn()+d.press("/join #spare\r")), "200 from m001")
+		d.press("/quit\r")
+		d.AssertEqual("next login", summarizeMentions(d.logIn()+d.press("/join #spare\r")), "1 from m221")
+	})
+}
+
 func TestSlashNextGoesToMentionEvenIfTypingMarkedItRead(t *testing.T) {
 	withTerminalFixture(t, func(d *terminalFixture) {
 		d.sendToAlice("spare", 1)

@@ -58,7 +58,7 @@ type printing struct {
 	at         time.Time
 	membership *membership
 	fromAfar   bool // a login listed a message of a default room without entering that room
-	awaitsKey  bool // the room stays unread until a key, because the output came unasked or its list was full
+	awaitsKey  bool // the room stays unread until a key, because the output came unasked
 }
 
 // isReported reports whether the client has had the time to confirm the output, and its node to commit the position.

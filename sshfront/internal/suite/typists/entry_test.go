@@ -351,8 +351,7 @@ func (c *entryChecker) checkNotRepeated(v *entryClient, m *roomMessage, mayBeFir
 
 func (c *entryChecker) recordStep(v *entryClient, out stepOutput) {
 	now := time.Now()
-	isAsked := (v == c.step.login || v == c.step.typist) && !c.step.kicked
-	awaitsKey := !isAsked || out.omitted > 0
+	awaitsKey := c.step.kicked || (v != c.step.login && v != c.step.typist)
 	for _, m := range out.printed {
 		m.printed = append(m.printed, printing{client: v, at: now, membership: m.room.membership})
 		if m.forUser {
