@@ -61,6 +61,15 @@ type printing struct {
 	awaitsKey  bool // the room stays unread until a key, because the output came unasked
 }
 
+// confirmByKey records that a key of the client confirms the output that came unasked.
+func confirmByKey(v *entryClient, printings []printing) {
+	for i := range printings {
+		if p := &printings[i]; p.client == v && p.awaitsKey {
+			p.awaitsKey, p.at = false, time.Now()
+		}
+	}
+}
+
 // isReported reports whether the client has had the time to confirm the output, and its node to commit the position.
 func (p printing) isReported() bool {
 	if p.awaitsKey {

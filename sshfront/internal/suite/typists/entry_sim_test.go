@@ -177,7 +177,7 @@ func (e *entrySim) logIn() *entryClient {
 
 func (e *entrySim) press(v *entryClient, keys string) {
 	e.record("%s presses %q at %s", v.label, keys, v.screen.prompt().place)
-	e.step.typist = v
+	e.recordKey(v)
 	v.keys <- []byte(keys)
 	e.d.pause(answerMillis, answerMillis)
 }

@@ -349,6 +349,19 @@ func (c *entryChecker) checkNotRepeated(v *entryClient, m *roomMessage, mayBeFir
 	}
 }
 
+// recordKey adds a key to the model. It confirms what the client has printed in its current room.
+func (c *entryChecker) recordKey(v *entryClient) {
+	c.step.typist = v
+	r := c.rooms[v.screen.prompt().place]
+	if r == nil || r.membership == nil {
+		return
+	}
+	confirmByKey(v, r.membership.entries)
+	for _, m := range r.messages {
+		confirmByKey(v, m.listings)
+	}
+}
+
 func (c *entryChecker) recordStep(v *entryClient, out stepOutput) {
 	now := time.Now()
 	awaitsKey := c.step.kicked || (v != c.step.login && v != c.step.typist)
