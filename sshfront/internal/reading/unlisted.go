@@ -49,8 +49,8 @@ func (t *Tracker) AddUnlisted(place string, after, through id.Event) {
 }
 
 // KeepUnread prevents the read position from passing a mention or direct message that was not printed. Only the
-// current place needs this, because other read positions advance only past seen messages. A mention from
-// before the user's join is not unread, so it does not hold the position back.
+// current place needs this, because other read positions advance only past seen messages. A mention from before the
+// user's join is not unread, so it does not hold the position back.
 func (t *Tracker) KeepUnread(place string, message id.Event) {
 	if place == t.place && message.After(t.position(place)) {
 		t.AddUnlisted(place, message.Previous(), message)

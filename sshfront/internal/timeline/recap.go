@@ -209,8 +209,8 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 }
 
 // showMentionHits prints the mentions in its first argument and returns the printed messages. The mentions in its
-// second argument are not printed and stay unread. If ringAfter is not zero, messages newer than ringAfter may ring
-// the bell.
+// second argument are only counted, and those that are unread stay so. If ringAfter is not zero, messages newer than
+// ringAfter may ring the bell.
 func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event) (listed []displayMessage) {
 	for _, hit := range list {
 		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})
