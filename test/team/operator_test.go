@@ -10,6 +10,7 @@ var (
 	printedCommand = regexp.MustCompile(`(?m)moniker admin (.*)$`)
 	printedConsent = regexp.MustCompile(`--confirm (\w+)`)
 	printedRename  = regexp.MustCompile(`the account of (\w+) would get the nickname (\w+)`)
+	printedNewUser = regexp.MustCompile(`(\w+) was not changed, because .* to a new account`)
 )
 
 // findAll returns the distinct values of a pattern's first group, in their order.
@@ -28,6 +29,7 @@ func (c *company) repair(earlier string) {
 	const maxSyncs = 5
 	f := c.right
 	var confirmed []string
+	otherUsers := map[string]string{} // for each nickname in doubt, the nickname of the account that it must not get
 	for range maxSyncs {
 		exit, out := c.checkedSync(f, confirmed...)
 		earlier += out
@@ -36,10 +38,16 @@ func (c *company) repair(earlier string) {
 			c.returnRights(earlier)
 			return
 		}
-		f, confirmed = c.right, findAll(printedConsent, out)
+		confirmed = c.consentsFor(out)
 		for _, m := range printedRename.FindAllStringSubmatch(out, -1) {
 			if old, name := m[1], m[2]; !c.mayHave(name, c.state().Lease().Row(old).Owner) {
-				f = append(slices.Clone(f), line{nick: old}) // as the question advises for another user
+				otherUsers[name] = old
+			}
+		}
+		f = slices.Clone(c.right)
+		for _, name := range confirmed {
+			if old := otherUsers[name]; old != "" {
+				f = append(f, line{nick: old}) // as the question advises; without it, the consent would rename the account
 			}
 		}
 		for _, command := range commands {
@@ -47,6 +55,15 @@ func (c *company) repair(earlier string) {
 		}
 	}
 	c.Fatalf("the advice has not ended after %d syncs", maxSyncs)
+}
+
+// consentsFor returns the nicknames that the output asks to confirm, but not those of colleagues who would get a second
+// account.
+func (c *company) consentsFor(out string) []string {
+	newUsers := findAll(printedNewUser, out)
+	return slices.DeleteFunc(findAll(printedConsent, out), func(name string) bool {
+		return c.accounts[name] != "" && slices.Contains(newUsers, name)
+	})
 }
 
 // applies reports whether the condition in the advice for a command is true.
