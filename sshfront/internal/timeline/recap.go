@@ -222,8 +222,8 @@ func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event)
 	return listed
 }
 
-// showMentionList prints a list of messages addressed to the user. more is the number of unread ones that are not in
-// the list. Messages from busy places come first, so that they do not scroll the others off the screen.
+// showMentionList prints a list of messages addressed to the user. more is the number of those that are not in the
+// list. Messages from busy places come first, so that they do not scroll the others off the screen.
 func (t *Timeline) showMentionList(list []displayMessage, more int) {
 	if len(list) > 0 {
 		t.screen.ShowMarker(t.screen.Text("for you"))
