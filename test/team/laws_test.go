@@ -195,6 +195,23 @@ func TestKeyUnderOperatorsNickMovesByOneRoundOfAdvice(t *testing.T) {
 	}
 }
 
+func TestMoveToNewAccountWarnsToKeepLinesOfOldOwner(t *testing.T) {
+	bob, fay := plainKey("bob", "laptop"), plainKey("fay", "phone")
+	n := startNode(t, fsm.Newest)
+	n.sync(file{{"bob", bob}, {"bob", fay}})
+	f := file{{"fay", fay}, {nick: "bob"}}
+	_, advice := n.sync(f)
+	for _, want := range []string{"Do not agree if fay already has an account", "Keep the lines of bob until you have agreed"} {
+		if !strings.Contains(advice, want) {
+			t.Errorf("the advice lacks %q", want)
+		}
+	}
+	n.sync(f, "fay")
+	if n.accountOf(fay) != fay.print.Own() || n.accountOf(bob) != bob.print.Own() {
+		t.Error("after the advice, fay or bob does not log in to their own account")
+	}
+}
+
 func TestReplacementKeyIsAdmittedWhileStolenKeyIsStillListed(t *testing.T) {
 	desk, stolen, replacement := plainKey("ann", "desk"), plainKey("ann", "stolen"), plainKey("ann", "replacement")
 	for level := uint64(5); level <= fsm.Newest; level++ {

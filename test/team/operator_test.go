@@ -10,7 +10,7 @@ var (
 	printedCommand = regexp.MustCompile(`(?m)moniker admin (.*)$`)
 	printedConsent = regexp.MustCompile(`--confirm (\w+)`)
 	printedRename  = regexp.MustCompile(`the account of (\w+) would get the nickname (\w+)`)
-	printedNewUser = regexp.MustCompile(`(\w+) was not changed, because .* to a new account`)
+	printedNewUser = regexp.MustCompile(`Do not agree if (\w+) already has an account`)
 )
 
 // findAll returns the distinct values of a pattern's first group, in their order.
@@ -47,7 +47,7 @@ func (c *company) repair(earlier string) {
 		f = slices.Clone(c.right)
 		for _, name := range confirmed {
 			if old := otherUsers[name]; old != "" {
-				f = append(f, line{nick: old}) // as the question advises; without it, the consent would rename the account
+				f = append(f, line{nick: old}) // as the questions advise for another user
 			}
 		}
 		for _, command := range commands {

@@ -49,10 +49,7 @@ func (p *planner) question(a account, contested bool) *question {
 	}
 	_, member := s.TeamName(a.identity)
 	exists := accountExists(s, a.identity)
-	target, targetHint := "a new account", "Check the nickname, because a new account keeps its first key for good."
-	if exists {
-		target, targetHint = "the existing account of "+user+", with its rights, rooms and direct messages", a.nickOwnerHint(s)
-	}
+	target := "the existing account of " + user + ", with its rights, rooms and direct messages"
 	if q.contested {
 		q.advice = append(q.advice, "The file has a key of "+user+" under another nickname. Check that no lines are swapped.")
 	}
@@ -63,7 +60,12 @@ func (p *planner) question(a account, contested bool) *question {
 		switch {
 		case foreign:
 			q.takesKey = true
-			q.addf(targetHint, "the key on line %d would move from %s to %s", k.Line, describeUser(s, owner), target)
+			from := describeUser(s, owner)
+			to, hint := "a new account", a.newAccountHint(from)
+			if exists {
+				to, hint = target, a.nickOwnerHint(s)
+			}
+			q.addf(hint, "the key on line %d would move from %s to %s", k.Line, from, to)
 		case !valid:
 			q.addf("After a theft, first lock out the stolen key, or ban the user until its certificate expires.", "the key on line %d was removed and could log in again", k.Line)
 		case unlisted && member:
@@ -71,10 +73,18 @@ func (p *planner) question(a account, contested bool) *question {
 		case unlisted:
 			q.addf(lockedOutHint, "%s had left and would get the old direct messages back", a.name.Display)
 		case owner != a.identity && exists && (q.contested || !a.isInTeam(s)):
-			q.addf(targetHint, "the new key on line %d would get %s", k.Line, target)
+			q.addf(a.nickOwnerHint(s), "the new key on line %d would get %s", k.Line, target)
 		}
 	}
 	return q
+}
+
+// newAccountHint returns the advice for a key that would move from another user to a new account. --confirm answers
+// whichever question the file raises, and without that user's lines the question would be about a rename.
+func (a account) newAccountHint(from string) string {
+	return fmt.Sprintf("Check the nickname, because a new account keeps its first key for good.\n"+
+		"Do not agree if %[1]s already has an account under another nickname.\n"+
+		"Keep the lines of %[2]s until you have agreed. Otherwise %[1]s can get that account.", a.name.Display, from)
 }
 
 // confirmHint returns the last line of advice for a doubt that becomes a question after another command.
