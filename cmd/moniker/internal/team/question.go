@@ -84,7 +84,7 @@ func (p *planner) question(a account, contested bool) *question {
 func (a account) newAccountHint(from string) string {
 	return fmt.Sprintf("Check the nickname, because a new account keeps its first key for good.\n"+
 		"Do not agree if %[1]s already has an account under another nickname.\n"+
-		"Keep the lines of %[2]s until you have agreed. Otherwise %[1]s can get that account.", a.name.Display, from)
+		"Keep the lines of %[2]s until you have agreed. Otherwise %[1]s can get the account of %[2]s.", a.name.Display, from)
 }
 
 // confirmHint returns the last line of advice for a doubt that becomes a question after another command.
