@@ -28,7 +28,9 @@ func (a account) demands(s *fsm.State) []demand {
 		names++
 	}
 	for _, k := range a.keys {
-		if _, listed := s.Listing(k.Print); !listed {
+		_, listed := s.Listing(k.Print)
+		_, moves := a.otherOwner(s, k.Print) // a key loses its entry when it moves
+		if !listed || moves {
 			entries++
 		}
 	}
