@@ -112,7 +112,7 @@ func (r *lineRunner) ensureRetrySafe(l chat.Line) bool {
 		return true
 	case p.awaitingAck:
 		return false
-	case p.begun != "" && p.begun == l.ID:
+	case p.begun == l.ID:
 		return true
 	case r.isMutatingCommand(l):
 		p.begun = l.ID
