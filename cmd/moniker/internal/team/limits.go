@@ -27,10 +27,12 @@ func (a account) demands(s *fsm.State) []demand {
 	if a.nickOwner(s) == "" {
 		names++
 	}
+	// A key that moves gives up its entry first. That makes room for its new entry, unless the list exceeds its limit.
+	overfull := int64(s.Bans().AllowedLen()) > s.Settings().Get(setting.LimitAllowed)
 	for _, k := range a.keys {
 		_, listed := s.Listing(k.Print)
-		_, moves := a.otherOwner(s, k.Print) // a key loses its entry when it moves
-		if !listed || moves {
+		_, moves := a.otherOwner(s, k.Print)
+		if !listed || moves && overfull {
 			entries++
 		}
 	}

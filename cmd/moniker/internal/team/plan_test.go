@@ -204,6 +204,8 @@ var scenarios = []struct {
 	{name: "operator's key", past: "ann:a; operator b", sync: "ann:ab --yes", access: "-*:b ann:a", doubts: "ann", text: "key of an operator"},
 	{name: "operator's last key", past: "ann:a; operator a; limit.keys 1", sync: "ann:b", doubts: "ann", text: "limit.keys 2"},
 	{name: "full allowlist", past: "limit.allowed 2", sync: "ann:a ben:bc dan:d", access: "ann:a dan:d", doubts: "ben", text: "limit.allowed 4"},
+	{name: "swap on a full allowlist", past: "ann:a ben:b; ann:d ben:c; operator d; limit.allowed 2", sync: "ann:c ben:d +ann +ben", access: "ann*:c ben:d"},
+	{name: "move on an overfull allowlist", past: "ann:abc; limit.allowed 1", sync: "ann:ac ben:b +ben", access: "ann:ac", doubts: "ben", text: "limit.allowed"},
 	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "-:a", doubts: "ann? ben?"},
 	{name: "first sync confirmed", past: "login a ann; ann:ac", sync: "ann:ac +ann", access: "ann:ac"},
 	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a", doubts: "ben eve"},
