@@ -57,22 +57,28 @@ func (t *Tracker) awaitsFirstEntry(place string) bool {
 	return len(earlier.Hits) > 0 || earlier.Err != nil
 }
 
-// advancePastSeen advances read positions past the messages that the user has seen. It covers the places that match
-// the filter, except for the current place. A seen message that follows an unread message is remembered, so that the
-// position can advance once another terminal has read the earlier message.
-func (t *Tracker) advancePastSeen(wanted func(place string) bool) {
+// advancePastSeen advances the read positions of other places past the messages that the user has seen. A seen message
+// that follows an unread message is remembered, so that the position can advance once another terminal has read the
+// earlier message. A place is searched only if it has a message in justSeen, or its position has moved.
+func (t *Tracker) advancePastSeen(justSeen []chathistory.Ref) {
 	seen := map[id.Event]bool{}
-	var newest, read screen.Marks
+	var newest, searchedFrom, read screen.Marks
 	for _, m := range t.seenAhead {
 		seen[m.ID] = true
 		newest = newest.WithReadPosition(m.Place, m.ID)
 	}
 	for _, m := range newest {
-		if m.Place != t.place && wanted(m.Place) {
-			t.advanceElsewhere(m.Place, m.At, seen)
+		if m.Place != t.place {
+			from := t.position(m.Place)
+			hasNew := slices.ContainsFunc(justSeen, func(r chathistory.Ref) bool { return r.Place == m.Place })
+			if hasNew || from != t.searchedFrom.LastShown(m.Place) {
+				t.advanceElsewhere(m.Place, m.At, seen)
+			}
+			searchedFrom = searchedFrom.WithReadPosition(m.Place, from)
 		}
 		read = read.WithReadPosition(m.Place, t.position(m.Place))
 	}
+	t.searchedFrom = searchedFrom
 	unread := slices.DeleteFunc(t.seenAhead, func(m chathistory.Ref) bool { return !m.ID.After(read.LastShown(m.Place)) })
 	t.seenAhead = append([]chathistory.Ref(nil), unread[max(0, len(unread)-maxSeenAhead):]...)
 }

@@ -53,7 +53,8 @@ type Tracker struct {
 	unlisted   ranges            // may contain mentions or direct messages that were not printed
 	seenAhead  []chathistory.Ref // seen messages in other places that are still beyond the read position
 
-	readElsewhere bool // the position of another place has advanced since the last Refresh
+	searchedFrom  screen.Marks // for each other place in seenAhead, its position at the last attempt to advance it
+	readElsewhere bool         // the position of another place has advanced since the last Refresh
 }
 
 // New returns the tracker of a terminal that has printed nothing.
@@ -152,9 +153,7 @@ func (t *Tracker) Seen(all []chathistory.Ref) {
 	}
 	t.unseen = slices.DeleteFunc(t.unseen, func(u Unseen) bool { return seen[u.ID] })
 	t.trimUnlisted(seen)
-	t.advancePastSeen(func(place string) bool {
-		return slices.ContainsFunc(all, func(m chathistory.Ref) bool { return m.Place == place })
-	})
+	t.advancePastSeen(all)
 	t.advance()
 }
 
@@ -192,14 +191,13 @@ func (t *Tracker) ReadChanges() {
 	t.changes = nil
 }
 
-// Refresh advances the positions that were held back by messages which another terminal has read since. known
-// returns the position of a place as of the last call.
-func (t *Tracker) Refresh(known func(place string) id.Event) {
+// Refresh advances the positions that were held back by messages which another terminal has read since.
+func (t *Tracker) Refresh() {
 	if len(t.unseen)+len(t.unlisted) > 0 {
 		t.prune()
 		t.advance()
 	}
-	t.advancePastSeen(func(place string) bool { return t.position(place) != known(place) })
+	t.advancePastSeen(nil)
 	t.readElsewhere = false
 }
 

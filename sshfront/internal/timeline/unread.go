@@ -249,7 +249,7 @@ func (t *Timeline) RefreshUnread() {
 	if !t.live {
 		return
 	}
-	t.reading.Refresh(func(place string) id.Event { return t.unread.places[place].read })
+	t.reading.Refresh()
 	var moved []mention.Place
 	t.host.View(func(st *fsm.State) {
 		for place, p := range t.unread.places {

@@ -56,6 +56,14 @@ func TestListedMentionsBecomeReadDespiteFullRecap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { newReadPositionSim(newSimulation(t, 385), map[coverageCase]int{}).runScenario() })
 }
 
+// With this seed, a terminal lists mentions behind an unread message. Another device reads that message, and a gap in
+// the feed then rebuilds the terminal's unread counts.
+func TestListedMentionsBecomeReadDespiteFeedGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		newReadPositionSim(newSimulation(t, 1799129352), map[coverageCase]int{}).runScenario()
+	})
+}
+
 // coverageCase is a situation that the test must cover. A run is valid only if each case occurs for at least one
 // message. Except for awaitedKey, that message must be addressed to the user.
 type coverageCase string
