@@ -291,11 +291,12 @@ func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file 
 
 // checkNoAccountTakeover checks that a sync without --yes did not readmit a removed key, and did not give any key
 // access to another user's account. Both conditions must hold even if the sync failed. Only the confirmed nickname
-// may take an account.
+// may take an account, or get back a key that was removed only because its line had another nickname.
 func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string, confirmed string) {
 	for _, key := range m.keys {
 		was, wasValid := before.Keys().Who(key)
-		if file[key] == confirmed && wasValid {
+		row, _ := before.Keys().Key(key)
+		if file[key] == confirmed && (wasValid || row.Cause == keyring.Misfiled) {
 			continue
 		}
 		now, valid := m.State.Keys().Who(key)
