@@ -1,12 +1,16 @@
 package fsm
 
 import (
+	"maps"
+
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 )
 
-// removeDepartedGuest deletes the observer's records of a guest whose last nickname was released.
+// removeDepartedGuest deletes the observer's records and mutes of a guest whose last nickname was released.
 func (o *observer) removeDepartedGuest(t *observedEntry, e turn.Event) {
 	if !e.Identity.Guest() || e.Why == turn.Nick || e.Why == turn.Moved {
 		return
@@ -17,6 +21,7 @@ func (o *observer) removeDepartedGuest(t *observedEntry, e turn.Event) {
 		}
 	}
 	o.deleteUserRecords(t, e)
+	maps.DeleteFunc(o.rooms.bans, func(k ban.Key, _ id.Time) bool { return k.Subject == string(e.Identity) })
 	for place := range o.messages {
 		if a, b, private := room.Partners(place); private && (a == e.Identity || b == e.Identity) {
 			delete(o.messages, place)
