@@ -57,11 +57,18 @@
 //
 // To allow changes, the state has a feature level (level.go), which an operator raises when all nodes run a release
 // that supports it. Every change to the effect of an entry must be conditional on State.Level: new commands, fields,
-// settings, defaults, bounds, refusals, events and bug fixes. The levels of all releases are frozen. A change belongs
-// to the level after frozenLevel (frozen_test.go), and takes these steps:
+// settings, defaults, bounds, refusals, events and bug fixes.
 //
-//  1. If Newest equals frozenLevel, increment it, and add a row to the table of levels in docs/upgrade.md.
-//  2. Make the change as described below, and list it in the comment on Newest and in the changelog.
+// The data of every release must open whole, so this package keeps its conditions on all levels, and the commands
+// that are only replayed. raiseLevel has every conversion between levels. Other packages serve users only from Oldest
+// on, and have no condition on a level up to Oldest unless they read stored files. Go names are not frozen, but the
+// golden files are.
+//
+// The levels of all releases are frozen. A change belongs to the level after frozenLevel (frozen_test.go), and takes
+// these steps:
+//
+//  1. If Newest equals frozenLevel, increment it.
+//  2. Make the change as described below, and list it in the changelog.
 //  3. Run .ci/run update. It records the change in the golden files in testdata, and refuses to alter a line of a
 //     frozen level.
 //  4. Run go test ./fsm/..., which also replays long logs of each frozen level and compares a hash of the results.
@@ -76,11 +83,11 @@
 //
 //   - Encode it with wire.Added, so that the encoding of entries without the field does not change. A command can have
 //     only one such call. If it has one already, extend that call to all added fields, as wire.AddedPair does.
-//   - Add a case to RefuseNewer, as for Post.ReplyTo, because older releases cannot decode the field.
+//   - Add a case to RefuseNewer, as for Post.ReplyTo, because the previous release cannot decode the field.
 //   - Append a second sample that sets the field to sampleCommands.
-//   - If the command must also succeed at a lower level, let its proposer leave the field zero there, as Form.At does.
+//   - If the command must also succeed at a lower level, let its proposer leave the field zero there.
 //     This is always necessary for Attach, Claim and the commands that bypass streams (see Proposal). Nodes propose
-//     those without calling RefuseNewer, so only the rolling upgrades in test/compat can find the mistake.
+//     those without calling RefuseNewer, so only the rolling upgrade in test/compat can find the mistake.
 //
 // A higher bound of a field needs a case in RefuseNewer for the longer values, too.
 //

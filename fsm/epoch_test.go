@@ -26,7 +26,7 @@ func survivingNode() member.Member {
 // beginEpoch starts a new epoch and registers an incarnation of its node.
 func (st *harness) beginEpoch(inc id.Incarnation) {
 	st.t.Helper()
-	if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
+	if _, err := st.s.NextEpoch("c2", survivingNode()); err != nil {
 		st.t.Fatal(err)
 	}
 	st.reloadFromSnapshot()
@@ -91,7 +91,7 @@ func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 			}
 		}
 		before := cloneViaSnapshot(rt, st.s)
-		if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
+		if _, err := st.s.NextEpoch("c2", survivingNode()); err != nil {
 			rt.Fatal(err)
 		}
 		s := cloneViaSnapshot(rt, st.s)
@@ -131,7 +131,7 @@ func TestEveryNewEpochIssuesLargerFencingTokens(t *testing.T) {
 		t.Helper()
 		s, self := cloneViaSnapshot(t, with), survivingNode()
 		self.Wall = at
-		if err := s.BeginEpoch(fmt.Sprint("c", len(epochs)+1), self); err != nil {
+		if _, err := s.NextEpoch(fmt.Sprint("c", len(epochs)+1), self); err != nil {
 			t.Fatal(err)
 		}
 		if last := epochs[len(epochs)-1]; s.Lease().Last() <= last.Lease().Last()+1<<20 || s.Applied() <= last.Applied()+1<<20 {
@@ -149,16 +149,20 @@ func TestEveryNewEpochIssuesLargerFencingTokens(t *testing.T) {
 	begin(back, 0)                      // the clock was reset to zero
 }
 
-func TestBeginEpochRejectsInvalidInput(t *testing.T) {
-	if New().BeginEpoch("c2", survivingNode()) == nil {
+func TestNextEpochRejectsInvalidInput(t *testing.T) {
+	if _, err := New().NextEpoch("c2", survivingNode()); err == nil {
 		t.Error("an epoch begins without a cluster")
 	}
 	st := newHarness(t)
-	if st.s.BeginEpoch("c1", survivingNode()) == nil || st.s.BeginEpoch("", survivingNode()) == nil || st.s.BeginEpoch("c2", member.Member{}) == nil {
+	accepts := func(cluster string, self member.Member) bool {
+		_, err := st.s.NextEpoch(cluster, self)
+		return err == nil
+	}
+	if accepts("c1", survivingNode()) || accepts("", survivingNode()) || accepts("c2", member.Member{}) {
 		t.Error("an epoch begins without a new cluster or a node")
 	}
 	st.s.meta.epoch = 1<<16 - 1
-	if st.s.BeginEpoch("c2", survivingNode()) == nil {
+	if accepts("c2", survivingNode()) {
 		t.Error("there is an epoch after the last one")
 	}
 }
@@ -186,7 +190,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 	for batch := range slices.Chunk(logins, MaxBatch) {
 		st.applyEntry(batch...)
 	}
-	if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
+	if _, err := st.s.NextEpoch("c2", survivingNode()); err != nil {
 		t.Fatal(err)
 	}
 	if names, sessions := st.s.Lease().Counts(); names != many || sessions > 0 {
@@ -203,7 +207,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 
 func TestNewEpochAddsAuditEntryAtLevel2AndAbove(t *testing.T) {
 	for _, s := range []*State{newHarnessFoundedAt(t, 1).s, newHarness(t).s, level1SampleState(t), newLevel2SampleHarness(t).s} {
-		if err := s.BeginEpoch("c2", survivingNode()); err != nil {
+		if _, err := s.NextEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)
 		}
 		s.RecordAct(audit.Act{Command: "recover", Ended: true})

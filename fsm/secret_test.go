@@ -129,7 +129,7 @@ func TestNewEpochAcceptsNewSecretButPreservesRevocations(t *testing.T) {
 		if revoked {
 			st.mustApply(upgradedIncA, SetSecret{})
 		}
-		if err := st.s.BeginEpoch("c2", member.Member{ID: "SHA256:c", Name: "n1"}); err != nil {
+		if _, err := st.s.NextEpoch("c2", member.Member{ID: "SHA256:c", Name: "n1"}); err != nil {
 			t.Fatal(err)
 		}
 		s, _ := st.s.Members().Secret()

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
@@ -71,8 +73,10 @@ func clusterSyntaxRules() []syntaxRule {
 		}},
 		{`an operator sets (\S+) (\S+)`, func(w *storyRunner, m []string) []Proposal {
 			d, _ := setting.Define(setting.Name(m[1]))
-			// Parse is deprecated, but package fsm may not import its replacement.
-			v, err := setting.Parse(d.Unit, m[2])
+			v, err := strconv.ParseInt(m[2], 10, 64)
+			if d.Unit == setting.Span {
+				v, err = parseMicroseconds(m[2])
+			}
 			if err != nil {
 				w.t.Fatal(err)
 			}
@@ -241,4 +245,10 @@ func (w *storyRunner) addNode(name string) {
 			w.sequencedProposal(0, AddMember{token, nodeID(name), name, "p", "s"})))
 	}
 	w.applyEntry(Stamp{}, w.unsequencedProposal(Register{Node: nodeID(name), Incarnation: inc, Version: Newest}))
+}
+
+// parseMicroseconds reads a duration such as 1m30s.
+func parseMicroseconds(text string) (int64, error) {
+	d, err := time.ParseDuration(text)
+	return d.Microseconds(), err
 }

@@ -117,8 +117,7 @@ func runStory(t *testing.T, text string, restores bool) string {
 // runLine executes one script line, such as "3s Alice on n1 says hi" or "+1s Tick", and returns its output.
 func (w *storyRunner) runLine(n int, line string) []string {
 	if m := regexp.MustCompile(`^(\+?)([0-9][0-9a-z]*) +(.*)$`).FindStringSubmatch(line); m != nil {
-		// Parse is deprecated, but package fsm may not import its replacement.
-		v, err := setting.Parse(setting.Span, m[2])
+		v, err := parseMicroseconds(m[2])
 		if err != nil {
 			w.t.Fatalf("line %d: %v", n, err)
 		}

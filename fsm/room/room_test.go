@@ -118,7 +118,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 				tab.Join(tn, Member{Participant: s}, fakeSkeletons(s.Place), "x")
 				want[s] = id.Event{}
 			case in && op == 4:
-				_, gone := tab.Part(tn, Departure{Participant: s, Nick: "x"})
+				_, gone := tab.PartTo(tn, Departure{Participant: s, Nick: "x"}, allEligible)
 				delete(want, s)
 				if empty := len(tab.Members(s.Place)) == 0; gone != (empty && s.Place != Lobby) {
 					rt.Fatalf("%s is gone: %v", s.Place, gone)
@@ -194,7 +194,7 @@ func TestOldestMemberIsPromotedWhenLastOperatorLeaves(t *testing.T) {
 				tab.Join(tn, Member{Participant: s}, fakeSkeletons("#r"), "x")
 			default:
 				operators := slices.DeleteFunc(slices.Clone(tab.Operators("#r")), func(who id.Identity) bool { return who == s.Who })
-				tab.Part(tn, Departure{Participant: s})
+				tab.PartTo(tn, Departure{Participant: s}, allEligible)
 				left := tab.members.Sorted()
 				if len(left) == 0 || len(operators) > 0 {
 					continue
@@ -207,3 +207,5 @@ func TestOldestMemberIsPromotedWhenLastOperatorLeaves(t *testing.T) {
 		}
 	})
 }
+
+func allEligible(id.Identity) bool { return true }

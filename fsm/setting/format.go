@@ -6,7 +6,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// Format formats a value in the syntax that Parse accepts, such as "1000", "10s", "1h30m" or "500ms".
+// Format formats a value as an operator types it, such as "1000", "10s", "1h30m" or "500ms".
 func Format(u Unit, v int64) string {
 	if u != Span {
 		return strconv.FormatInt(v, 10)

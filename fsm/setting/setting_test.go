@@ -3,7 +3,6 @@ package setting
 import (
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -51,43 +50,6 @@ func TestDefinitionsAreSortedAndHaveValidDefaults(t *testing.T) {
 	} {
 		if tab.Get(name) != want {
 			t.Errorf("%s is %d by default, want %d", name, tab.Get(name), want)
-		}
-	}
-}
-
-func TestFormattedValueParsesBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		d := rapid.SampledFrom(Definitions()).Draw(t, "setting")
-		v := rapid.Int64Range(d.Min, d.Max).Draw(t, "value")
-		text := Format(d.Unit, v)
-		if got, err := Parse(d.Unit, text); err != nil || got != v {
-			t.Fatalf("%d is written %q and read %d: %v", v, text, got, err)
-		}
-	})
-}
-
-func TestParseAcceptsDurationsAndRejectsMalformedValues(t *testing.T) {
-	for text, want := range map[string]int64{
-		"10s": 10_000_000, "1h30m": 5_400_000_000, "7d": int64(7 * id.Day), "500ms": 500_000, "1us": 1,
-		"0s": 0, "365d": int64(365 * id.Day), "36500d": int64(century),
-	} {
-		if got, err := Parse(Span, text); err != nil || got != want {
-			t.Errorf("%q is %d: %v", text, got, err)
-		}
-	}
-	for _, bad := range []string{"", "10", "s", "10x", "-5s", "1.5s", " 10s", "10 s", "10s5"} {
-		if got, err := Parse(Span, bad); err == nil {
-			t.Errorf("%q is %d", bad, got)
-		}
-	}
-	for _, long := range []string{"36501d", "99999999999999999999s", "9223372036854775807us", "36500d1us", strings.Repeat("36500d", 4000)} {
-		if got, err := Parse(Span, long); err != error(LongError(long)) {
-			t.Errorf("%.20q is %d: %v", long, got, err)
-		}
-	}
-	for _, bad := range []string{"", "10s", "1e3", "0x10", "1.0", "9223372036854775808"} {
-		if got, err := Parse(Count, bad); err == nil {
-			t.Errorf("%q is %d", bad, got)
 		}
 	}
 }

@@ -23,11 +23,11 @@ func (r *row) Code(x *wire.Coder) {
 	r.k, r.v = int(k), int(v)
 }
 
-func newTable() Table[int, row] {
-	return New[int, row](func(k int) uint32 { return uint32(k) }, cmp.Compare[int])
+func newTable() *shardedMap[int, row] {
+	return NewMap[int, row](func(k int) uint32 { return uint32(k) }, cmp.Compare[int], nil).(*shardedMap[int, row])
 }
 
-func checkContents(t rapid.TB, tab *Table[int, row], want map[int]int) {
+func checkContents(t rapid.TB, tab Map[int, row], want map[int]int) {
 	t.Helper()
 	if tab.Len() != len(want) {
 		t.Fatalf("Len is %d, want %d", tab.Len(), len(want))
@@ -47,15 +47,15 @@ func checkContents(t rapid.TB, tab *Table[int, row], want map[int]int) {
 func TestClonesAreIndependent(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		first := newTable()
-		tabs, want := []*Table[int, row]{&first}, []map[int]int{{}}
+		tabs, want := []*shardedMap[int, row]{first}, []map[int]int{{}}
 		for range 60 {
 			i := rapid.IntRange(0, len(tabs)-1).Draw(rt, "table")
 			k := rapid.IntRange(0, 20).Draw(rt, "key") * 64 // multiples of 64 concentrate the keys in a few shards
 			switch rapid.IntRange(0, 3).Draw(rt, "op") {
 			case 0:
 				if len(tabs) < 6 {
-					c := tabs[i].Clone()
-					tabs, want = append(tabs, &c), append(want, maps.Clone(want[i]))
+					c := tabs[i].clone()
+					tabs, want = append(tabs, c), append(want, maps.Clone(want[i]))
 				}
 			case 1:
 				tabs[i].Delete(k)
@@ -82,7 +82,7 @@ func TestCloneIsSafeToReadWhileOriginalIsModified(t *testing.T) {
 	}
 	done := make(chan struct{})
 	for range 3 {
-		clone := tab.Clone()
+		clone := tab.clone()
 		was := maps.Clone(want)
 		go func() {
 			defer func() { done <- struct{}{} }()
@@ -111,7 +111,7 @@ func TestCloneIsSafeToReadWhileOriginalIsModified(t *testing.T) {
 	for range 3 {
 		<-done
 	}
-	checkContents(t, &tab, want)
+	checkContents(t, tab, want)
 }
 
 func TestRowSearchStopsAtFirstMatch(t *testing.T) {
@@ -168,28 +168,28 @@ func TestClonesStayIndependentAfterOrderedInserts(t *testing.T) {
 		first.Put(row{k, k})
 		want[k] = k
 	}
-	second := first.Clone()
+	second := first.clone()
 	other := maps.Clone(want)
 	first.Put(row{10, 1})
 	second.Put(row{20, 2})
 	want[10], other[20] = 1, 2
-	if !first.Methods.(tableMethods[int, row]).ordered || !second.Methods.(tableMethods[int, row]).ordered {
+	if !first.ordered || !second.ordered {
 		t.Fatal("what came in order is sorted anew")
 	}
-	checkContents(t, &first, want)
-	checkContents(t, &second, other)
+	checkContents(t, first, want)
+	checkContents(t, second, other)
 	var readers sync.WaitGroup // clones are made under a read lock, concurrently with other readers
 	for range 4 {
 		readers.Go(func() { first.Sorted() })
 	}
-	first.Clone()
+	first.clone()
 	readers.Wait()
 	first.Put(row{7, 3})
 	second.Delete(0)
 	want[7] = 3
 	delete(other, 0)
-	checkContents(t, &first, want)
-	checkContents(t, &second, other)
+	checkContents(t, first, want)
+	checkContents(t, second, other)
 }
 
 func TestDamagedRowCountReservesNoMemory(t *testing.T) {

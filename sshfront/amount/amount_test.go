@@ -124,13 +124,19 @@ func TestFormattedValuesRoundTrip(t *testing.T) {
 	})
 }
 
-func TestDurationSyntaxIsBackwardCompatible(t *testing.T) {
+func TestFormattedSettingParsesBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		typed := rapid.StringMatching(`([0-9]{1,3}(d|h|m|s|ms|us)){1,4}`).Draw(t, "span")
-		// The new parser must return the same duration as the deprecated parser, setting.Parse.
-		want, _ := setting.Parse(setting.Span, typed)
-		if got, err := Span(typed); got.Microseconds() != want || err != nil {
-			t.Fatalf("%q: %v, %v, want %d us", typed, got, err, want)
+		d := rapid.SampledFrom(setting.Definitions()).Draw(t, "setting")
+		want := rapid.Int64Range(d.Min, d.Max).Draw(t, "value")
+		text := setting.Format(d.Unit, want)
+		got, err := Number(text)
+		if d.Unit == setting.Span {
+			var span time.Duration
+			span, err = Span(text)
+			got = span.Microseconds()
+		}
+		if got != want || err != nil {
+			t.Fatalf("%d is written %q and read as %d: %v", want, text, got, err)
 		}
 	})
 }

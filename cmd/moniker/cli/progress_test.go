@@ -16,7 +16,7 @@ func TestProgressIsWrittenOnlyForSlowOperations(t *testing.T) {
 		}{{900 * time.Millisecond, ""}, {8 * time.Second, "after 1s\nafter 3s\nafter 7s\n"}} {
 			var out bytes.Buffer
 			began := time.Now()
-			stop := Progress(&out, func() string { return fmt.Sprint("after ", time.Since(began)) })
+			stop := ProgressContext(t.Context(), &out, func() string { return fmt.Sprint("after ", time.Since(began)) })
 			time.Sleep(c.takes) // virtual time
 			stop()
 			if out.String() != c.want {
