@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 
-	"moniker/cluster/internal/membership"
 	"moniker/cluster/store"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -15,8 +14,9 @@ import (
 func (n *Node) Ready() <-chan struct{} { return n.readiness.Ready().Done() }
 
 // Admits returns a channel that is closed when users may connect, which happens no later than when the node becomes
-// ready. If Shared.Peers is empty, the channel is closed from the start. Otherwise a new node first waits to become a
-// voter and to backfill its archive, and a new cluster waits for all its peers.
+// ready. With Config.LevelUnknown the node first waits until the cluster is at fsm.Oldest. With Shared.Peers a new
+// node first waits to become a voter and to backfill its archive, and a new cluster waits for all its peers. Without
+// either, the channel is closed from the start.
 func (n *Node) Admits() <-chan struct{} { return n.readiness.AdmitsUsers().Done() }
 
 // Awaits returns the reason that the node is not yet ready or does not yet admit users. It returns "" if the node is
@@ -135,7 +135,7 @@ func (n *Node) AwaitNoVote(ctx context.Context, node id.Node) error {
 // ErrHeldBack if some node does not support the level. ErrNoLeader means that nothing was changed. ErrUnknown means
 // that ctx ended before the outcome was known.
 func (n *Node) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
-	return membership.Upgrade{View: n.view, Machine: n.machine, Read: n.reader.Read, SendUrgent: n.forwarder.SendUrgent}.RaiseLevel(ctx, level, by)
+	return n.upgrade.RaiseLevel(ctx, level, by)
 }
 
 // HostKeys returns the SSH host keys that this node has.

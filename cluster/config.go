@@ -23,6 +23,10 @@ type Config struct {
 	Hints     []string // addresses to try when the other members are no longer at their known addresses
 	Shared    Shared   // the configuration that all nodes share; may be zero
 
+	// LevelUnknown is set if no earlier process of this node has seen the cluster at fsm.Oldest or above. The node then
+	// admits no users until it sees that level.
+	LevelUnknown bool
+
 	Port      func(removed, stranger func(nodeID string) bool) (*transport.Port, error) // opens the peer port; the two predicates go into transport.Config
 	Self      id.Node
 	Authority *transport.Authority // the cluster's CA with its key; nil on a node that cannot admit other nodes

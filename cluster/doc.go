@@ -15,6 +15,8 @@
 //   - Applying an entry does no I/O and never waits for a reader.
 //   - Each node decides locally whether it may act for its users (see Health), using a clock that keeps counting
 //     during system sleep. It wakes the users' seats when its health changes.
+//   - A node admits no users below fsm.Oldest. A cluster on older data raises itself to that level when all members
+//     support it.
 //   - A removed node serves no users, and the remaining nodes can still form a majority.
 //   - Commands are accepted as long as a majority of the voters is up and connected, whatever the other nodes do. A
 //     node whose raft configuration is stale does not lead.

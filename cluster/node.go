@@ -93,6 +93,7 @@ type Node struct {
 	reconciler *membership.Reconciler
 	removal    *membership.RemovalWatcher
 	discovery  *membership.Discovery
+	upgrade    membership.Upgrade
 }
 
 // New opens the port for other nodes and starts raft on the store. The node serves nothing
@@ -213,7 +214,8 @@ func (n *Node) setUpMembership(c Config) (err error) {
 	})
 	n.removal = membership.NewRemovalWatcher(n.env, n.view, n.timing, n.peers)
 	n.discovery = membership.NewDiscovery(n.env, n.view, n.peers, n.authorizer, n.configuration, slices.Concat(c.Hints, c.Shared.Peers))
-	n.readiness, err = join.NewReadiness(n.env, n.view, n.machine, clusterAPI, c.Shared, n.store)
+	n.upgrade = membership.Upgrade{View: n.view, Machine: n.machine, Read: n.reader.Read, SendUrgent: n.forwarder.SendUrgent}
+	n.readiness, err = join.NewReadiness(n.env, n.view, n.machine, clusterAPI, c.Shared, n.store, c.LevelUnknown)
 	return err
 }
 
@@ -251,6 +253,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.onPeersMeasured) },
 		func() { n.secrets.Run(ctx) },
+		func() { n.upgrade.RaiseOldData(ctx, n.env) },
 		func() { n.readiness.Run(ctx) },
 		func() { n.readiness.WatchSharedConfig(ctx) },
 		func() { n.reconciler.Run(ctx) },

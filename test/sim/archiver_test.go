@@ -492,21 +492,18 @@ func TestExistingHistoryIsArchivedOnUpgradeFromFeatureLevel2(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &archiveFixture{Cluster: NewAtFeatureLevel(t, 3, 2), t: t}
 		defer a.Close()
-		for _, n := range a.Nodes {
-			n.Stop()
-			n.Level = fsm.Newest
-			n.Start()
-			a.Await("it serves", n.IsServing)
-		}
 		a.seat, _ = mustClaimNick(t, a.Nodes[0], alice, "alice")
 		a.deleteLast(a.post(20, ""))
 		if _, _, err := a.archivedTexts(a.Nodes[0]); !errors.Is(err, archival.ErrNone) {
 			t.Fatalf("at level 2: %v", err)
 		}
 		away := a.Nodes[2]
+		away.upgrade()
+		a.Await("it has registered", away.IsServing)
 		away.Stop()
-		a.Leader()
-		a.must(a.Nodes[0].RaiseLevel(t.Context(), 3, alice))
+		a.Nodes[0].upgrade()
+		a.Nodes[1].upgrade()
+		a.awaitReady(a.Nodes[:2]...)
 		a.compactLog(a.Nodes[:2]...)
 		away.Start()
 		a.awaitCompleteArchives(a.Nodes...)

@@ -73,6 +73,7 @@ type Node struct {
 	DiskFull     bool              // if set, the node starts with a full disk
 	slow         writeLatency
 	Level        uint64          // highest supported feature level; a change takes effect when the node next starts
+	LevelUnknown bool            // see cluster.Config
 	disk         *disk           // disk of the current process
 	network      *processNetwork // network of the current process
 	bootstrap    bool
@@ -312,6 +313,7 @@ func (n *Node) TryStart() error {
 	}
 	n.Node, err = cluster.New(cluster.Config{
 		Name: cmp.Or(n.Label, n.Name), Cluster: n.c.authority.ClusterID(), Peer: n.addr(), SSH: n.Name + ":22", Found: n.bootstrap, Level: n.Level, Hints: n.Hints,
+		LevelUnknown: n.LevelUnknown,
 		Port: func(removed, unknown func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: n.network, Addr: n.addr(), Denied: removed, Stranger: unknown, Logger: logger,

@@ -200,14 +200,12 @@ func TestLogReplayRestoresMissingPreUpgradeMessage(t *testing.T) {
 		a := &archiveFixture{Cluster: NewAtFeatureLevel(t, 1, 2), t: t}
 		defer a.Close()
 		n := a.Nodes[0]
-		n.Stop()
-		n.Level = fsm.Newest
-		n.Start()
-		a.Await("it serves", n.IsServing)
 		a.must(n.Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20}))
 		a.seat, _ = mustClaimNick(t, n, alice, "alice")
 		early := a.post(3, "")
-		a.must(n.RaiseLevel(t.Context(), 3, alice))
+		n.upgrade()
+		a.awaitReady(n)
+		a.seat, _ = mustClaimNick(t, n, alice, "alice")
 		a.post(30, "")
 		damaged := a.copyWithoutMessage(early)
 		n.Stop()

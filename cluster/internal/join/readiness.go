@@ -49,14 +49,22 @@ type Readiness struct {
 	store   *store.Store
 	isNew   bool // the node has joined but had never been ready when this process started
 
+	levelUnknown bool // see NewReadiness
+
 	admitsUsers, ready *base.Latch
 	waitReason         atomic.Value // holds the string that WaitReason returns
 }
 
-// NewReadiness returns a Readiness. If shared.Peers is empty, the node admits users from the start. NewReadiness must
-// be called before raft is started on the store.
-func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared Shared, s *store.Store) (*Readiness, error) {
-	r := &Readiness{env: env, view: v, machine: m, cluster: c, shared: shared, store: s, admitsUsers: base.NewLatch(), ready: base.NewLatch()}
+// NewReadiness returns a Readiness. It must be called before raft is started on the store.
+//
+// If levelUnknown is set, the cluster may be below fsm.Oldest, and the node admits no users until its state has that
+// level. The state alone cannot decide this, because it is at level 1 after each start without a snapshot. Otherwise,
+// if shared.Peers is empty, the node admits users from the start.
+func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared Shared, s *store.Store, levelUnknown bool) (*Readiness, error) {
+	r := &Readiness{
+		env: env, view: v, machine: m, cluster: c, shared: shared, store: s, levelUnknown: levelUnknown,
+		admitsUsers: base.NewLatch(), ready: base.NewLatch(),
+	}
 	used, err := raft.HasExistingState(s.Log, s.Stable, s.Snapshots)
 	if err == nil && !used && !env.Bootstrap {
 		err = s.Stable.SetUint64([]byte(newNodeKey), 1)
@@ -66,7 +74,7 @@ func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, sh
 	}
 	mark, _ := s.Stable.GetUint64([]byte(newNodeKey)) // ignore the error, because most stores do not have the key
 	r.isNew = mark == 1
-	if len(shared.Peers) == 0 {
+	if len(shared.Peers) == 0 && !levelUnknown {
 		r.admitsUsers.Set()
 		if !r.isNew {
 			r.ready = env.Ready
@@ -103,6 +111,9 @@ func (r *Readiness) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, readinessPollInterval) {
 		reason := r.notReadyReason()
 		r.waitReason.Store(reason)
+		if len(r.shared.Peers) == 0 && !r.awaitsLevel() {
+			r.admitsUsers.Set()
+		}
 		// a successful linearizable read proves that a recent promotion is committed
 		if reason == "" && (r.admitsUsers.IsSet() || wasVoter || !r.view.HasVote(r.env.Self) || r.cluster.Read(ctx) == nil) {
 			break
@@ -131,6 +142,9 @@ func (r *Readiness) Run(ctx context.Context) {
 // until its archive is backfilled, so that an operator who replaces nodes one by one never removes the last copy of a
 // message.
 func (r *Readiness) notReadyReason() string {
+	if r.awaitsLevel() && (!r.isNew || r.env.Ready.IsSet()) { // a new node has no data of its own
+		return r.levelWaitReason()
+	}
 	if len(r.shared.Peers) > 0 {
 		if reason := r.voterWaitReason(); reason != "" {
 			return reason
@@ -146,6 +160,28 @@ func (r *Readiness) notReadyReason() string {
 		return "it is copying the archive from the other nodes"
 	}
 	return ""
+}
+
+// awaitsLevel reports whether the cluster may still be below fsm.Oldest.
+func (r *Readiness) awaitsLevel() bool { return r.levelUnknown && r.view.Level() < fsm.Oldest }
+
+// levelWaitReason says why the state has not reached fsm.Oldest, and names the nodes that hold it back.
+func (r *Readiness) levelWaitReason() string {
+	var names []string
+	for _, node := range r.view.Nodes() {
+		if m, _ := r.view.Member(node); node != r.env.Self && m.Version < fsm.Oldest {
+			names = append(names, r.view.NameOf(node))
+		}
+	}
+	if len(names) == 0 {
+		return "it is catching up with the leader"
+	}
+	slices.Sort(names)
+	reason := "the data is from an older release, and is converted when this release also runs on " + strings.Join(names, ", ")
+	if _, _, hasLeader := r.view.Leader(); !hasLeader {
+		return reason + ". It is not in touch with a majority of the nodes"
+	}
+	return reason + ". If a node is lost for good: moniker admin node remove NAME"
 }
 
 // voterWaitReason returns the reason that a node configured with Shared.Peers must not admit users yet, or "" if
@@ -200,8 +236,6 @@ func (r *Readiness) checkOrRegisterSecret(ctx context.Context) (warning string) 
 	own := r.shared.Secret.Fingerprint()
 	switch {
 	case own == "" || (secret.Fingerprint == own && !secret.Inherited):
-	case r.view.Level() < fsm.KindSetSecret.Level():
-		return "no node can join by the secret before 'moniker admin upgrade'"
 	case had && !secret.Inherited:
 		return "no node can join by this node's secret, because the cluster has revoked or replaced it: see 'moniker admin token secret show'"
 	case r.shared.Guessable && secret.Fingerprint != own:

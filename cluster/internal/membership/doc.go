@@ -41,7 +41,9 @@
 // The proposer, the leader and the state machine each check that all members support the new level. A removed node
 // counts while raft needs its vote.
 //
-// RaiseLevel has no sequence number. An older leader drops commands that it cannot decode, and a dropped number would
-// block the stream forever. The node instead repeats RaiseLevel until its state shows the level. From level 2 on,
-// node.json also has a new format, so that an older release refuses the data directory at startup.
+// RaiseLevel has no sequence number. The leader drops it while a node lacks the level, and a dropped number would
+// block the stream forever. The node instead repeats RaiseLevel until its state shows the level.
+//
+// Each node of a cluster below fsm.Oldest proposes that level by itself, with the same checks. The raise is one entry,
+// so a crash leaves it either undone or complete. Package join admits no users until then.
 package membership

@@ -12,6 +12,9 @@ import (
 	"moniker/fsm/id"
 )
 
+// oldDataCheckInterval is how often a node on older data checks whether all nodes know fsm.Oldest.
+const oldDataCheckInterval = 200 * time.Millisecond
+
 // Upgrade raises the feature level.
 type Upgrade struct {
 	View       *view.View
@@ -20,11 +23,34 @@ type Upgrade struct {
 	SendUrgent func(context.Context, id.Incarnation, fsm.Command) error // see leader.Forwarder
 }
 
+// RaiseOldData raises a cluster that is below fsm.Oldest to that level, as soon as all nodes support it. It never goes
+// higher, so that the previous release can still run. It returns when this node has the level, or when ctx ends.
+func (u Upgrade) RaiseOldData(ctx context.Context, env *base.Env) {
+	select {
+	case <-env.Ready.Done(): // until then the state may lack entries that have raised the level
+	case <-ctx.Done():
+		return
+	}
+	was := u.View.Level()
+	if was >= fsm.Oldest {
+		return
+	}
+	for u.View.Level() < fsm.Oldest {
+		if u.View.AnyNodeLacksLevel(fsm.Oldest) || u.RaiseLevel(ctx, fsm.Oldest, "") != nil {
+			base.Sleep(ctx, oldDataCheckInterval)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+	env.Log.Info("the data of an older release is converted", "was_feature_level", was, "feature_level", fsm.Oldest)
+}
+
 // RaiseLevel proposes the new feature level, and retries until this node has applied it. See cluster.Node.RaiseLevel.
 //
 // A replica halts on a command that it cannot decode. RaiseLevel therefore proposes the command only after a
 // linearizable read has shown that all nodes support the level, and the leader checks again. The command is sent
-// outside the node's stream, because a leader of an older release would drop the command and leave a gap in the
+// outside the node's stream, because a leader drops it while a node lacks the level, which would leave a gap in the
 // stream's sequence numbers.
 func (u Upgrade) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
 	sent := false

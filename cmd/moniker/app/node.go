@@ -11,7 +11,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/store"
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupset"
 	"moniker/cmd/moniker/internal/config"
@@ -45,7 +44,8 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
-		Shared: cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret.Token, Guessable: p.secret.BootstrapErr != nil},
+		Shared:       cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret.Token, Guessable: p.secret.BootstrapErr != nil},
+		LevelUnknown: p.record.Level < fsm.Oldest,
 		Port: func(removed, unknownPeer func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),
@@ -75,12 +75,16 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 const levelPollInterval = time.Second
 
 // persistFeatureLevel polls the cluster's feature level until ctx is done, and saves each increase in the data
-// directory's record. A release that does not support the saved level refuses to open the directory.
-func persistFeatureLevel(ctx context.Context, node admin.Node, p nodeDeps) {
+// directory's record. A release that does not support the saved level refuses to open the directory, and a node
+// that has saved fsm.Oldest opens its SSH port at the next start without waiting for a majority.
+func persistFeatureLevel(ctx context.Context, node *cluster.Node, p nodeDeps) {
 	ticker := time.NewTicker(levelPollInterval)
 	defer ticker.Stop()
+	admits := node.Admits()
 	for ended := false; !ended; {
 		select {
+		case <-admits:
+			admits = nil
 		case <-ticker.C:
 		case <-ctx.Done():
 			ended = true // check the level once more before returning

@@ -41,7 +41,6 @@ type nodeDeps struct {
 	keys            folder.Keys
 	network         transport.Network // network between nodes; its Listen method returns the already open --peer listener
 	clock           cluster.Clock
-	ssh             net.Listener        // SSH listener; if nil, it is opened once the node admits users
 	secret          config.SharedSecret // the cluster's shared secret; may be zero
 	pushToken       string              // access token for the server of --push; may be empty
 	pushTransport   pushTransport
@@ -54,7 +53,7 @@ type nodeDeps struct {
 	hostKeys *nodekeys.HostKeys
 }
 
-// Serve runs a node until ctx is done or the node must stop. It locks the data directory and opens every port first,
+// Serve runs a node until ctx is done or the node must stop. It locks the data directory and tries every port first,
 // so that conflicts are reported immediately. Before returning, it waits up to five seconds after the node has
 // stopped for all other goroutines to exit.
 func Serve(ctx context.Context, c Config) error {
@@ -113,16 +112,13 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	if err != nil {
 		return err
 	}
-	sshListener, err := listen(transport.TCP{}, r.SSH, "--ssh")
+	// The SSH port stays closed until the node admits users, so that clients and load balancers skip this node.
+	probe, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
 	}
-	defer sshListener.Close()
-	warnIfResolvedToLoopback(out.Log, sshListener, r.SSH, "--ssh")
-	if r.Peers != "" { // keep the port closed while waiting for peers, so that clients and load balancers skip this node
-		sshListener.Close()
-		sshListener = nil
-	}
+	warnIfResolvedToLoopback(out.Log, probe, r.SSH, "--ssh")
+	probe.Close()
 	peerNetwork, clock := networkAndClock(c)
 	peer, err := listen(peerNetwork, r.Peer, "--peer")
 	if err != nil {
@@ -132,7 +128,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, ssh: sshListener, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		folder: f, network: network, clock: clock, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 	}
 	metricsListener, err := listenForMetrics(r)
@@ -236,7 +232,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 
 	var wg sync.WaitGroup
 	var frontErr, nodeErr, joinErr error
-	nodeEnded, listening := make(chan struct{}), make(chan struct{})
+	nodeEnded, listening, serving := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	wg.Go(func() {
 		defer stopNode()
 		frontErr = serveUsers(sshCtx, p, node, front, listening)
@@ -248,7 +244,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 		nodeErr = node.Run(nodeCtx)
 	})
 	wg.Go(func() {
-		if err := (socket.Server{Run: commands.RunLocal, Ready: node.Ready()}).Serve(operatorCtx, local); err != nil {
+		if err := (socket.Server{Run: commands.RunLocal, Ready: serving}).Serve(operatorCtx, local); err != nil {
 			p.log.Error("the local socket failed: admin commands work only over SSH", "error", err)
 		}
 	})
@@ -276,6 +272,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	}
 	wg.Go(func() {
 		if waitForClose(sshCtx, listening) && waitForClose(sshCtx, node.Ready()) {
+			close(serving)
 			announceReady(p, node)
 		}
 	})
@@ -286,19 +283,19 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	return errors.Join(nodeErr, frontErr, joinErr)
 }
 
-// serveUsers runs the SSH server until ctx is done. If the port is not open yet, it first waits until the node admits
-// users. It closes the listening channel once the port is open.
-func serveUsers(ctx context.Context, p nodeDeps, node *cluster.Node, front *sshfront.Server, listening chan<- struct{}) (err error) {
-	if p.ssh == nil {
-		if !waitForClose(ctx, node.Admits()) {
-			return nil
-		}
-		if p.ssh, err = listen(transport.TCP{}, p.record.SSH, "--ssh"); err != nil {
-			return err
-		}
+// serveUsers waits until the node admits users, and then runs the SSH server until ctx is done. It closes the
+// listening channel once the port is open.
+func serveUsers(ctx context.Context, p nodeDeps, node *cluster.Node, front *sshfront.Server, listening chan<- struct{}) error {
+	if !waitForClose(ctx, node.Admits()) {
+		return nil
 	}
+	l, err := listen(transport.TCP{}, p.record.SSH, "--ssh")
+	if err != nil {
+		return err
+	}
+	defer l.Close()
 	close(listening)
-	return front.Serve(ctx, p.ssh)
+	return front.Serve(ctx, l)
 }
 
 // waitForClose blocks until the channel is closed or ctx is canceled. It reports whether the channel was closed.
