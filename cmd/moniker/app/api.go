@@ -14,12 +14,8 @@ type Streams = cmdio.Streams
 // collection. It does nothing if GOGC is set. Call it once per process.
 func PaceCollector() { resources.TuneGC() }
 
-// Config configures a node. See [config.Config] for its fields. Config is a defined type rather than an alias, so
-// that the methods of config.Config stay out of the public API.
-type Config config.Config
-
-// Validate returns an error if an option is invalid. It has no side effects.
-func (c Config) Validate() error { return config.Config(c).Validate() }
+// Config configures a node.
+type Config = config.Config
 
 // Token returns a function that reads the join token. The first argument is the value of the --token flag, which is
 // @FILE or "-" for standard input. If the flag is empty, Token uses the second argument, which comes from the

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/cmd/moniker/internal/config"
 	"moniker/test/support/long"
 	"moniker/test/support/rig"
 )
@@ -21,7 +20,7 @@ func startNode(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	out = new(rig.Output)
 	c.Stdout = out
 	done := make(chan error, 1)
-	go func() { done <- serve(ctx, config.Config(c)) }()
+	go func() { done <- serve(ctx, c) }()
 	var once sync.Once
 	var err error
 	stop = func() error {

@@ -171,7 +171,7 @@ func serveWithFlags(ctx context.Context, c config.Config, s Streams, token strin
 		c.Network, stop = newPartitionableNetwork(switchFD)
 		defer stop()
 	}
-	return Serve(ctx, Config(c))
+	return Serve(ctx, c)
 }
 
 // cancelOnPipeEOF returns a child context that is canceled when the pipe fd reaches EOF. This happens when the

@@ -57,7 +57,7 @@ type nodeDeps struct {
 // so that conflicts are reported immediately. Before returning, it waits up to five seconds after the node has
 // stopped for all other goroutines to exit.
 func Serve(ctx context.Context, c Config) error {
-	return cmdio.WithExitStatus(serve(ctx, config.Config(c)))
+	return cmdio.WithExitStatus(serve(ctx, c))
 }
 
 func serve(ctx context.Context, c config.Config) (err error) {

@@ -140,11 +140,11 @@ func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 	defer l.Close()
 	busy := l.Addr().String()
 	c := Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer = c.Peer, busy
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer, c.Metrics = ports.FreeAddr(t), ports.FreeAddr(t), busy
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.Metrics = ""
 	if _, ok, _ := folder.ReadRecord(dir); ok {
 		t.Error("a node that never ran is remembered")
@@ -155,7 +155,7 @@ func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
+	cmdtest.WantError(t, serve(t.Context(), c), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
 }
 
 func TestInterruptedEnrollmentResumes(t *testing.T) {
@@ -191,7 +191,7 @@ func TestJoinFailsWhenTargetIsUnreachable(t *testing.T) {
 		Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr,
 		Token: func() (transport.JoinToken, error) { return token, nil },
 	}
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "no answer from "+addr+": connection refused.")
+	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
 func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
@@ -210,7 +210,7 @@ func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
-	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
+	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
 func newTestEnroller(c config.Config, f *folder.Folder) enroller {

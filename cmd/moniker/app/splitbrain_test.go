@@ -13,7 +13,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/config"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -39,7 +38,7 @@ func startAndWait(t *testing.T, c Config) (log *rig.Output, stop func() error) {
 func serveUntilError(t *testing.T, c Config) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	return serve(ctx, config.Config(c))
+	return serve(ctx, c)
 }
 
 func clusterID(t *testing.T, c Config) string {
