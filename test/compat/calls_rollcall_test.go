@@ -14,4 +14,5 @@ func (c *callRecorder) recordRollCalls() {
 	c.callSSH("rollcall", "--wait 1m roll").Want(c.t, 2)
 	c.sendLines("cora", "/join #roll", "here")
 	c.callSSH("rollcall", "--json --wait 1m roll $id").Want(c.t, 0, `"missing":[]`)
+	c.sendLines("alice", "/help push", "/help call")
 }

@@ -12,7 +12,7 @@
 //	settings.txt   settings, their bounds and defaults
 //	metrics.txt    metrics and their labels
 //	bot.txt        the requests of a bot, with the answers and events that it got (from 0.2.0 on)
-//	names.txt      exported Go names outside test, with their types (only in the newest release)
+//	goclient.txt   the exported names of sshfront/bot/client, with their types (from 0.7.0 on)
 //	requests.txt   all further requests of a bot, in the form of bot.txt (from 0.3.0 on)
 //	host.txt       the commands of `ssh HOST` and their flags (from 0.3.0 on)
 //	variables.txt  environment variables and their effects (from 0.3.0 on)

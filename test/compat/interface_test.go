@@ -36,7 +36,7 @@ func listingKinds() []listingKind {
 		{"settings.txt", "0.1.0", isCompatibleSetting},
 		{"metrics.txt", "0.1.0", same},
 		{"bot.txt", "0.2.0", isCompatibleBotLine},
-		{"names.txt", newestRelease().name, same}, // It contains the names of all earlier releases.
+		{"goclient.txt", "0.7.0", same},
 		{"host.txt", "0.3.0", same},
 		{"requests.txt", "0.3.0", isCompatibleBotLine},
 		{"variables.txt", "0.3.0", same},
@@ -56,7 +56,7 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 		defer func(built string) { program = built }(program)
 		program = buildRelease(t, releasesSince(*recordAs)[0])
 	}
-	actual := map[string]listing{"bot.txt": recordBotTranscript(t), "names.txt": exportedNames(t)}
+	actual := map[string]listing{"bot.txt": recordBotTranscript(t), "goclient.txt": listGoClient(t)}
 	actual["requests.txt"] = recordRemainingBotRequests(t, actual["bot.txt"])
 	if long.Enabled() || *recordAs != "" {
 		maps.Copy(actual, probeInterface(t))
@@ -66,7 +66,6 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 	}
 	if *recordAs != "" {
 		recordInterface(t, actual)
-		removePreviousNames(t, actual["names.txt"])
 	}
 	for _, p := range listingKinds() {
 		t.Run(p.file, func(t *testing.T) {
@@ -172,17 +171,6 @@ func recordInterface(t *testing.T, actual map[string]listing) {
 			t.Fatal(err)
 		}
 	}
-}
-
-// removePreviousNames deletes the names.txt of the release before the newest one. It fails the test instead unless
-// names has all its entries, so that the one remaining file stands for every release.
-func removePreviousNames(t *testing.T, names listing) {
-	t.Helper()
-	path := releases()[len(releases())-2].interfacePath("names.txt")
-	if broken := findIncompatibilities(readListing(t, path), names, same); len(broken) > 0 {
-		t.Fatalf("the new release lacks names of %s:\n%s", path, strings.Join(broken, "\n"))
-	}
-	must(t, os.Remove(path))
 }
 
 // format returns the sorted entries, one per line, with the type in a second column.

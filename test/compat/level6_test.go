@@ -120,6 +120,18 @@ func checkRecordedCalls(t *testing.T, n *node) {
 	}
 }
 
+// checkRecordedRollCalls checks who has answered the calls of createRollCall.
+func checkRecordedRollCalls(t *testing.T, n *node) {
+	t.Helper()
+	for _, prefix := range []string{"early", "late"} {
+		answered := fmt.Sprintf(`"answered":["%s-reactor","%[1]s-writer"]`, prefix)
+		r := sshExec(t, n.SSH, prefix+"-caller", "rollcall --json "+prefix+"-roll").Want(t, 1)
+		if !strings.Contains(r.Out, answered) || !strings.Contains(r.Out, prefix+"-sleeper") {
+			t.Errorf("want %s, and the sleeper missing: %s", answered, r)
+		}
+	}
+}
+
 // checkRecordedExposedTopics checks that a new call reaches the exposed topics, and names no author, room or text.
 func checkRecordedExposedTopics(t *testing.T, r release, n *node) {
 	t.Helper()

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,6 +98,9 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 		checkRecordedCalls(t, nodes[1])
 		checkRecordedExposedTopics(t, rel, nodes[2])
 		checkRecordedHeldDrafts(t, nodes[0])
+	}
+	if slices.Contains(releasesSince("0.7.0"), rel) {
+		checkRecordedRollCalls(t, nodes[1])
 	}
 }
 

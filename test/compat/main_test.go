@@ -18,7 +18,6 @@ import (
 var (
 	recordAs    = flag.String("record", "", "record the interface and the data of the program in testdata, as the release with this name")
 	programFlag = flag.String("program", "", "the program to test or to record; by default it is built from this checkout")
-	sourceFlag  = flag.String("source", "", "the checkout whose Go names are listed; by default this one")
 )
 
 // program is the path of the binary under test. TestMain sets it, and TestInterfaceIsCompatibleWithEveryRelease
@@ -56,6 +55,11 @@ func buildAndRunTests(m *testing.M) int {
 		return 1
 	}
 	return sources.Run(m, productionPackages()...)
+}
+
+// productionPackages returns the patterns of all packages outside test.
+func productionPackages() []string {
+	return []string{"moniker/cmd/...", "moniker/cluster/...", "moniker/fsm/...", "moniker/sshfront/...", "moniker/transport/..."}
 }
 
 // skipIfShort skips the test under -short. Every test that runs a binary calls it.

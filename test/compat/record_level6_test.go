@@ -69,6 +69,24 @@ func (d clusterDriver) createCalls(prefix string) {
 	pager.request(`{"do":"say","room":"` + room + `","text":"a call of a bot","call":true}`)
 }
 
+// createRollCall adds four members to the team, and returns the new team. They share a room, which caller calls. The
+// member writer answers with a message, reactor with a reaction, and sleeper not at all. The names of the users and the
+// room begin with prefix. The allowlist is off afterwards, so that other users can create more data.
+func (d clusterDriver) createRollCall(prefix string, team []string) []string {
+	join := "/join #" + prefix + "-roll"
+	members := []string{prefix + "-caller", prefix + "-writer", prefix + "-reactor", prefix + "-sleeper"}
+	team = slices.Concat(team, members)
+	d.runLocalAdmin("team sync --yes " + writeTeamFile(d.t, team...))
+	for _, member := range members {
+		d.sendLines(member, join)
+	}
+	d.sendLines(prefix+"-caller", join, "@all please answer")
+	d.sendLines(prefix+"-writer", join, "here")
+	d.sendLines(prefix+"-reactor", join, "/react "+prefix+"-caller eyes")
+	d.runSSHAdmin("setting set allowlist 0")
+	return team
+}
+
 // createDraftOfOpenedRoom disconnects chief with a line that is held, because its private room was opened while they
 // typed.
 func (d clusterDriver) createDraftOfOpenedRoom(prefix string) {

@@ -44,6 +44,7 @@ func recordData(t *testing.T, rel release) {
 	team = r.createLevel5Data("early", team)
 	accounts := listing{}
 	team = r.createLevel6Data("early", team, accounts)
+	team = r.createRollCall("early", team)
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
@@ -56,7 +57,8 @@ func recordData(t *testing.T, rel release) {
 	r.createErasures("late")
 	team = r.createLevel4Data("late", team)
 	team = r.createLevel5Data("late", team)
-	r.createLevel6Data("late", team, accounts)
+	team = r.createLevel6Data("late", team, accounts)
+	r.createRollCall("late", team)
 	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")

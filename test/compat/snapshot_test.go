@@ -9,6 +9,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"moniker/cluster"
+	"moniker/cluster/store"
+	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
 	"moniker/test/chaos/autopsy"
 )
@@ -44,6 +46,34 @@ func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestRecordedSnapshotsMatchTheirMetaSums opens the snapshots as a node does. A node silently falls back on its log if
+// it takes a snapshot for damaged, so the tests that start nodes would miss a changed checksum.
+func TestRecordedSnapshotsMatchTheirMetaSums(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, releasesSince("0.7.0"), func(t *testing.T, r release) {
+		dir := t.TempDir()
+		unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
+		record, _, err := folder.ReadRecord(dir)
+		must(t, err)
+		disk, err := store.OpenReadOnly(dir, record.Cluster+"/"+record.Node)
+		must(t, err)
+		defer disk.Close()
+		snapshots, err := disk.Snapshots.List()
+		if err != nil || len(snapshots) == 0 {
+			t.Fatalf("n1 has no snapshot: %v", err)
+		}
+		for _, s := range snapshots {
+			_, source, err := disk.Snapshots.Open(s.ID)
+			must(t, err)
+			must(t, source.Close())
+			must(t, os.Truncate(filepath.Join(dir, "snapshots", s.ID, "meta.sum"), 1))
+			if _, _, err := disk.Snapshots.Open(s.ID); err == nil {
+				t.Errorf("snapshot %s opens with a damaged meta.sum", s.ID)
+			}
+		}
+	})
 }
 
 // recordedStates holds the states that the current code reads from a release's data.

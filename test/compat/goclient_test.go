@@ -11,47 +11,33 @@ import (
 	"testing"
 )
 
-// exportedNames lists the public Go API, which is the exported names of all importable packages outside test, with
-// the fields and methods of their types. It uses the compiler's export data, so that an alias has the fields and
-// methods of its target type.
-func exportedNames(t *testing.T) listing {
+// goClient is the only Go package that belongs to the interface.
+const goClient = "moniker/sshfront/bot/client"
+
+// listGoClient lists the exported names of goClient, with the fields and methods of its types. It uses the compiler's
+// export data, so that an alias has the fields and methods of its target type.
+func listGoClient(t *testing.T) listing {
 	t.Helper()
 	var errs strings.Builder
-	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}, productionPackages()...)...)
-	cmd.Dir = *sourceFlag
+	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", goClient)
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, &errs)
 	}
-	var paths []string
 	compiled := map[string]string{}
 	for line := range strings.Lines(string(out)) {
-		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
-		path, name := words[0], words[1]
-		compiled[path] = words[2]
-		isProduct := strings.HasPrefix(path, "moniker/") && !strings.HasPrefix(path, "moniker/test/")
-		if isProduct && name != "main" && !strings.Contains(path+"/", "/internal/") {
-			paths = append(paths, path)
-		}
+		path, file, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		compiled[path] = file
 	}
 	packages := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
+	pkg, err := packages.Import(goClient)
+	must(t, err)
 	l := listing{}
-	for _, path := range paths {
-		pkg, err := packages.Import(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, name := range pkg.Scope().Names() {
-			l.addObject(strings.TrimPrefix(path, "moniker/"), pkg.Scope().Lookup(name))
-		}
+	for _, name := range pkg.Scope().Names() {
+		l.addObject(pkg.Name(), pkg.Scope().Lookup(name))
 	}
 	return l
-}
-
-// productionPackages returns the patterns of all packages outside test.
-func productionPackages() []string {
-	return []string{"moniker/cmd/...", "moniker/cluster/...", "moniker/fsm/...", "moniker/sshfront/...", "moniker/transport/..."}
 }
 
 // addObject adds a package-level name, a field or a method to the listing if it is exported.
