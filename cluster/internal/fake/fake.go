@@ -76,15 +76,11 @@ type Log struct {
 	machine Machine
 }
 
-// NewLog returns a Log whose first entry has bootstrapped a cluster with firstNode as its only member.
+// NewLog returns a Log whose first entry has bootstrapped a cluster at the newest feature level, with firstNode as its
+// only member.
 func NewLog(t testing.TB, m Machine, firstNode id.Node) *Log {
-	return NewLogAtLevel(t, m, firstNode, 0)
-}
-
-// NewLogAtLevel returns a Log whose first entry has bootstrapped a cluster at the given feature level.
-func NewLogAtLevel(t testing.TB, m Machine, firstNode id.Node, level uint64) *Log {
 	l := &Log{t: t, machine: m}
-	l.Apply(0, fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: string(firstNode) + ":1", Level: level})
+	l.Apply(0, fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: string(firstNode) + ":1", Level: fsm.Newest})
 	return l
 }
 

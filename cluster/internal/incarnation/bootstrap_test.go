@@ -16,7 +16,7 @@ func TestOnlyNewClusterDefaultsToUnlimitedArchiveSize(t *testing.T) {
 		"with a size": {[]fsm.Command{fsm.SetSetting{Name: setting.RetentionBytes, Value: 1e9}}, 1e9},
 		"upgraded":    {[]fsm.Command{fsm.BeginAct{Command: "upgrade"}}, 4e9},
 	} {
-		n := newTestNodeAtLevel(t, fsm.Newest)
+		n := newTestNode(t)
 		n.Register("me", inc)
 		n.Apply(inc, c.before...)
 		n.Register("me", inc+1)

@@ -40,9 +40,7 @@ func (n *testNode) SendUrgent(_ context.Context, _ id.Incarnation, c fsm.Command
 	return nil
 }
 
-func newTestNode(t *testing.T) *testNode { return newTestNodeAtLevel(t, 0) }
-
-func newTestNodeAtLevel(t *testing.T, level uint64) *testNode {
+func newTestNode(t *testing.T) *testNode {
 	n := &testNode{clock: fake.NewClock()}
 	n.env = fake.Env("me", n.clock)
 	n.machine = replica.New(n.env)
@@ -50,7 +48,7 @@ func newTestNodeAtLevel(t *testing.T, level uint64) *testNode {
 	n.seats = NewSeats(n.env, n.machine, n.stream)
 	n.renewer = NewRenewer(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{IncarnationLive: func() {}})
 	n.machine.Hooks = replica.Hooks{Applied: n.renewer.OnApplied, Restored: n.renewer.OnRestored}
-	n.Log = fake.NewLogAtLevel(t, n.machine, "me", level)
+	n.Log = fake.NewLog(t, n.machine, "me")
 	return n
 }
 

@@ -155,7 +155,7 @@ func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 		if h := s.Holds(); !h.Attached || h.Nick.Key != "alicia" {
 			t.Errorf("she holds %+v", h)
 		}
-		if st := n.nickStatus("alice"); st.State != lease.Free {
+		if st := n.nickStatus("alice"); st.State != lease.Grace || st.Owner != alice {
 			t.Errorf("the first name is %+v", st)
 		}
 	})
@@ -462,42 +462,39 @@ func TestSeatIsUpdatedWhenOperatorRenamesOrBansUser(t *testing.T) {
 // While the node has no lease, alice opens a terminal on another node. Her old terminal is reattached, but her bot
 // and exec command are refused because of the session limit.
 func TestReattachedBotOrExecSessionDoesNotEvictTerminal(t *testing.T) {
-	for _, level := range []uint64{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			n := newServingNode(t)
-			const other = id.Incarnation(77)
-			n.Apply(0, fsm.RaiseLevel{Level: level})
-			var seats []*Seat
-			for _, purpose := range []func(*Seat){func(*Seat) {}, (*Seat).ForCommand, (*Seat).ForBot} {
-				s := n.seats.Open(alice, "", func() {})
-				purpose(s)
-				if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
-					t.Fatalf("%+v, %v", a, err)
-				}
-				seats = append(seats, s)
+	synctest.Test(t, func(t *testing.T) {
+		n := newServingNode(t)
+		const other = id.Incarnation(77)
+		var seats []*Seat
+		for _, purpose := range []func(*Seat){func(*Seat) {}, (*Seat).ForCommand, (*Seat).ForBot} {
+			s := n.seats.Open(alice, "", func() {})
+			purpose(s)
+			if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
+				t.Fatalf("%+v, %v", a, err)
 			}
-			n.AddMember(n.renewer.incarnation, "other", member.Voter)
-			n.Register("other", other)
-			n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
-			elsewhere := id.Session{Incarnation: other, Number: 1}
-			n.Apply(other, fsm.SetSetting{Name: setting.LimitSessions, Value: 2}, fsm.Attach{Session: elsewhere, Identity: alice, Nick: fake.Nick("alice")})
-			n.startNextIncarnation(t)
-			n.drainStream()
-			n.machine.View(func(st *fsm.State) {
-				if _, open := st.Lease().Session(elsewhere); !open || st.Level() != level {
-					t.Errorf("level %d, want %d: the terminal on the other node is open: %v", st.Level(), level, open)
-				}
-			})
-			if h := seats[0].Holds(); !h.Attached {
-				t.Errorf("level %d: the terminal holds %+v", level, h)
-			}
-			for _, s := range seats[1:] {
-				if h := s.Holds(); h.Attached || h.Refused == nil || h.Refused.Refusal.Setting != setting.LimitSessions {
-					t.Errorf("level %d: a program holds %+v", level, h)
-				}
+			seats = append(seats, s)
+		}
+		n.AddMember(n.renewer.incarnation, "other", member.Voter)
+		n.Register("other", other)
+		n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
+		elsewhere := id.Session{Incarnation: other, Number: 1}
+		n.Apply(other, fsm.SetSetting{Name: setting.LimitSessions, Value: 2}, fsm.Attach{Session: elsewhere, Identity: alice, Nick: fake.Nick("alice")})
+		n.startNextIncarnation(t)
+		n.drainStream()
+		n.machine.View(func(st *fsm.State) {
+			if _, open := st.Lease().Session(elsewhere); !open {
+				t.Error("the terminal on the other node was evicted")
 			}
 		})
-	}
+		if h := seats[0].Holds(); !h.Attached {
+			t.Errorf("the terminal holds %+v", h)
+		}
+		for _, s := range seats[1:] {
+			if h := s.Holds(); h.Attached || h.Refused == nil || h.Refused.Refusal.Setting != setting.LimitSessions {
+				t.Errorf("a program holds %+v", h)
+			}
+		}
+	})
 }
 
 func TestSeatOfErasedUserIsNotReattached(t *testing.T) {
@@ -505,7 +502,6 @@ func TestSeatOfErasedUserIsNotReattached(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n, s := newAttachedSeat(t, alice, "alice")
 			const other = id.Incarnation(77)
-			n.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			n.AddMember(n.renewer.incarnation, "other", member.Voter)
 			n.Register("other", other)
 			if cutOff {
