@@ -19,10 +19,8 @@ import (
 )
 
 const (
-	archiveWeek         = 25 // the week in which the cluster reaches feature level 3
-	reducedRoomMessages = 20 // in-memory messages per place once the archive is enabled
-	retentionWeeks      = 8  // a message expires before this many weeks are over
-	expiryDelayWeeks    = 2  // extra weeks allowed for erasing an expired message, because the nodes run for only a few minutes per week
+	retentionWeeks   = 8 // a message expires before this many weeks are over
+	expiryDelayWeeks = 2 // extra weeks allowed for erasing an expired message, because the nodes run for only a few minutes per week
 
 	backfillTimeout = 2 * time.Minute // an archive must become complete within this time
 )
@@ -38,32 +36,16 @@ type archiveChecker struct {
 	verdict  ledger.Verdict // result of the most recent weekly check
 }
 
-// enableArchive upgrades the nodes and the cluster to the level that has an archive, and sets its retention.
-func enableArchive(y *simulation) {
-	y.upgradeAll(3)
-	y.c.Await("all messages are answered", y.allPostsAnswered)
-	y.c.Await("all nodes have the same state", y.nodesHaveSameState)
-	y.collectEvents()
+// newArchiveChecker sets the cluster's retention, and returns a checker with two writers.
+func newArchiveChecker(y *simulation) *archiveChecker {
 	a := &archiveChecker{y: y}
 	a.recorder = scribe.NewRecorder(a.maxAppliedIndex)
 	for i := range uint64(2) {
 		a.writers = append(a.writers, a.recorder.NewWriter(rand.New(rand.NewPCG(y.rand.Uint64(), i))))
 	}
-	for _, place := range []string{"#lobby", garden} { // the archive starts with only the messages that are in memory
-		if posts := postsInPlace(place, y.eventLog.sorted()); len(posts) > y.roomLimit {
-			a.expiry = append(a.expiry, ledger.Op{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Expire, Place: place, Through: int64(posts[len(posts)-y.roomLimit-1].ID.Index)})
-		}
-	}
-	y.archives, y.roomLimit = a, reducedRoomMessages
-	a.allowExpiry(y.week)
 	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.RetentionAge, Value: int64((retentionWeeks*weekTime - weekTime/2) / time.Microsecond)}))
 	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.EraseWithin, Value: int64(10 * id.Second)}))
-	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: reducedRoomMessages}))
-	for long := true; long; y.runTraffic(1) { // a room is trimmed to the new limit by its next message
-		y.randomServingNode().View(func(s *fsm.State) {
-			long = max(len(s.History().Last("#lobby", 1<<20)), len(s.History().Last(garden, 1<<20))) > reducedRoomMessages
-		})
-	}
+	return a
 }
 
 // isArchiveWorkloadEvent reports whether e concerns the simulated users of package scribe. Only the archive checks
@@ -125,11 +107,8 @@ func (a *archiveChecker) awaitComplete() (violations []string) {
 
 // check returns this week's violations of the archive invariants, including archives that exceed their retention.
 func (a *archiveChecker) check() (violations []string) {
-	var expired id.Index
-	if a.y.week >= archiveWeek+expiryDelayWeeks {
-		expired = a.y.weekEndIndex[a.y.week-retentionWeeks-expiryDelayWeeks]
-		a.expiry = append(a.expiry, ledger.Op{Span: scribe.SingleIndexSpan(appliedIndex(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
-	}
+	expired := a.y.weekEndIndex[a.y.week-retentionWeeks-expiryDelayWeeks]
+	a.expiry = append(a.expiry, ledger.Op{Span: scribe.SingleIndexSpan(appliedIndex(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
 	violations = a.awaitComplete()
 	l := a.recorder.Ledger(slices.Concat(a.expiry, postOps(a.y.posts))...)
 	a.verdict = l.Check()

@@ -2,13 +2,11 @@ package year
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"moniker/cluster"
 	"moniker/fsm"
-	"moniker/test/sim"
 )
 
 // calendarEvent is an operator action or a machine failure that occurs in certain weeks. It must leave all nodes
@@ -26,20 +24,16 @@ var calendar = []calendarEvent{
 	{"a node moved", everyNWeeks(9, 5), changeNodeAddress},
 	{"a disk was full", everyNWeeks(6, 3), fillDisk},
 	{"graces ended while nodes ran", everyNWeeks(26, 7), waitForGracePeriods},
-	{"messages expired while nodes ran", afterArchiveEnabled(everyNWeeks(expiryDelayWeeks+1, 0)), waitForExpiry},
+	{"messages expired while nodes ran", everyNWeeks(expiryDelayWeeks+1, 0), waitForExpiry},
 	{"a backup was taken", everyNWeeks(26, 10), backUp},
 	{"a backup was restored", everyNWeeks(26, 11), restoreBackup},
 	{"a survivor was recovered", everyNWeeks(26, 17), recoverFromSurvivingNode},
 	{"a user registered and never came back", betweenWeeks(18, 18), abandonNickname},
-	{"a program was upgraded", betweenWeeks(20, 23), upgradeOneNode},
-	{"a program went back", betweenWeeks(21, 21), downgradeOneNode},
-	{"the feature level was raised", betweenWeeks(24, 24), raiseFeatureLevel},
-	{"the archive began", betweenWeeks(archiveWeek, archiveWeek), enableArchive},
-	{"the newest level was reached", betweenWeeks(38, 38), func(y *simulation) { y.upgradeAll(fsm.Newest) }},
-	{"an archive was deleted", afterArchiveEnabled(everyNWeeks(6, 2)), archiveFaultEvent(deleteArchive)},
-	{"an archive was damaged", afterArchiveEnabled(everyNWeeks(6, 4)), archiveFaultEvent(damageArchive)},
-	{"an older archive was put back", afterArchiveEnabled(everyNWeeks(6, 5)), archiveFaultEvent(rollBackArchive)},
-	{"an archive could not be written", afterArchiveEnabled(everyNWeeks(6, 0)), archiveFaultEvent(failArchiveWrites)},
+	{"all nodes were restarted in turn", everyNWeeks(13, 12), restartNodesInTurn},
+	{"an archive was deleted", everyNWeeks(6, 2), archiveFaultEvent(deleteArchive)},
+	{"an archive was damaged", everyNWeeks(6, 4), archiveFaultEvent(damageArchive)},
+	{"an older archive was put back", everyNWeeks(6, 5), archiveFaultEvent(rollBackArchive)},
+	{"an archive could not be written", everyNWeeks(6, 0), archiveFaultEvent(failArchiveWrites)},
 	{"the CA was rotated", betweenWeeks(32, 33), rotateCA},
 	{"removed nodes were forgotten", betweenWeeks(35, 35), awaitRemovedNodesPruned},
 }
@@ -50,10 +44,6 @@ func everyNWeeks(n, first int) func(int) bool {
 
 func betweenWeeks(first, last int) func(int) bool {
 	return func(week int) bool { return week >= first && week <= last }
-}
-
-func afterArchiveEnabled(in func(int) bool) func(int) bool {
-	return func(week int) bool { return week > archiveWeek && in(week) }
 }
 
 // maxCompactionWait is how long stopNodeUntilLogCompacted waits for the leader to delete entries, in virtual time.
@@ -164,50 +154,11 @@ func waitForGracePeriods(y *simulation) {
 	}
 }
 
-// upgradeOneNode restarts one node with a binary that supports feature level 2. It first checks that the level cannot
-// be raised while that node is outdated.
-func upgradeOneNode(y *simulation) {
-	for _, n := range y.c.Nodes {
-		if n.Level > 1 {
-			continue
-		}
-		if err := y.tryRaiseFeatureLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
-			y.t.Errorf("week %d: %s does not know level 2, and raising it ends with: %v", y.week, n.Name, err)
-		}
-		y.stop(n, true)
-		n.Level = 2
-		y.start(n)
-		return
-	}
-}
-
-// downgradeOneNode restarts one of the upgraded nodes with its previous binary.
-func downgradeOneNode(y *simulation) {
-	i := slices.IndexFunc(y.c.Nodes, func(n *sim.Node) bool { return n.Level == 2 })
-	y.stop(y.c.Nodes[i], true)
-	y.c.Nodes[i].Level = 1
-	y.start(y.c.Nodes[i])
-}
-
-// raiseFeatureLevel raises the cluster to feature level 2, which all nodes must already support.
-func raiseFeatureLevel(y *simulation) {
-	y.must(y.tryRaiseFeatureLevel(2))
-	y.c.Level = 2
-}
-
-// upgradeAll restarts each node with a binary that supports level, and then raises the cluster to that feature level.
-func (y *simulation) upgradeAll(level uint64) {
+// restartNodesInTurn restarts one node after the other while users chat, as a rolling upgrade does.
+func restartNodesInTurn(y *simulation) {
 	for _, n := range y.c.Nodes {
 		y.stop(n, true)
-		n.Level = level
+		y.runTraffic(y.actionsPerWeek / 10)
 		y.start(n)
 	}
-	y.must(y.tryRaiseFeatureLevel(level))
-	y.c.Level = level
-}
-
-func (y *simulation) tryRaiseFeatureLevel(level uint64) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	return y.randomServingNode().RaiseLevel(ctx, level, "")
 }

@@ -43,7 +43,7 @@ func (y *simulation) checkInvariants() (violations []string) {
 			_ = s.Image().Write(func(b []byte) error { size += len(b); return nil }) // the callback never fails
 		})
 		for place, messages := range shown {
-			violations = append(violations, checkHistory(place, messages, events, y.roomLimit)...)
+			violations = append(violations, checkHistory(place, messages, events, roomMessages)...)
 		}
 		violations = append(violations, names.compareWithState(owned)...)
 		if err != nil {
@@ -53,10 +53,7 @@ func (y *simulation) checkInvariants() (violations []string) {
 			violations = append(violations, fmt.Sprintf("%s has a state of %d bytes and a folder of %d", n.Name, size, dirSize))
 		}
 	}
-	if y.archives != nil {
-		violations = append(violations, y.archives.check()...)
-	}
-	return violations
+	return append(violations, y.archives.check()...)
 }
 
 func (y *simulation) allPostsAnswered() bool {
@@ -132,12 +129,12 @@ func (y *simulation) checkScenarioCoverage() {
 		}
 	}
 	y.t.Logf("%v; in the last week the archives had %v", y.scenarioCounts, y.archives.verdict)
-	if err := y.archives.verdict.RequireCoverage(2*reducedRoomMessages, ledger.Kinds()...); err != nil {
+	if err := y.archives.verdict.RequireCoverage(2*roomMessages, ledger.Kinds()...); err != nil {
 		y.t.Errorf("%v: the year proves nothing", err)
 	}
 	for what, least := range map[string]int{
 		"a grace ended": 20, "a registration ended": 1, "an owner returned to a reserved name": 20,
-		"a name was refused": 20, "a snapshot was installed": 40, "a message was posted": 2 * roomMessages,
+		"a name was refused": 20, "a snapshot was installed": 40, "a message was posted": 400,
 	} {
 		if y.scenarioCounts[what] < least {
 			y.t.Errorf("%s %d times, want at least %d: the year proves nothing", what, y.scenarioCounts[what], least)

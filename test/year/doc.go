@@ -1,7 +1,7 @@
 // Package year runs a cluster for a year in virtual time. Users log in, chat, compete for nicknames and leave.
-// Meanwhile nodes restart, fall behind, are replaced, move, run out of disk space and are upgraded, and whole
-// clusters are lost, restored and recovered. After each week the test checks the invariants of docs/design.md against
-// everything that has happened so far.
+// Meanwhile nodes restart, fall behind, are replaced, move and run out of disk space, and whole clusters are lost,
+// restored and recovered. After each week the test checks the invariants of docs/design.md against everything that has
+// happened so far.
 //
 // # How a year is shortened
 //
@@ -13,9 +13,8 @@
 // # The calendar
 //
 // Each event is a function listed in the calendar table (calendar.go), which also selects the weeks in which it runs.
-// An event may call simulation.runTraffic to generate user activity, and must leave all nodes running. The cluster
-// starts at feature level 1 and is upgraded during the year. From level 3 on the nodes have archives, and the writers
-// of package scribe also edit, delete and erase messages.
+// An event may call simulation.runTraffic to generate user activity, and must leave all nodes running. Besides the
+// users, the writers of package scribe post, edit, delete and erase messages.
 //
 // # What is checked
 //

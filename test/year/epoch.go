@@ -52,9 +52,7 @@ func restoreBackup(y *simulation) {
 // awaitArchives waits until all archives are complete. It is needed before a backup or a recovery from one node,
 // because a cluster that starts from a single archive can never fill that archive's gaps.
 func (y *simulation) awaitArchives() {
-	if y.archives != nil {
-		y.failOnViolations(y.archives.awaitComplete())
-	}
+	y.failOnViolations(y.archives.awaitComplete())
 }
 
 func (y *simulation) crashAll() {
@@ -76,9 +74,7 @@ func (y *simulation) beginEpoch(n *sim.Node, at id.Time, last id.Index) {
 	n.View(func(s *fsm.State) { e.names = userNicknames(s) })
 	y.epochs = append(y.epochs, e)
 	y.scenarioCounts["a message was lost with a cluster"] += y.discardResultsAfter(last)
-	if y.archives != nil {
-		y.archives.beginEpoch(last)
-	}
+	y.archives.beginEpoch(last)
 	for range 2 {
 		y.start(y.c.Join(member.Voter))
 	}

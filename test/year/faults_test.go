@@ -203,7 +203,7 @@ func TestFaultyArchivesAreDetected(t *testing.T) {
 				y := newSimulation(t, Options{Seed: 1})
 				defer y.c.Close()
 				y.c.WrapArchive = c.plant
-				enableArchive(y)
+				restartNodesInTurn(y)
 				y.runTraffic(30)
 				violations := y.checkInvariants()
 				for _, w := range y.archives.writers {

@@ -72,9 +72,7 @@ func (y *simulation) runTraffic(n int) {
 		default:
 			y.postMessage(y.conns[y.rand.IntN(len(y.conns))])
 		}
-		if y.archives != nil {
-			y.archives.doRandomOp()
-		}
+		y.archives.doRandomOp()
 		time.Sleep(time.Duration(y.rand.IntN(400)) * time.Millisecond)
 		y.collectEvents()
 	}

@@ -20,8 +20,8 @@ import (
 const (
 	weeks        = 52
 	weekTime     = 7 * 24 * time.Hour
-	regularUsers = 24  // users who return throughout the year
-	roomMessages = 200 // in-memory messages per room; low enough that a year exceeds it
+	regularUsers = 24 // users who return throughout the year
+	roomMessages = 20 // in-memory messages per place; low enough that most of the history is only in the archives
 )
 
 // simulation holds a simulated cluster, its users, and everything recorded about them.
@@ -42,23 +42,23 @@ type simulation struct {
 	eventLog       *eventLog
 	epochs         []epoch
 	backup         *sim.Backup
-	roomLimit      int              // current limit of in-memory messages per room
 	weekEndIndex   map[int]id.Index // the last entry of each week
-	archives       *archiveChecker  // nil below feature level 3
-	scenarioCounts map[string]int   // how often each scenario has occurred
+	archives       *archiveChecker
+	scenarioCounts map[string]int // how often each scenario has occurred
 }
 
-// newSimulation bootstraps a cluster whose nodes support only feature level 1.
+// newSimulation bootstraps a cluster of three nodes.
 func newSimulation(t testing.TB, o Options) *simulation {
 	y := &simulation{
 		t: t, rand: rand.New(rand.NewPCG(o.Seed, 0)), actionsPerWeek: o.ActionsPerWeek, eventLog: newEventLog(),
-		scenarioCounts: map[string]int{}, roomLimit: roomMessages, weekEndIndex: map[int]id.Index{},
-		c: sim.NewWithOptions(t, 3, sim.Options{OnDisk: true, Level: 1, Logger: o.Logger, Tune: func(c *raft.Config) {
+		scenarioCounts: map[string]int{}, weekEndIndex: map[int]id.Index{},
+		c: sim.NewWithOptions(t, 3, sim.Options{OnDisk: true, Logger: o.Logger, Tune: func(c *raft.Config) {
 			// Compact aggressively, so that a node that is down for a few minutes needs a snapshot.
 			c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 16, 8, time.Second
 		}}),
 	}
 	y.must(y.c.Nodes[0].Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: roomMessages}))
+	y.archives = newArchiveChecker(y)
 	for i := range regularUsers {
 		y.addUser(i%2 == 0)
 	}
@@ -118,9 +118,7 @@ func (y *simulation) skipRestOfWeek() {
 	for _, n := range y.c.Nodes {
 		y.weekEndIndex[y.week] = max(y.weekEndIndex[y.week], appliedIndex(n))
 	}
-	if y.archives != nil {
-		y.archives.allowExpiry(y.week + 1)
-	}
+	y.archives.allowExpiry(y.week + 1)
 	y.c.FastForward(weekTime - time.Since(y.weekStart))
 	y.startAll()
 }
@@ -153,9 +151,7 @@ func (y *simulation) stop(n *sim.Node, gracefully bool) {
 		n.Crash()
 	}
 	y.eventLog.drainFeed(n.Node)
-	if y.archives != nil {
-		y.archives.maxAppliedIndex() // record the applied index, because the restarted process begins at a lower one
-	}
+	y.archives.maxAppliedIndex() // record the applied index, because the restarted process begins at a lower one
 	y.conns = slices.DeleteFunc(y.conns, func(v *connection) bool { return v.node == n })
 }
 
