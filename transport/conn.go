@@ -19,8 +19,6 @@ type Conn struct {
 	net.Conn
 	// PeerID is the fingerprint of the other side's key. See NodeID.
 	PeerID string
-	// Version is the negotiated protocol version, which is the highest that both sides support.
-	Version int
 
 	raw    net.Conn // the underlying connection, without TLS
 	table  *connTable

@@ -34,9 +34,8 @@ func (StrangerError) Unwrap() error { return ErrStranger }
 // Dial opens a connection for a protocol to addr. When it returns, both sides are
 // authenticated and the other side has accepted the connection. If wantID is not empty and
 // another node answers, the error is ErrWrongPeer and names that node. If wantID is empty, any
-// member is accepted. Conn.Version is the newest version of the protocol that both sides know.
-// Dial fails after the handshake timeout, or when ctx ends. The connection stays open after
-// ctx ends.
+// member is accepted. Dial fails after the handshake timeout, or when ctx ends. The connection
+// stays open after ctx ends.
 func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.HandshakeTimeout)
 	defer cancel()
@@ -56,8 +55,7 @@ func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, err
 		raw.Close()
 		return nil, err
 	}
-	_, version := splitVersion(state.NegotiatedProtocol)
-	conn := &Conn{Conn: secure, PeerID: id, Version: version, raw: raw, table: p.conns}
+	conn := &Conn{Conn: secure, PeerID: id, raw: raw, table: p.conns}
 	if !p.conns.add(conn) {
 		raw.Close()
 		return nil, fmt.Errorf("connect to %s: this node is stopping, or already has %d connections to it: %w", addr, maxConnsPerPeer, net.ErrClosed)

@@ -33,19 +33,11 @@
 //
 // # Versions of a protocol
 //
-// During an upgrade, nodes of different releases run in the same cluster. A protocol name therefore ends in the
-// newest supported version, as in moniker-raft/2. The dialling node offers that version and all earlier versions. The
-// accepting node selects the newest version that it also supports, and Conn.Version holds the result on both sides.
-// The negotiation is part of the TLS handshake (ALPN), so it needs no extra message and cannot be tampered with.
-// Release 0.1.0 supports only version 1 of each protocol.
+// During an upgrade, nodes of two consecutive releases run in the same cluster. Most changes need no new version:
 //
-// A change that a node of version 1 would reject needs a new version:
+//   - Decoders ignore bytes after the last field that they know, so a message can grow.
+//   - A node answers a kind of call that it does not know with an error.
 //
-//   - Raise the number in the protocol's name. Handlers still get the connections of
-//     earlier versions.
-//   - If Conn.Version is lower than the new version, send and expect the old message format.
-//   - Decoders ignore bytes after the last field that they know, so most messages can grow without a new version. The
-//     decoders of release 0.1.0 reject such bytes.
-//   - A new kind of call needs no version. A node that does not know it answers with
-//     an error.
+// A protocol name ends in its version, as in moniker-raft/2, and both sides must use the same name. Any other change
+// therefore needs a new name, and one release that handles both names.
 package transport

@@ -4,21 +4,14 @@ import (
 	"context"
 	"net"
 	"sync"
-	"time"
 )
 
 // layerBacklog is the maximum number of connections that wait for Accept. Further ones are
 // closed.
 const layerBacklog = 64
 
-// Layer exposes the connections of one protocol as a net.Listener that also has a Dial method. Raft's network
-// transport uses it.
+// Layer exposes the incoming connections of one protocol as a net.Listener. Raft's network transport uses it.
 type Layer struct {
-	// Expect returns the ID of the node that should answer at an address, or "" if that is
-	// unknown. If Expect is nil, any member is accepted. Set it before the first Dial.
-	//
-	// Deprecated: Port.Dial takes the ID of the node that must answer.
-	Expect func(addr string) (nodeID string)
 	// Greet, if set, is called with each connection opened by another node, before Accept
 	// returns it. If it returns an error, the connection is closed. It runs in its own
 	// goroutine and must return soon after ctx ends. Set it before Run.
@@ -50,30 +43,10 @@ func (l *Layer) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Net: l.proto, Addr: l.Addr(), Err: net.ErrClosed}
 }
 
-// Dial opens a connection to the same layer of the node at address.
-func (l *Layer) Dial(address string, timeout time.Duration) (net.Conn, error) {
-	ctx := l.ctx
-	if timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, timeout)
-		defer cancel()
-	}
-	wantID := ""
-	if l.Expect != nil {
-		wantID = l.Expect(address)
-	}
-	conn, err := l.port.Dial(ctx, l.proto, address, wantID)
-	if err != nil {
-		return nil, err // do not return conn: a net.Conn with a nil *Conn is not nil
-	}
-	return conn, nil
-}
-
 // Addr returns the port's address.
 func (l *Layer) Addr() net.Addr { return l.port.Addr() }
 
-// Close unblocks Accept and Dial, and closes the connections that have not been accepted yet. Accepted connections
-// stay open.
+// Close unblocks Accept, and closes the connections that have not been accepted yet. Accepted connections stay open.
 func (l *Layer) Close() error {
 	l.once.Do(func() {
 		l.cancel()

@@ -50,7 +50,7 @@ func TestUninitializedNodeRequiresSharedSecretInJoinRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	if _, err := p.Dial(t.Context(), "moniker-raft/1", addr, ""); err == nil {
+	if _, err := p.Dial(t.Context(), "moniker-raft/2", addr, ""); err == nil {
 		t.Error("a member is connected to a newcomer")
 	}
 	if c := <-calls; c.Cluster != "c1" {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,13 +24,13 @@ const clusterALPNPrefix = "moniker-cluster:"
 // another cluster.
 type Caller struct {
 	Host    string // the host from which the caller dialled
-	Cluster string // the ID of the caller's cluster; empty if the caller runs release 0.1.0 or 0.2.0, which do not send the ID
+	Cluster string // the ID of the caller's cluster
 }
 
 // callerFromClientHello identifies the sender of a ClientHello. ok is true only if the sender dials as a cluster
 // member, which excludes port scans, health checks and joining nodes.
 func callerFromClientHello(hello *tls.ClientHelloInfo) (c Caller, ok bool) {
-	if hello.ServerName != serverName || len(hello.SupportedProtos) == 0 {
+	if hello.ServerName != serverName {
 		return c, false
 	}
 	c.Host, _, _ = net.SplitHostPort(hello.Conn.RemoteAddr().String())
@@ -40,7 +39,7 @@ func callerFromClientHello(hello *tls.ClientHelloInfo) (c Caller, ok bool) {
 			c.Cluster = id
 		}
 	}
-	return c, slices.ContainsFunc(hello.SupportedProtos, func(proto string) bool { return strings.HasPrefix(proto, "moniker-") })
+	return c, c.Cluster != ""
 }
 
 // clusterIDFromCert returns the ID of the cluster that a node's certificate names, or "".
@@ -60,8 +59,7 @@ func (e OtherClusterError) Error() string {
 
 // Observer is notified of contacts with other clusters. Its methods are called concurrently and must not block.
 type Observer interface {
-	// Called is invoked for a caller that belongs to another cluster or sends no cluster ID. A caller without a
-	// cluster ID may also be a member of this cluster that expected a different member at this address.
+	// Called is invoked for a caller that belongs to another cluster.
 	Called(Caller)
 	// Dialled is invoked for each Dial that expects a specific node. If a node of another cluster answered,
 	// otherCluster is that cluster's ID. Otherwise it is empty.

@@ -13,12 +13,6 @@ import (
 
 const nodeProto = "moniker-node/1"
 
-// dialWithoutClusterID dials without sending a cluster ID, as releases 0.1.0 and 0.2.0 do. It rejects the server's
-// certificate.
-func dialWithoutClusterID(ctx context.Context, network Network, addr string) {
-	dialTLS(ctx, network, addr, &tls.Config{ServerName: "node.moniker", NextProtos: []string{nodeProto}})
-}
-
 // dialAsNonMembers connects to addr as a port scan, an HTTP health check, unrelated TLS clients and a joining node.
 func dialAsNonMembers(t *testing.T, network Network, addr string) {
 	t.Helper()
@@ -35,6 +29,7 @@ func dialAsNonMembers(t *testing.T, network Network, addr string) {
 	}
 	dialTLS(t.Context(), network, addr, &tls.Config{ServerName: "chat.example"})
 	dialTLS(t.Context(), network, addr, &tls.Config{ServerName: serverName, NextProtos: []string{"h2"}})
+	dialTLS(t.Context(), network, addr, &tls.Config{ServerName: serverName, NextProtos: []string{nodeProto}}) // names no cluster
 	ClusterAt(t.Context(), network, addr, newKey(t, 7))
 }
 
@@ -57,7 +52,6 @@ func TestListeningForExistingClusterIgnoresNonMembers(t *testing.T) {
 	}{
 		{"no member", func() { dialAsNonMembers(t, TCP{}, addr) }, Caller{}},
 		{"a member", func() { p.Dial(t.Context(), nodeProto, addr, "") }, Caller{"127.0.0.1", "c1"}},
-		{"a member of an earlier release", func() { dialWithoutClusterID(t.Context(), TCP{}, addr) }, Caller{Host: "127.0.0.1"}},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		var waiting sync.WaitGroup
@@ -119,8 +113,6 @@ func TestObserverIsNotifiedOfOtherClusters(t *testing.T) {
 		seen.expectEvents(t, "a dial of another cluster", "called by c1", "x:1 is c2")
 		a.Dial(t.Context(), nodeProto, "b:1", x.ID())
 		seen.expectEvents(t, "a dial of the wrong member", "b:1 is ")
-		dialWithoutClusterID(t.Context(), w.net.Host("a"), "x:1")
-		seen.expectEvents(t, "a dial of an earlier release", "called by ")
 		dialAsNonMembers(t, w.net.Host("a"), "x:1")
 		seen.expectEvents(t, "dials of other programs")
 		if id, err := ClusterAt(t.Context(), w.net.Host("a"), "x:1", newKey(t, 1)); id != "c2" || err != nil {

@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,9 +126,9 @@ func (p *Port) ID() string { return p.identity.Load().id }
 // Addr returns the address on which the port listens.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 
-// Handle registers the handler for a protocol and for all earlier versions of that protocol (see Conn.Version). The
-// handler runs in a new goroutine for each connection. When the port stops, it cancels the handler's context and
-// closes the connection, and the handler must return. The connection is also closed when the handler returns.
+// Handle registers the handler for a protocol. The handler runs in a new goroutine for each connection. When the port
+// stops, it cancels the handler's context and closes the connection, and the handler must return. The connection is
+// also closed when the handler returns.
 func (p *Port) Handle(proto string, handler func(ctx context.Context, conn *Conn)) {
 	p.addRoute(proto, func(ctx context.Context, conn *Conn) {
 		defer conn.Close()
@@ -148,12 +150,10 @@ func (p *Port) addRoute(proto string, deliver func(context.Context, *Conn)) {
 	if p.started {
 		panic("transport: protocol " + proto + " added to a running port")
 	}
-	for _, proto := range supportedVersions(proto) {
-		if proto == "" || proto == joinProto || len(proto) > 255 || p.routes[proto] != nil {
-			panic("transport: protocol " + proto + " is invalid or already added")
-		}
-		p.routes[proto] = deliver
+	if proto == "" || proto == joinProto || len(proto) > 255 || p.routes[proto] != nil {
+		panic("transport: protocol " + proto + " is invalid or already added")
 	}
+	p.routes[proto] = deliver
 }
 
 // Run handles connections until ctx ends. It then closes all connections of the port,
@@ -238,11 +238,7 @@ func (p *Port) acceptLoop(ctx context.Context, children *sync.WaitGroup) error {
 // join protocol needs different settings than the member protocols, because a joining node has no member certificate
 // yet.
 func (p *Port) serverTLSConfig() *tls.Config {
-	protos := make([]string, 0, len(p.routes))
-	for proto := range p.routes {
-		protos = append(protos, proto)
-	}
-	sortVersions(protos)
+	protos := slices.Sorted(maps.Keys(p.routes))
 	outer := p.identity.Load().baseTLSConfig()
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if p.joins != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == joinProto {

@@ -71,11 +71,27 @@ func TestDialFailsIfUnexpectedNodeAnswers(t *testing.T) {
 		if !errors.Is(err, ErrWrongPeer) || !strings.HasPrefix(err.Error(), "b:1 answered as "+b.ID()) {
 			t.Errorf("got %v, want ErrWrongPeer and who answered", err)
 		}
-		layer := w.newPort("c", 3).Layer(testProto)
-		defer layer.port.Close()
-		layer.Expect = func(string) string { return a.ID() }
-		if conn, err := layer.Dial("b:1", time.Second); !errors.Is(err, ErrWrongPeer) || conn != nil {
-			t.Errorf("the layer got %v, %v, want ErrWrongPeer", conn, err)
+	})
+}
+
+// A later release may offer a newer version of a protocol before the one that this release knows.
+func TestPortSelectsItsOwnVersionOfProtocol(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestCluster(t)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
+		b.Handle("test/2", echo)
+		defer runPorts(t, a, b)()
+		for _, other := range []string{"test/1", "test/3"} {
+			if _, err := a.Dial(t.Context(), other, "b:1", b.ID()); err == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrStranger) {
+				t.Errorf("%s alone: %v, want a failed handshake", other, err)
+			}
+			config := a.identity.Load().memberClientConfig("test/2", "b:1", b.ID(), a.config.Denied, a.roster)
+			config.NextProtos = append([]string{other}, config.NextProtos...)
+			raw, _, err := dialTLS(t.Context(), a.config.Network, "b:1", config)
+			if err != nil {
+				t.Fatalf("%s before test/2: %v", other, err)
+			}
+			raw.Close()
 		}
 	})
 }
@@ -314,10 +330,10 @@ func TestStreamLayerAcceptsOnlyItsOwnProtocol(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		a, b := w.newPort("a", 1), w.newPort("b", 2)
-		la, lb := a.Layer("layer/1"), b.Layer("layer/1")
+		lb := b.Layer("layer/1")
 		b.Handle(testProto, echo)
 		defer runPorts(t, a, b)()
-		conn, err := la.Dial("b:1", time.Second)
+		conn, err := a.Dial(t.Context(), "layer/1", "b:1", "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -332,7 +348,7 @@ func TestStreamLayerAcceptsOnlyItsOwnProtocol(t *testing.T) {
 		got.Close()
 		var extra []net.Conn // one more connection than the backlog holds
 		for range layerBacklog + 1 {
-			c, err := la.Dial("b:1", time.Second)
+			c, err := a.Dial(t.Context(), "layer/1", "b:1", "")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -19,7 +19,7 @@ import (
 // the server accepted the client.
 const (
 	greetWelcome     = 1
-	greetRemoved     = 2 // permanent refusal; a node of release 0.1.0 or later shuts down on receiving it
+	greetRemoved     = 2 // permanent refusal; the node that receives it shuts down
 	greetFull        = 3
 	greetUnknownPeer = 4 // temporary refusal; followed by the 8 bytes of Roster.AbsentAt
 )
@@ -64,8 +64,7 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, version := splitVersion(state.NegotiatedProtocol)
-	conn := &Conn{Conn: secure, PeerID: id, Version: version, raw: raw, table: p.conns}
+	conn := &Conn{Conn: secure, PeerID: id, raw: raw, table: p.conns}
 	greeting := byte(greetWelcome)
 	if !p.conns.add(conn) {
 		greeting, err = greetFull, fmt.Errorf("node %s already has %d connections", id, maxConnsPerPeer)

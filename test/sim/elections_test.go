@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -241,8 +242,7 @@ func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 	c.T.Helper()
 	port := c.openPeerPort("sender", from.key)
 	defer port.Close()
-	// Version 1 of the protocol needs no greeting message before the first RPC.
-	trans := raft.NewNetworkTransport(raftLayer{port.Layer("moniker-raft/1")}, 0, time.Second, io.Discard)
+	trans := raft.NewNetworkTransport(raftLayer{port.Layer(raftProto), port}, 0, time.Second, io.Discard)
 	defer trans.Close()
 	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	for _, n := range to {
@@ -250,8 +250,36 @@ func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 	}
 }
 
-type raftLayer struct{ *transport.Layer }
+// raftProto is the name of Raft's protocol in the TLS handshake.
+const raftProto = "moniker-raft/2"
 
-func (l raftLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return l.Layer.Dial(string(addr), timeout)
+// raftLayer lets a test send Raft's requests from a port.
+type raftLayer struct {
+	*transport.Layer
+	port *transport.Port
+}
+
+func (l raftLayer) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return dialRaft(l.port, string(addr))
+}
+
+// dialRaft connects to Raft at addr, and exchanges the greeting of a node that knows nothing about its peer.
+func dialRaft(port *transport.Port, addr string) (net.Conn, error) {
+	conn, err := port.Dial(context.Background(), raftProto, addr, "")
+	if err != nil {
+		return nil, err
+	}
+	exchange := func(kind byte, payload string) error {
+		if err := transport.WriteFrame(conn, kind, []byte(payload)); err != nil {
+			return err
+		}
+		_, _, err := transport.ReadFrame(conn, 1<<10, nil)
+		return err
+	}
+	const hello, upToDate = 1, 2
+	if err := errors.Join(exchange(hello, "\x00\x04test\x00"), exchange(upToDate, "")); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
 }

@@ -57,34 +57,27 @@ func TestDeadMemberIsRedialledAtLeastEveryTwoSeconds(t *testing.T) {
 	}
 }
 
-// A peer from another cluster normally causes a warning, but release 0.2.0 does not send its cluster ID. Such a peer
-// could be a member of this cluster that is dialling a replaced node. The node must therefore warn only if its
-// cluster has no other member.
-func TestMissingClusterIDCausesWarningOnlyInSingleNodeCluster(t *testing.T) {
+func TestCallFromAnotherClusterCausesWarningForAWhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
 		n := c.Leader()
-		warns := func() bool {
-			conn, err := c.Net.Host("old").Dial(t.Context(), n.addr())
-			c.must(err)
-			defer conn.Close()
-			// fails because the client rejects the certificate
-			tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{"moniker-raft/1"}}).Handshake()
-			time.Sleep(time.Second)
-			return n.Status(t.Context()).Others.Caller != nil
-		}
-		if !warns() {
-			t.Error("the only member does not warn")
+		conn, err := c.Net.Host("other").Dial(t.Context(), n.addr())
+		c.must(err)
+		defer conn.Close()
+		// fails because the client rejects the certificate
+		tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{raftProto, "moniker-cluster:other"}}).Handshake()
+		time.Sleep(time.Second)
+		if caller := n.Status(t.Context()).Others.Caller; caller == nil || caller.Cluster != "other" {
+			t.Errorf("the status has the caller %+v", caller)
 		}
 		time.Sleep(time.Minute)
 		if n.Status(t.Context()).Others.Caller != nil {
 			t.Error("the warning stays after the calls have ended")
 		}
-		c.Join(member.Voter)
-		if warns() || n.Counts().OtherClusterCalls != 1 {
-			t.Errorf("one of two members warns, and counts %d calls", n.Counts().OtherClusterCalls)
+		if calls := n.Counts().OtherClusterCalls; calls != 1 {
+			t.Errorf("the node counts %d calls", calls)
 		}
 	})
 }

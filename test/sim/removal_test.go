@@ -48,7 +48,7 @@ func assertPeersRejectRemovedNode(t *testing.T, c *Cluster, removed *Node) {
 		if !n.Running() {
 			continue
 		}
-		for _, proto := range []string{"moniker-raft/1", "moniker-node/1"} {
+		for _, proto := range []string{raftProto, nodeProto} {
 			c.Await(fmt.Sprintf("%s shuts %s out of %s", n.Name, removed.Name, proto), func() bool {
 				conn, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID))
 				if err == nil {

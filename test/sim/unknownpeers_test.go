@@ -39,7 +39,7 @@ func TestNonMemberWithValidCertificateIsRefused(t *testing.T) {
 		defer port.Close()
 		for range 3 { // after the first attempt, each node asks the other members about the key
 			for _, n := range c.Nodes {
-				for _, proto := range []string{"moniker-node/1", "moniker-raft/1", "moniker-raft/2"} {
+				for _, proto := range []string{nodeProto, raftProto} {
 					if _, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID)); !errors.Is(err, transport.ErrStranger) || errors.Is(err, transport.ErrRemoved) {
 						t.Errorf("%s answers a stranger on %s: %v", n.Name, proto, err)
 					}
@@ -94,7 +94,7 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 		defer port.Close()
 		late := c.addNode("n2")
 		late.Start()
-		conn, err := port.Dial(t.Context(), "moniker-raft/1", late.addr(), "") // Raft itself never closes idle connections
+		conn, err := dialRaft(port, late.addr()) // Raft itself never closes idle connections
 		c.must(err)
 		c.addToMembership(late, member.Voter)
 		c.Await("it serves", late.IsServing)
@@ -102,7 +102,7 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the stranger is still connected: %v", err)
 		}
-		if _, err := port.Dial(t.Context(), "moniker-node/1", late.addr(), ""); !errors.Is(err, transport.ErrStranger) {
+		if _, err := port.Dial(t.Context(), nodeProto, late.addr(), ""); !errors.Is(err, transport.ErrStranger) {
 			t.Errorf("the stranger is answered: %v", err)
 		}
 	})

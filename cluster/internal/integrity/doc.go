@@ -13,8 +13,7 @@
 //   - A node stops only itself, and only with evidence. Either a majority of at least two voters has a different
 //     hash, or a member has seen the node apply an entry that the node no longer has.
 //   - A hash is stamped into entries only after a majority has confirmed it.
-//   - Raft does not use a connection until both ends have completed the handshake. Nodes of release 0.1.0 skip the
-//     handshake.
+//   - Raft does not use a connection until both ends have completed the handshake.
 //   - Rollback detection is best effort. A Witness knows only what peers have reported to it, and persists that only
 //     once a minute.
 package integrity

@@ -47,12 +47,8 @@ func NewHandshaker(env *base.Env, v *view.View, peers *peer.Peers, w *Witness, c
 // Handshake checks a new connection for a rolled-back node before raft may use the connection. Each node sends the
 // highest index that it has seen its peer apply. The receiver stops if its own data ends before that index. The
 // receiver makes this check because the sender cannot know where the receiver's data currently ends. The nodes also
-// compare raft configurations, so that a stale configuration is detected before any vote. Nodes of release 0.1.0
-// speak protocol version 1, which has no handshake.
+// compare raft configurations, so that a stale configuration is detected before any vote.
 func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
-	if conn.Version < 2 {
-		return nil
-	}
 	other := id.Node(conn.PeerID)
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
@@ -67,7 +63,7 @@ func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 	}
 	kind, payload, err := transport.ReadFrame(conn, maxHandshakeFrame, nil)
 	d := wire.NewDecoder(payload)
-	had, name := id.Index(d.Uint()), d.String(member.MaxName)
+	had, name, theirConfiguration := id.Index(d.Uint()), d.String(member.MaxName), d.Uint()
 	if err = errors.Join(err, d.Err()); err != nil {
 		return fmt.Errorf("the greeting of %s: %w", other, err)
 	}
@@ -77,9 +73,7 @@ func (h *Handshaker) Handshake(_ context.Context, conn *transport.Conn) error {
 	if h.view.Raft() == nil {
 		return errors.New("this node is starting")
 	}
-	if d.Left() > 0 { // release 0.2.0 does not send its configuration index
-		h.configuration.CompareWithPeer(d.Uint(), 0)
-	}
+	h.configuration.CompareWithPeer(theirConfiguration, 0)
 	answer := frameUpToDate
 	has := id.Index(h.view.LastIndex())
 	if has < had {

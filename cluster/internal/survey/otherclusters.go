@@ -48,12 +48,8 @@ func (o OtherClusters) Warnings(self string) (all []Warning) {
 const checkMountsAdvice = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
 
 func foreignCallerWarning(c transport.Caller, self string) Warning {
-	other := "another cluster"
-	if c.Cluster != "" {
-		other += " (" + c.Cluster + ")"
-	}
 	return Warning{
-		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same nicknames", other, self, c.Host),
+		What: fmt.Sprintf("nodes of another cluster (%s) dial %s from %s, so there may be two chats with the same nicknames", c.Cluster, self, c.Host),
 		Do: fmt.Sprintf(checkMountsAdvice+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty data directory.\n"+
 			"If %s was in their cluster and has created this cluster with --init, %s", self, rejoinAdvice(self, "one of them")),
 	}
@@ -95,12 +91,8 @@ func NewObserver(env *base.Env, v *view.View, address func(id.Node) string) *Obs
 	return &Observer{env: env, view: v, address: address, taken: map[id.Node]transport.OtherClusterError{}, logged: map[id.Node]*base.WarningLimiter{}}
 }
 
-// Called implements transport.Observer. It records a connection attempt from another cluster. A caller that sends no
-// cluster id could be a member of this cluster, so that caller is recorded only if this cluster has no other members.
+// Called implements transport.Observer. It records a connection attempt from another cluster.
 func (o *Observer) Called(c transport.Caller) {
-	if c.Cluster == "" && !o.IsOnlyMember() {
-		return
-	}
 	now := o.env.Clock.Boot()
 	o.mu.Lock()
 	log := o.callWarnings.ShouldWarn(now, now-o.calledAt > callWarningTTL)
