@@ -159,7 +159,7 @@ func TestJoinOfUnreachableNodeDoesNotConsumeToken(t *testing.T) {
 		if err := join(a); !errors.As(err, &refused) || !strings.HasPrefix(refused.Text, "n1 cannot reach n2 at n2:7201; ") {
 			t.Errorf("it is told: %v", err)
 		}
-		a.Answers = false // behave like release 0.1.0, which does not support the reachability check
+		a.Answers = false // the token is not spent, so it still admits a node that offers no check
 		c.must(join(a))
 		late.Start()
 		c.Await("it serves", late.IsServing)

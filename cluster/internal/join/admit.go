@@ -68,7 +68,7 @@ func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte
 // admit adds a new node to the cluster. The node's join token has already been authenticated. A single command
 // consumes the token and adds the member, so the state machine refuses a second node with the same token.
 func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte, error) {
-	a, version, err := decodeJoinRequest(r.Payload)
+	a, err := decodeJoinRequest(r.Payload)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 		return nil, err
 	}
 	ad.env.Log.Info("node joined", "node", a.Name, "id", r.PeerID, "version", a.Release)
-	return ad.buildJoinResponse(r, version)
+	return ad.buildJoinResponse(r)
 }
 
 // checkReachable returns an error if this node cannot connect to the new node. If an unreachable node were admitted,
@@ -159,7 +159,7 @@ func admissionError(a fsm.Answer, name string) error {
 }
 
 // buildJoinResponse signs the new node's certificate and returns the encoded Joined response.
-func (ad *admitter) buildJoinResponse(r transport.JoinRequest, version byte) ([]byte, error) {
+func (ad *admitter) buildJoinResponse(r transport.JoinRequest) ([]byte, error) {
 	authority, host := ad.secrets.Get()
 	if authority == nil { // this node was demoted, and the CA has changed meanwhile
 		return nil, ad.redirectToLeader()
@@ -175,7 +175,7 @@ func (ad *admitter) buildJoinResponse(r transport.JoinRequest, version byte) ([]
 			j.Peers, j.Members = append(j.Peers, m.Peer), append(j.Members, m.ID)
 		}
 	}
-	return j.encode(version), nil
+	return j.encode(), nil
 }
 
 // redirectToLeader returns an error that redirects to the leader. The leader is a voter,

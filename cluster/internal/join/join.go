@@ -16,12 +16,8 @@ import (
 	"moniker/transport"
 )
 
-// Versions of the join protocol. A new node tries the newest version first. Release 0.1.0 supports only version 1, in
-// which the new node does not report its feature level.
-const (
-	joinVersion1 byte = 1
-	joinVersion2 byte = 2
-)
+// version is the first byte of a join request and of its response.
+const version byte = 2
 
 const maxMembers = 1024 // max members listed in a join response
 
@@ -38,30 +34,26 @@ type Joined struct {
 }
 
 // serializeFields encodes or decodes the fields that follow the version byte.
-func (j *Joined) serializeFields(x *wire.Coder, version byte) {
+func (j *Joined) serializeFields(x *wire.Coder) {
 	wire.String(x, &j.Cluster, peer.MaxFingerprint)
 	peer.SerializeSecrets(x, &j.CA, &j.Cert, &j.Secrets, &j.Authority)
 	wire.List(x, &j.Peers, maxMembers, func(x *wire.Coder, addr *string) { wire.String(x, addr, member.MaxAddr) })
-	if version >= joinVersion2 {
-		wire.List(x, &j.Members, maxMembers, func(x *wire.Coder, node *id.Node) { wire.String(x, node, peer.MaxFingerprint) })
-	}
+	wire.List(x, &j.Members, maxMembers, func(x *wire.Coder, node *id.Node) { wire.String(x, node, peer.MaxFingerprint) })
 }
 
-// encode encodes j in the protocol version that the new node used in its request.
-func (j Joined) encode(version byte) []byte {
+func (j Joined) encode() []byte {
 	e := wire.NewEncoder([]byte{version})
-	j.serializeFields(e.Coder(), version)
+	j.serializeFields(e.Coder())
 	return e.Bytes()
 }
 
 // decodeJoinResponse decodes a join response. It ignores trailing fields added by later releases.
 func decodeJoinResponse(b []byte) (j Joined, err error) {
 	d := wire.NewDecoder(b)
-	v := d.Byte()
-	if v < joinVersion1 || v > joinVersion2 {
-		return j, fmt.Errorf("the cluster speaks version %d of joining, this moniker up to version %d", v, joinVersion2)
+	if v := d.Byte(); v != version {
+		return j, fmt.Errorf("the cluster speaks version %d of joining, this moniker version %d", v, version)
 	}
-	j.serializeFields(d.Coder(), v)
+	j.serializeFields(d.Coder())
 	return j, d.Err()
 }
 
@@ -73,58 +65,45 @@ type Applicant struct {
 	Answers         bool   // the node accepts a reachability check at its peer address while it joins; see transport.AnswerReaches
 }
 
-// serializeFields encodes or decodes the fields that follow the version byte. more reports whether the optional Answers
-// field is present.
-func (a *Applicant) serializeFields(x *wire.Coder, version byte, more func() bool) {
+// serializeFields encodes or decodes the fields that follow the version byte.
+func (a *Applicant) serializeFields(x *wire.Coder) {
 	wire.String(x, &a.Name, member.MaxName)
 	wire.String(x, &a.Peer, member.MaxAddr)
 	wire.String(x, &a.SSH, member.MaxAddr)
-	if version >= joinVersion2 {
-		wire.String(x, &a.Release, peer.MaxRelease)
-		wire.Uint(x, &a.Level)
-	}
-	if more() {
-		x.Bool(&a.Answers)
-	}
+	wire.String(x, &a.Release, peer.MaxRelease)
+	wire.Uint(x, &a.Level)
+	x.Bool(&a.Answers)
 }
 
-func (a Applicant) encode(version byte) []byte {
+func (a Applicant) encode() []byte {
 	e := wire.NewEncoder([]byte{version})
 	a.Release = a.Release[:min(len(a.Release), peer.MaxRelease)]
-	a.serializeFields(e.Coder(), version, func() bool { return version >= joinVersion2 })
+	a.serializeFields(e.Coder())
 	return e.Bytes()
 }
 
-// decodeJoinRequest decodes a join request. A version 1 request implies feature level 1.
-func decodeJoinRequest(b []byte) (a Applicant, version byte, err error) {
+// decodeJoinRequest decodes a join request. It ignores trailing fields added by later releases.
+func decodeJoinRequest(b []byte) (a Applicant, err error) {
 	d := wire.NewDecoder(b)
-	version = d.Byte()
-	if version < joinVersion1 || version > joinVersion2 {
-		return a, version, fmt.Errorf("this node speaks up to version %d of joining, the new one version %d", joinVersion2, version)
+	if v := d.Byte(); v != version {
+		return a, fmt.Errorf("this node speaks version %d of joining, the new one version %d", version, v)
 	}
-	a.Level = 1
-	a.serializeFields(d.Coder(), version, func() bool { return d.Left() > 0 })
+	a.serializeFields(d.Coder())
 	if d.Err() != nil {
-		return a, version, errors.New("the request to join is malformed")
+		return a, errors.New("the request to join is malformed")
 	}
-	return a, version, nil
+	return a, nil
 }
 
 // Join asks the node at addr to admit this node to the cluster. If the node at addr cannot admit nodes, Join follows
 // its redirect. A retry with the same key may reuse the token.
-//
-// A node of release 0.1.0 refuses protocol version 2 without consuming the token. Join then retries with version 1.
 func Join(ctx context.Context, network transport.Network, addr string, token transport.JoinToken, key transport.NodeKey, a Applicant) (Joined, error) {
-	version := joinVersion2
-	for redirects := 0; redirects < 3; {
-		answer, _, err := transport.Join(ctx, network, addr, token, key, a.encode(version))
+	for range 3 {
+		answer, _, err := transport.Join(ctx, network, addr, token, key, a.encode())
 		var redirect *transport.RedirectError
 		switch {
 		case errors.As(err, &redirect):
-			addr, version = redirect.Addr, joinVersion2
-			redirects++
-		case version > joinVersion1 && isVersion2Unsupported(err):
-			version = joinVersion1
+			addr = redirect.Addr
 		case err != nil:
 			return Joined{}, translateJoinError(err)
 		default:
@@ -132,13 +111,6 @@ func Join(ctx context.Context, network transport.Network, addr string, token tra
 		}
 	}
 	return Joined{}, fmt.Errorf("no node admitted this one: each redirected it to another")
-}
-
-// isVersion2Unsupported reports whether err is release 0.1.0's refusal of protocol version 2. It matches the text
-// because the refusal has no error code.
-func isVersion2Unsupported(err error) bool {
-	var refused *transport.RefusedError
-	return errors.As(err, &refused) && refused.Text == "this node speaks version 1 of joining, the new one version 2"
 }
 
 // tokenSpentText is the error text for a token that was used or has expired since it was authenticated. The join

@@ -3,7 +3,6 @@ package join
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 
@@ -23,34 +22,20 @@ func TestJoinReportsASpentToken(t *testing.T) {
 	}
 }
 
-// The first error text in this test is how release 0.1.0 refuses a version 2 join request. That refusal does not
-// consume the token.
-func TestJoinDetectsPeerThatSupportsOnlyVersion1(t *testing.T) {
-	for text, want := range map[string]bool{
-		"this node speaks version 1 of joining, the new one version 2": true, tokenSpentText: false,
-	} {
-		if got := isVersion2Unsupported(fmt.Errorf("join: %w", &transport.RefusedError{Text: text})); got != want {
-			t.Errorf("%q means that only version 1 is known: %v", text, got)
+func TestJoinRequestMayGrowButNotShrink(t *testing.T) {
+	a := Applicant{Name: "n2", Peer: "a:1", SSH: "a:2", Release: "v1.4.0", Level: fsm.Newest, Answers: true}
+	encoded := a.encode()
+	if got, err := decodeJoinRequest(append(encoded, 7)); got != a || err != nil {
+		t.Errorf("with a field of a later release it is %+v, %v", got, err)
+	}
+	for n := range encoded {
+		if _, err := decodeJoinRequest(encoded[:n]); err == nil {
+			t.Errorf("%d of %d bytes are accepted", n, len(encoded))
 		}
 	}
-}
-
-func TestJoinRequestDecodesInBothProtocolVersions(t *testing.T) {
-	a := Applicant{Name: "n2", Peer: "a:1", SSH: "a:2", Release: "v1.4.0", Level: 2, Answers: true}
-	if got, version, err := decodeJoinRequest(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
-		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
-	}
-	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // the encoding used by release 0.1.0
-	if got := a.encode(joinVersion1); !bytes.Equal(got, first) {
-		t.Errorf("in version 1 it is %q", got)
-	}
-	a.Release, a.Level, a.Answers = "", 1, false
-	if got, version, err := decodeJoinRequest(first); got != a || version != joinVersion1 || err != nil {
-		t.Errorf("from release 0.1.0 it is %+v, version %d, %v", got, version, err)
-	}
-	for _, bad := range [][]byte{nil, {3}, first[:5]} {
-		if _, _, err := decodeJoinRequest(bad); err == nil {
-			t.Errorf("%q is accepted", bad)
+	for _, other := range []byte{version - 1, version + 1} {
+		if _, err := decodeJoinRequest(append([]byte{other}, encoded[1:]...)); err == nil {
+			t.Errorf("version %d is accepted", other)
 		}
 	}
 }
@@ -60,11 +45,11 @@ func TestTruncatedOrOversizedJoinResponseIsRejected(t *testing.T) {
 		Cluster: "c", CA: []byte("ca"), Cert: []byte("cert"), Secrets: []byte("key"), Authority: []byte("pem"),
 		Peers: []string{"a:1", "b:1"},
 	}
-	got, err := decodeJoinResponse(want.encode(joinVersion2))
+	got, err := decodeJoinResponse(want.encode())
 	if err != nil || got.Cluster != "c" || string(got.Secrets) != "key" || string(got.Authority) != "pem" || !slices.Equal(got.Peers, want.Peers) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	encoded := want.encode(joinVersion2)
+	encoded := want.encode()
 	for n := range encoded {
 		if _, err := decodeJoinResponse(encoded[:n]); err == nil {
 			t.Errorf("%d of %d bytes were taken", n, len(encoded))
@@ -74,17 +59,17 @@ func TestTruncatedOrOversizedJoinResponseIsRejected(t *testing.T) {
 		t.Errorf("with a field of a later release: %v", err)
 	}
 	newer := slices.Clone(encoded)
-	newer[0] = joinVersion2 + 1
+	newer[0] = version + 1
 	if _, err := decodeJoinResponse(newer); err == nil {
 		t.Error("another version was taken")
 	}
 	big := want
 	big.Secrets = make([]byte, peer.MaxSecret+1)
-	if _, err := decodeJoinResponse(big.encode(joinVersion2)); err == nil {
+	if _, err := decodeJoinResponse(big.encode()); err == nil {
 		t.Error("a secret over the limit was taken")
 	}
 	var e wire.Encoder
-	e.Byte(joinVersion2)
+	e.Byte(version)
 	e.String("c")
 	for range 4 {
 		e.Blob(nil)
@@ -96,10 +81,10 @@ func TestTruncatedOrOversizedJoinResponseIsRejected(t *testing.T) {
 }
 
 func FuzzDecodeJoined(f *testing.F) {
-	f.Add(Joined{Cluster: "c", CA: []byte("x"), Peers: []string{"a:1"}}.encode(joinVersion2))
+	f.Add(Joined{Cluster: "c", CA: []byte("x"), Peers: []string{"a:1"}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if j, err := decodeJoinResponse(b); err == nil && !bytes.HasPrefix(b, j.encode(b[0])) {
-			t.Errorf("%x is read and written as %x", b, j.encode(b[0]))
+		if j, err := decodeJoinResponse(b); err == nil && !bytes.HasPrefix(b, j.encode()) {
+			t.Errorf("%x is read and written as %x", b, j.encode())
 		}
 	})
 }
@@ -125,11 +110,11 @@ func TestJoinRefusalsHaveDistinctMessages(t *testing.T) {
 // The encoding must not change, because other releases decode it.
 func TestJoinWireFormatIsStable(t *testing.T) {
 	a := Applicant{Name: "n", Peer: "p", SSH: "s", Release: "r", Level: 3, Answers: true}
-	if got, want := string(a.encode(joinVersion2)), "\x02\x01n\x01p\x01s\x01r\x03\x01"; got != want {
+	if got, want := string(a.encode()), "\x02\x01n\x01p\x01s\x01r\x03\x01"; got != want {
 		t.Errorf("the request is %q, want %q", got, want)
 	}
 	j := Joined{Cluster: "i", CA: []byte("c"), Cert: []byte("e"), Secrets: []byte("s"), Authority: []byte("a"), Peers: []string{"p"}, Members: []id.Node{"m"}}
-	if got, want := string(j.encode(joinVersion2)), "\x02\x01i\x01c\x01e\x01s\x01a\x01\x01p\x01\x01m"; got != want {
+	if got, want := string(j.encode()), "\x02\x01i\x01c\x01e\x01s\x01a\x01\x01p\x01\x01m"; got != want {
 		t.Errorf("the answer is %q, want %q", got, want)
 	}
 }

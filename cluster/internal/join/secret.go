@@ -29,9 +29,6 @@ func (ad *admitter) checkLeader() error {
 // may have the only copy of a message.
 func (ad *admitter) buildSharedSecretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
 	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemovedMember()}
-	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
-		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a node of the cluster: moniker admin upgrade", answer.Refusal.Limit)
-	}
 	var answer fsm.Answer
 	var other member.Member
 	var secret member.Secret
