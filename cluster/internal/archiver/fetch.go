@@ -68,11 +68,11 @@ func (f *backfiller) copyVersionRange(ctx context.Context, from *peerReport, v v
 
 // fetchPage fetches one page from a peer, reassembling it if it is sent in parts.
 func (f *backfiller) fetchPage(ctx context.Context, node id.Node, v versionRange) (changesPage, error) {
-	p, err := f.fetchPart(ctx, node, pageRequest{versionRange: v, AcceptsParts: true})
+	p, err := f.fetchPart(ctx, node, pageRequest{versionRange: v})
 	v.Through = p.Reached
 	for err == nil && p.NextPlace != "" {
 		var part changesPage
-		part, err = f.fetchPart(ctx, node, pageRequest{versionRange: v, AcceptsParts: true, FromPlace: p.NextPlace})
+		part, err = f.fetchPart(ctx, node, pageRequest{versionRange: v, FromPlace: p.NextPlace})
 		if err == nil && part.Reached != p.Reached {
 			err = errors.New("its page has changed")
 		}

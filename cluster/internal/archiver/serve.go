@@ -18,7 +18,7 @@ const (
 	erasuresPerPart = 2048      // max erasures in one peer message; a page has more only if they share its last version
 )
 
-// versionRange selects the rows and erasures with versions in (After, Through].
+// versionRange selects the rows and erasures with versions in (After, Through]. It is the payload of peer.MsgDigest.
 type versionRange struct{ After, Through id.Event }
 
 // Code implements wire.Coded.
@@ -31,25 +31,20 @@ func toVersionRange(r archival.Range) versionRange {
 	return versionRange{archival.End(r.After), archival.End(r.Through)}
 }
 
-// hasExtendedFields reports whether a message has the fields that release 0.3.0 does not send.
-func hasExtendedFields(x *wire.Coder) bool { return !x.Reading() || (*wire.Decoder)(x).Left() > 0 }
-
 // pageRequest is the payload of peer.MsgRows, which requests a page of archive changes. A page must include all
 // changes that share a version, and one version can have any number of erasures. A large page is therefore sent in
 // several parts.
 type pageRequest struct {
 	versionRange
-	AcceptsParts bool   // the caller supports pages that are split into parts
-	FromPlace    string // the place at which the requested part starts; empty for the first part
+	FromPlace string // the place at which the requested part starts; empty for the first part
 }
 
 // Code implements wire.Coded.
 func (r *pageRequest) Code(x *wire.Coder) {
 	r.versionRange.Code(x)
-	if hasExtendedFields(x) {
-		x.Bool(&r.AcceptsParts)
-		wire.String(x, &r.FromPlace, pageBytes)
-	}
+	acceptsParts := true // release 0.7.0 splits a page only if this is set
+	x.Bool(&acceptsParts)
+	wire.String(x, &r.FromPlace, pageBytes)
 }
 
 // changesPage is the response to peer.MsgRows.
@@ -71,11 +66,9 @@ func (p *changesPage) Code(x *wire.Coder) {
 	p.Reached.Code(x)
 	p.Covered.Code(x)
 	wire.Uint(x, &p.Newest)
-	if hasExtendedFields(x) {
-		p.Gaps.Code(x)
-		p.Holes.Code(x)
-		wire.String(x, &p.NextPlace, pageBytes)
-	}
+	p.Gaps.Code(x)
+	p.Holes.Code(x)
+	wire.String(x, &p.NextPlace, pageBytes)
 }
 
 // trimToPart reduces p to the part that starts with the erasures of fromPlace. Only the first part contains the rows.
@@ -121,32 +114,37 @@ func (d *digest) add(b archival.Batch) {
 
 // Serve registers the handlers for archive requests from other nodes.
 func (a *Archiver) Serve(peers *peer.Peers) {
-	handle := func(kind peer.Kind, answer func(context.Context, pageRequest) (wire.Coded, error)) {
-		peers.Handle(kind, func(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
-			var v pageRequest
-			if err := peer.Decode(payload, &v); err != nil {
-				return nil, err
-			}
-			if !a.Report().Kept {
-				return nil, archival.ErrNone
-			}
-			m, err := answer(ctx, v)
-			if err != nil {
-				return nil, err
-			}
-			return peer.Encode(m), nil
-		})
-	}
-	handle(peer.MsgRows, func(ctx context.Context, r pageRequest) (wire.Coded, error) {
-		p, err := a.readPage(ctx, r.versionRange, pageBytes)
-		if r.AcceptsParts {
-			p.trimToPart(r.FromPlace)
+	peers.Handle(peer.MsgRows, func(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
+		var r pageRequest
+		if err := a.decodeRequest(payload, &r); err != nil {
+			return nil, err
 		}
-		return &p, err
+		p, err := a.readPage(ctx, r.versionRange, pageBytes)
+		if err != nil {
+			return nil, err
+		}
+		p.trimToPart(r.FromPlace)
+		return peer.Encode(&p), nil
 	})
-	handle(peer.MsgDigest, func(ctx context.Context, r pageRequest) (wire.Coded, error) {
-		return a.computeDigest(ctx, r.versionRange)
+	peers.Handle(peer.MsgDigest, func(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
+		var v versionRange
+		if err := a.decodeRequest(payload, &v); err != nil {
+			return nil, err
+		}
+		d, err := a.computeDigest(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		return peer.Encode(d), nil
 	})
+}
+
+// decodeRequest decodes the request of a peer. It returns archival.ErrNone if this node has no archive yet.
+func (a *Archiver) decodeRequest(payload []byte, request wire.Coded) error {
+	if !a.Report().Kept {
+		return archival.ErrNone
+	}
+	return peer.Decode(payload, request)
 }
 
 // readPage reads rows and erasures in the range v until their cost reaches the given number of bytes. It does not

@@ -154,7 +154,7 @@ func (r *Reconciler) isReadyForPromotion(ctx context.Context, node id.Node) bool
 	if err != nil || report.Applied+base.MaxLag < r.view.Applied() {
 		return false
 	}
-	if own, _ := r.peers.Report(ctx, r.env.Self); own.HasCAKey && report.Process != 0 && !report.HasCAKey {
+	if own, _ := r.peers.Report(ctx, r.env.Self); own.HasCAKey && !report.HasCAKey {
 		return false // the node must fetch the CA key first, so that the key survives the loss of the original voters
 	}
 	m, ok := r.view.Member(node)

@@ -14,9 +14,7 @@ import (
 	"moniker/transport"
 )
 
-// Report is the status that a node reports about itself. Nodes of release 0.1.0 send and accept only the short form,
-// which ends with the Leader field. They ignore the request payload, so newer nodes send wantLong as the payload to
-// request the long form.
+// Report is the status that a node reports about itself.
 type Report struct {
 	Applied  id.Index
 	Sessions uint64
@@ -24,9 +22,9 @@ type Report struct {
 	Leader   id.Node
 	Release  string
 	Level    uint64 // the highest feature level that the node supports
-	Process  uint64 // random id of the node's process; zero if not reported
+	Process  uint64 // random id of the node's process
 	Write    uint64 // typical disk write latency in microseconds; zero if unknown
-	Wall     int64  // the node's wall clock in Unix milliseconds; zero if unknown
+	Wall     int64  // the node's wall clock in Unix milliseconds
 	HasCAKey bool   // the node holds the CA key, so it can admit new nodes
 	HostKeys uint64 // version of the node's SSH host keys
 	CA       transport.CAVersion
@@ -35,11 +33,11 @@ type Report struct {
 
 	Archive    Archive
 	Unscrubbed Unscrubbed
-	Health     string // name of the node's health state; empty for releases up to 0.3.0
+	Health     string // name of the node's health state
 
-	Disk         store.Space // the node's disk space; zero for releases up to 0.3.0
+	Disk         store.Space // the node's disk space
 	ErasedBySize ErasedBySize
-	DiskStall    time.Duration // how long the node's disk has been stalled; zero if it is not, and for releases up to 0.4.0
+	DiskStall    time.Duration // how long the node's disk has been stalled; zero if it is not
 }
 
 // ErasedBySize is a node's count of the messages that the cluster has erased to stay within the retention.bytes
@@ -63,7 +61,7 @@ type Unscrubbed struct {
 
 // Archive describes the status of a node's archive.
 type Archive struct {
-	Kept bool // the node has an archive; false below feature level 3
+	Kept bool // the node has an archive; false until its state has one
 	archival.Coverage
 	archival.Size
 	Stored  id.Index // last log index that the archive is sure to cover after a crash; it may also cover later entries that changed no rows
@@ -99,93 +97,66 @@ func (a *Archive) serializeFields(x *wire.Coder) {
 }
 
 const (
-	wantLong       byte   = 1    // MsgReport payload that requests the long form
+	wantLong       byte   = 1    // payload of MsgReport, without which release 0.7.0 sends only the first four fields
 	maxWriteMicros uint64 = 60e6 // cap on the write latency that a node may report
 	maxReasonLen          = 512  // max bytes in Archive.Trouble and Archive.Waits
 	maxHealthLen          = 32   // max bytes in Report.Health
 )
 
-// serializeFields encodes or decodes the short form, followed by each optional group of fields for which more returns
-// true.
-func (r *Report) serializeFields(x *wire.Coder, more func() bool) {
+// Code implements wire.Coded.
+func (r *Report) Code(x *wire.Coder) {
 	wire.Uint(x, &r.Applied)
 	wire.Uint(x, &r.Sessions)
 	wire.Uint(x, &r.Term)
 	wire.String(x, &r.Leader, MaxFingerprint)
-	if more() {
-		wire.String(x, &r.Release, MaxRelease)
-		wire.Uint(x, &r.Level)
-	}
-	if more() {
-		wire.Uint(x, &r.Process)
-	}
-	if more() {
-		wire.Uint(x, &r.Write)
-		wire.Int(x, &r.Wall)
-	}
-	if more() {
-		x.Bool(&r.HasCAKey)
-		wire.Uint(x, &r.HostKeys)
-	}
-	if more() {
-		SerializeCAVersion(x, &r.CA)
-	}
-	if more() {
-		wire.Uint(x, &r.Configuration)
-		wire.Uint(x, &r.LostConfiguration)
-	}
-	if more() {
-		r.Archive.serializeFields(x)
-	}
-	if more() {
-		wire.Int(x, &r.Unscrubbed.Since)
-		x.Bool(&r.Unscrubbed.Overdue)
-	}
-	if more() {
-		wire.String(x, &r.Health, maxHealthLen)
-	}
-	if more() {
-		r.Archive.CodeHoles(x)
-		r.Archive.Unfillable.Code(x)
-		r.ErasedBySize.Code(x)
-	}
-	if more() {
-		wire.Int(x, &r.Disk.Size)
-		wire.Int(x, &r.Disk.Free)
-		wire.Int(x, &r.Disk.Copies)
-	}
-	if more() {
-		wire.Int(x, &r.DiskStall)
-	}
+	wire.String(x, &r.Release, MaxRelease)
+	wire.Uint(x, &r.Level)
+	wire.Uint(x, &r.Process)
+	wire.Uint(x, &r.Write)
+	wire.Int(x, &r.Wall)
+	x.Bool(&r.HasCAKey)
+	wire.Uint(x, &r.HostKeys)
+	SerializeCAVersion(x, &r.CA)
+	wire.Uint(x, &r.Configuration)
+	wire.Uint(x, &r.LostConfiguration)
+	r.Archive.serializeFields(x)
+	wire.Int(x, &r.Unscrubbed.Since)
+	x.Bool(&r.Unscrubbed.Overdue)
+	wire.String(x, &r.Health, maxHealthLen)
+	r.Archive.CodeHoles(x)
+	r.Archive.Unfillable.Code(x)
+	r.ErasedBySize.Code(x)
+	wire.Int(x, &r.Disk.Size)
+	wire.Int(x, &r.Disk.Free)
+	wire.Int(x, &r.Disk.Copies)
+	wire.Int(x, &r.DiskStall)
 }
 
-func (r Report) encode(long bool) []byte {
-	var e wire.Encoder
+// encode encodes the report, with its texts cut to their limits.
+func (r Report) encode() []byte {
 	r.Release = r.Release[:min(len(r.Release), MaxRelease)]
 	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxReasonLen)]
 	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxReasonLen)]
-	r.serializeFields(e.Coder(), func() bool { return long })
-	return e.Bytes()
+	return Encode(&r)
 }
 
 // decodeReport decodes a report. It ignores trailing fields added by later releases.
-func decodeReport(b []byte) (Report, error) {
-	d, r := wire.NewDecoder(b), Report{Level: 1}
-	r.serializeFields(d.Coder(), func() bool { return d.Left() > 0 })
-	return r, d.Err()
+func decodeReport(b []byte) (r Report, err error) {
+	err = Decode(b, &r)
+	return r, err
 }
 
 // timingSample derives the sender's latency and clock offset from a report. now is the local wall clock time at which
 // the report arrived.
 func (r Report) timingSample(roundTrip time.Duration, now time.Time) timing.Sample {
 	return timing.Sample{
-		RoundTrip: roundTrip, WriteLatency: time.Duration(min(r.Write, maxWriteMicros)) * time.Microsecond, ReportsWrite: r.Process != 0,
-		ClockOffset: time.UnixMilli(r.Wall).Sub(now.Add(-roundTrip / 2)), ReportsClock: r.Wall != 0,
+		RoundTrip: roundTrip, WriteLatency: time.Duration(min(r.Write, maxWriteMicros)) * time.Microsecond,
+		ClockOffset: time.UnixMilli(r.Wall).Sub(now.Add(-roundTrip / 2)),
 	}
 }
 
-func (p *Peers) serveReport(_ context.Context, _ id.Node, payload []byte) ([]byte, error) {
-	return p.Hooks.LocalReport().encode(len(payload) > 0), nil
+func (p *Peers) serveReport(_ context.Context, _ id.Node, _ []byte) ([]byte, error) {
+	return p.Hooks.LocalReport().encode(), nil
 }
 
 // Report returns the report of a node, which may be this one.

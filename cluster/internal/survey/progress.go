@@ -15,7 +15,7 @@ const maxIndexSamples = 1024
 
 // progressTracker holds the latest reports and a history of the cluster's highest applied index, from which it
 // computes lag. Lag is measured in time, because the same number of entries can mean a moment in a busy cluster and
-// minutes in a quiet one. The calculation needs only the applied index, which every release reports.
+// minutes in a quiet one.
 type progressTracker struct {
 	mu      sync.Mutex
 	reports map[id.Node]*peer.Report // replaced each round, never modified in place

@@ -28,10 +28,10 @@ type NodeStatus struct {
 	Applied   id.Index      // the node's applied index; zero if unreachable
 	Lag       time.Duration // lower bound on how long the node has been missing an entry that another node has applied; zero if unreachable
 	Sessions  int           // number of sessions on the node; zero if unreachable
-	Release   string        // software version; empty if unreachable or on release 0.1.0
+	Release   string        // software version; empty if unreachable
 	Knows     uint64        // highest feature level that the node supports; zero if it has never run
 	Ahead     time.Duration // how far the node's wall clock is ahead of the other nodes' clocks; zero if unknown
-	Admits    bool          // the node holds the CA key, so it can admit nodes; false if unreachable or on release 0.1.0
+	Admits    bool          // the node holds the CA key, so it can admit nodes; false if unreachable
 	HostKeys  uint64        // version of the node's SSH host keys; zero if unreachable
 	Stale     bool          // the node's raft configuration has lost a membership change, so the node does not campaign
 
@@ -42,9 +42,9 @@ type NodeStatus struct {
 
 	ErasedBySize peer.ErasedBySize // messages erased by the size limit; zero if unreachable
 
-	CA transport.CAVersion // the CA that the node uses; zero if unreachable or on release 0.1.0
+	CA transport.CAVersion // the CA that the node uses; zero if unreachable
 
-	Disk store.Space // disk space; zero if unreachable or on a release up to 0.3.0
+	Disk store.Space // disk space; zero if unreachable
 
 	Archive *peer.Archive // nil if the node is unreachable or has no archive
 

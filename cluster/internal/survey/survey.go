@@ -15,7 +15,6 @@ import (
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/internal/view"
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 )
@@ -118,9 +117,7 @@ func (s *Survey) Status(ctx context.Context) Status {
 	for i := range nodes {
 		n := &nodes[i]
 		n.Ahead = clocks[n.ID]
-		if n.Reachable {
-			n.NotServing = s.notServingReason(n.ID, reports[n.ID])
-		} else {
+		if !n.Reachable {
 			n.Unheard = s.timeSinceLastContact(n.ID, seen)
 		}
 		if n.Leader {
@@ -137,7 +134,7 @@ func (s *Survey) Status(ctx context.Context) Status {
 }
 
 // buildNodeStatuses combines the known nodes with their reports. requestedAt is the boot clock time at which the
-// reports were requested. The Ahead, Unheard and NotServing fields are left unset.
+// reports were requested. The Ahead and Unheard fields are left unset.
 func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt time.Duration) []NodeStatus {
 	nodes := s.knownNodes()
 	for i := range nodes {
@@ -158,6 +155,9 @@ func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt
 		n.DiskStall = r.DiskStall
 		n.ErasedBySize = r.ErasedBySize
 		n.Stale = r.LostConfiguration != 0
+		if r.Health != incarnation.Serving.String() {
+			n.NotServing = r.Health
+		}
 		if u := r.Unscrubbed; u.Since != 0 {
 			n.ErasedSince, n.ErasedOverdue = time.UnixMilli(u.Since), u.Overdue
 		}
@@ -193,30 +193,6 @@ func (s *Survey) knownNodes() (nodes []NodeStatus) {
 	}
 	slices.SortFunc(nodes, func(a, b NodeStatus) int { return strings.Compare(a.Name, b.Name) })
 	return nodes
-}
-
-// notServingReason returns the node's health state as a string, or "" if the node is serving. Releases up to 0.3.0 do
-// not report their health, so it is inferred from whether they know a leader and hold a lease.
-func (s *Survey) notServingReason(node id.Node, r *peer.Report) string {
-	switch {
-	case r.Health == incarnation.Serving.String():
-		return ""
-	case r.Health != "":
-		return r.Health
-	case r.Leader == "":
-		return incarnation.Waiting.String()
-	case !s.hasLease(node):
-		return incarnation.ReadOnly.String()
-	}
-	return ""
-}
-
-func (s *Survey) hasLease(node id.Node) (live bool) {
-	s.machine.View(func(state *fsm.State) {
-		m, _ := state.Members().Member(node)
-		live = state.Lease().Live(m.Incarnation)
-	})
-	return live
 }
 
 // timeSinceLastContact returns the time since a node last responded to this node or appeared in the log, whichever is

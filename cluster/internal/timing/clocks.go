@@ -10,15 +10,13 @@ import (
 // ClockSkewThreshold is how far a wall clock may be from the others' before it counts as wrong.
 const ClockSkewThreshold = 2 * time.Second
 
-// ClockOffsets returns how far each node's wall clock is ahead of the other nodes' clocks. Nodes that do not report
-// their time are omitted. The result is empty if no other node reports its time.
+// ClockOffsets returns how far each node's wall clock is ahead of the other nodes' clocks. Nodes that have not been
+// measured are omitted. The result is empty if no other node has been measured.
 func (t *Timing) ClockOffsets(self id.Node) map[id.Node]time.Duration {
 	t.mu.Lock()
 	ahead := map[id.Node]time.Duration{self: 0}
 	for node, m := range t.nodes {
-		if m.clockOffset.count > 0 {
-			ahead[node] = m.clockOffset.median()
-		}
+		ahead[node] = m.clockOffset.median()
 	}
 	t.mu.Unlock()
 	return offsetsFromMedian(ahead)

@@ -34,10 +34,9 @@ type Timing struct {
 // peerStats holds the measured latency and clock offset of another node.
 type peerStats struct {
 	roundTrip    sampleWindow
-	clockOffset  sampleWindow  // how far the peer's wall clock is ahead of this node's; empty if not reported
-	writeLatency time.Duration // the peer's typical disk write latency; zero if not reported
+	clockOffset  sampleWindow  // how far the peer's wall clock is ahead of this node's
+	writeLatency time.Duration // the peer's typical disk write latency
 	unresponsive bool          // the peer did not respond in the last round
-	reportsWrite bool          // false for release 0.1.0, which does not report its write latency
 }
 
 // sampleWindow is a ring buffer of the most recent measurements of one quantity.
@@ -90,10 +89,8 @@ func (t *Timing) WriteLatency() time.Duration {
 // Sample holds the measurements taken from one response of another node.
 type Sample struct {
 	RoundTrip    time.Duration
-	WriteLatency time.Duration // the peer's typical disk write latency; zero if not reported
-	ReportsWrite bool          // false for release 0.1.0, which does not report its write latency
-	ClockOffset  time.Duration // how far the peer's wall clock is ahead of this node's; valid only if ReportsClock is true
-	ReportsClock bool
+	WriteLatency time.Duration // the peer's typical disk write latency
+	ClockOffset  time.Duration // how far the peer's wall clock is ahead of this node's
 }
 
 // RecordSample records the measurements from one response of another node.
@@ -107,11 +104,8 @@ func (t *Timing) RecordSample(node id.Node, a Sample) {
 	}
 	m.roundTrip.add(a.RoundTrip)
 	m.writeLatency = a.WriteLatency
-	m.reportsWrite = a.ReportsWrite
 	m.unresponsive = false
-	if a.ReportsClock {
-		m.clockOffset.add(a.ClockOffset)
-	}
+	m.clockOffset.add(a.ClockOffset)
 }
 
 // RecordRespondingNodes records which nodes responded in a measurement round. It discards the measurements of nodes
@@ -214,7 +208,6 @@ func (t *Timing) FindFasterLeader(self id.Node, voters []id.Node) (fastest id.No
 	own := t.writes.median()
 	others := t.votersByLatencyLocked(self, voters)
 	last := len(voters) / 2
-	others = slices.DeleteFunc(others, func(v id.Node) bool { return !t.nodes[v].reportsWrite })
 	if own < SlowThreshold || len(others) <= last || minHandoverSpeedup*t.nodes[others[last]].rankingLatency() > own {
 		return "", false
 	}

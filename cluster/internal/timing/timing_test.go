@@ -41,13 +41,15 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 }
 
 func TestNodeWithUnknownDiskLatencyIsNotChosenAsFasterLeader(t *testing.T) {
-	for _, reports := range []bool{false, true} {
+	for _, measured := range []bool{false, true} {
 		p := New()
 		p.RecordWrite(time.Second)
-		p.RecordSample("a", Sample{RoundTrip: time.Millisecond, ReportsWrite: true})
-		p.RecordSample("b", Sample{RoundTrip: 2 * time.Millisecond, ReportsWrite: reports})
-		if to, ok := p.FindFasterLeader("me", []id.Node{"me", "a", "b"}); ok != reports || ok && to != "a" {
-			t.Errorf("b reports its disk: %v; the successor is %q", reports, to)
+		p.RecordSample("a", Sample{RoundTrip: time.Millisecond})
+		if measured {
+			p.RecordSample("b", Sample{RoundTrip: 2 * time.Millisecond})
+		}
+		if to, ok := p.FindFasterLeader("me", []id.Node{"me", "a", "b"}); ok != measured || ok && to != "a" {
+			t.Errorf("b was measured: %v; the successor is %q", measured, to)
 		}
 	}
 }
