@@ -188,7 +188,7 @@ func (n *Node) setUpCommandPipeline(c Config) {
 	n.forwarder = leader.NewForwarder(n.leadership, n.peers)
 	n.reader = leader.NewReader(n.leadership, n.timing, n.peers)
 	n.handover = leader.NewHandover(n.leadership, n.timing, n.peers, n.trans)
-	n.reachability = leader.NewReachabilityMonitor(n.forwarder, n.handover)
+	n.reachability = leader.NewReachabilityMonitor(n.handover)
 	n.stream = outbox.New(c.Clock, n.timing, n.view.Level)
 	n.seats = incarnation.NewSeats(n.env, n.machine, n.stream)
 	n.renewer = incarnation.NewRenewer(n.seats, n.timing, n.forwarder, c.Random, incarnation.Hooks{
@@ -373,7 +373,6 @@ func (n *Node) onRestored() {
 func (n *Node) onLeaderChanged() {
 	n.failover.OnLeaderChanged()
 	n.forwarder.OnLeaderChanged()
-	n.handover.OnLeaderChanged()
 	n.renewer.OnLeaderChanged()
 	n.timeouts.Update()
 }

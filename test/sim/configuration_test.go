@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/member"
 )
 
-// The cluster has five voters, but n3's snapshot lists only three. In release 0.2.0, a delayed snapshot can cause
-// this state. n2 and n3 are then partitioned from the other nodes. They are a majority of the three listed voters,
+// The cluster has five voters, but n3's snapshot lists only three. An old data directory can hold such a
+// snapshot. n2 and n3 are then partitioned from the other nodes. They are a majority of the three listed voters,
 // but must not elect n3.
 func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 	t.Parallel()
@@ -42,7 +42,7 @@ func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 		if led := stale.Counts().TimesLeading; led > 0 {
 			t.Errorf("with two of five voters, n3 has led %d times", led)
 		}
-		logs.awaitLine(c, stale, "it has lost a membership change. A leader .* repairs that")
+		logs.awaitLine(c, stale, "it has lost a membership change. A leader repairs that")
 		logs.awaitLine(c, stale, "waits for a leader: it has lost a membership change")
 		isStale := func(s cluster.NodeStatus) bool { return s.Stale }
 		if nodes := n2.Status(context.Background()).Nodes; slices.IndexFunc(nodes, isStale) != 2 {

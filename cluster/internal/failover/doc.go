@@ -24,5 +24,5 @@
 //   - A node campaigns only if it is a follower in the suspected leader's term and has not heard from the leader
 //     since the poll began. It does not campaign if another voter reports that an election has begun.
 //   - Raft's own timeouts keep running. They are the fallback if the early election fails or if too few voters
-//     implement the poll. Release 0.2.0 does not implement the poll.
+//     answer the poll.
 package failover

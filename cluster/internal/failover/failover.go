@@ -124,9 +124,9 @@ func (w *Watcher) maybeCampaign(ctx context.Context) time.Duration {
 	return base.RetryInterval
 }
 
-// pollVoters returns the other voters' assessments of the leader of the given term. A voter that times out or does
-// not support the request counts as not suspecting the leader. Once a majority has responded, the remaining voters
-// get only about as much extra time as the majority needed, so that a dead voter causes little delay.
+// pollVoters returns the other voters' assessments of the leader of the given term. A voter that does not answer
+// counts as not suspecting the leader. Once a majority has responded, the remaining voters get only about as much
+// extra time as the majority needed, so that a dead voter causes little delay.
 func (w *Watcher) pollVoters(ctx context.Context, voters []id.Node, leader id.Node, term uint64) []leaderAssessment {
 	ctx, cancel := w.timing.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -124,8 +124,7 @@ func (c *DivergenceChecker) fetchVoterHashes(ctx context.Context, local fsm.Chec
 	return hashes, len(all)
 }
 
-// fetchHash asks another node for its rolling hash at an entry. Nodes of release 0.1.0 do
-// not know this message and return an error.
+// fetchHash asks another node for its rolling hash at an entry.
 func (c *DivergenceChecker) fetchHash(ctx context.Context, node id.Node, index id.Index) (uint64, error) {
 	var e wire.Encoder
 	e.Uint(uint64(index))

@@ -260,7 +260,7 @@ func (b *batcher) submit(count int, body []byte) raft.ApplyFuture {
 		Wall: base.WallTime(b.clock),
 	}
 	if c := b.confirmedHash(); c != nil {
-		stamp.Check = *c // stamp only a hash confirmed by a majority, because replicas of release 0.1.0 stop on a mismatch
+		stamp.Check = *c // not this node's own hash, because a wrong stamp would stay in the log and contradict every healthy replica
 	}
 	return b.raft.Apply(fsm.EncodeEntry(nil, stamp, count, body), enqueueTimeout)
 }

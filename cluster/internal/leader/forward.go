@@ -27,7 +27,6 @@ type Forwarder struct {
 	peers      *peer.Peers
 	leadership *Leadership
 	leaderCtx  *leaderContext
-	renewals   *arrivalTimes // when each node's last renewal or other urgent command arrived; reset when the leader changes
 }
 
 // forwardedKinds lists the message kinds that carry commands. Each kind uses its own connection.
@@ -35,7 +34,7 @@ var forwardedKinds = []peer.Kind{peer.MsgStream, peer.MsgUrgent}
 
 // NewForwarder returns a Forwarder and registers it as the handler of peer.MsgStream and peer.MsgUrgent.
 func NewForwarder(l *Leadership, peers *peer.Peers) *Forwarder {
-	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, leaderCtx: newLeaderContext(), renewals: newArrivalTimes(l.env.Clock)}
+	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, leaderCtx: newLeaderContext()}
 	for _, kind := range forwardedKinds {
 		peers.HandleOneway(kind, func(from id.Node, payload []byte) { f.receive(from, kind, payload) })
 	}
@@ -43,10 +42,7 @@ func NewForwarder(l *Leadership, peers *peer.Peers) *Forwarder {
 }
 
 // OnLeaderChanged cancels all sends to the previous leader.
-func (f *Forwarder) OnLeaderChanged() {
-	f.leaderCtx.reset()
-	f.renewals.reset()
-}
+func (f *Forwarder) OnLeaderChanged() { f.leaderCtx.reset() }
 
 // CanSend reports whether there is a known leader that accepts commands.
 func (f *Forwarder) CanSend() bool {
@@ -94,9 +90,6 @@ func (f *Forwarder) enqueue(kind peer.Kind, bundle [][]byte) error {
 // receive accepts proposals that another node forwards. It checks them first, because
 // a command that replicas cannot decode would stop them all.
 func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
-	if kind == peer.MsgUrgent {
-		f.renewals.record(from)
-	}
 	var bundle [][]byte
 	for len(payload) > 0 {
 		d := wire.NewDecoder(payload)

@@ -20,7 +20,7 @@ func newTestForwarder(t *testing.T) (*fake.Log, *Forwarder, *batcher) {
 
 func newForwarderWithMachine(t *testing.T, m *replica.Machine) (*fake.Log, *Forwarder, *batcher) {
 	env := fake.Env("me", fake.NewClock())
-	f, b := &Forwarder{renewals: newArrivalTimes(fake.NewClock()), env: env, view: view.New("me", m, nil), leadership: new(Leadership)}, batcherWithDueTick()
+	f, b := &Forwarder{env: env, view: view.New("me", m, nil), leadership: new(Leadership)}, batcherWithDueTick()
 	f.leadership.current.Store(b)
 	return fake.NewLog(t, m, "me"), f, b
 }

@@ -15,7 +15,6 @@ import (
 	"moniker/cluster/internal/view"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/transport"
 )
 
 const (
@@ -44,9 +43,8 @@ type Handover struct {
 	leadership *Leadership
 	trans      *raftguard.Transport
 
-	slot      chan struct{} // allows one handover at a time
-	wasSlow   bool          // the disk was slow at the previous call of TransferIfDiskSlow; used only by that method
-	cooldowns nominationCooldowns
+	slot    chan struct{} // allows one handover at a time
+	wasSlow bool          // the disk was slow at the previous call of TransferIfDiskSlow; used only by that method
 }
 
 // NewHandover returns a Handover and registers it as the handler of peer.MsgLead and peer.MsgElectable.
@@ -98,13 +96,10 @@ func (h *Handover) requestHandover(ctx context.Context, target id.Node) error {
 	case leader == target:
 		return nil
 	case self:
-		return h.handOverOnRequest(ctx, target)
+		return h.handOver(ctx, []id.Node{target})
 	}
 	answer, err := h.peers.Call(ctx, leader, peer.MsgLead, []byte(target))
-	var remote *transport.RemoteError
 	switch {
-	case errors.As(err, &remote):
-		return fmt.Errorf("%w: %w", base.ErrNotTaken, err) // a leader of an older release does not support the request
 	case err != nil:
 		return fmt.Errorf("%w: %w", base.ErrNoLeader, err) // if the handover happened anyway, the next attempt detects it
 	case len(answer) == 0:
@@ -131,7 +126,7 @@ func (h *Handover) serveHandoverRequest(ctx context.Context, target id.Node) byt
 		}
 		return leadNoLeader
 	}
-	switch err := h.handOverOnRequest(ctx, target); {
+	switch err := h.handOver(ctx, []id.Node{target}); {
 	case err == nil:
 		return leadDone
 	case errors.Is(err, base.ErrNotVoter):
@@ -169,20 +164,14 @@ func (h *Handover) confirmsItIsLeader(ctx context.Context, target id.Node) bool 
 	return err == nil && report.Leader == target && report.Term >= h.view.Term()
 }
 
-// handOverOnRequest transfers leadership to a node chosen by an operator. It ignores nominationCooldown. The cooldown
-// prevents endless failed handovers, but an operator's request is retried only for a limited time.
-func (h *Handover) handOverOnRequest(ctx context.Context, target id.Node) error {
-	return h.handOver(ctx, []id.Node{target}, ignoreCooldown)
-}
-
 // TransferToAnyVoter hands leadership over to the first voter that is up to date, if this node is the leader.
 func (h *Handover) TransferToAnyVoter(ctx context.Context) error {
-	return h.handOver(ctx, h.view.Voters(), respectCooldown)
+	return h.handOver(ctx, h.view.Voters())
 }
 
 // handOver makes one of the candidates start an election, and returns nil once this node is no longer the leader. In
 // the meantime, commands stay queued in the batcher, which resumes if the handover fails.
-func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule cooldownPolicy) error {
+func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 	select {
 	case h.slot <- struct{}{}:
 		defer func() { <-h.slot }()
@@ -197,7 +186,7 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule cool
 	if len(candidates) == 0 {
 		return base.ErrNotVoter
 	}
-	successor, ok := h.chooseSuccessor(ctx, candidates, rule)
+	successor, ok := h.chooseSuccessor(ctx, candidates)
 	if !ok {
 		return base.ErrNotTaken
 	}
@@ -220,7 +209,7 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 	if !h.view.IsLeaderInTerm(term) {
 		return base.ErrNoLeader
 	}
-	if err := h.sendNomination(ctx, successor); err != nil {
+	if err := h.trans.Nominate(ctx, successor); err != nil {
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
 	}
 	ctx, cancel := h.timing.WithTimeout(ctx, deposeTimeout)
@@ -229,13 +218,6 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 		return base.ErrNotTaken
 	}
 	return nil
-}
-
-// sendNomination tells the successor to start an election. It starts the successor's nomination cooldown before
-// sending. Winning the election clears the cooldown, so a cooldown started after a quick win would not be cleared.
-func (h *Handover) sendNomination(ctx context.Context, successor id.Node) error {
-	h.cooldowns.start(successor, h.env.Clock.Boot())
-	return h.trans.Nominate(ctx, successor)
 }
 
 // TransferIfDiskSlow hands leadership over if this node's disk is much slower than the disks of a majority. Every
@@ -256,10 +238,10 @@ func (h *Handover) TransferIfDiskSlow() {
 		return
 	}
 	h.wasSlow = false
-	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}, respectCooldown); !ok {
+	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}); !ok {
 		return
 	}
 	h.env.Log.Warn("this node hands leadership over, because its disk is slow",
 		"write", h.timing.WriteLatency().Round(time.Millisecond), "to", h.view.NameOf(successor))
-	_ = h.sendNomination(h.env.Stopped(), successor) // if it fails, a later round tries again
+	_ = h.trans.Nominate(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

@@ -3,42 +3,34 @@ package leader
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
-	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/internal/view"
-	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/setting"
-	"moniker/transport"
 )
 
 const (
 	callBackEvery   = 2 * time.Second
 	callBackTimeout = 1500 * time.Millisecond // longer than a link's delay between dial attempts
-	renewalSlack    = time.Second             // how late a renewal may be before it counts as overdue
 )
 
 // ReachabilityMonitor makes a leader transfer leadership if its followers cannot dial it. Followers must dial the
 // leader to send commands and lease renewals. Raft does not detect the problem, because raft messages use connections
 // that the leader dials.
 type ReachabilityMonitor struct {
-	env       *base.Env
-	view      *view.View
-	machine   *replica.Machine
-	timing    *timing.Timing
-	peers     *peer.Peers
-	forwarder *Forwarder
-	handover  *Handover
+	env      *base.Env
+	view     *view.View
+	timing   *timing.Timing
+	peers    *peer.Peers
+	handover *Handover
 }
 
 // NewReachabilityMonitor returns a ReachabilityMonitor and registers it as the handler of peer.MsgCallBack.
-func NewReachabilityMonitor(f *Forwarder, h *Handover) *ReachabilityMonitor {
-	r := &ReachabilityMonitor{env: h.env, view: h.view, machine: h.machine, timing: h.timing, peers: h.peers, forwarder: f, handover: h}
+func NewReachabilityMonitor(h *Handover) *ReachabilityMonitor {
+	r := &ReachabilityMonitor{env: h.env, view: h.view, timing: h.timing, peers: h.peers, handover: h}
 	r.peers.Handle(peer.MsgCallBack, r.serveDialBack)
 	return r
 }
@@ -56,7 +48,7 @@ func (r *ReachabilityMonitor) Run(ctx context.Context) {
 		case <-rounds.C:
 		}
 		cutOff := r.votersUnableToDialLeader(ctx)
-		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff, respectCooldown) == nil {
+		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff) == nil {
 			r.env.Log.Warn("this node has stepped down as leader, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
 		}
 		wasCutOff = cutOff != nil
@@ -94,8 +86,7 @@ func (r *ReachabilityMonitor) votersUnableToDialLeader(ctx context.Context) (cut
 	return cutOff
 }
 
-// requestDialBack asks a voter to connect back to this node. Releases up to 0.3.0 do not support the request, so such
-// a voter counts as having called back if its renewals arrive on time.
+// requestDialBack asks a voter to connect back to this node.
 func (r *ReachabilityMonitor) requestDialBack(ctx context.Context, voter id.Node) dialBackResult {
 	if voter == r.env.Self {
 		return calledBack
@@ -104,22 +95,13 @@ func (r *ReachabilityMonitor) requestDialBack(ctx context.Context, voter id.Node
 	ctx, cancel := context.WithTimeout(ctx, limit+r.timing.AdjustTimeout(base.RPCTimeout))
 	defer cancel()
 	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, binary.AppendVarint(nil, limit.Milliseconds()))
-	reached := string(answer) == yesResponse
-	if errors.As(err, new(*transport.RemoteError)) {
-		reached = !r.isRenewalOverdue(voter)
-	} else if err != nil {
+	switch {
+	case err != nil:
 		return noResponse
-	}
-	if reached {
+	case string(answer) == yesResponse:
 		return calledBack
 	}
 	return cannotDial
-}
-
-// isRenewalOverdue reports whether a voter's renewal should have arrived.
-func (r *ReachabilityMonitor) isRenewalOverdue(voter id.Node) bool {
-	ttl := fsm.Query(r.machine.View, func(s *fsm.State) time.Duration { return base.Duration(s.Settings().Span(setting.LeaseTTL)) })
-	return r.forwarder.renewals.timeSinceLast(voter) > ttl/fsm.RenewalsPerTTL+r.timing.AdjustTimeout(renewalSlack)
 }
 
 // serveDialBack handles peer.MsgCallBack. It tests both the command connection and the renewal connection, because a

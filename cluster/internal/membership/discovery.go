@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -171,9 +170,6 @@ func (s *Discovery) queryEndpoint(ctx context.Context, p endpoint) discoveryResp
 	w.node, w.moved = node, s.peers.RecordAddress(node, p.addr)
 	s.authorizer.Accept(node)
 	answer, err := s.sendDiscoveryRequest(ctx, node)
-	if errors.As(err, new(*transport.RemoteError)) {
-		return w // release 0.1.0 does not support peer.MsgFind
-	}
 	if err == nil {
 		err = peer.Decode(answer, &w)
 	}
@@ -349,7 +345,7 @@ func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 		case w.leader != "":
 			return w.leader + " leads and has not contacted this node yet"
 		default:
-			up = append(up, cmp.Or(w.name, s.view.NameOf(w.node)))
+			up = append(up, w.name)
 		}
 	}
 	slices.Sort(up)

@@ -22,7 +22,7 @@ import (
 const (
 	nextAddressAfter = 200 * time.Millisecond // how long a dial may take before the node's next address is tried as well
 	addressesKey     = "moniker.addresses"    // stable store key for the addresses at which nodes last responded
-	ipsKey           = "moniker.ips"          // stable store key for the nodes' IP addresses; separate because release 0.3.0 rejects extra fields under addressesKey
+	ipsKey           = "moniker.ips"          // stable store key for the nodes' IP addresses
 
 	// ipTimeout limits a dial to a cached IP address, so that a dead address does not delay the next dial by host
 	// name. The host name may now belong to a new, empty node, and such a node waits only 2 s for an existing cluster

@@ -10,7 +10,7 @@
 //     of an unknown kind. It responds to a call of an unknown kind with an error, which the caller gets as a
 //     transport.RemoteError.
 //   - A connection is used only after the peer has authenticated with its key. An address is only a hint.
-//   - A removed node may send only MsgReport and MsgElectable.
+//   - A removed node may send only MsgReport, MsgElectable and MsgMember.
 //   - Address lookups never wait for the state lock, because raft looks up an address for every message.
 //
 // # Addresses
@@ -22,7 +22,8 @@
 // # Adding a message
 //
 // Data that must be the same on all nodes goes through the log. A message is for the rest, such as a question about
-// one node.
+// one node. A new field goes at the end of its message, and is optional for as long as the previous release does not
+// send it.
 //
 //  1. Append a kind to message.go.
 //  2. Give the payload a type with a Code method, like request in package secrets. Bound each string and list.
@@ -30,7 +31,8 @@
 //     handler must not block.
 //  4. Call with a deadline from the node's timing.Timing. base.ParallelMap and base.AtLeastN ask several nodes at
 //     once.
-//  5. Handle the transport.RemoteError of an older node, because rolling upgrades mix releases.
+//  5. Treat an error as no answer, and never as a yes. During a rolling upgrade, nodes of the previous release answer
+//     the new kind with a transport.RemoteError.
 //  6. Test it with fake.Ports, pin its bytes, and give its decoder a fuzz target. Test its purpose in test/sim, and
 //     run TestRollingUpgrade in test/compat with MONIKER_LONG=1.
 package peer

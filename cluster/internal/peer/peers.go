@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,10 +78,14 @@ func (p *Peers) Handle(kind Kind, h Handler) { p.calls[kind] = h }
 // and must not block.
 func (p *Peers) HandleOneway(kind Kind, h func(from id.Node, payload []byte)) { p.oneways[kind] = h }
 
+// openToRemoved lists the calls that a removed node may make. It may still lead or vote, and to vote it must be able to
+// ask about a candidate that it does not know.
+var openToRemoved = []Kind{MsgReport, MsgElectable, MsgMember}
+
 func (p *Peers) serveCall(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
 	h, known := p.calls[Kind(kind)]
 	switch {
-	case Kind(kind) != MsgReport && Kind(kind) != MsgElectable && p.view.IsRemoved(id.Node(from)): // a removed node may still vote or lead
+	case !slices.Contains(openToRemoved, Kind(kind)) && p.view.IsRemoved(id.Node(from)):
 		return nil, base.ErrRemoved
 	case !known:
 		return nil, fmt.Errorf("this version does not know messages of kind %d", kind)

@@ -19,7 +19,7 @@ import (
 	"moniker/transport"
 )
 
-func TestRemovedNodeMayOnlyRequestReports(t *testing.T) {
+func TestRemovedNodeMayOnlyAskWhatAVoterNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, ports := fake.Ports(t, 2)
 		caller, callee := id.Node(ports[0].ID()), id.Node(ports[1].ID())
@@ -40,6 +40,7 @@ func TestRemovedNodeMayOnlyRequestReports(t *testing.T) {
 		}
 		received := make(chan id.Node, 9)
 		peers[1].Handle(MsgHash, func(_ context.Context, from id.Node, b []byte) ([]byte, error) { return append(b, from...), nil })
+		peers[1].Handle(MsgMember, func(context.Context, id.Node, []byte) ([]byte, error) { return nil, nil })
 		peers[1].HandleOneway(MsgStream, func(from id.Node, _ []byte) { received <- from })
 		go ports[1].Run(t.Context())
 
@@ -58,6 +59,9 @@ func TestRemovedNodeMayOnlyRequestReports(t *testing.T) {
 			}
 			if r, err := p.Report(t.Context(), callee); err != nil || r.Term != 9 {
 				t.Errorf("removed %v: the report is %+v, %v", removed, r, err)
+			}
+			if _, err := p.Call(t.Context(), callee, MsgMember, nil); err != nil {
+				t.Errorf("removed %v: the question about a member: %v", removed, err)
 			}
 			for _, kind := range []Kind{MsgStream, MsgHash} { // MsgHash is not a one-way kind, so it is dropped
 				if _, err := p.Send(t.Context(), callee, kind, nil); err != nil {

@@ -10,14 +10,14 @@ import (
 
 // StaleConfigurationAdvice tells the operator how to recover a node whose raft configuration has reverted to an older
 // one.
-const StaleConfigurationAdvice = "A leader of release 0.3.0 or later repairs that within seconds. " +
+const StaleConfigurationAdvice = "A leader repairs that within seconds. " +
 	"If no node leads, start the other voters. If they are lost, see 'moniker recover --help'"
 
 var errStaleConfiguration = errors.New("raft's configuration on this node is stale, so it must not lead")
 
-// ConfigurationGuard detects that this node's raft configuration has reverted to an older one. That happens in
-// releases 0.1.0 and 0.2.0 when a snapshot arrives late (see snapshots.go). The stale configuration is then written
-// into the node's snapshots, which spread it to other nodes.
+// ConfigurationGuard detects that this node's raft configuration has reverted to an older one. A late snapshot
+// caused that in releases 0.1.0 and 0.2.0 (see snapshots.go). Their data directories can therefore hold a snapshot with
+// a stale configuration, which spreads to other nodes.
 //
 // Each node reports the log index of the latest raft configuration that it has applied. If this node has applied the
 // log past a reported index but still uses an older configuration, this node has lost the reported configuration.

@@ -23,7 +23,7 @@ func TestConfigurationIsStaleOnlyIfNewerConfigurationWasLost(t *testing.T) {
 		stale bool
 	}{
 		{"it starts from a snapshot", func() { restore(10, 100) }, false},
-		{"another node lags, or is of release 0.2.0", func() { c.CompareWithPeer(5, 0); c.CompareWithPeer(0, 0) }, false},
+		{"another node lags, or has applied nothing", func() { c.CompareWithPeer(5, 0); c.CompareWithPeer(0, 0) }, false},
 		{"it lags itself", func() { c.CompareWithPeer(101, 0) }, false},
 		{"another node has applied a configuration that its snapshot should have", func() { c.CompareWithPeer(100, 0) }, true},
 		{"an entry follows", func() { log.StoreLog(repair[0]) }, true},

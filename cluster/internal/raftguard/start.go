@@ -100,7 +100,7 @@ func NewTimeoutTuner(r *raft.Raft, t *timing.Timing, log hclog.Logger) *TimeoutT
 }
 
 // Update adjusts raft's timeouts to the measured latency. A leader continues to send heartbeats as often as in a fast
-// cluster, because some followers may still have short timeouts.
+// cluster, because a follower has short timeouts until it has measured the cluster itself.
 func (t *TimeoutTuner) Update() {
 	old := t.raft.ReloadableConfig()
 	c := old

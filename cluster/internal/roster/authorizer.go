@@ -2,7 +2,6 @@ package roster
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -93,19 +92,13 @@ func (a *Authorizer) Run(ctx context.Context) {
 	}
 }
 
-// anyMemberVouches reports whether any known member confirms that the unknown peer is a member. A member that runs
-// release 0.1.0 cannot be asked directly. It confirms the peer only by naming the peer as leader in its status
-// report.
+// anyMemberVouches reports whether any known member confirms that the unknown peer is a member.
 func (a *Authorizer) anyMemberVouches(ctx context.Context, unknown id.Node) bool {
 	ctx, cancel := a.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(a.view.Nodes(), func(node id.Node) bool { return node == a.env.Self })
 	return base.AtLeastN(ctx, others, 1, func(ctx context.Context, node id.Node) bool {
 		answer, err := a.peers.Call(ctx, node, peer.MsgMember, []byte(unknown))
-		if errors.As(err, new(*transport.RemoteError)) {
-			r, err := a.peers.Report(ctx, node)
-			return err == nil && r.Leader == unknown
-		}
 		return err == nil && len(answer) == 1 && answer[0] == 1
 	})
 }

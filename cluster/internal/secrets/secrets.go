@@ -147,7 +147,7 @@ func (sy *Syncer) fetchFromMembers(ctx context.Context) error {
 		}
 		payload, err := sy.peers.Call(callCtx, m.ID, peer.MsgSecrets, req)
 		if err != nil {
-			return nil // a later fetch retries, and release 0.1.0 does not support the request
+			return nil // a later fetch retries
 		}
 		return sy.installResponse(ctx, m.ID, payload)
 	})...)
