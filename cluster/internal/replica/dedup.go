@@ -15,9 +15,8 @@ import (
 //
 //	folded = { length bytes distance }    length, distance: uvarint
 //
-// The last part is followed by distanceEnd. From feature level 2 on, a long part is split so that it need not be held
-// in memory. distanceSplit then means that the next part follows with no identity in between. Release 0.1.0 cannot
-// read split parts.
+// The last part is followed by distanceEnd. A long part is split so that it need not be held in memory. distanceSplit
+// then means that the next part follows with no identity in between. Stored snapshots can have parts of any length.
 const (
 	distanceEnd   = 0
 	distanceSplit = 1
@@ -46,16 +45,15 @@ func findIdentityOffset(b []byte) (at int, found bool) {
 
 // dedupEncoder replaces repeated identities in a byte stream with back references.
 type dedupEncoder struct {
-	w              *bufio.Writer
-	splitLongParts bool               // whether long parts may be split, which requires feature level 2
-	last           map[identity]int64 // input offset of each identity's latest occurrence
-	part           []byte             // the current part, which has not been written yet
-	searched       int                // number of bytes of the current part that have been scanned for identities
-	begin          int64              // input offset of the current part
+	w        *bufio.Writer
+	last     map[identity]int64 // input offset of each identity's latest occurrence
+	part     []byte             // the current part, which has not been written yet
+	searched int                // number of bytes of the current part that have been scanned for identities
+	begin    int64              // input offset of the current part
 }
 
-func newDedupEncoder(w io.Writer, splitLongParts bool) *dedupEncoder {
-	return &dedupEncoder{w: bufio.NewWriterSize(w, dedupBufferSize), splitLongParts: splitLongParts, last: map[identity]int64{}}
+func newDedupEncoder(w io.Writer) *dedupEncoder {
+	return &dedupEncoder{w: bufio.NewWriterSize(w, dedupBufferSize), last: map[identity]int64{}}
 }
 
 func (e *dedupEncoder) write(b []byte) error {
@@ -79,7 +77,7 @@ func (e *dedupEncoder) write(b []byte) error {
 		}
 		e.part, e.begin = e.part[identityLen:], e.begin+int64(identityLen)
 	}
-	if e.splitLongParts && e.searched >= dedupBufferSize {
+	if e.searched >= dedupBufferSize {
 		if err := e.flushPart(distanceSplit); err != nil {
 			return err
 		}

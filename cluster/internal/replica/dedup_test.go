@@ -18,10 +18,10 @@ var dedupSeeds = []string{
 }
 
 // dedupEncode feeds b to a dedupEncoder in chunks of the given size and returns the output.
-func dedupEncode(t testing.TB, b []byte, split bool, chunkSize int) []byte {
+func dedupEncode(t testing.TB, b []byte, chunkSize int) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	f := newDedupEncoder(&out, split)
+	f := newDedupEncoder(&out)
 	for p := range slices.Chunk(b, chunkSize) {
 		if err := f.write(p); err != nil {
 			t.Fatal(err)
@@ -50,30 +50,33 @@ func TestDedupRoundTrip(t *testing.T) {
 	who := "SHA256:" + strings.Repeat("a", 43)
 	for _, s := range append(dedupSeeds, long, who+long+who+long, long[3:]+who[:20], strings.Repeat(who+"12345", 5000)) {
 		for _, chunkSize := range []int{1, 49, 4096, len(s) + 1} {
-			for _, split := range []bool{false, true} {
-				folded := dedupEncode(t, []byte(s), split, chunkSize)
-				if back, err := dedupDecode(bytes.NewReader(folded)); err != nil || string(back) != s {
-					t.Errorf("%d bytes, %.80q, come back as %d bytes: %v", len(s), s, len(back), err)
-				}
-				if !split && !bytes.Equal(folded, dedupEncode(t, []byte(s), split, len(s)+1)) {
-					t.Errorf("%d bytes, %.80q, are folded otherwise in pieces of %d", len(s), s, chunkSize)
-				}
+			folded := dedupEncode(t, []byte(s), chunkSize)
+			if back, err := dedupDecode(bytes.NewReader(folded)); err != nil || string(back) != s {
+				t.Errorf("%d bytes, %.80q, come back as %d bytes: %v", len(s), s, len(back), err)
+			}
+			if len(s) < dedupBufferSize && !bytes.Equal(folded, dedupEncode(t, []byte(s), len(s)+1)) {
+				t.Errorf("%d bytes, %.80q, are folded otherwise in pieces of %d", len(s), s, chunkSize)
 			}
 		}
 	}
-	if n := len(dedupEncode(t, []byte(strings.Repeat(who, 3)), false, 100)); n > identityLen+10 {
+	if n := len(dedupEncode(t, []byte(strings.Repeat(who, 3)), 100)); n > identityLen+10 {
 		t.Errorf("of three times the same are %d bytes left", n)
 	}
 }
 
-// The encoding must not change, because release 0.1.0 decodes it.
+// The encoding must not change, because stored snapshots have it.
 func TestDedupFormatIsStable(t *testing.T) {
 	a, b := "SHA256:"+strings.Repeat("a", 43), "SHA256:"+strings.Repeat("b", 43)
 	long := strings.Repeat("-", 2*dedupBufferSize)
-	got := dedupEncode(t, []byte("x"+a+b+a+"y"+b+long), false, 1000)
-	want := "\x65x" + a + b + "\x64" + "\x01y" + "\x65" + "\x80\x80\x08" + long + "\x00"
-	if string(got) != want {
-		t.Errorf("%.300q, want %.300q", got, want)
+	plain, start := "x"+a+b+a+"y"+b+long, "\x65x"+a+b+"\x64"+"\x01y"+"\x65"
+	split := start + "\xfa\xff\x07" + long[6:] + "\x01" + "\x06" + long[:6] + "\x00"
+	if got := dedupEncode(t, []byte(plain), len(plain)); string(got) != split {
+		t.Errorf("%.300q, want %.300q", got, split)
+	}
+	for name, folded := range map[string]string{"split": split, "in one piece": start + "\x80\x80\x08" + long + "\x00"} {
+		if got, err := dedupDecode(strings.NewReader(folded)); err != nil || string(got) != plain {
+			t.Errorf("with the long part %s: %.300q, %v", name, got, err)
+		}
 	}
 }
 
@@ -103,10 +106,10 @@ func TestDedupDecoderRejectsMalformedInput(t *testing.T) {
 func FuzzFold(f *testing.F) {
 	for _, s := range dedupSeeds {
 		f.Add([]byte(s))
-		f.Add(dedupEncode(f, []byte(s), true, 100))
+		f.Add(dedupEncode(f, []byte(s), 100))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		back, err := dedupDecode(bytes.NewReader(dedupEncode(t, b, len(b)%2 == 0, 7)))
+		back, err := dedupDecode(bytes.NewReader(dedupEncode(t, b, 7)))
 		if err != nil || !bytes.Equal(back, b) {
 			t.Fatalf("%q comes back as %q: %v", b, back, err)
 		}

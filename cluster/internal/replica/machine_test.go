@@ -214,7 +214,7 @@ func TestUnwritableOrCorruptSnapshotCausesError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	z.Write(dedupEncode(t, damaged, false, len(damaged)))
+	z.Write(dedupEncode(t, damaged, len(damaged)))
 	z.Close()
 	for _, data := range []string{
 		"", "not a snapshot at all, but long enough to be looked at by those who look at such things",

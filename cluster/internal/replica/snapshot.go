@@ -30,7 +30,7 @@ func writeSnapshot(w io.Writer, im *fsm.Image, pause func() error) error {
 	if err != nil {
 		return err
 	}
-	f := newDedupEncoder(z, im.Level() > 1)
+	f := newDedupEncoder(z)
 	err = im.Write(func(piece []byte) error {
 		if err := pause(); err != nil {
 			return err
