@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// Read positions are piggybacked on lease renewals, which every feature level supports. A seat retains a position
-// until the state machine has stored it, so a lost renewal does not lose any position.
+// Read positions are piggybacked on lease renewals. A seat retains a position until the state machine has stored it, so
+// a lost renewal does not lose any position.
 const (
 	// collectionsPerRenewal is how many times per renewal interval the read positions of all seats are collected.
 	collectionsPerRenewal = 3

@@ -52,12 +52,12 @@ func (s *Seat) From(address string) {
 // be called before Take.
 func (s *Seat) ForCommand() { s.setPurpose(fsm.ForCommand) }
 
-// ForBot marks the seat as serving a bot. From feature level 3 on, such a session never evicts one of the user's
-// terminal sessions. ForBot must be called before Take.
+// ForBot marks the seat as serving a bot. Such a session never evicts one of the user's terminal sessions. ForBot
+// must be called before Take.
 func (s *Seat) ForBot() { s.setPurpose(fsm.ForBot) }
 
-// ForPipe marks the seat as serving piped input without a terminal. From feature level 3 on, such a session never
-// evicts one of the user's terminal sessions. ForPipe must be called before Take.
+// ForPipe marks the seat as serving piped input without a terminal. Such a session never evicts one of the user's
+// terminal sessions. ForPipe must be called before Take.
 func (s *Seat) ForPipe() { s.setPurpose(fsm.ForPipe) }
 
 func (s *Seat) setPurpose(p fsm.Purpose) {
@@ -175,12 +175,9 @@ func (s *Seat) proposeLocked(c fsm.Command, force bool, done func(fsm.Answer, er
 // attachCommand returns the command that starts the session and claims the nickname n. The command includes the
 // user's key only if it is not the identity's first key.
 func (s *Seat) attachCommand(session id.Session, n lease.Nick) fsm.Attach {
-	c := fsm.Attach{Session: session, Identity: s.identity, Nick: n, For: s.purpose.At(s.seats.machine.Summary().Level)}
+	c := fsm.Attach{Session: session, Identity: s.identity, Nick: n, Address: s.remoteAddr, For: s.purpose}
 	if s.key != s.identity.First() {
 		c.By = s.key
-	}
-	if s.seats.machine.Summary().Level >= 2 {
-		c.Address = s.remoteAddr
 	}
 	return c
 }
@@ -263,7 +260,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 		reads[i].Session = session.Number // the seat may have been attached again meanwhile
 	}
 	wait := outbox.NewFuture()
-	c := how.Leave(session, reads, s.seats.machine.Summary().Level)
+	c := how.Leave(session, reads, fsm.Newest)
 	s.seats.stream.Propose(session.Incarnation, c, true, func(a fsm.Answer, err error) {
 		seats.clearDetachPending(session)
 		wait.Complete(a, err)

@@ -9,7 +9,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
@@ -155,8 +154,7 @@ func (s *Seat) updateFromSessionRecord(session id.Session, name lease.Status, ex
 // in flight, because this node has already applied the entry that ended the old incarnation.
 //
 // Terminal sessions are reattached first, so that a user at the session limit loses bot, pipe and exec sessions
-// rather than terminals. Below feature level 3, the state machine would evict a terminal to admit those later
-// sessions, so the node enforces the limit itself.
+// rather than terminals.
 func (ss *Seats) reattachAll(inc id.Incarnation) {
 	var terminals, programs []*Seat
 	for _, s := range ss.list() {
@@ -171,25 +169,8 @@ func (ss *Seats) reattachAll(inc id.Incarnation) {
 		}
 		s.mu.Unlock()
 	}
-	var limit int64
-	sessions := map[id.Identity]int64{} // session counts of users with non-terminal seats; empty if the state machine enforces the limit
-	ss.machine.View(func(st *fsm.State) {
-		limit = st.Settings().Get(setting.LimitSessions)
-		if st.Level() < 3 {
-			for _, s := range programs {
-				sessions[s.identity] = int64(len(st.Lease().Of(s.identity)))
-			}
-		}
-	})
-	for i, s := range append(terminals, programs...) {
-		var refusal *fsm.Answer
-		if n, counted := sessions[s.identity]; counted {
-			sessions[s.identity]++
-			if i >= len(terminals) && n >= limit {
-				refusal = new(fsm.TooManySessions(limit))
-			}
-		}
-		s.reattach(inc, refusal)
+	for _, s := range append(terminals, programs...) {
+		s.reattach(inc)
 	}
 }
 
@@ -212,22 +193,16 @@ func (s *Seat) endIfUserErased() {
 	}
 }
 
-// reattach claims the seat's last nickname under inc, unless a claim is already in flight. If refusal is not nil,
-// reattach ends the seat with that answer instead.
-func (s *Seat) reattach(inc id.Incarnation, refusal *fsm.Answer) {
+// reattach claims the seat's last nickname under inc, unless a claim is already in flight.
+func (s *Seat) reattach(inc id.Incarnation) {
 	if live, err := s.assignSession(); !live || err != nil {
 		return
 	}
 	s.mu.Lock()
-	switch {
-	case s.holding.Session.Incarnation != inc || s.proposed || s.left || s.answered != nil:
-	case refusal != nil:
-		s.holding.Refused, s.lastNick = refusal, lease.Nick{}
-		defer s.wake()
-	default:
+	defer s.mu.Unlock()
+	if s.holding.Session.Incarnation == inc && !s.proposed && !s.left && s.answered == nil {
 		_ = s.reattachLocked() // after ErrUnsent, the next incarnation calls reattachAll again
 	}
-	s.mu.Unlock()
 }
 
 func (ss *Seats) list() []*Seat {
