@@ -154,8 +154,7 @@ func (n *Node) SetHostKeys(ctx context.Context, keys HostKeys) (missing []string
 
 // RotateCA creates a new CA for the cluster and issues each node a certificate signed by it. It returns the CA's
 // fingerprint and the names of the nodes that have not received the CA when ctx ends. Those nodes receive it once
-// they are reachable again. If two rotations overlap, all nodes converge on the same CA. The cluster must be at
-// feature level 2.
+// they are reachable again. If two rotations overlap, all nodes converge on the same CA.
 //
 // RotateCA returns ErrNotVoter on a non-voter, which must not have the key of the CA.
 func (n *Node) RotateCA(ctx context.Context) (fingerprint string, missing []string, err error) {

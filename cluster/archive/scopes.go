@@ -11,8 +11,7 @@ import (
 
 // Users can create any number of erasures, so each lookup in this file must read only a few of them.
 
-// erasureIndexes creates the indexes for erasure lookups if they do not exist. SQLite keeps them up to date even
-// under an older release that does not use them.
+// erasureIndexes creates the indexes for erasure lookups if they do not exist.
 const erasureIndexes = `
 CREATE INDEX IF NOT EXISTS erasures_scope ON erasures (place, who, through);
 CREATE INDEX IF NOT EXISTS erasures_place_through ON erasures (place, through);

@@ -97,7 +97,7 @@ func (w *transition) enforceSessionLimit(who uint8) {
 	}
 }
 
-// runClaim moves a session to another nickname. The old nickname gets a grace period, as it does from feature level 2.
+// runClaim moves a session to another nickname. The old nickname gets a grace period.
 func (w *transition) runClaim(c Cmd) {
 	t := &w.Committed
 	if t.SessionNick[c.Sess] == 0 || t.SessionNick[c.Sess] == c.Name || !w.canClaim(w.SessionOwner[c.Sess], c.Name) {

@@ -5,7 +5,7 @@
 //     state.
 //   - RemovalWatcher stops this node after it has been removed, and lets callers wait for the removal of other nodes.
 //   - Discovery searches for the other members while no leader is known, and reports what the node is waiting for.
-//   - Upgrade raises the feature level.
+//   - Upgrade raises the feature level, on request or because the data is too old to serve users.
 //   - LogDepartures logs nodes that go down or come back.
 //
 // # Invariants
@@ -32,9 +32,9 @@
 // refusal based on an uncommitted configuration is therefore harmless. The admin commands for removal and demotion
 // wait for the committed configuration, because the operator may switch the node off as soon as they return.
 //
-// From feature level 2 on, the leader proposes ForgetMember 30 days of cluster time after a removal. A forgotten node
-// is refused as an unknown peer. The refusal carries an applied index, and if that index is beyond the forgotten
-// node's log, the node concludes that it was removed and stops.
+// The leader proposes ForgetMember 30 days of cluster time after a removal. A forgotten node is refused as an unknown
+// peer. The refusal carries an applied index, and if that index is beyond the forgotten node's log, the node concludes
+// that it was removed and stops.
 //
 // # Raising the feature level
 //

@@ -228,7 +228,7 @@ func TestFullStreamAcceptsOnlyForcedCommands(t *testing.T) {
 	}
 }
 
-// A leader of an older release drops commands that it does not support. If such a command had a sequence number, the
+// A leader of the previous release drops commands that it does not support. If such a command had a sequence number, the
 // resulting gap would block all later commands forever.
 func TestCommandAboveFeatureLevelGetsNoSequenceNumber(t *testing.T) {
 	level := uint64(0)
