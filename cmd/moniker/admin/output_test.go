@@ -75,7 +75,7 @@ func TestStatusExplainsMissingLeader(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
 	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
-		"n2 has lost a membership change, so it does not stand for election.\n  A leader of release 0.3.0 or later repairs that"
+		"n2 has lost a membership change, so it does not stand for election.\n  A leader repairs that"
 	if out := f.run(80, "status").out; !strings.Contains(out, want) {
 		t.Error(out)
 	}
