@@ -3,11 +3,12 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"syscall"
 	"testing"
 
-	"moniker/sshfront/bot/examples/client" // deprecated, but bots that use it must keep working
+	"moniker/sshfront/bot/client"
 	"moniker/test/support/rig"
 )
 
@@ -28,13 +29,24 @@ func TestBotsLoseNoMessagesWhileNodesAreKilled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	t.Cleanup(func() { cancel(); running.Wait() })
-	connected := make(chan struct{})
 	bot := func(name string, onEvent func(client.Event)) *client.Client {
 		args := d.sshArgs(t, name, name, "n1")
-		c := &client.Client{SSH: append(args[:len(args)-3], name+"@n1,n2,n3"), Told: onEvent} // The node list replaces the last three arguments, -l NAME n1.
-		c.First = sync.OnceFunc(func() { connected <- struct{}{} })
-		running.Go(func() { c.Run(ctx) })
-		<-connected
+		config := client.OpenSSH(append(args[:len(args)-3], name+"@n1,n2,n3")...) // The node list replaces the last three arguments, -l NAME n1.
+		config.Persist, config.Trouble = true, client.LogTo(os.Stderr)
+		c := client.New(config)
+		running.Go(func() {
+			if err := c.Run(ctx); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+		for range c.Events(ctx) { // The first event is the hello.
+			break
+		}
+		running.Go(func() {
+			for e := range c.Events(ctx) {
+				onEvent(e)
+			}
+		})
 		return c
 	}
 	bot("reader", func(e client.Event) {
@@ -46,7 +58,11 @@ func TestBotsLoseNoMessagesWhileNodesAreKilled(t *testing.T) {
 	})
 	counter := bot("counter", func(client.Event) {})
 	for i := range lines {
-		counter.Do(client.Request{Do: "say", Room: "#lobby", Text: fmt.Sprint("line ", i)})
+		counter.Send(client.Request{Do: "say", Room: "#lobby", Text: fmt.Sprint("line ", i)}, func(_ client.Event, err error) {
+			if err != nil && err != client.ErrClosed {
+				t.Errorf("line %d: %v", i, err)
+			}
+		})
 	}
 	for i, node := range nodeNames() {
 		rig.Eventually(t, waitTimeout, "lines are said", func() bool { return receivedCount() > (i+1)*lines/8 })
