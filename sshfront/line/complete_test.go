@@ -169,7 +169,7 @@ func TestUpArrowOnEmptyDraftLetsCallerRestoreText(t *testing.T) {
 
 func TestPageUpSearchesHistoryForDraft(t *testing.T) {
 	e := New(80, 24)
-	e.SetHistory([]string{"the disk on n3", "lunch", "the disk on n1", "the disk on n1 ", "bye"})
+	setHistory(e, "the disk on n3", "lunch", "the disk on n1", "the disk on n1 ", "bye")
 	for _, step := range [][2]string{
 		{"disk", "disk"}, {"\x1b[5~", "the disk on n1 "}, {"\x1b[5~", "the disk on n1"}, {"\x1b[5~", "the disk on n3"}, {"\x1b[5~", "the disk on n3"},
 		{"\x1b[B", "lunch"}, {"\x1b[B\x1b[B\x1b[B\x1b[B", "disk"}, {"\x1b[5~ and", "the disk on n1  and"}, {"\x1b[5~", "the disk on n1  and"},

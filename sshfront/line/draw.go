@@ -34,7 +34,6 @@ type screen struct {
 	wide          bool // the terminal draws ambiguous-width characters in two cells
 	hasHint       bool // the last status item is the hint
 	lang          lang.Lang
-	inline        bool // line breaks in the draft do not start a new row, for compatibility with release 0.2.0
 	prompt        []byte
 	status        []byte
 	items         []string // status items, retained for refitting after a resize; nil after SetStatus
@@ -149,7 +148,7 @@ func (e *Editor) draw(dst []byte) []byte {
 	l := &s.layout
 	above := l.latest + l.pending + l.status
 	row := above + l.row - l.top
-	p := rowWriter{width: s.width, wide: s.wide, inline: s.inline, stopRow: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
+	p := rowWriter{width: s.width, wide: s.wide, stopRow: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
 	p.softWrapRow = row - 1
 	if s.probe.isTerminalKindKnown() {
 		p.softWrapRow = -1

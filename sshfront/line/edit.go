@@ -105,7 +105,6 @@ func (e *Editor) replace(from, to int, s string) {
 }
 
 func (e *Editor) moveCursor(i int) {
-	e.cursorKeyUsed = true
 	if i != e.cursor {
 		e.cursor = i
 		e.screen.markDirty(changed)

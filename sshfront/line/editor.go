@@ -100,7 +100,6 @@ type Editor struct {
 	history         history
 	search          historySearch
 	draftSet        bool   // SetDraft has been called since the last Recall action
-	cursorKeyUsed   bool   // a cursor key has been pressed since the last SetDraft
 	replaced        uint32 // number of times that the whole draft was replaced
 	completion      completion
 	observer        func(Key, rune) // set by Observe; may be nil
@@ -161,15 +160,10 @@ func (e *Editor) Replaced() uint32 { return e.replaced }
 // Cursor returns the byte offset of the cursor in Draft.
 func (e *Editor) Cursor() int { return e.cursor }
 
-// CursorKeyUsed reports whether the user has pressed a key such as Left or End since the last SetDraft, even if the
-// cursor did not move.
-func (e *Editor) CursorKeyUsed() bool { return e.cursorKeyUsed }
-
 // SetDraft replaces the draft with s, sanitized and truncated to the size limit, and moves the cursor to the end. It
 // also resets history browsing, so that the Up key next shows the newest line.
 func (e *Editor) SetDraft(s string) {
 	e.draftSet = true
-	e.cursorKeyUsed = false
 	e.acceptMatch()
 	e.history.reset()
 	e.replaceDraft(Sanitize(truncateUTF8(s, 2*e.limit)))

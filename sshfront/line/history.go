@@ -46,15 +46,6 @@ func (e *Editor) ShownEntry() Entry {
 // ShowsHistory reports whether the user is browsing or searching the history.
 func (e *Editor) ShowsHistory() bool { return e.history.back > 0 || e.search.open }
 
-// SetHistory replaces the history. It keeps the newest 100 lines, up to 32 KiB.
-func (e *Editor) SetHistory(lines []string) {
-	entries := make([]Entry, len(lines))
-	for i, l := range lines {
-		entries[i].Text = l
-	}
-	e.SetEntries(entries)
-}
-
 // SetEntries replaces the history with tagged lines. It keeps the newest 100 lines, up to 32 KiB.
 func (e *Editor) SetEntries(entries []Entry) {
 	e.history = history{}

@@ -22,7 +22,6 @@ type layout struct {
 type rowWriter struct {
 	width, row, col int
 	wide            bool     // the terminal draws ambiguous-width characters in two cells
-	inline          bool     // line breaks in the text do not start a new row
 	stopRow         int      // writing stops before the row with this index
 	softWrapRow     int      // index of the row that soft-wraps into the next row; negative if there is none
 	rowEnds         []uint16 // column at which the text ends in each finished row
@@ -36,9 +35,6 @@ func (p *rowWriter) advance(w int) {
 	}
 	p.col += w
 }
-
-// isRowBreak reports whether c forces a new row.
-func (p *rowWriter) isRowBreak(c byte) bool { return c == '\n' && !p.inline }
 
 // write appends text[from:] to dst, stopping before row p.stopRow.
 func (p *rowWriter) write(dst, text []byte, from int) []byte {
@@ -58,7 +54,7 @@ func (p *rowWriter) write(dst, text []byte, from int) []byte {
 		}
 		p.col += w
 		dst = appendGrapheme(dst, text[i:i+n])
-		if p.isRowBreak(text[i]) {
+		if text[i] == '\n' {
 			if p.row+1 >= p.stopRow {
 				return dst
 			}
@@ -116,7 +112,7 @@ func (e *Editor) trailingSpaceCount() int {
 // rows to show. It shows the last rows of the draft, scrolling up if necessary to keep the cursor visible.
 func (e *Editor) computeLayout() layout {
 	l := layout{valid: true}
-	p := rowWriter{width: e.screen.width, inline: e.screen.inline}
+	p := rowWriter{width: e.screen.width}
 	for i := 0; i < len(e.screen.prompt); {
 		n, w := graphemeAt(e.screen.prompt, i, e.screen.wide)
 		p.advance(w)
@@ -132,7 +128,7 @@ func (e *Editor) computeLayout() layout {
 			l.row = p.row
 			l.col = p.col - w
 		}
-		if p.isRowBreak(e.draft[i]) {
+		if e.draft[i] == '\n' {
 			p.row, p.col = p.row+1, 0
 		}
 		i += n
@@ -155,7 +151,7 @@ func (e *Editor) findTopRowOffsets(l *layout) {
 	if l.top == 0 {
 		return
 	}
-	p := rowWriter{width: e.screen.width, inline: e.screen.inline}
+	p := rowWriter{width: e.screen.width}
 	l.promptFrom, l.draftFrom = len(e.screen.prompt), len(e.draft)
 	for i := 0; i < len(e.screen.prompt); {
 		n, w := graphemeAt(e.screen.prompt, i, e.screen.wide)
@@ -173,7 +169,7 @@ func (e *Editor) findTopRowOffsets(l *layout) {
 			l.draftFrom = i
 			return
 		}
-		if p.isRowBreak(e.draft[i]) {
+		if e.draft[i] == '\n' {
 			p.row, p.col = p.row+1, 0
 		}
 		i += n

@@ -43,7 +43,7 @@ func TestBackspaceDeletesCodePointOrGraphemeDependingOnWritingSystem(t *testing.
 			t.Errorf("%q: %q, want %q", typed, e.Draft(), "a"+want)
 		}
 		e = New(80, 24)
-		e.SetHistory([]string{"a" + typed})
+		setHistory(e, "a"+typed)
 		e.Feed([]byte("\x12a"+typed+"\x7f"), nil)
 		if string(e.search.query) != "a"+want {
 			t.Errorf("search for %q: %q", typed, e.search.query)
@@ -364,12 +364,12 @@ func TestFullDraftEmitsOverflowOnce(t *testing.T) {
 	}
 }
 
-func TestReplaceWordReplacesWordBeforeCursor(t *testing.T) {
+func TestTabReportsWordBeforeCursorForReplacement(t *testing.T) {
 	e := New(80, 24)
 	var acts []Action
 	e.Feed([]byte("hi al there\x1bb\x02\t\x1b[Z"), func(a Action) {
 		acts = append(acts, a)
-		e.ReplaceWord("alice")
+		e.replaceWord("alice")
 	})
 	if want := []Action{{Kind: Complete, Text: "al", Before: "hi ", Dir: 1}, {Kind: Complete, Text: "alice", Before: "hi ", Dir: -1}}; !slices.Equal(acts, want) {
 		t.Errorf("%v, want %v", acts, want)

@@ -18,7 +18,7 @@ type Live struct {
 	Older   int      `json:"older,omitempty"` // number of older unsent rows that are omitted from the Pending field
 	Draft   string   `json:"draft"`
 	Cursor  int      `json:"cursor"`         // byte offset of the cursor in the draft
-	Rows    bool     `json:"rows,omitempty"` // the draft has line breaks that each start a new row; release 0.2.0 draws them inline
+	Rows    bool     `json:"rows,omitempty"` // the draft has line breaks; without this field, a client of 0.7.0 erases too few rows
 	// Paste is set during a bracketed paste. Head is set if the draft begins with pasted text. CR is set if the last
 	// input byte was a carriage return. Garbled is set if the input contained invalid UTF-8.
 	Paste   bool `json:"paste,omitempty"`
@@ -38,7 +38,7 @@ func (e *Editor) Live() Live {
 	if strings.ContainsRune(l.Prompt, esc) {
 		l.Prompt, l.Colored = string(appendWithoutColor(nil, s.prompt)), l.Prompt
 	}
-	l.Rows = !s.inline && strings.Contains(l.Draft, "\n")
+	l.Rows = strings.Contains(l.Draft, "\n")
 	for _, row := range s.latest {
 		l.Latest = append(l.Latest, string(row))
 	}
@@ -71,7 +71,6 @@ func Follow(l Live) *Editor {
 	e.SetPrompt(cmp.Or(l.Colored, l.Prompt))
 	e.SetStatus(l.Status)
 	s := &e.screen
-	s.inline = !l.Rows && strings.Contains(l.Draft, "\n")
 	for _, row := range l.Latest {
 		s.latest = append(s.latest, []byte(row))
 	}

@@ -50,12 +50,14 @@ func TestEditorReportsIncompleteInputAfterPartialSequence(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 draws a draft's line breaks as symbols, without starting new rows. An editor that takes over the
-// terminal from a 0.2.0 node must not erase an extra row per line break, because those rows hold chat messages.
-func TestEditorRestoredFromOlderReleaseDoesNotEraseExtraRows(t *testing.T) {
-	e := Follow(Live{Width: 40, Height: 10, Prompt: "> ", Draft: "a\nb\nc", Cursor: 5})
-	if got := string(e.AppendClear(nil)); got != "\r"+eraseBelow {
-		t.Errorf("it erases by %q", got)
+// A client of 0.7.0 reads the Rows field to find out how many rows to erase.
+func TestLiveMarksDraftWithLineBreaks(t *testing.T) {
+	for draft, want := range map[string]bool{"a": false, "a\nb": true} {
+		e := New(40, 10)
+		e.SetDraft(draft)
+		if got := e.Live().Rows; got != want {
+			t.Errorf("%q: Rows is %v", draft, got)
+		}
 	}
 }
 

@@ -12,7 +12,7 @@ func promptAndDraft(e *Editor) string { return string(e.screen.prompt) + e.Draft
 func TestCtrlRSearchNarrowsWhileTyping(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
-	e.SetHistory([]string{"the disk on n3", "lunch", "a disk", "the disk on n1", "bye"})
+	setHistory(e, "the disk on n3", "lunch", "a disk", "the disk on n1", "bye")
 	for _, step := range [][2]string{
 		{"\x12", "search []: "}, {"d", "search [d]: the disk on n1"}, {"isk", "search [disk]: the disk on n1"},
 		{"\x12", "search [disk]: a disk"}, {" on", "search [disk on]: the disk on n3"}, {"\x12", "search [disk on]: the disk on n3"},
@@ -37,7 +37,7 @@ func TestCtrlRSearchNarrowsWhileTyping(t *testing.T) {
 func TestHistorySearchUsesDraftAsInitialQuery(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
-	e.SetHistory([]string{"the disk on n3", "disk", "lunch", "the disk on n1", "bye"})
+	setHistory(e, "the disk on n3", "disk", "lunch", "the disk on n1", "bye")
 	for _, step := range [][2]string{
 		{"disk\x12", "search [disk]: the disk on n1"}, {"\x12", "search [disk]: disk"}, {"\x12", "search [disk]: the disk on n3"},
 		{"\x07", "> disk"}, {"\x12\x1b[27u", "> disk"}, {"\x12 on n3", "search [disk on n3]: the disk on n3"}, {"\x07", "> disk"},
@@ -61,7 +61,7 @@ func TestHistorySearchStartsWithEmptyQueryIfDraftIsTooLong(t *testing.T) {
 	long := strings.Repeat("a word ", 60)
 	e := New(80, 24)
 	e.SetPrompt("> ")
-	e.SetHistory([]string{"the disk on n3", "lunch"})
+	setHistory(e, "the disk on n3", "lunch")
 	for _, step := range [][2]string{
 		{long + "\x12", "search []: "}, {"lun", "search [lun]: lunch"}, {"\x07", "> " + long},
 		{"\x12disk", "search [disk]: the disk on n3"}, {"\x7f\x7f\x7f\x7f", "search []: "}, {"\x7f", "> " + long},
@@ -88,7 +88,7 @@ func TestTextPastedDuringHistorySearchIsNotLost(t *testing.T) {
 	} {
 		e := New(80, 24)
 		e.SetPrompt("> ")
-		e.SetHistory([]string{"lunch"})
+		setHistory(e, "lunch")
 		e.Feed([]byte(c[0]), func(Action) {})
 		if got := e.Typed(); got != c[1] {
 			t.Errorf("%.30q: %q, want %q", c[0], got, c[1])
@@ -99,7 +99,7 @@ func TestTextPastedDuringHistorySearchIsNotLost(t *testing.T) {
 func TestEnterSendsSearchMatch(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
-	d.e.SetHistory([]string{"the disk on n3", "bye"})
+	setHistory(d.e, "the disk on n3", "bye")
 	d.pressKeys("\x12sk")
 	d.expectScreen(0, 27, "search [sk]: the disk on n3")
 	d.e.SetPrompt("#ops> ")
@@ -115,7 +115,7 @@ func TestEnterSendsSearchMatch(t *testing.T) {
 func TestHistorySearchEndsOnEscOrTabOrWhenDraftIsReplaced(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("> ")
-	e.SetHistory([]string{"lunch"})
+	setHistory(e, "lunch")
 	feed := func(keys string) { e.Feed([]byte(keys), func(Action) {}) }
 	feed("\x12lun\x1b")
 	e.FlushEsc()
@@ -135,4 +135,13 @@ func TestHistorySearchEndsOnEscOrTabOrWhenDraftIsReplaced(t *testing.T) {
 	if n := len(e.search.query); n != maxWord {
 		t.Errorf("%d bytes are looked for", n)
 	}
+}
+
+// setHistory replaces the editor's history with untagged lines.
+func setHistory(e *Editor, lines ...string) {
+	entries := make([]Entry, len(lines))
+	for i, l := range lines {
+		entries[i].Text = l
+	}
+	e.SetEntries(entries)
 }

@@ -9,7 +9,7 @@ import (
 
 func TestUndoRevertsOneChangeAtATime(t *testing.T) {
 	e := New(80, 24)
-	e.SetHistory([]string{"from long ago"})
+	setHistory(e, "from long ago")
 	for _, step := range [][2]string{
 		{"one two", "one two|"}, {"\x17", "one |"}, {"\x1f", "one two|"}, {"\x1f", "|"}, {"\x1f", "|"},
 		{"abc", "abc|"}, {"\x02x", "abx|c"}, {"\x1f", "ab|c"}, {"\x15", "|c"}, {"\x1b[47;5u", "ab|c"},
@@ -68,7 +68,7 @@ func TestUndoRestoresEveryEarlierDraft(t *testing.T) {
 	keys := rapid.SampledFrom([]string{"a", "bc ", "世", "\x7f", "\x01", "\x05", "\x02", "\x0b", "\x15", "\x17", "\x19", "\x14", "\x1bd", "\x1b[3~", "\x1b[A", "\x1b[B", "\x1b[200~x\ny\x1b[201~", "\x12a", "\x07"})
 	rapid.Check(t, func(t *rapid.T) {
 		e := New(40, 10)
-		e.SetHistory([]string{"one a", "two"})
+		setHistory(e, "one a", "two")
 		drafts := map[int]string{0: ""}
 		for _, k := range rapid.SliceOfN(keys, 1, 15).Draw(t, "keys") {
 			for _, b := range []byte(k) {
