@@ -149,7 +149,7 @@ func TestFailoverTriesDiscoveredNodesWithoutBlockingOnThem(t *testing.T) {
 
 func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 	state := AppendJSON(nil, Fields, State{
-		Typed:  &Typed{Lines: []Line{{Text: "in flight"}, {Text: KeyText, Key: "a", Drafted: true}}, Back: []string{"returned"}},
+		Typed:  &Typed{Lines: []Line{{Text: "in flight"}, {Key: "a", Drafted: true}}, Back: []string{"returned"}},
 		Drafts: &[]Draft{{Place: "#ops", Lines: []string{"parked"}}},
 		Live:   &line.Live{Width: 80, Height: 24, Draft: "be", Cursor: 2},
 	})

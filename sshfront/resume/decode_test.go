@@ -15,7 +15,7 @@ import (
 	"moniker/sshfront/line"
 )
 
-// fullState returns the largest state that a 0.2.0 session can produce.
+// fullState returns the largest state that a session can produce.
 func fullState() State {
 	long := strings.Repeat("🎉", 4000)
 	history := slices.Repeat([]string{strings.Repeat("<", 327)}, 100)

@@ -116,7 +116,7 @@ func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 	case err != nil:
 		err = lang.New("does not answer")
 	case !ok || ssh.Unmarshal(answer, &is) != nil:
-		err = &RefusedError{lang.New("is not a moniker node, or has a release without this command")}
+		err = &RefusedError{lang.New("is not a moniker node")}
 	case is.Trouble != "":
 		err = notReadyError(is.Trouble)
 	default:

@@ -15,7 +15,7 @@ type State struct {
 	Shown   *Shown     `json:"shown,omitempty"`
 	Printed *Printed   `json:"printed,omitempty"`
 	Typed   *Typed     `json:"typed,omitempty"`
-	Drafts  *[]Draft   `json:"drafts,omitempty"` // drafts for other places; a 0.2.0 node leaves them unchanged
+	Drafts  *[]Draft   `json:"drafts,omitempty"` // drafts for other places
 	Live    *line.Live `json:"live,omitempty"`
 	History *[]string  `json:"history,omitempty"` // the prompt's input history
 	Search  *Search    `json:"search,omitempty"`
@@ -90,9 +90,7 @@ type Typed struct {
 	Lines []Line   `json:"lines"` // lines that are in flight or queued, oldest first
 	Back  []string `json:"back"`  // lines returned to the user to resend or discard
 
-	// Pick is the message selection. It is nested in Typed because a node running 0.2.0 rewrites Typed and thereby
-	// drops the selection. Otherwise a newer node could restore a stale selection after the next failover.
-	Pick Pick `json:"pick,omitzero"`
+	Pick Pick `json:"pick,omitzero"` // the message selection
 
 	Ahead Ahead `json:"ahead,omitzero"`
 
@@ -169,23 +167,17 @@ type Line struct {
 	Text   string  `json:"text"`
 	Target *Target `json:"target,omitempty"`
 
-	// Key is set if the entry is a place-switching key or /next. In that case the Text field holds the KeyText
-	// constant.
+	// Key is set if the entry is a place-switching key or /next. In that case the Text field is not read.
 	Key     string `json:"key,omitempty"`
 	Drafted bool   `json:"drafted,omitempty"` // the place-switching key moved a draft from the prompt to the end of Typed.Back
 
 	Verbatim bool `json:"verbatim,omitempty"` // the line is a message without markup
 	Begun    bool `json:"begun,omitempty"`    // the line may already have run, and must not run twice
 
-	// Waits is true if the line has not run even though its Begun field is set. A node running 0.2.0 would apply a
-	// line with a selected message to the wrong message. Such a line is therefore marked as Begun, which stops the
-	// old node from running it.
+	// Waits is true if the line has not run even though its Begun field is set. A node of 0.7.0 sets both fields for a
+	// queued line with a selected message.
 	Waits bool `json:"waits,omitempty"`
 }
-
-// KeyText is the text that a node running 0.2.0 sees instead of a place-switching key. The old node treats this text
-// as a failed attempt to switch places, and therefore returns the following lines to the user.
-const KeyText = "/join"
 
 // Draft is unsent text for a place that the user is not currently viewing.
 type Draft struct {

@@ -190,13 +190,10 @@ func (r *resumeState) snapshot() resume.State {
 // encodeLine returns the wire form of an entered line.
 func (r *resumeState) encodeLine(l chat.Line) resume.Line {
 	if l.Key != "" || l.Next() {
-		return resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey), Target: (*resume.Target)(&l.Target)}
+		return resume.Line{Key: cmp.Or(l.Key, chat.NextKey), Target: (*resume.Target)(&l.Target)}
 	}
 	begun := r.runner.retry.begun
 	saved := resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim}
 	saved.Target = (*resume.Target)(&l.Target)
-	if !saved.Begun && l.Target.Picked() && l.Points() {
-		saved.Begun, saved.Waits = true, true
-	}
 	return saved
 }

@@ -108,7 +108,7 @@ func TestWaitingReplyKeyIsResumed(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		o.Press(o.Bob, "/msg alice one?\r", "/msg alice two?\r")
 		first := fsm.Query(o.N1.View, func(st *fsm.State) id.Event { return st.History().Last(aliceWithBob, 2)[0].ID })
-		key := resume.Line{Text: resume.KeyText, Key: chat.ReplyKey, Target: &resume.Target{Shown: first, Lowest: first}}
+		key := resume.Line{Key: chat.ReplyKey, Target: &resume.Target{Shown: first, Lowest: first}}
 		alice := o.ResumeSession(resume.State{Typed: &resume.Typed{Lines: []resume.Line{key}}})
 		o.Press(alice, "", "yes\r")
 		checkReplies(o, "@bob: one? > yes")

@@ -112,14 +112,13 @@ func TestFailoverHoldsBackInputIfUserCouldNotSeeCurrentRoom(t *testing.T) {
 	})
 }
 
-// A node running 0.2.0 reads only the text of a queued line, so it cannot replay a shortcut that switches places. The
-// lines after the shortcut must return to the prompt.
-func TestOlderReleaseHoldsBackInputQueuedAfterRoomSwitchShortcut(t *testing.T) {
+// A node of 0.7.0 marks some lines that have not run as both Begun and Waits.
+func TestQueuedLineFromPreviousReleaseIsResumed(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		typed := &resume.Typed{Lines: []resume.Line{{Text: resume.KeyText}, {ID: "x", Text: "elsewhere"}}}
-		alice := o.ResumeSession(resume.State{Typed: typed})
-		alice.WaitForText("#lobby alice> elsewhere")
-		o.AssertAlicePosted("#lobby")
+		lines := []resume.Line{{ID: "x", Text: "waiting", Begun: true, Waits: true}}
+		alice := o.ResumeSession(resume.State{Typed: &resume.Typed{Lines: lines}})
+		alice.WaitForText("#lobby alice> ")
+		o.AssertAlicePosted("#lobby", "waiting")
 	})
 }
 
