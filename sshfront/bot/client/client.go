@@ -23,8 +23,8 @@ const (
 // ErrClosed is returned for a request that is still unanswered when Run returns. The request may have been executed.
 var ErrClosed = errors.New("the client has stopped")
 
-// ErrNodeCannotAsk is returned by DoAsking when the current node does not support confirmation prompts. The request
-// was not sent to that node. After a failover, however, the previous node may already have executed the request.
+// ErrNodeCannotAsk is returned by DoAsking if Config.Person is not set, because a node asks only humans for consent.
+// The request was not sent.
 var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
 
 // Config specifies how a client connects. Only Nodes and Dial are required.
@@ -38,10 +38,10 @@ type Config struct {
 
 	Nick  string // nickname to log in with; defaults to the SSH login name
 	After string // ID of the last event that the program handled; if empty, events start at login
-	Needs string // request type that a node must support; if empty, any release is accepted
+	Needs string // request type that a node must support; if empty, any node is accepted
 
 	// Person indicates that a human makes the requests. The node then asks for consent with the error "confirm", and
-	// slash commands have no default place. Nodes up to release 0.3.0 ignore this field. See DoAsking.
+	// slash commands have no default place. The client uses no node that fails to acknowledge this field.
 	Person bool
 	// Persist makes the client keep reconnecting until its user is erased. The client then retries even after a
 	// failed first login or a ban. It also never gives up searching for a node that has the messages that it missed.
@@ -68,11 +68,10 @@ type Client struct {
 // pendingCall is a request that is waiting for its response.
 type pendingCall struct {
 	Request
-	line         []byte
-	done         func(Event, error)
-	needsConsent bool // may be sent only to a node that supports confirmation prompts
-	written      bool // already sent on the current connection
-	cancelled    bool // the caller cancelled the request, which still counts as in flight but is not resent
+	line      []byte
+	done      func(Event, error)
+	written   bool // already sent on the current connection
+	cancelled bool // the caller cancelled the request, which still counts as in flight but is not resent
 }
 
 // signal wakes one goroutine.
@@ -94,21 +93,11 @@ func New(c Config) *Client {
 // error, the request may still have been executed. A message can then safely be resent with the same ID to learn the
 // outcome.
 func (c *Client) Do(ctx context.Context, r Request) (Event, error) {
-	return c.enqueueAndWait(ctx, &pendingCall{Request: r})
-}
-
-// DoAsking sends a request that may need the user's consent, and waits for its response. If the node has not
-// acknowledged Config.Person, DoAsking returns ErrNodeCannotAsk without sending the request. After a failover, the
-// new node is checked in the same way.
-func (c *Client) DoAsking(ctx context.Context, r Request) (Event, error) {
-	return c.enqueueAndWait(ctx, &pendingCall{Request: r, needsConsent: true})
-}
-
-func (c *Client) enqueueAndWait(ctx context.Context, pending *pendingCall) (Event, error) {
 	type result struct {
 		answer Event
 		err    error
 	}
+	pending := &pendingCall{Request: r}
 	answered := make(chan result, 1)
 	c.enqueue(pending, func(e Event, err error) { answered <- result{e, err} })
 	select {
@@ -121,6 +110,15 @@ func (c *Client) enqueueAndWait(ctx context.Context, pending *pendingCall) (Even
 		})
 		return Event{}, ctx.Err()
 	}
+}
+
+// DoAsking sends a request that may need the user's consent, and waits for its response. Without Config.Person it
+// returns ErrNodeCannotAsk and sends nothing, because the node would execute the request without asking.
+func (c *Client) DoAsking(ctx context.Context, r Request) (Event, error) {
+	if !c.config.Person {
+		return Event{}, ErrNodeCannotAsk
+	}
+	return c.Do(ctx, r)
 }
 
 // All fetches every page of a list of places or users and returns the combined result.
@@ -183,14 +181,10 @@ func encodeRequest(r Request) ([]byte, error) {
 }
 
 // removeCalls removes the calls that match, and returns them.
-func (c *Client) removeCalls(match func(*pendingCall) bool) []*pendingCall {
+func (c *Client) removeCalls(match func(*pendingCall) bool) (removed []*pendingCall) {
 	defer c.send.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.removeCallsLocked(match)
-}
-
-func (c *Client) removeCallsLocked(match func(*pendingCall) bool) (removed []*pendingCall) {
 	c.calls = slices.DeleteFunc(c.calls, func(pc *pendingCall) bool {
 		matched := match(pc)
 		if matched {
@@ -201,20 +195,16 @@ func (c *Client) removeCallsLocked(match func(*pendingCall) bool) (removed []*pe
 	return removed
 }
 
-// nextLinesToWrite returns the unsent requests that fit in the in-flight window and marks them as written. If the
-// node cannot ask for consent, it also removes and returns the calls that need consent.
-func (c *Client) nextLinesToWrite(nodeAsks bool) (all [][]byte, withheld []*pendingCall) {
+// nextLinesToWrite returns the unsent requests that fit in the in-flight window and marks them as written.
+func (c *Client) nextLinesToWrite() (all [][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !nodeAsks {
-		withheld = c.removeCallsLocked(func(pc *pendingCall) bool { return pc.needsConsent })
-	}
 	for _, pc := range c.calls[:min(maxInFlight, len(c.calls))] {
 		if !pc.written {
 			pc.written, all = true, append(all, pc.line)
 		}
 	}
-	return all, withheld
+	return all
 }
 
 // Events yields events until ctx is done, or until Run has returned and the queue is drained. Each login produces a

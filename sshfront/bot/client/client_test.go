@@ -102,25 +102,28 @@ func TestSlashCommandIsNotResent(t *testing.T) {
 	})
 }
 
-func TestRequestNeedingConfirmationFailsIfNodeCannotPrompt(t *testing.T) {
+func TestRequestOfPersonGoesOnlyToNodeThatAsksForConsent(t *testing.T) {
 	runClientTest(t, Config{Person: true}, func(s *clientFixture) {
 		result := make(chan error, 1)
-		leave := func() {
+		go func() {
 			_, err := s.DoAsking(s.Context(), Request{Do: "leave", ID: "a"})
 			result <- err
-		}
-		go leave()
+		}()
+		s.assertEqual("at a node that does not ask", s.login().drainRequestIDs(), "")
 		p, hello := s.accept()
 		s.assertEqual("person", hello.Person, true)
 		p.sendLines(strings.Replace(greeting, "{", `{"person":true,`, 1))
 		s.assertEqual("at a node that asks", p.drainRequestIDs(), "a")
-		s.startRequest(Request{Do: "say", ID: "b"})
-		p.conn.Close()
-		p = s.login()
-		s.assertEqual("after the failover", p.drainRequestIDs(), "b")
-		s.assertEqual("the error", <-result, ErrNodeCannotAsk)
-		leave()
-		s.assertEqual("a later request", []any{<-result, p.drainRequestIDs()}, []any{ErrNodeCannotAsk, ""})
+		p.sendDone("a")
+		s.assertEqual("the error", <-result, nil)
+	})
+}
+
+func TestDoAskingSendsNothingForProgram(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
+		p := s.login()
+		_, err := s.DoAsking(s.Context(), Request{Do: "leave", ID: "a"})
+		s.assertEqual("the result", []any{err, p.drainRequestIDs()}, []any{ErrNodeCannotAsk, ""})
 	})
 }
 

@@ -95,7 +95,7 @@ type Event struct {
 	Requests []string `json:"requests"`
 	MaxText  int      `json:"max_text"`
 	MaxLines int      `json:"max_lines"`
-	MaxTopic int      `json:"max_topic"` // zero if the node runs release 0.3.0
+	MaxTopic int      `json:"max_topic"`
 	Motd     string   `json:"motd"`
 	Person   bool     `json:"person"`
 
@@ -213,7 +213,7 @@ type User struct {
 	Team        bool     `json:"team"`      // the nickname belongs to a team member and does not expire
 	NoAccess    bool     `json:"no_access"` // the owner is excluded by the allowlist
 
-	SpareNames *int `json:"spare_names"` // how many more nicknames the reader may claim; nil for other users, and from nodes up to release 0.3.0
+	SpareNames *int `json:"spare_names"` // how many more nicknames the reader may claim; nil for other users
 }
 
 // Session is a connection of a user.

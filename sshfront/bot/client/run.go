@@ -154,11 +154,7 @@ func (c *connection) writeLoop(ctx context.Context, conn io.Writer, hello any) {
 		case <-ctx.Done():
 			return
 		}
-		lines, withheld := c.nextLinesToWrite(c.canAskConsent)
-		for _, pc := range withheld {
-			pc.done(Event{}, ErrNodeCannotAsk)
-		}
-		for _, line := range lines {
+		for _, line := range c.nextLinesToWrite() {
 			_, _ = conn.Write(line)
 		}
 	}
@@ -179,13 +175,12 @@ func (c *Client) resetInFlightCalls() {
 // connection holds the state of one connection to a node.
 type connection struct {
 	*reconnectLoop
-	node          string // node name from Config.Nodes
-	name          string // node name from the hello response
-	cancel        context.CancelCauseFunc
-	greeted       chan struct{}
-	canAskConsent bool // the node supports confirmation prompts; set before the greeted channel is closed
-	served        bool
-	timer         *time.Timer
+	node    string // node name from Config.Nodes
+	name    string // node name from the hello response
+	cancel  context.CancelCauseFunc
+	greeted chan struct{}
+	served  bool
+	timer   *time.Timer
 }
 
 // setTimeout closes the connection with the given reason after d, unless clearTimeout is called first.
@@ -251,14 +246,16 @@ func (c *connection) handleEvent(ctx context.Context, e Event) error {
 }
 
 func (c *connection) handleHello(e Event) error {
-	if need := c.config.Needs; need != "" && !slices.Contains(e.Requests, need) {
+	switch need := c.config.Needs; {
+	case need != "" && !slices.Contains(e.Requests, need):
 		return errors.New("runs a release that is too old for this client")
-	} else if c.served {
+	case c.config.Person && !e.Person: // it would destroy messages without asking the user
+		return errors.New("does not ask for consent")
+	case c.served:
 		return errors.New("has sent a second hello")
 	}
 	c.clearTimeout()
 	c.name = e.Node
-	c.canAskConsent = e.Person
 	c.nick = e.Nick
 	c.after = cmp.Or(c.after, e.ID)
 	c.admitted = true

@@ -3,7 +3,6 @@ package irc
 import (
 	"strings"
 
-	"moniker/fsm/room"
 	"moniker/sshfront/bot/client"
 )
 
@@ -71,29 +70,16 @@ func (c *consentState) isKickOrBanAfterPrompt(r client.Request) bool {
 
 func newPromptError(text string) error { return &client.Error{Code: codeConfirm, Text: text} }
 
-// doRequest sends a request to the cluster. If the request may need confirmation and the node does not support
-// prompts, the bridge prompts the user itself.
+// doRequest sends a request to the cluster. It refuses a kick or ban that the node would mistake for a confirmation.
 func (s *session) doRequest(r client.Request) (client.Event, error) {
-	sent := r
+	if s.consent.isKickOrBanAfterPrompt(r) {
+		return client.Event{}, newPromptError("If this removes the last member of " + r.Room + ", no user can read its messages again. " +
+			"To do that, repeat the command.")
+	}
 	if owner := s.roster.aliasOwner(r.Nick); owner != "" {
-		sent.Nick, sent.Owner = "", owner
+		r.Nick, r.Owner = "", owner
 	}
-	switch {
-	case r.Do != "leave" && r.Do != "command" && !actionOf(r).isKickOrBan():
-		return s.cluster.Do(s.ctx, sent)
-	case s.consent.isKickOrBanAfterPrompt(r):
-		return client.Event{}, removalPrompt(r.Room)
-	}
-	answer, err := s.cluster.DoAsking(s.ctx, sent)
-	if err != client.ErrNodeCannotAsk {
-		return answer, err
-	}
-	if !s.consent.isConfirmation(r) {
-		if err := s.checkNeedsConfirmation(r); err != nil {
-			return client.Event{}, err
-		}
-	}
-	return s.cluster.Do(s.ctx, sent)
+	return s.cluster.Do(s.ctx, r)
 }
 
 // doLeave asks the cluster to remove the user from a room. If leaving needs confirmation, the user must confirm by
@@ -101,7 +87,7 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 // or a closed window, sometimes twice.
 func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	if !typed && s.consent.leavePrompted[r.Room] {
-		if err := s.checkNeedsConfirmation(r); err != nil {
+		if err := s.checkLeavingKeepsRoomOpen(r.Room); err != nil {
 			return client.Event{}, err
 		}
 	}
@@ -117,38 +103,14 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	return answer, err
 }
 
-// checkNeedsConfirmation returns an error that asks the user to confirm r, or nil if r needs no confirmation. The
-// bridge generates this prompt itself. Unlike a node, the bridge prompts without checking whether r would actually
-// destroy any messages.
-func (s *session) checkNeedsConfirmation(r client.Request) error {
-	name, args := r.Do, ""
-	if r.Do == "command" {
-		name, args = cutWord(r.Text[1:])
+// checkLeavingKeepsRoomOpen returns a prompt if the user is the last member of a room that closes when it is empty. It
+// does not send the request to leave, because the node would take a repeated request as the confirmation.
+func (s *session) checkLeavingKeepsRoomOpen(room string) error {
+	found, err := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: room})
+	if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 && !found.Places[0].Default {
+		return newPromptError("") // showPrompt supplies the text
 	}
-	switch {
-	case r.Room == "":
-	case name == "leave" && r.Room != room.Lobby:
-		found, err := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: r.Room})
-		if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 && !found.Places[0].Default {
-			return newPromptError("") // showPrompt supplies the text
-		}
-		return err
-	case (name == "kick" || name == "ban") && !s.lookUpRoom(r.Room).Joined:
-		return removalPrompt(r.Room)
-	case name == "keep" && args != "":
-		return newPromptError("This may erase messages of " + r.Room + " permanently." + repeatToConfirm)
-	case name == "open":
-		return newPromptError("This lets every user enter " + r.Room + " and read all that was sent while it was private." + repeatToConfirm)
-	case name == "delete" && len(strings.Fields(args)) > 1:
-		return newPromptError("This deletes messages of a user in " + r.Room + " permanently." + repeatToConfirm)
-	}
-	return nil
-}
-
-const repeatToConfirm = " To do that, repeat the command."
-
-func removalPrompt(room string) error {
-	return newPromptError("If this removes the last member of " + room + ", no user can read its messages again." + repeatToConfirm)
+	return err
 }
 
 // showPrompt shows a confirmation prompt with instructions for confirming it from IRC, and records the prompt as

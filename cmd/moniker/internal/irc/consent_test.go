@@ -29,12 +29,6 @@ func (f filteredConn) Write(line []byte) (int, error) {
 	return len(line), err
 }
 
-// stripPersonFlag removes the "person" field from a request, so that the node treats a human user as a program, as
-// release 0.3.0 does.
-func stripPersonFlag(line []byte) []byte {
-	return bytes.Replace(line, []byte(`"person":true,`), nil, 1)
-}
-
 // setUpPrivateRooms logs in alice as the only member of the private rooms #diary and #notes, and posts one message in
 // each.
 func (n *testNode) setUpPrivateRooms(filter func([]byte) []byte) *ircClient {
@@ -57,85 +51,70 @@ func (c *ircClient) checkPrivateRoomsIntact() {
 	}
 }
 
-func runWithAndWithoutNodePrompts(t *testing.T, f func(n *testNode, alice *ircClient)) {
-	t.Parallel()
-	for name, filter := range map[string]func([]byte) []byte{"the node asks": bytes.Clone, "the bridge asks": stripPersonFlag} {
-		t.Run(name, func(t *testing.T) {
-			n := startNode(t)
-			f(n, n.setUpPrivateRooms(filter))
-		})
-	}
-}
-
 func TestPartCommandFromLastMemberNeverDestroysRoom(t *testing.T) {
-	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
-		back := []string{":alice PART #notes", ":alice JOIN #notes", "353 ...", "366 ...", "NOTICE #notes :You are still in ... /quote MONIKER #notes part"}
-		alice.sendAndExpect("PART #notes :closed", back...)
-		alice.sendAndExpect("PART #notes", back[1:]...)
-		for _, lines := range []string{"PART #notes\r\nJOIN #notes", "PART #notes,#NOTES,#ｎotes", "JOIN 0", "PART #diary,#notes"} {
-			alice.sync(lines, lines, lines)
-			alice.checkPrivateRoomsIntact()
-		}
-		alice.sync("MODE #notes b", "WHO #notes") // clients send these queries automatically after a JOIN
-		alice.sendAndExpect("MONIKER #notes part", ":alice PART #notes")
+	n := startNode(t)
+	alice := n.setUpPrivateRooms(bytes.Clone)
+	back := []string{":alice PART #notes", ":alice JOIN #notes", "353 ...", "366 ...", "NOTICE #notes :You are still in ... /quote MONIKER #notes part"}
+	alice.sendAndExpect("PART #notes :closed", back...)
+	alice.sendAndExpect("PART #notes", back[1:]...)
+	for _, lines := range []string{"PART #notes\r\nJOIN #notes", "PART #notes,#NOTES,#ｎotes", "JOIN 0", "PART #diary,#notes"} {
+		alice.sync(lines, lines, lines)
+		alice.checkPrivateRoomsIntact()
+	}
+	alice.sync("MODE #notes b", "WHO #notes") // clients send these queries automatically after a JOIN
+	alice.sendAndExpect("MONIKER #notes part", ":alice PART #notes")
 
-		bob := n.logIn("bob")
-		alice.sync("INVITE bob #diary")
-		bob.sync("JOIN #diary")
-		alice.sync()
-		alice.sendAndExpect("PART #diary", ":alice PART #diary")
-	})
+	bob := n.logIn("bob")
+	alice.sync("INVITE bob #diary")
+	bob.sync("JOIN #diary")
+	alice.sync()
+	alice.sendAndExpect("PART #diary", ":alice PART #diary")
 }
 
 func TestErasingMessagesOrMakingRoomPublicNeedsConfirmation(t *testing.T) {
-	runWithAndWithoutNodePrompts(t, func(_ *testNode, alice *ircClient) {
-		for _, line := range []string{
-			"MODE #notes -s", "MODE #notes -s", "MODE #notes -ii", "MONIKER #notes KEEP nothing", "MONIKER #notes open",
-			"MONIKER #notes del alice all", "MONIKER leave notes", "MODE #notes -i",
-		} {
-			alice.sendAndExpect(line, "NOTICE #notes :...")
-			alice.checkPrivateRoomsIntact()
-		}
-		alice.sendAndExpect("MODE #notes -i", ":alice MODE #notes -i")
-		alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :...permanently...")
-		alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :#notes keeps nothing.", "NOTICE #notes :Keeping nothing erases 1 message now.")
-	})
+	alice := startNode(t).setUpPrivateRooms(bytes.Clone)
+	for _, line := range []string{
+		"MODE #notes -s", "MODE #notes -s", "MODE #notes -ii", "MONIKER #notes KEEP nothing", "MONIKER #notes open",
+		"MONIKER #notes del alice all", "MONIKER leave notes", "MODE #notes -i",
+	} {
+		alice.sendAndExpect(line, "NOTICE #notes :...")
+		alice.checkPrivateRoomsIntact()
+	}
+	alice.sendAndExpect("MODE #notes -i", ":alice MODE #notes -i")
+	alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :...permanently...")
+	alice.sendAndExpect("MONIKER #notes keep nothing", "NOTICE #notes :#notes keeps nothing.", "NOTICE #notes :Keeping nothing erases 1 message now.")
 }
 
 func TestKickDoesNotCountAsConfirmationOfPrecedingBan(t *testing.T) {
-	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
-		bob := n.logIn("bob")
-		bob.sync("JOIN #own", "PRIVMSG #own :precious")
-		n.runAdmin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
-		alice.sync()
-		alice.sendAndExpect("MODE #own +b bob", "NOTICE alice :...last member...")
-		alice.sendAndExpect("KICK #own bob,BOB", "NOTICE alice :...last member...", "NOTICE alice :...last member...")
-		bob.expect()
-		alice.sync("KICK #own bob")
-		bob.expect(":alice KICK #own bob ...", "NOTICE bob :You were removed...")
-	})
+	n := startNode(t)
+	alice := n.setUpPrivateRooms(bytes.Clone)
+	bob := n.logIn("bob")
+	bob.sync("JOIN #own", "PRIVMSG #own :precious")
+	n.runAdmin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
+	alice.sync()
+	alice.sendAndExpect("MODE #own +b bob", "NOTICE alice :...last member...")
+	alice.sendAndExpect("KICK #own bob,BOB", "NOTICE alice :...last member...", "NOTICE alice :...last member...")
+	bob.expect()
+	alice.sync("KICK #own bob")
+	bob.expect(":alice KICK #own bob ...", "NOTICE bob :You were removed...")
 }
 
 func TestBanningOneHostDoesNotCountAsConfirmationForAnother(t *testing.T) {
-	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
-		n.logIn("carol")
-		bob := n.logIn("bob")
-		bob.sync("JOIN #own", "PRIVMSG #own :precious")
-		n.runAdmin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
-		alice.sync("MODE #own +b *!*@" + alice.whoisHost("carol"))
-		alice.sendAndExpect("MODE #own +b *!*@"+alice.whoisHost("bob"), "NOTICE alice :...last member...")
-		bob.expect()
-	})
+	n := startNode(t)
+	alice := n.setUpPrivateRooms(bytes.Clone)
+	n.logIn("carol")
+	bob := n.logIn("bob")
+	bob.sync("JOIN #own", "PRIVMSG #own :precious")
+	n.runAdmin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
+	alice.sync("MODE #own +b *!*@" + alice.whoisHost("carol"))
+	alice.sendAndExpect("MODE #own +b *!*@"+alice.whoisHost("bob"), "NOTICE alice :...last member...")
+	bob.expect()
 }
 
-func TestLeavingRoomStillNeedsConfirmationAfterFailoverToOlderNode(t *testing.T) {
+func TestLeavingRoomStillNeedsConfirmationAfterFailover(t *testing.T) {
 	var failed atomic.Bool
 	alice := startNode(t).setUpPrivateRooms(func(line []byte) []byte {
-		switch {
-		case failed.Load():
-			return stripPersonFlag(line)
-		case bytes.Contains(line, []byte(`"leave"`)):
-			failed.Store(true)
+		if bytes.Contains(line, []byte(`"leave"`)) && !failed.Swap(true) {
 			return nil
 		}
 		return line
@@ -146,18 +125,18 @@ func TestLeavingRoomStillNeedsConfirmationAfterFailoverToOlderNode(t *testing.T)
 }
 
 func TestCommandsDoNotFallBackToDefaultRoomOrConversation(t *testing.T) {
-	runWithAndWithoutNodePrompts(t, func(n *testNode, alice *ircClient) {
-		bob := n.logIn("bob")
-		alice.sync("PRIVMSG #lobby :good morning", "PRIVMSG bob :the code is 1234")
-		bob.sync()
-		for _, line := range []string{"edit 4321", "del", "me 4321", "topic 4321", "react yes",
-			"@ edit 4321", "part", "invite bob", "query bob", "j @bob", "msg bob"} {
-			alice.sendAndExpect("MONIKER "+line, "NOTICE alice :Not ...")
-		}
-		alice.sendAndExpect("MONIKER @bob edit the code is 4321", ":alice NOTICE bob :the code is 4321 (edited)")
-		alice.sendAndExpect("MONIKER msg bob sorry", ":alice PRIVMSG bob :sorry")
-		bob.expect(":alice NOTICE bob :the code is 4321 (edited)", ":alice PRIVMSG bob :sorry")
-	})
+	n := startNode(t)
+	alice := n.setUpPrivateRooms(bytes.Clone)
+	bob := n.logIn("bob")
+	alice.sync("PRIVMSG #lobby :good morning", "PRIVMSG bob :the code is 1234")
+	bob.sync()
+	for _, line := range []string{"edit 4321", "del", "me 4321", "topic 4321", "react yes",
+		"@ edit 4321", "part", "invite bob", "query bob", "j @bob", "msg bob"} {
+		alice.sendAndExpect("MONIKER "+line, "NOTICE alice :Not ...")
+	}
+	alice.sendAndExpect("MONIKER @bob edit the code is 4321", ":alice NOTICE bob :the code is 4321 (edited)")
+	alice.sendAndExpect("MONIKER msg bob sorry", ":alice PRIVMSG bob :sorry")
+	bob.expect(":alice NOTICE bob :the code is 4321 (edited)", ":alice PRIVMSG bob :sorry")
 }
 
 func TestDirectMessageIsRefusedIfClientMissedChangeOfNickOwner(t *testing.T) {

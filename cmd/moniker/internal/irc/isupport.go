@@ -1,13 +1,11 @@
 package irc
 
 import (
-	"cmp"
 	"slices"
 
 	"moniker/fsm/ban"
 	"moniker/fsm/presence"
 	"moniker/fsm/room"
-	"moniker/fsm/setting"
 	"moniker/sshfront/bot/client"
 	rules "moniker/sshfront/nick"
 )
@@ -16,7 +14,6 @@ const maxTokens = 13 // max tokens per ISUPPORT line
 
 // sendISupport advertises the supported modes and limits in the 004 and 005 (ISUPPORT) replies.
 func (s *session) sendISupport(hello client.Event) {
-	topic, _ := setting.Define(setting.LimitTopic)
 	tokens := []string{
 		"AWAYLEN=" + formatInt(presence.MaxText),
 		"BOT=B",
@@ -37,7 +34,7 @@ func (s *session) sendISupport(hello client.Event) {
 		"NICKLEN=" + formatInt(len("_")+rules.MaxLetters),
 		"PREFIX=(o)@",
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:,WHOWAS:",
-		"TOPICLEN=" + formatInt(cmp.Or(int64(hello.MaxTopic), topic.Default)),
+		"TOPICLEN=" + formatInt(hello.MaxTopic),
 		"USERLEN=" + formatInt(len(userName)),
 		"UTF8MAPPING=rfc8265",
 		"UTF8ONLY",

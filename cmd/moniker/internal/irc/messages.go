@@ -116,7 +116,7 @@ func (s *session) submitMessage(l line, target string, r client.Request) (accept
 		r.Text = appendNoticeMark(text)
 	}
 	answer, err := s.cluster.Do(s.ctx, r)
-	if code, _ := refusalCodeAndText(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
+	if code, _ := refusalCodeAndText(err); r.ReplyTo != "" && (code == "no such message" || code == "too old") {
 		r.ReplyTo = "" // drop the reply tag rather than lose the text
 		answer, err = s.cluster.Do(s.ctx, r)
 	}

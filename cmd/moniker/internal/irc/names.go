@@ -64,7 +64,7 @@ func foldName(name string) string {
 }
 
 // isService reports whether name is an IRC service such as NickServ, to which clients may send a password
-// automatically. Such a nickname is reserved, but can have an owner from an older release. Other reserved nicknames,
+// automatically. Such a nickname is reserved, but stored data can still give it an owner. Other reserved nicknames,
 // such as "support", get messages if an operator has assigned them.
 func isService(name string) bool {
 	n, err := rules.Parse(name)

@@ -188,7 +188,6 @@ func (s *session) logIn(name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick = name
 	config.Person = true
-	config.Needs = "sync"
 	config.Trouble = s.outage.updateStatus
 	c, ended := client.New(config), make(chan error, 1)
 	s.running.Go(func() { ended <- c.Run(s.ctx) })

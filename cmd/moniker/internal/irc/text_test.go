@@ -76,7 +76,7 @@ func TestClientStaysConnectedDuringOutage(t *testing.T) {
 					for lines := bufio.NewScanner(theirs); lines.Scan() && !strings.Contains(lines.Text(), `"say"`); {
 						_, id, _ := strings.Cut(lines.Text(), `"id":`)
 						if id == "" {
-							fmt.Fprintln(theirs, `{"event":"hello","id":"1-1","nick":"alice","owner":"SHA256:a","requests":["sync"]}`)
+							fmt.Fprintln(theirs, `{"event":"hello","id":"1-1","nick":"alice","owner":"SHA256:a","person":true}`)
 						} else {
 							fmt.Fprintf(theirs, `{"event":"done","request":%s}`+"\n", id[:strings.IndexAny(id, ",}")])
 						}

@@ -195,7 +195,7 @@ func newScriptedNodeConfig(respond func(client.Request) string) client.Config {
 			var r client.Request
 			_ = json.Unmarshal(lines.Bytes(), &r) // the client always sends valid JSON
 			if r.Do == "hello" {
-				fmt.Fprintln(conn, `{"event":"hello","version":1,"id":"1-1","nick":"alice","owner":"guest:1","person":true,"requests":["sync"]}`)
+				fmt.Fprintln(conn, `{"event":"hello","version":1,"id":"1-1","nick":"alice","owner":"guest:1","person":true,"max_topic":300}`)
 			} else if fields := respond(r); fields != "" {
 				fmt.Fprintf(conn, "{\"request\":%q,%s}\n", r.ID, fields)
 			}
@@ -228,7 +228,7 @@ func sendAndHangUp(t *testing.T, cluster client.Config, lines string) (output st
 	return output, lost
 }
 
-func TestAdvertisedLimitsAreCorrectForGuestOnOlderNode(t *testing.T) {
+func TestAdvertisedLimitsAreCorrectForGuest(t *testing.T) {
 	out, _ := sendAndHangUp(t, newScriptedNodeConfig(func(client.Request) string { return answerDone }), "")
 	lines := strings.Split(out, "\r\n")
 	tokens := parseAdvertisedTokens(lines)
