@@ -123,7 +123,7 @@ func (w *webhookCommand) serve(ctx context.Context, c *client.Client, l net.List
 	c.Send(offer, nil)
 	// Register the nickname before joining, because invitations and registered-only rooms both require a registered
 	// nickname.
-	if err := registerBotNick(ctx, c, hello); isRefusal(err) {
+	if err := registerBotNick(ctx, c, hello.Nick); isRefusal(err) {
 		fmt.Fprintf(w.errs, "The nickname %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
 	}
 	for _, room := range w.rooms {

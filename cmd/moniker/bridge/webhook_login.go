@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/bot/client"
@@ -19,21 +18,17 @@ type requester interface {
 // registerBotNick registers the bot's nickname. It returns an error instead if the bot's key may already own the
 // maximum number of nicknames. Registering the last allowed nickname would leave the key unable to claim another, so
 // the webhook could not be restarted under a new nickname.
-func registerBotNick(ctx context.Context, c requester, hello client.Event) error {
-	tooOld := &client.Error{Text: "The node runs release 0.3.0 or older. Restart the webhook after the upgrade."}
-	if !slices.Contains(hello.Requests, "whois") {
-		return tooOld
-	}
+func registerBotNick(ctx context.Context, c requester, nick string) error {
 	for {
-		found, err := c.Do(ctx, client.Request{Do: "whois", Nick: hello.Nick})
+		found, err := c.Do(ctx, client.Request{Do: "whois", Nick: nick})
 		if err != nil || len(found.Users) == 0 {
 			return err
 		}
 		switch bot := found.Users[0]; {
 		case bot.Registered:
 			return nil
-		case bot.SpareNames == nil:
-			return tooOld
+		case bot.SpareNames == nil: // a node reports the number only to the nickname's owner
+			return &client.Error{Text: "Another user has it now."}
 		case *bot.SpareNames == 0:
 			return &client.Error{Text: "Its key has reached limit.names. Raise that setting, or log in with the key and /release an old nickname."}
 		}

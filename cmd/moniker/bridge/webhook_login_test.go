@@ -27,7 +27,7 @@ func TestBotRegistrationRespectsNicknameLimitAndRetriesAfterFailover(t *testing.
 		"refused":      {spare, []error{&client.Error{Text: "No."}}, "No."},
 		"of the team":  {client.User{Registered: true, SpareNames: new(0)}, nil, "<nil>"},
 		"at the limit": {client.User{SpareNames: new(0)}, nil, "limit.names"},
-		"older node":   {client.User{}, nil, "0.3.0"},
+		"taken":        {client.User{}, nil, "Another user"},
 	} {
 		commands := 0
 		cluster := requesterFunc(func(r client.Request) (client.Event, error) {
@@ -40,7 +40,7 @@ func TestBotRegistrationRespectsNicknameLimitAndRetriesAfterFailover(t *testing.
 			}
 			return client.Event{}, c.answers[commands-1]
 		})
-		err := registerBotNick(t.Context(), cluster, client.Event{Requests: []string{"whois"}})
+		err := registerBotNick(t.Context(), cluster, "alerts")
 		if !strings.Contains(fmt.Sprint(err), c.want) || commands != len(c.answers) {
 			t.Errorf("%s: got %v after %d commands, want %s after %d", name, err, commands, c.want, len(c.answers))
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -25,12 +24,11 @@ const (
 // promotes the longest-standing human member, as reported by the node. The bot stays an operator, because it may need
 // that role to post.
 type operatorPromoter struct {
-	cluster      requester
-	rooms        []string
-	log          io.Writer
-	changed      chan struct{}
-	canListRooms atomic.Bool       // whether the node supports the "rooms" request
-	logged       map[string]string // the last problem logged for each room
+	cluster requester
+	rooms   []string
+	log     io.Writer
+	changed chan struct{}
+	logged  map[string]string // the last problem logged for each room
 }
 
 func newOperatorPromoter(c requester, rooms []string, log io.Writer) *operatorPromoter {
@@ -40,8 +38,7 @@ func newOperatorPromoter(c requester, rooms []string, log io.Writer) *operatorPr
 // observe schedules a check of the rooms if e may have changed which member should be promoted. It does not block.
 func (o *operatorPromoter) observe(e client.Event) {
 	switch e.Event {
-	case "hello":
-		o.canListRooms.Store(slices.Contains(e.Requests, "rooms"))
+	case "hello": // the rooms may have changed while the bot was disconnected
 	case record.Joined, record.Left, record.RoomTaken:
 		if !slices.Contains(o.rooms, e.Room) {
 			return
@@ -65,9 +62,7 @@ func (o *operatorPromoter) run(ctx context.Context) {
 		case <-o.changed:
 		case <-time.After(maxCheckInterval):
 		}
-		if o.canListRooms.Load() {
-			o.checkRooms(ctx)
-		}
+		o.checkRooms(ctx)
 	}
 }
 

@@ -19,7 +19,7 @@ func TestRetriesOfRoomOperatorPromotionAreRateLimited(t *testing.T) {
 		"joins elsewhere": {client.Event{Event: "joined", Room: "#other"}, 2},
 		"joins":           {client.Event{Event: "joined", Room: "#ops"}, checkBurst + 99},
 		"deops":           {client.Event{Event: "room taken", Room: "#ops"}, checkBurst + 99},
-		"older node":      {client.Event{Event: "hello"}, 1},
+		"logins":          {client.Event{Event: "hello"}, checkBurst + 99},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var s *operatorPromoter
@@ -33,7 +33,7 @@ func TestRetriesOfRoomOperatorPromotionAreRateLimited(t *testing.T) {
 				s.observe(c.during)
 				return client.Event{}, &client.Error{Text: "You are muted."}
 			}), []string{"#ops"}, &log)
-			s.observe(client.Event{Event: "hello", Requests: []string{"rooms"}})
+			s.observe(client.Event{Event: "hello"})
 			ctx, stop := context.WithTimeout(t.Context(), 100*time.Second-1)
 			defer stop()
 			s.run(ctx)

@@ -59,8 +59,8 @@ func New(c Client, hello client.Event, secret string, rooms []string, errs io.Wr
 	return h
 }
 
-// SetLimits updates the message size limits from a hello event. It uses defaults for a node of release 0.2.0, which
-// reports no limits.
+// SetLimits updates the message size limits from a hello event. It replaces a limit of 0 with a default, because
+// splitting a text by that limit would never end.
 func (h *Handler) SetLimits(hello client.Event) {
 	for _, s := range h.workers {
 		s.limits.Store(&limits{text: cmp.Or(hello.MaxText, 4000), lines: cmp.Or(hello.MaxLines, 60)})

@@ -10,7 +10,7 @@ import (
 
 const headerBlock = `{"type":"header","text":"*Build* <http://b|12> failed"}`
 
-// Each main text is exactly what release 0.4.0 posts. Users anchor filters on it, so it must not change.
+// Users anchor filters on the main text, so it must not change.
 var supplementCases = []struct{ body, main, supplement string }{
 	{`{"text":"@channel a","link_names":true}`, "@channel a", "\n@here"},
 	{`{"attachments":[{"text":"@here a"}],"link_names":1}`, "@ here a", "\n@here"},
