@@ -127,8 +127,8 @@ func FileIn(kind Operand, word string) (path string, certain bool) {
 }
 
 // isStdinOperand reports whether the operand is to be read from standard input. The operand "-" always means standard
-// input. A missing operand means standard input only over SSH, because a local client of release 0.2.0 would wait
-// silently at a terminal. Newer local clients add the "-" themselves.
+// input. A missing operand means standard input only over SSH, because a local client adds the "-" itself unless its
+// input is a terminal, at which the command must not wait.
 func (c *call) isStdinOperand(words []string) bool {
 	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
 }

@@ -30,7 +30,6 @@ func answerYes(_ context.Context, question string) string { return question + " 
 func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 	dir := t.TempDir()
 	startServer(t, dir, Server{Run: promptingHandler})
-	// a Call whose Ask field is nil behaves like a client of release 0.2.0
 	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} {
 		var out bytes.Buffer
 		if exit, err := Do(t.Context(), dial(t, dir), call, Streams{Out: &out, Err: &out}); exit != 0 || err != nil || out.String() != want {
@@ -39,8 +38,9 @@ func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 	}
 }
 
-// dialFakeNode starts a fake node and connects to it. The node passes the first frame of each connection to handler.
-func dialFakeNode(t *testing.T, handler func(conn net.Conn, kind byte, payload []byte)) net.Conn {
+// dialFakeNode starts a fake node and connects to it. The node reads the first frame of each connection, and then
+// calls handler.
+func dialFakeNode(t *testing.T, handler func(net.Conn)) net.Conn {
 	dir := rig.SocketDir(t)
 	l, err := net.Listen("unix", filepath.Join(dir, folder.SocketName))
 	if err != nil {
@@ -50,21 +50,18 @@ func dialFakeNode(t *testing.T, handler func(conn net.Conn, kind byte, payload [
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			transport.WriteFrame(conn, kindHello, nil)
-			kind, payload, _ := transport.ReadFrame(conn, maxCallBytes, nil)
-			handler(conn, kind, payload)
+			transport.ReadFrame(conn, maxCallBytes, nil)
+			handler(conn)
 			conn.Close()
 		}
 	}()
 	return dial(t, dir)
 }
 
-func TestClientFallsBackWhenNodeLacksPromptSupport(t *testing.T) {
-	conn := dialFakeNode(t, func(conn net.Conn, kind byte, payload []byte) {
-		if kind == kindCall && string(payload) == `{"args":["status"],"width":0,"color":false}` {
-			transport.WriteFrame(conn, kindExit, []byte{7})
-		}
-	})
-	if exit, err := Do(t.Context(), conn, Call{Args: []string{"status"}, Ask: answerYes}, Streams{}); exit != 7 || err != nil {
+func TestNodeExitBeforeCallIsSentChangesNothing(t *testing.T) {
+	conn := dialFakeNode(t, func(net.Conn) {})
+	_, err := Do(t.Context(), conn, Call{Args: []string{"status"}, Ask: answerYes}, Streams{})
+	if exit := cli.Print(io.Discard, err); exit != cli.NoLeader {
 		t.Errorf("exit %d, %v", exit, err)
 	}
 }
@@ -75,7 +72,7 @@ func TestPromptIsCanceledByNodeExitOrInterrupt(t *testing.T) {
 	for _, want := range []int{cli.NoLeader, cli.Failed} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
-		conn := dialFakeNode(t, func(conn net.Conn, _ byte, _ []byte) {
+		conn := dialFakeNode(t, func(conn net.Conn) {
 			transport.WriteFrame(conn, kindTerminal, nil)
 			transport.ReadFrame(conn, maxCallBytes, nil)
 			transport.WriteFrame(conn, kindAsk, []byte("sure?"))

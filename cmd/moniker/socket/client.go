@@ -30,11 +30,6 @@ type Streams struct {
 // Do sends call to the node at the other end of conn, copies the output and returns the exit
 // status. It closes conn.
 func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err error) {
-	if call.Ask != nil {
-		if conn, err = announcePromptSupport(ctx, conn); err != nil {
-			return 0, err
-		}
-	}
 	var asking sync.WaitGroup // prompts run concurrently with the read loop, so that a node exit cancels a pending prompt
 	var unanswered atomic.Bool
 	defer asking.Wait()
@@ -42,6 +37,11 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 	defer cancel()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if call.Ask != nil {
+		if err := announceTerminal(ctx, conn); err != nil {
+			return 0, err
+		}
+	}
 	data, err := encodeCall(call)
 	if err != nil {
 		return 0, err
@@ -103,27 +103,18 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 	}
 }
 
-// announcePromptSupport announces to the node that the client can prompt its user, and returns the connection to use
-// for the call. A node that runs release 0.2.0 does not support prompts and closes conn. In that case
-// announcePromptSupport opens a new connection.
-func announcePromptSupport(ctx context.Context, conn net.Conn) (net.Conn, error) {
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
+// announceTerminal reports to the node that the client can prompt its user, and waits for the acknowledgement. After an
+// error, the call has not been sent.
+func announceTerminal(ctx context.Context, conn net.Conn) error {
 	if transport.WriteFrame(conn, kindTerminal, nil) == nil {
 		if kind, _, err := transport.ReadFrame(conn, 0, nil); err == nil && kind == kindTerminal {
-			return conn, nil
-		}
-	}
-	conn.Close()
-	was, _ := conn.(dialedConn)
-	if again, err := new(net.Dialer).DialContext(ctx, "unix", was.path); err == nil {
-		if again, ok := awaitHello(again, was.path); ok {
-			return again, nil
+			return nil
 		}
 	}
 	if ctx.Err() != nil {
-		return nil, cli.Failf("", "nothing was changed.")
+		return cli.Failf("", "nothing was changed.")
 	}
-	return nil, nodeExitedError()
+	return nodeExitedError()
 }
 
 func nodeExitedError() error {

@@ -5,9 +5,8 @@
 // The client reads its standard input in chunks, and only when the command requests input, so that a command in a
 // shell loop does not consume the loop's input.
 //
-// A node sends prompts only after the client has sent kindTerminal, because a 0.2.0 client would ignore them.
-// kindTerminal is a separate frame rather than a field of Call, because a 0.2.0 node rejects calls with unknown
-// fields.
+// A node sends prompts only after the client has sent kindTerminal, because a client without a terminal cannot answer
+// them.
 package socket
 
 import (
@@ -164,7 +163,7 @@ func Dial(dir string) (conn net.Conn, ok bool) {
 			continue
 		}
 		if conn, err := net.Dial("unix", path); err == nil {
-			return awaitHello(conn, path)
+			return awaitHello(conn)
 		}
 	}
 	return nil, false
@@ -179,19 +178,13 @@ func isInOtherDataDir(path, dir string) bool {
 	return err == nil && !os.SameFile(here, there)
 }
 
-// dialedConn is a connection to a node that remembers its socket path for redialing.
-type dialedConn struct {
-	net.Conn
-	path string
-}
-
 // awaitHello waits for the node's kindHello frame. It closes conn if the frame does not arrive in time.
-func awaitHello(conn net.Conn, path string) (_ net.Conn, ok bool) {
+func awaitHello(conn net.Conn) (_ net.Conn, ok bool) {
 	conn.SetReadDeadline(time.Now().Add(helloTimeout))
 	if kind, _, err := transport.ReadFrame(conn, 0, nil); err != nil || kind != kindHello {
 		conn.Close()
 		return nil, false
 	}
 	conn.SetReadDeadline(time.Time{})
-	return dialedConn{conn, path}, true
+	return conn, true
 }

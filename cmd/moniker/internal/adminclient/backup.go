@@ -11,7 +11,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 
 	"moniker/cmd/moniker/admin"
@@ -98,22 +97,18 @@ func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Wri
 	written := &cmdio.CheckedWriter{Writer: out}
 	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.FormatSize(written.Count()) + " written" })
 	committed := false
-	finish := sync.OnceValue(func() error {
+	finish := func() error {
 		saveErr = commit()
 		committed = saveErr == nil
 		return saveErr
-	})
-	confirming := call
-	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
+	}
+	optionsEnd := slices.Index(call.Args, "--")
+	if optionsEnd < 0 {
+		optionsEnd = len(call.Args)
+	}
+	call.Args = slices.Insert(slices.Clone(call.Args), optionsEnd, admin.Confirm)
 	var stderrBuf bytes.Buffer
-	exit, err = callNode(ctx, dir, confirming, cmdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
-	if err == nil && exit == cli.Usage { // a node of release 0.2.0 rejects the --confirm-saved flag, so retry without the flag
-		stderrBuf.Reset()
-		exit, err = callNode(ctx, dir, call, cmdio.Streams{Out: written, Err: &stderrBuf})
-	}
-	if err == nil && exit == cli.Done {
-		finish()
-	}
+	exit, err = callNode(ctx, dir, call, cmdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
 	stop()
 	saveErr = cmp.Or(written.Err, saveErr)
 	if saveErr == nil {

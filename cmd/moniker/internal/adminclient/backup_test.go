@@ -19,19 +19,31 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 )
 
-// startLegacyNode starts a fake node that handles `admin backup` as release 0.2.0 does. It returns the directory to
-// pass as --dir.
-func startLegacyNode(t *testing.T, exit int) string {
+// startBackupNode starts a fake node that writes a backup, and fails after that unless exit is cli.Done. It returns the
+// directory to pass as --dir.
+func startBackupNode(t *testing.T, exit int) string {
 	dir := t.TempDir()
 	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
-		if !slices.Equal(r.Args, []string{"backup"}) {
-			io.WriteString(r.Stderr, "no such option")
-			return cli.Usage
+		if len(r.Args) < 2 || !slices.Equal(r.Args[:2], []string{"backup", admin.Confirm}) {
+			t.Errorf("the arguments are %q", r.Args)
 		}
 		io.WriteString(r.Stdout, "new")
+		if exit == cli.Done {
+			if answer, _ := io.ReadAll(r.Stdin); string(answer) != admin.Saved {
+				t.Errorf("the client answers %q", answer)
+			}
+		}
 		return exit
 	})
 	return dir
+}
+
+func TestBackupAcceptsEndOfOptions(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "backup")
+	exit, _, errs := adminOutput(t, "--dir", startBackupNode(t, cli.Done), "backup", "--to", file, "--")
+	if got, _ := os.ReadFile(file); exit != cli.Done || string(got) != "new" {
+		t.Errorf("exit status %d, the file has %q: %s", exit, got, errs)
+	}
 }
 
 func TestBackupFileIsReplacedOnlyOnSuccess(t *testing.T) {
@@ -40,7 +52,7 @@ func TestBackupFileIsReplacedOnlyOnSuccess(t *testing.T) {
 		if err := os.WriteFile(file, []byte("old"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		exit, out, errs := adminOutput(t, "--dir", startLegacyNode(t, status), "backup", "--to", file)
+		exit, out, errs := adminOutput(t, "--dir", startBackupNode(t, status), "backup", "--to", file)
 		got, _ := os.ReadFile(file)
 		if left, _ := os.ReadDir(filepath.Dir(file)); exit != status || out+errs != "" || string(got) != want || len(left) != 1 {
 			t.Errorf("exit status %d, the file has %q, its directory %v\n%s%s", exit, got, left, out, errs)
@@ -56,7 +68,7 @@ func TestBackupToWorldReadableFileWarns(t *testing.T) {
 		}
 		defer file.Close()
 		var errs strings.Builder
-		exit := runAdmin(t.Context(), []string{"--dir", startLegacyNode(t, cli.Done), "backup"}, cmdio.Streams{Out: file, Err: &errs})
+		exit := runAdmin(t.Context(), []string{"--dir", startBackupNode(t, cli.Done), "backup"}, cmdio.Streams{Out: file, Err: &errs})
 		if exit != cli.Done || strings.Contains(errs.String(), "other users may read") != warned {
 			t.Errorf("mode %o: exit status %d, %s", mode, exit, &errs)
 		}

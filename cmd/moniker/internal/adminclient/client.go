@@ -64,7 +64,6 @@ func Command(s cmdio.Streams, exit *int) *cobra.Command {
 				*exit, err = callNodeWithProgress(cmd.Context(), dir, call, s)
 			default:
 				*exit, err = callNode(cmd.Context(), dir, call, s)
-				printHintIfKeysUnread(s, *exit)
 			}
 			return resolveUnknownIfReadOnly(args, err, stdout.Count() > 0)
 		},

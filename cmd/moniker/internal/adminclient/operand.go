@@ -18,8 +18,7 @@ import (
 
 // readOperand reads the files or standard input that the last argument of an admin command refers to. The client must
 // read them, because a node does not open files for clients. It returns the arguments and the input to send to the
-// node. Free-form text is sent as an argument rather than as input, because a node of release 0.2.0 would take the
-// argument "-" literally.
+// node.
 func readOperand(ctx context.Context, args []string, s cmdio.Streams) ([]string, io.Reader, error) {
 	kind, rest, words := admin.SplitOperand(args)
 	if s.In == nil {
@@ -53,24 +52,7 @@ func readOperand(ctx context.Context, args []string, s cmdio.Streams) ([]string,
 	case <-ctx.Done():
 		return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
 	case r := <-read:
-		switch kind {
-		case admin.Text:
-			return append(rest, r.text), nil, r.err
-		case admin.Team:
-			return append(rest, "-"), strings.NewReader(r.text), r.err
-		}
-		return append(rest, "-"), keyFilesReader{strings.NewReader(r.text)}, r.err
-	}
-}
-
-// keyFilesReader holds the contents of public key files that are sent to a node as standard input.
-type keyFilesReader struct{ *strings.Reader }
-
-// printHintIfKeysUnread prints a hint if a command failed before the node read any of the keys sent to it. This
-// happens with a 0.2.0 node, which treats "-" as the key itself.
-func printHintIfKeysUnread(s cmdio.Streams, exit int) {
-	if in, is := s.In.(keyFilesReader); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
-		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
+		return append(rest, "-"), strings.NewReader(r.text), r.err
 	}
 }
 

@@ -28,8 +28,8 @@ func TestClientReadsFileOperandsLocally(t *testing.T) {
 		{"allow sync --dry-run", "allow sync --dry-run=true -- - < " + b},
 		{"operator remove a.pub -", "operator remove -- - < " + a + " " + b},
 		{"ban add ./a.pub", "ban add -- - < " + a},
-		{"motd set", "motd set -- " + b + " < "},
-		{"motd set -", "motd set -- " + b + " < "},
+		{"motd set", "motd set -- - < " + b},
+		{"motd set -", "motd set -- - < " + b},
 		{"allow add a.pub lost", "cannot read lost: no such file or directory."},
 		{"allow sync a.pub empty", "empty has no key."},
 		{"allow add secret", "secret: this is a private key, which must stay secret."},
@@ -67,15 +67,4 @@ func TestWaitingForStdinPrintsNoticeAndIsInterruptible(t *testing.T) {
 			t.Errorf("%v, after %q", err, stderr.String())
 		}
 	})
-}
-
-func TestHintIsPrintedWhenOldNodeIgnoresKeyFiles(t *testing.T) {
-	var stderr strings.Builder
-	s := cmdio.Streams{In: keyFilesReader{strings.NewReader("keys")}, Err: &stderr}
-	printHintIfKeysUnread(s, 2)
-	io.ReadAll(s.In)
-	printHintIfKeysUnread(s, 2)
-	if strings.Count(stderr.String(), "0.2.0") != 1 {
-		t.Errorf("%q", stderr.String())
-	}
 }
