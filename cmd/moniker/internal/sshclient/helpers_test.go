@@ -116,7 +116,7 @@ type fakeNode struct {
 	key           string   // name of the test key that is the node's host key
 	announce      [][]byte // host keys that the node announces
 	proofKey      string   // name of the test key that signs host key proofs
-	peers         []string // node addresses to report; if nil, the node list request is rejected, as in release 0.2.0
+	peers         []string // node addresses to report; if nil, the node list request is rejected unless the user is admitted
 	rejectsLogins bool     // if set, every login is rejected
 	trouble       string   // why the node is not ready
 	team          fakeTeam // if set, the node admits only these users

@@ -87,7 +87,7 @@ func fallbackConfig(t target, o Options) config {
 		"userknownhostsfile": {"~/.ssh/known_hosts ~/.ssh/known_hosts2"}, "globalknownhostsfile": {globalHosts + " " + globalHosts + "2"},
 		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
-	if o.Key() == "" { // try the default keys in the order of release 0.2.0, not OpenSSH's order, so that upgraded users log in with the same key as before
+	if o.Key() == "" { // this is not OpenSSH's order, and it must not change, because a user with several keys would then log in as another user
 		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
 	}
 	return c

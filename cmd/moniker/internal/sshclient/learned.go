@@ -37,8 +37,8 @@ func (d *Dialer) Learned() []string {
 	return addresses
 }
 
-// fetchNodes asks the connected node for the list of all nodes. It reports false if the request fails, as it does on
-// releases that do not support it.
+// fetchNodes asks the connected node for the list of all nodes. It reports false if the request fails, as it does for
+// a client that the node has not admitted.
 func (r *referringNode) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 	ok, answer, err := conn.SendRequest(resume.NodesRequest, true, nil)
 	var nodes resume.Nodes

@@ -87,7 +87,7 @@ func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *re
 // shouldRecordNextKey reports whether the host key announced for a rotation should be added to known_hosts for h. One
 // of the user's own known_hosts files must already list the current key for h. This rule stops a node from setting
 // another server's key or adding a host name. If the existing line has several host names, h must also be known to be
-// a cluster node, because release 0.2.0 wrote such lines with hosts that it never contacted.
+// a cluster node, because such a line may name hosts that the client has never contacted.
 func (h *host) shouldRecordNextKey(current, next ssh.PublicKey, isNode bool) bool {
 	old, _ := h.searchKnownHosts(h.knownHostsName(), "", current)
 	now, _ := h.searchKnownHosts(h.knownHostsName(), "", next)
