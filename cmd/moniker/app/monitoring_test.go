@@ -61,11 +61,7 @@ func TestAlertRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 
 func TestMetricsFollowPrometheusConventions(t *testing.T) {
 	t.Parallel()
-	const exception = "moniker_clock_ahead_milliseconds"
-	r := runPromtool(t, scrapeNewNode(t), "check", "metrics")
-	if output := r.Out + r.Err; !strings.HasPrefix(output, exception+" ") || strings.Count(output, "\n") != 1 {
-		t.Errorf("want only a complaint about %s: %s", exception, r)
-	}
+	runPromtool(t, scrapeNewNode(t), "check", "metrics").Want(t, 0)
 }
 
 func TestAlertRulesPassTheirTests(t *testing.T) {

@@ -29,11 +29,8 @@ groups:
           description: The nodes are missing from service discovery, or the job has another name.
           runbook: monitoring.md#prometheus
 
-      # A node of release 0.2.0 does not count the voters, but it reports whether it has a leader.
       - alert: MonikerNoMajority
-        expr: |
-          max by (job, namespace, cluster) (2 * moniker_voters_up - moniker_voters) <= 0
-          unless max by (job, namespace, cluster) (moniker_has_leader) == 1
+        expr: max by (job, namespace, cluster) (2 * moniker_voters_up - moniker_voters) <= 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -152,9 +149,8 @@ groups:
           description: Its log shows why.
           runbook: troubleshooting.md#what-to-do-when
 
-      # A node of a release up to 0.3.0 does not report whether its disk is low.
       - alert: MonikerDiskAlmostFull
-        expr: (moniker_disk_free_bytes and moniker_disk_low == 1) or (moniker_disk_free_bytes >= 0 < 1e9 unless moniker_disk_low)
+        expr: moniker_disk_free_bytes and moniker_disk_low == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -132,7 +132,7 @@ tests:
           - {labels: '{alertname="MonikerNodeNotServing", cluster="a", instance="a1"}', value: 1}
           - {labels: '{alertname="MonikerNodeNotServing", cluster="b", instance="b1"}', value: 1}
 
-  - name: one node is cut off, and the majority runs release 0.2.0
+  - name: one node is cut off, and the others have a majority
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", instance="n1"}', values: 1x60}
@@ -144,6 +144,7 @@ tests:
       - {series: 'up{job="moniker", instance="n2"}', values: 1x60}
       - {series: 'moniker_standing{job="moniker", instance="n2"}', values: 0x9}
       - {series: 'moniker_voters{job="moniker", instance="n2"}', values: 3x60}
+      - {series: 'moniker_voters_up{job="moniker", instance="n2"}', values: 2x9}
       - {series: 'moniker_has_leader{job="moniker", instance="n2"}', values: 1x9}
     promql_expr_test:
       - eval_time: 9m
@@ -270,6 +271,9 @@ tests:
       - {series: 'moniker_disk_free_bytes{job="moniker", instance="n1"}', values: 5e8x10}
       - {series: 'moniker_disk_free_bytes{job="moniker", instance="n2"}', values: -1x10}
       - {series: 'moniker_disk_free_bytes{job="moniker", instance="n3"}', values: 5e9x10}
+      - {series: 'moniker_disk_low{job="moniker", instance="n1"}', values: 1x10}
+      - {series: 'moniker_disk_low{job="moniker", instance="n2"}', values: 0x10}
+      - {series: 'moniker_disk_low{job="moniker", instance="n3"}', values: 0x10}
       - {series: 'moniker_clock_ahead_seconds{job="moniker", instance="n1"}', values: -3x10}
       - {series: 'moniker_clock_ahead_seconds{job="moniker", instance="n2"}', values: 0x10}
       - {series: 'moniker_clock_ahead_seconds{job="moniker", instance="n3"}', values: 0.5x10}

@@ -77,11 +77,10 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		gauge("moniker_ready", "1 once this node has served users", c.Ready),
 		gauge("moniker_feature_level", "feature level of the cluster", c.Level),
 		secondsGauge("moniker_clock_ahead_seconds", "how far this node's clock is ahead of the others; 0 if unknown", c.ClockAhead),
-		gauge("moniker_clock_ahead_milliseconds", "moniker_clock_ahead_seconds in milliseconds", c.ClockAhead),
 	}
 }
 
-// archiveMetrics converts an archive report to Prometheus metrics. All values are 0 below feature level 3.
+// archiveMetrics converts an archive report to Prometheus metrics.
 func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	queue := gauge("moniker_archive_queue_ratio", "how full the archive's write queue is, from 0 to 1", int64(a.Queued)*10)
 	queue.Milli = true

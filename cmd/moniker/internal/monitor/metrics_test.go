@@ -10,10 +10,6 @@ import (
 	"moniker/sshfront"
 )
 
-// oldClockMetric names a metric that is still served for backward compatibility. It duplicates
-// moniker_clock_ahead_seconds, whose name follows the Prometheus conventions.
-const oldClockMetric = "moniker_clock_ahead_milliseconds"
-
 func TestEveryCounterHasOneMetric(t *testing.T) {
 	var node cluster.Counts
 	var front sshfront.Counts
@@ -27,7 +23,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
 		for _, m := range c.shown {
-			if names[m.Name] || values[m.Value] && m.Name != oldClockMetric {
+			if names[m.Name] || values[m.Value] {
 				t.Errorf("%s is there already, or its count is", m.Name)
 			}
 			names[m.Name], values[m.Value] = true, true
@@ -49,7 +45,7 @@ func TestDurationsAreExportedInSeconds(t *testing.T) {
 		for _, m := range nodeMetrics(counts) {
 			got[m.Name] = m.Float()
 		}
-		if got["moniker_lag_seconds"] != want[0] || got["moniker_clock_ahead_seconds"] != want[1] || got[oldClockMetric] != 1000*want[1] {
+		if got["moniker_lag_seconds"] != want[0] || got["moniker_clock_ahead_seconds"] != want[1] {
 			t.Errorf("%v, want %v", got, want)
 		}
 	}
