@@ -194,7 +194,7 @@ func (c *Generator) readNameOwner(ctx context.Context, d *commandConn, attempt i
 	switch {
 	case exit == 0 && json.Unmarshal([]byte(out), &a) == nil:
 		c.recorder.complete(op, record.OK, func(o *record.Op) { o.Node, o.Owner, o.State, o.Token = node, a.Owner, a.State, a.Token })
-	case exit == 1 && (strings.Contains(out, "no user has the nickname") || strings.Contains(out, "no user has the name")): // older releases say "name"
+	case exit == 1 && strings.Contains(out, "no user has the nickname"):
 		c.recorder.complete(op, record.OK, func(o *record.Op) { o.Node = node })
 	default:
 		c.recorder.complete(op, record.Unknown, func(o *record.Op) { o.Node, o.Reason = node, shortReason(out) })

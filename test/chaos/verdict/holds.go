@@ -81,7 +81,7 @@ func holdIntervalsByNick(run *record.Run, c clusterClock) map[string][]*nameHold
 	}
 	for _, open := range openHolds {
 		for _, s := range open {
-			s.limitToNodeLifetime(run, false)
+			s.limitToNodeLifetime(run)
 		}
 	}
 	for _, list := range all {
@@ -145,7 +145,7 @@ func (h *nameHold) setEndBounds(run *record.Run, c clusterClock, op record.Op) {
 		}
 	}
 	h.endEarliest = min(h.endEarliest, from)
-	h.limitToNodeLifetime(run, op.Reason == record.Silent)
+	h.limitToNodeLifetime(run)
 	if c.overlapsNodeFault(seen-2*run.TTL, seen+need) {
 		need = max(run.KeepaliveTimeout, 2*run.TTL+nodeLeaseExtra) + run.TTL + visibleMax
 	}
@@ -181,21 +181,12 @@ func (h *nameHold) earliestNickLossTime(before, life time.Duration) time.Duratio
 
 // limitToNodeLifetime lowers endEarliest if the session's node exited, because that also ends the session. An
 // accepted post proves that the session was still alive.
-func (h *nameHold) limitToNodeLifetime(run *record.Run, silent bool) {
+func (h *nameHold) limitToNodeLifetime(run *record.Run) {
 	last := h.claim.Call
 	for i := 0; i < len(h.posts); i += 2 {
 		last = max(last, h.posts[i])
 	}
-	switch {
-	case len(run.Lifetimes) > 0:
-		h.endEarliest = min(h.endEarliest, max(earliestGraceStart(run, h.claim.Node, last), last))
-	case silent: // older records contain no lifetimes, only faults
-		for _, f := range run.Faults {
-			if slices.Contains(f.Node, h.claim.Node) && faultEndTime(run, f) > h.claim.Call {
-				h.endEarliest = min(h.endEarliest, max(f.From, h.claim.Call))
-			}
-		}
-	}
+	h.endEarliest = min(h.endEarliest, max(earliestGraceStart(run, h.claim.Node, last), last))
 }
 
 // earliestGraceStart returns the earliest time at which a node's exit can start the grace periods of the nicknames
