@@ -102,11 +102,8 @@ func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Wri
 		committed = saveErr == nil
 		return saveErr
 	}
-	optionsEnd := slices.Index(call.Args, "--")
-	if optionsEnd < 0 {
-		optionsEnd = len(call.Args)
-	}
-	call.Args = slices.Insert(slices.Clone(call.Args), optionsEnd, admin.Confirm)
+	// The flag follows the command's name, because the arguments may end with "--" or with an option that lacks its value.
+	call.Args = slices.Insert(slices.Clone(call.Args), slices.Index(call.Args, "backup")+1, admin.Confirm)
 	var stderrBuf bytes.Buffer
 	exit, err = callNode(ctx, dir, call, cmdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
 	stop()
