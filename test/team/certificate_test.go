@@ -1,11 +1,8 @@
 package team
 
 import (
-	"fmt"
 	"strings"
 	"testing"
-
-	"moniker/fsm"
 )
 
 func TestMoveToCertificatesKeepsUsualKeyUntilItIsLost(t *testing.T) {
@@ -21,41 +18,29 @@ func TestMoveToCertificatesKeepsUsualKeyUntilItIsLost(t *testing.T) {
 			n.mustAdmin("key add ann " + string(key.print))
 		},
 	} {
-		for level := uint64(5); level <= fsm.Newest; level++ {
-			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
-				n := startNode(t, level)
-				follow := func(advice string) {
-					for _, command := range findAll(printedCommand, advice) {
-						n.mustAdmin(command)
-					}
-				}
-				past(n)
-				ann := n.state().Lease().Row("ann").Owner
-				exit, advice := n.sync(fileOf(certified), "ann")
-				if level == 5 {
-					if n.certifiedAccount(certified, key) != "" {
-						t.Fatal("a removed key logs in with a certificate, which a node of 0.5.0 refuses")
-					}
-					follow(advice)
-					exit, advice = n.sync(fileOf(certified))
-				}
-				if exit != 0 || n.certifiedAccount(certified, key) != ann || n.accountOf(key) != "" {
-					t.Fatal("the certificate does not log in, or the bare key does")
-				}
-				if _, list := n.admin("key list ann", ""); !strings.Contains(list, string(key.print)) {
-					t.Error("an operator cannot find the key")
-				}
-				follow(advice) // the key is lost
-				if n.certifiedAccount(certified, key) != "" || n.certifiedAccount(certified, plainKey("ann", "new")) != ann {
-					t.Fatal("the lost key logs in, or the new key does not")
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			n := startNode(t)
+			past(n)
+			ann := n.state().Lease().Row("ann").Owner
+			exit, advice := n.sync(fileOf(certified), "ann")
+			if exit != 0 || n.certifiedAccount(certified, key) != ann || n.accountOf(key) != "" {
+				t.Fatal("the certificate does not log in, or the bare key does")
+			}
+			if _, list := n.admin("key list ann", ""); !strings.Contains(list, string(key.print)) {
+				t.Error("an operator cannot find the key")
+			}
+			for _, command := range findAll(printedCommand, advice) { // the key is lost
+				n.mustAdmin(command)
+			}
+			if n.certifiedAccount(certified, key) != "" || n.certifiedAccount(certified, plainKey("ann", "new")) != ann {
+				t.Fatal("the lost key logs in, or the new key does not")
+			}
+		})
 	}
 }
 
 func TestWrongAuthorityIsUndoneWithoutAdviceAboutKeys(t *testing.T) {
-	n, right := startNode(t, fsm.Newest), fileOf(pair("ann", "ca"))
+	n, right := startNode(t), fileOf(pair("ann", "ca"))
 	n.sync(right)
 	_, wrong := n.sync(fileOf(pair("ann", "hosts")))
 	_, question := n.sync(right)

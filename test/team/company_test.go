@@ -95,11 +95,10 @@ func (c *company) learn(f file) {
 	}
 }
 
-// recordRemovals records the removed plain keys that a synced file does not list. Level 5 does not store why a key was
-// removed, so all of them count there.
+// recordRemovals records the removed plain keys that a synced file does not list.
 func (c *company) recordRemovals(synced file) {
 	for _, k := range c.known {
-		if _, valid := c.state().Keys().Who(k.print); !valid && k.authority == "" && (!synced.lists(k) || c.state().Level() == 5) {
+		if _, valid := c.state().Keys().Who(k.print); !valid && k.authority == "" && !synced.lists(k) {
 			c.mayBeLost[k.print] = true
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seeds = flag.Uint64("seeds", 0, "the number of seeds for each feature level")
+	seeds = flag.Uint64("seeds", 0, "the number of seeds")
 	from  = flag.Uint64("from", 1, "the first seed")
 )
 
@@ -23,27 +23,25 @@ func TestFileDecidesWhoIsWhoAndThereIsAWayBack(t *testing.T) {
 	if n == 0 {
 		n = long.Size[uint64](3, 20, 500)
 	}
-	for level := uint64(5); level <= fsm.Newest; level++ {
-		var exempt uint64
-		for seed := *from; seed < *from+n; seed++ {
-			t.Run(fmt.Sprintf("level %d seed %d", level, seed), func(t *testing.T) {
-				r := rand.New(rand.NewPCG(seed, level))
-				c := newCompany(startNode(t, level), r)
-				output := c.syncWrongFiles(r)
-				if c.hasFirstKeyUnderWrongNick() {
-					exempt++
-					c.checkedSync(c.right)
-					return
-				}
-				c.replaceRemovedKeysOfOthers()
-				c.repair(output)
-				c.checkAllAreBack(level)
-			})
-		}
-		t.Logf("level %d: the second law covers %d of %d seeds", level, n-exempt, n)
-		if n >= 20 && exempt > n/2 {
-			t.Error("too few seeds have checked the second law")
-		}
+	var exempt uint64
+	for seed := *from; seed < *from+n; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 6))
+			c := newCompany(startNode(t), r)
+			output := c.syncWrongFiles(r)
+			if c.hasFirstKeyUnderWrongNick() {
+				exempt++
+				c.checkedSync(c.right)
+				return
+			}
+			c.replaceRemovedKeysOfOthers()
+			c.repair(output)
+			c.checkAllAreBack()
+		})
+	}
+	t.Logf("the second law covers %d of %d seeds", n-exempt, n)
+	if n >= 20 && exempt > n/2 {
+		t.Error("too few seeds have checked the second law")
 	}
 }
 
@@ -153,16 +151,12 @@ func (c *company) replaceRemovedKeysOfOthers() {
 	}
 }
 
-// checkAllAreBack checks the second law. From level 6 on, authorities certify a key that earlier files have listed.
-func (c *company) checkAllAreBack(firstLevel uint64) {
-	device := "daily"
-	if firstLevel >= 6 {
-		device = "laptop"
-	}
+// checkAllAreBack checks the second law. Authorities certify a key that earlier files have listed.
+func (c *company) checkAllAreBack() {
 	for _, l := range c.right {
 		who := c.accountOf(l.credential)
 		if l.authority != "" {
-			who = c.certifiedAccount(l.credential, plainKey(l.nick, device))
+			who = c.certifiedAccount(l.credential, plainKey(l.nick, "laptop"))
 		}
 		if name, _ := c.state().TeamName(who); name.Display != l.nick || !c.mayHave(l.nick, who) {
 			c.Errorf("second law: %v logs in to the account %q of %q", l, who, name.Display)
@@ -180,24 +174,22 @@ func (c *company) checkAllAreBack(firstLevel uint64) {
 
 func TestKeyUnderOperatorsNickMovesByOneRoundOfAdvice(t *testing.T) {
 	ann, bob := plainKey("ann", "laptop"), plainKey("bob", "laptop")
-	for level := uint64(5); level <= fsm.Newest; level++ {
-		n := startNode(t, level)
-		n.sync(file{{"ann", ann}, {"ann", bob}})
-		n.mustAdmin("operator add ann")
-		_, advice := n.sync(fileOf(ann, bob))
-		for _, command := range findAll(printedCommand, advice) {
-			n.mustAdmin(command)
-		}
-		_, out := n.sync(fileOf(ann, bob), findAll(printedConsent, advice)...)
-		if n.accountOf(bob) != bob.print.Own() || !n.state().IsOperator(n.accountOf(ann)) || !strings.Contains(out, "rights of ann do not move") {
-			t.Errorf("level %d: bob has no account, or the rights of ann are lost or not named", level)
-		}
+	n := startNode(t)
+	n.sync(file{{"ann", ann}, {"ann", bob}})
+	n.mustAdmin("operator add ann")
+	_, advice := n.sync(fileOf(ann, bob))
+	for _, command := range findAll(printedCommand, advice) {
+		n.mustAdmin(command)
+	}
+	_, out := n.sync(fileOf(ann, bob), findAll(printedConsent, advice)...)
+	if n.accountOf(bob) != bob.print.Own() || !n.state().IsOperator(n.accountOf(ann)) || !strings.Contains(out, "rights of ann do not move") {
+		t.Error("bob has no account, or the rights of ann are lost or not named")
 	}
 }
 
 func TestMoveToNewAccountWarnsToKeepLinesOfOldOwner(t *testing.T) {
 	bob, fay := plainKey("bob", "laptop"), plainKey("fay", "phone")
-	n := startNode(t, fsm.Newest)
+	n := startNode(t)
 	n.sync(file{{"bob", bob}, {"bob", fay}})
 	f := file{{"fay", fay}, {nick: "bob"}}
 	_, advice := n.sync(f)
@@ -214,15 +206,13 @@ func TestMoveToNewAccountWarnsToKeepLinesOfOldOwner(t *testing.T) {
 
 func TestReplacementKeyIsAdmittedWhileStolenKeyIsStillListed(t *testing.T) {
 	desk, stolen, replacement := plainKey("ann", "desk"), plainKey("ann", "stolen"), plainKey("ann", "replacement")
-	for level := uint64(5); level <= fsm.Newest; level++ {
-		n := startNode(t, level)
-		n.sync(fileOf(desk, stolen))
-		n.visit(desk, "ann", fsm.RemoveKey{Key: stolen.print}.By)
-		for _, f := range []file{fileOf(desk, stolen, replacement), fileOf(stolen, replacement)} {
-			exit, out := n.sync(f)
-			if exit != 0 || n.accountOf(replacement) != desk.print.Own() || n.accountOf(stolen) != "" || !strings.Contains(out, "stays out") {
-				t.Errorf("level %d: the sync must admit only the new key, and name the stolen one. It exits with %d:\n%s", level, exit, out)
-			}
+	n := startNode(t)
+	n.sync(fileOf(desk, stolen))
+	n.visit(desk, "ann", fsm.RemoveKey{Key: stolen.print}.By)
+	for _, f := range []file{fileOf(desk, stolen, replacement), fileOf(stolen, replacement)} {
+		exit, out := n.sync(f)
+		if exit != 0 || n.accountOf(replacement) != desk.print.Own() || n.accountOf(stolen) != "" || !strings.Contains(out, "stays out") {
+			t.Errorf("the sync must admit only the new key, and name the stolen one. It exits with %d:\n%s", exit, out)
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -26,7 +25,7 @@ import (
 // node is a single server with the admin commands and an SSH front end. Clients log in, but open no sessions.
 type node struct {
 	*testing.T
-	admin.Cluster // nil, for the commands that no test runs
+	admin.Cluster // nil, because no test runs a command that needs it
 
 	mu       sync.Mutex
 	log      *memlog.Log
@@ -36,11 +35,10 @@ type node struct {
 	client   netip.Addr // each connection has a new address, so that no rate limit applies
 }
 
-func startNode(t *testing.T, level uint64) *node {
+func startNode(t *testing.T) *node {
 	n := &node{T: t, log: memlog.New(fake.Born()), listener: fake.Listen(), client: netip.MustParseAddr("192.0.2.1")}
-	n.log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2"})
+	n.log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
 	n.log.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
-	n.log.Commit(0, fsm.RaiseLevel{Level: level})
 	n.commands = admin.New(n, n, admin.Config{
 		Self: "n1", Feed: &n.feed, Age: func() time.Duration { return 0 }, Backup: func(io.Writer) error { return nil },
 	})
@@ -82,15 +80,6 @@ func (n *node) Read(context.Context) error { return nil }
 func (n *node) Feed() session.Feed { return &n.feed }
 
 func (n *node) Open(id.Identity, id.Fingerprint, func()) session.Seat { panic("no session is opened") }
-
-func (n *node) Status(context.Context) cluster.Status {
-	return cluster.Status{Level: n.state().Level(), Nodes: []cluster.NodeStatus{{Name: "n1", Knows: fsm.Newest}}}
-}
-
-func (n *node) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
-	_, err := n.Propose(ctx, fsm.RaiseLevel{Level: level, By: by})
-	return err
-}
 
 // state may be read between commands.
 func (n *node) state() *fsm.State { return n.log.State }

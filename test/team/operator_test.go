@@ -71,7 +71,7 @@ func (c *company) applies(command string) bool {
 	if name, is := strings.CutPrefix(command, "nick release "); is {
 		return !c.mayHave(name, c.state().Lease().Row(name).Owner)
 	}
-	return command == "upgrade" || strings.HasPrefix(command, "key add ")
+	return strings.HasPrefix(command, "key add ")
 }
 
 func (c *company) returnRights(output string) {

@@ -32,9 +32,12 @@ func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
 		keys = append(keys, keyFingerprint(comment))
 	}
 	rapid.Check(t, func(rt *rapid.T) {
-		h := &accessModel{fakeCluster: newEmptyCluster(t), keys: keys, file: map[id.Fingerprint]string{}}
-		h.mustApply(0, fsm.RaiseLevel{Level: rapid.SampledFrom([]uint64{3, fsm.Newest}).Draw(rt, "level")})
+		level := rapid.SampledFrom([]uint64{fsm.KeyListLevel - 1, fsm.Newest}).Draw(rt, "level")
+		h := &accessModel{fakeCluster: newClusterAtLevel(t, level), keys: keys, file: map[id.Fingerprint]string{}}
 		h.mustApply(inc1, fsm.SetSetting{Name: setting.LimitSessions, Value: 1000})
+		if level < fsm.Newest {
+			h.convertRandomOldData(rt)
+		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"": h.checkInvariants,
 			"allow": h.randomCommandStep("allow add KEY", "allow add KEY KEY", "allow remove KEY", "allow sync -",
@@ -49,7 +52,6 @@ func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
 			"login":      h.login,
 			"chat":       h.runUserCommand,
 			"time":       h.advanceRandomTime,
-			"upgrade":    h.upgrade,
 		})
 	})
 }
@@ -167,11 +169,19 @@ func (m *accessModel) advanceRandomTime(t *rapid.T) {
 	}
 }
 
-func (m *accessModel) upgrade(t *rapid.T) {
-	if m.State.Level() == fsm.Newest {
-		m.syncEditedTeamFile(t)
-		return
+// convertRandomOldData fills an allowlist of users, as in older data, and raises the level. The keys of a user who has
+// several are then inherited.
+func (m *accessModel) convertRandomOldData(t *rapid.T) {
+	for range rapid.IntRange(0, 8).Draw(t, "old commands") {
+		key := m.drawKey(t)
+		who, _ := m.State.Keys().Who(key)
+		commitLoginWithKey(m.Log, key, mustParseNick(t, drawName(t)))
+		c := rapid.SampledFrom([]fsm.Command{
+			fsm.Allow{Identity: who}, fsm.AssignKey{Who: who, Key: m.drawKey(t)}, fsm.RevokeKey{Who: who, Key: key},
+		}).Draw(t, "old command")
+		t.Logf("%T: %v", c, m.apply(inc1, c).Code)
 	}
+	m.mustApply(inc1, fsm.SetSetting{Name: setting.Allowlist, Value: rapid.Int64Range(0, 1).Draw(t, "allowlist")})
 	before := m.keysThatCanLogIn(t)
 	m.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	if after := m.keysThatCanLogIn(t); !maps.Equal(before, after) {
@@ -212,9 +222,6 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	got := m.runAdmin(t, line, input)
 	if !yes {
 		m.checkNoAccountTakeover(t, before.State, team, file, confirmed)
-	}
-	if m.State.Level() < fsm.KindJoinTeam.Level() && m.Index == before.Index {
-		return
 	}
 	if fails && got.exit != 0 {
 		m.checkInvariants(t)

@@ -45,7 +45,7 @@ func TestProposeErrorsMapToExitStatuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.status.Nodes[0].Reachable = true // so that a quorum remains without n2
-		f.hang = true
+		f.hang, f.auditWorks = true, true
 		expectExactOutput(t, f.run(80, "node demote n2"), 4, "",
 			"moniker: no answer within 5 s: the command may or may not have been applied.\n  Check the current state before you repeat it.\n")
 		expectExactOutput(t, f.run(80, "token create"), 4, "",
@@ -149,7 +149,7 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 		"NODE  ROLE       SSH             PEER            LEVEL  KEY              RELEASE\n"+
 		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      "+newest+"  SHA256:n1n1n1n1  -\n"+
 		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      "+newest+"  SHA256:n2n2n2n2  -\n"+
-		"feature level 2\n", "")
+		newestLevelLine, "")
 	expectExactOutput(t, f.run(80, "node promote "+string(node2)), 0, "", "")
 	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
 	expectExactOutput(t, f.run(80, "node remove n2"), 1, "", "moniker: there is no node n2.\n  To list all nodes: moniker admin node list\n")
@@ -263,7 +263,7 @@ func TestNodeRemovalCanBeRepeatedAfterTimeout(t *testing.T) {
 		"NODE  VOTER  STATE    APPLIED  SESSIONS  SSH  RELEASE\n"+
 		"n1    yes    leader         0         0       -\n"+
 		"n2    yes    leaving        0         0       -\n"+
-		"feature level 2\n", "")
+		newestLevelLine, "")
 	f.voteStillCounts = false
 	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
 }

@@ -3,38 +3,34 @@ package admin
 import (
 	"testing"
 
-	"moniker/cluster"
 	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
 )
 
 // newClusterWithTwoKeyUser returns a fake cluster with the allowlist enabled. The user mallory is listed and has a
 // second key, "lost".
-func newClusterWithTwoKeyUser(t *testing.T, level uint64) *fakeCluster {
-	f := newAuditedClusterAtLevel(t, level)
+func newClusterWithTwoKeyUser(t *testing.T) *fakeCluster {
+	f := newAuditedCluster(t)
 	f.runArgs("allow", "add", string(mallory))
 	f.runArgs("setting", "set", "allowlist", "1")
 	f.runArgs("key", "add", "mallory", generateKey("lost").line)
 	return f
 }
 
-func TestAddingUserToAllowlistDoesNotSilentlyReadmitLostKey(t *testing.T) {
-	lost := generateKey("lost").fingerprint
-	for _, level := range []uint64{3, fsm.Newest} {
-		f := newClusterWithTwoKeyUser(t, level)
-		expectOutputContains(t, f.run(0, "allow list"), 0, lost+"  mallory", string(mallory)+"  mallory", string(alice)+" can log in too")
-		expectExactOutput(t, f.runArgs("allow", "remove", lost), 0, "", string(mallory)+" is removed too, as a key of mallory (SHA256:wKSXdhsX).\n")
-		expectExactOutput(t, f.run(0, "allow list --json"), 0, "[]\n", "")
-		got := f.runArgs("allow", "add", string(mallory))
-		if level == 3 {
-			expectOutputContains(t, got, 0, lost+" can log in too")
-		} else if f.loginIdentity("lost") != "" || got.err != "" {
-			t.Errorf("the lost key logs in as %q after %s", f.loginIdentity("lost"), got.err)
-		}
+func TestAddingUserToAllowlistDoesNotReadmitLostKey(t *testing.T) {
+	f, lost := newClusterWithTwoKeyUser(t), generateKey("lost").fingerprint
+	expectOutputContains(t, f.run(0, "allow list"), 0, lost+"  mallory", string(mallory)+"  mallory", string(alice)+" can log in too")
+	expectExactOutput(t, f.runArgs("allow", "remove", lost), 0, "", string(mallory)+" is removed too, as a key of mallory (SHA256:wKSXdhsX).\n")
+	expectExactOutput(t, f.run(0, "allow list --json"), 0, "[]\n", "")
+	got := f.runArgs("allow", "add", string(mallory))
+	if f.loginIdentity("lost") != "" || got.err != "" {
+		t.Errorf("the lost key logs in as %q after %s", f.loginIdentity("lost"), got.err)
 	}
 }
 
 func TestAllowlistSyncCanRemoveOneKeyOfMultiKeyUser(t *testing.T) {
-	f := newClusterWithTwoKeyUser(t, fsm.Newest)
+	f := newClusterWithTwoKeyUser(t)
 	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory)), 0, "removed  "+generateKey("lost").fingerprint+"  mallory", "1 unchanged")
 	if f.loginIdentity("lost") != "" || f.State.Unlisted(mallory) {
 		t.Errorf("the list is %v", f.State.ListedKeys())
@@ -42,7 +38,7 @@ func TestAllowlistSyncCanRemoveOneKeyOfMultiKeyUser(t *testing.T) {
 }
 
 func TestCommandsWarnOfAllowlistExceptions(t *testing.T) {
-	f := newClusterWithTwoKeyUser(t, fsm.Newest)
+	f := newClusterWithTwoKeyUser(t)
 	f.runArgs("allow", "add", string(alice))
 	expectOutputContains(t, f.runArgs("allow", "remove", string(alice)), 0, "is an operator, and can still log in")
 	f.runArgs("ban", "add", "mallory")
@@ -54,7 +50,7 @@ func TestCommandsWarnOfAllowlistExceptions(t *testing.T) {
 }
 
 func TestAddingOperatorWarnsAboutNewlyAdmittedKeys(t *testing.T) {
-	f, lost := newClusterWithTwoKeyUser(t, fsm.Newest), generateKey("lost").fingerprint
+	f, lost := newClusterWithTwoKeyUser(t), generateKey("lost").fingerprint
 	expectExactOutput(t, f.runArgs("operator", "add", string(mallory)), 0, "", "")
 	expectExactOutput(t, f.runArgs("operator", "remove", string(mallory)), 0, "", "")
 	f.runArgs("allow", "remove", lost)
@@ -75,9 +71,16 @@ func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
 	expectOutputContains(t, f.runArgs("allow", "remove", string(carol)), 1, allowlistOffHint, "there is no")
 }
 
-// newClusterWithInheritedKeys returns a cluster in which both keys of mallory are inherited, and the second key.
-func newClusterWithInheritedKeys(t *testing.T) (f *fakeCluster, second string) {
-	f = newClusterWithTwoKeyUser(t, 3)
+// newClusterWithInheritedKeys returns a converted cluster in which the keys of mallory are inherited, and the second
+// key. The revoked key, which may be empty, is removed before the conversion.
+func newClusterWithInheritedKeys(t *testing.T, revoked string) (f *fakeCluster, second string) {
+	f = newAuditedClusterAtLevel(t, fsm.KeyListLevel-1)
+	f.mustApply(f.self, fsm.Allow{Identity: mallory})
+	f.mustApply(f.self, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+	f.mustApply(f.self, fsm.AssignKey{Who: mallory, Key: keyFingerprint("lost")})
+	if revoked != "" {
+		f.mustApply(f.self, fsm.RevokeKey{Who: mallory, Key: id.Fingerprint(revoked)})
+	}
 	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	return f, generateKey("lost").fingerprint
 }
@@ -90,11 +93,7 @@ func TestAllowlistSyncKeepsInheritedKeyWhileItsUserIsInFile(t *testing.T) {
 		"replaced first key": {file: first, kept: second, revoked: first},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newClusterWithTwoKeyUser(t, 3)
-			if c.revoked != "" {
-				expectOutputContains(t, f.runArgs("key", "remove", "mallory", c.revoked), 0)
-			}
-			f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+			f, _ := newClusterWithInheritedKeys(t, c.revoked)
 			warning := c.kept + " is not in the file, but can log in as a key of mallory"
 			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed")
 			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed, 0 changed")
@@ -108,7 +107,7 @@ func TestAllowlistSyncKeepsInheritedKeyWhileItsUserIsInFile(t *testing.T) {
 
 func TestInheritedKeyLeavesWithItsLineOnceItWasListed(t *testing.T) {
 	for command, prefix := range map[string]string{"allow sync": "", "allow add -": "", "team sync --yes": "mallory "} {
-		f, second := newClusterWithInheritedKeys(t)
+		f, second := newClusterWithInheritedKeys(t, "")
 		expectOutputContains(t, f.runWithStdin(command, prefix+string(mallory)+"\n"+prefix+second), 0)
 		f.mustApply(f.self, fsm.AddOperator{Identity: alice}) // `team sync --yes` removes the caller
 		expectOutputContains(t, f.runWithStdin("allow sync --yes", string(mallory)), 0, "removed  "+second, "0 changed")
@@ -116,18 +115,9 @@ func TestInheritedKeyLeavesWithItsLineOnceItWasListed(t *testing.T) {
 }
 
 func TestTeamSyncRemovesInheritedKey(t *testing.T) {
-	f, _ := newClusterWithInheritedKeys(t)
+	f, _ := newClusterWithInheritedKeys(t, "")
 	expectOutputContains(t, f.runWithStdin("team sync --yes", "mallory "+string(mallory)), 0)
 	if f.loginIdentity("lost") != "" {
 		t.Error("a key outside the team file logs in")
-	}
-}
-
-func TestUpgradeSaysWhichKeysAllowlistFileNeeds(t *testing.T) {
-	for level, want := range map[uint64]string{4: "needs every key of a user.", 5: "needs every key added from now on."} {
-		f := newClusterWithTwoKeyUser(t, 3)
-		f.mustApply(0, fsm.RaiseLevel{Level: level})
-		f.status = cluster.Status{Quorum: true, Level: 3, Nodes: []cluster.NodeStatus{{Reachable: true, Knows: level}}}
-		expectOutputContains(t, f.run(0, "upgrade"), 0, "has the 2 keys", want)
 	}
 }

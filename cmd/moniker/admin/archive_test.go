@@ -32,7 +32,6 @@ type fakeRepairer struct {
 
 func newFakeRepairer(t *testing.T) *fakeRepairer {
 	f := newClusterWithArchives(t)
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	return &fakeRepairer{fakeCluster: f, report: f.status.Nodes[0].Archive}
 }
 

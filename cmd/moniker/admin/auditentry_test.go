@@ -20,14 +20,13 @@ import (
 	"moniker/transport"
 )
 
-// newAuditedCluster returns a populated fake cluster at the newest feature level, which has an audit log. Node n1 has
-// been restarted, and alice is an operator.
+// newAuditedCluster returns a populated fake cluster in which n1 has been restarted, so that it can write to the audit
+// log. The user alice is an operator.
 func newAuditedCluster(t *testing.T) *fakeCluster { return newAuditedClusterAtLevel(t, fsm.Newest) }
 
 func newAuditedClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
-	f := newPopulatedCluster(t)
+	f := newClusterAtLevel(t, level).populate()
 	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: level})
 	f.mustApply(inc3, fsm.AddOperator{Identity: alice})
 	return f
 }
@@ -96,13 +95,6 @@ func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 	expectExactOutput(t, f.run(0, "audit --last -1"), 2, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
 }
 
-func TestAuditCommandRequiresFeatureLevel2(t *testing.T) {
-	f := newEmptyCluster(t)
-	expectExactOutput(t, f.run(80, "motd set hello"), 0, "", "")
-	expectExactOutput(t, f.run(80, "audit"), 1, "",
-		"moniker: the cluster keeps no record of operators' commands before its upgrade.\n  When all nodes run this release: moniker admin upgrade\n")
-}
-
 // commandsWithLog returns Commands that run on node, and a buffer that captures their log output.
 func (f *fakeCluster) commandsWithLog(node Node) (*Commands, *bytes.Buffer) {
 	var log bytes.Buffer
@@ -111,24 +103,21 @@ func (f *fakeCluster) commandsWithLog(node Node) (*Commands, *bytes.Buffer) {
 	return New(node, f, config), &log
 }
 
-// At every feature level, the node logs one line per mutating command and none for a read-only command.
+// The node logs one line per mutating command, and none for a read-only command.
 func TestMutatingCommandsAreLogged(t *testing.T) {
-	for name, f := range map[string]*fakeCluster{"level 1": newPopulatedCluster(t), "newest level": newAuditedCluster(t)} {
-		f.self = inc2
-		f.mustApply(inc2, fsm.AddOperator{Identity: alice, Note: "again"})
-		commands, log := f.commandsWithLog(f)
-		for _, r := range []Request{
-			{Args: []string{"motd", "set", "hello all"}, Who: alice, Address: "192.0.2.7"}, {Args: []string{"nick", "list"}},
-			{Args: []string{"node", "promote", "n9"}, UID: 1000, User: "carol"}, {Args: []string{"node", "promote"}},
-		} {
-			r.Stdout, r.Stderr = &bytes.Buffer{}, &bytes.Buffer{}
-			dispatchRequest(t.Context(), commands, r)
-		}
-		want := "[INFO]  command of an operator: key=" + string(alice) + " from=192.0.2.7 name=alice command=\"motd set 'hello all'\" exit=0\n" +
-			"[INFO]  command of an operator: uid=1000 name=carol command=\"node promote n9\" exit=1 error=\"there is no node n9.\"\n"
-		if log.String() != want {
-			t.Errorf("%s: got\n%swant\n%s", name, log, want)
-		}
+	f := newAuditedCluster(t)
+	commands, log := f.commandsWithLog(f)
+	for _, r := range []Request{
+		{Args: []string{"motd", "set", "hello all"}, Who: alice, Address: "192.0.2.7"}, {Args: []string{"nick", "list"}},
+		{Args: []string{"node", "promote", "n9"}, UID: 1000, User: "carol"}, {Args: []string{"node", "promote"}},
+	} {
+		r.Stdout, r.Stderr = &bytes.Buffer{}, &bytes.Buffer{}
+		dispatchRequest(t.Context(), commands, r)
+	}
+	want := "[INFO]  command of an operator: key=" + string(alice) + " from=192.0.2.7 name=alice command=\"motd set 'hello all'\" exit=0\n" +
+		"[INFO]  command of an operator: uid=1000 name=carol command=\"node promote n9\" exit=1 error=\"there is no node n9.\"\n"
+	if log.String() != want {
+		t.Errorf("got\n%swant\n%s", log, want)
 	}
 }
 

@@ -6,16 +6,10 @@ import (
 	"testing"
 
 	"moniker/cluster"
-	"moniker/fsm"
 )
 
-func TestCARotationRequiresFeatureLevel2AndVoterNode(t *testing.T) {
-	f := newPopulatedCluster(t)
-	if r := f.run(100, "ca rotate"); r.exit != 1 || !strings.Contains(r.err, "admin upgrade") {
-		t.Errorf("at level 1: exit %d, %s%s", r.exit, r.out, r.err)
-	}
-	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: 2})
+func TestCARotationRequiresVoterNode(t *testing.T) {
+	f := newAuditedCluster(t)
 	for _, step := range []struct {
 		args      string
 		fails     error

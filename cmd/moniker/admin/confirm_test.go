@@ -36,7 +36,6 @@ func fixedAnswer(answer string) func(context.Context) (string, error) {
 // dave used the same address and has disconnected, and erin is connected from a different address.
 func newSharedAddressCluster(t *testing.T) *fakeCluster {
 	f := newEmptyCluster(t)
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for i, u := range []struct {
 		who           id.Identity
 		name, address string

@@ -16,7 +16,6 @@ import (
 // closed room #ops. Only 20 of the messages are still in memory.
 func newClusterWithMessages(t *testing.T) *fakeCluster {
 	f, s := newEmptyCluster(t), id.Session{Incarnation: inc1, Number: 1}
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 	token := f.apply(inc1, fsm.Attach{Session: s, Identity: mallory, Nick: testNick("dave"), Address: "192.0.2.7"}).Token
 	for range 25 {
@@ -88,24 +87,22 @@ func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {
 }
 
 func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
-	for _, level := range []uint64{2, 3} {
-		f, u := newClusterWithUsers(t, level)
-		for _, user := range u {
-			user.post("#lobby", user.name)
-		}
-		f.mustApply(inc1, fsm.AssignKey{Who: u[0].who, Key: u[1].who.First()})
-		if erased, _ := f.State.MayForget(u[0].who); level == 3 && !slices.Equal(erased, export.Authors(f.State, u[0].who)) {
-			t.Errorf("an erasure takes other identities: %q", erased)
-		}
-		if got := exportedTexts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
-			t.Errorf("level %d: the export has %q", level, got)
-		}
-		if r := f.run(0, "message delete alice"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
-			t.Errorf("level %d: got %+v", level, r)
-		}
-		if got := exportedTexts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
-			t.Errorf("level %d: %q are left", level, got)
-		}
+	f, u := newClusterWithUsers(t)
+	for _, user := range u {
+		user.post("#lobby", user.name)
+	}
+	f.mustApply(inc1, fsm.AssignKey{Who: u[0].who, Key: u[1].who.First()})
+	if erased, _ := f.State.MayForget(u[0].who); !slices.Equal(erased, export.Authors(f.State, u[0].who)) {
+		t.Errorf("an erasure takes other identities: %q", erased)
+	}
+	if got := exportedTexts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
+		t.Errorf("the export has %q", got)
+	}
+	if r := f.run(0, "message delete alice"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
+		t.Errorf("got %+v", r)
+	}
+	if got := exportedTexts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
+		t.Errorf("%q are left", got)
 	}
 }
 

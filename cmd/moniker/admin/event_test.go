@@ -13,14 +13,13 @@ import (
 
 func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newPopulatedCluster(t)
-		f.restartNode1()
+		f := newAuditedClusterAtLevel(t, fsm.Newest-1)
 		all, one := f.startWatch(f.commands(), Request{}, ""), f.startWatch(f.commands(), Request{}, "alice")
-		f.mustApply(0, fsm.RaiseLevel{Level: 4, By: alice})
+		f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest, By: alice})
 		f.mustApply(inc3, fsm.AssignKey{Who: alice, Key: "SHA256:phone"})
 		f.mustApply(inc3, fsm.RevokeKey{Who: alice, Key: "SHA256:phone"})
 		synctest.Wait()
-		const upgraded = "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to feature level 4\n"
+		upgraded := "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to " + newestLevelLine
 		const keys = "10:52:08    key added  alice        -  SHA256:JKd708Me  -     SHA256:phone\n" +
 			"10:52:08    key removed  alice      -  SHA256:JKd708Me  -     SHA256:phone\n"
 		expectExactOutput(t, all.stop(), 0, watchHeader+upgraded+keys, "")
@@ -70,11 +69,9 @@ func TestEveryRejectionCodeHasErrorMessage(t *testing.T) {
 }
 
 func TestSessionListShowsTypeOfEachSession(t *testing.T) {
-	f := newPopulatedCluster(t)
-	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	f := newEmptyCluster(t)
 	for i, p := range []fsm.Purpose{fsm.ForUser, fsm.ForCommand, fsm.ForBot} {
-		f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: uint64(100 + i)}, Identity: alice, Nick: testNick("alice"), For: p})
+		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(100 + i)}, Identity: alice, Nick: testNick("alice"), For: p})
 	}
 	table, json := f.run(0, "session list").out, f.run(0, "session list --json").out
 	for _, purpose := range []string{"terminal", "command", "bot"} {

@@ -29,10 +29,9 @@ type testUser struct {
 	session id.Session
 }
 
-// newClusterWithUsers returns a fake cluster at the given feature level, in which alice, bob and carol are connected.
-func newClusterWithUsers(t *testing.T, level uint64) (*fakeCluster, []testUser) {
+// newClusterWithUsers returns a fake cluster in which alice, bob and carol are connected.
+func newClusterWithUsers(t *testing.T) (*fakeCluster, []testUser) {
 	f := newEmptyCluster(t)
-	f.mustApply(0, fsm.RaiseLevel{Level: level})
 	var all []testUser
 	for i, name := range []string{"alice", "bob", "carol"} {
 		u := testUser{f, name, id.Identity("SHA256:" + name), id.Session{Incarnation: inc1, Number: uint64(i + 1)}}
@@ -76,7 +75,7 @@ func exportedTexts(t *testing.T, r callResult) (all []string) {
 }
 
 func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
-	f, u := newClusterWithUsers(t, 3)
+	f, u := newClusterWithUsers(t)
 	f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 	u[0].join("#ops")
 	u[0].post("#ops", "first")
@@ -115,7 +114,7 @@ func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
 }
 
 func TestUserExportBeginsWithAccountData(t *testing.T) {
-	f, u := newClusterWithUsers(t, 2)
+	f, u := newClusterWithUsers(t)
 	u[0].join("#ops")
 	u[0].apply(fsm.SetOwn{Name: profile.Bio, Value: "keeps the disks"}.By)
 	u[0].apply(fsm.KeepDraft{Draft: draft.Text{Place: "#ops", Lines: []string{"half"}}}.By)
@@ -132,8 +131,7 @@ func TestUserExportBeginsWithAccountData(t *testing.T) {
 			t.Errorf("%s lacks %s", head, want)
 		}
 	}
-	if !strings.Contains(message, `"to":"bob","to_owner":"SHA256:bob","private":true,"text":"psst"`) ||
-		!strings.Contains(r.err, "no archive below feature level 3") {
+	if !strings.Contains(message, `"to":"bob","to_owner":"SHA256:bob","private":true,"text":"psst"`) || r.err != "1 message of alice (SHA256:alice) exported.\n" {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -150,7 +148,7 @@ func (w archiveBreakingWriter) Write(b []byte) (int, error) {
 }
 
 func TestExportReportsArchiveFailure(t *testing.T) {
-	f, u := newClusterWithUsers(t, 3)
+	f, u := newClusterWithUsers(t)
 	f.Archive.PageWork = 1
 	f.status.Nodes[2].Archive = &cluster.ArchiveReport{Kept: true}
 	u[0].join("#ops")
@@ -177,8 +175,8 @@ func TestExportContainsExactlyMessagesOfRequestedUserOrRoom(t *testing.T) {
 	}
 	rooms := []string{"#a", "#b"}
 	for seed := range uint64(20) {
-		random, level := rand.New(rand.NewPCG(seed, 1)), 2+seed%2
-		f, users := newClusterWithUsers(t, level)
+		random := rand.New(rand.NewPCG(seed, 1))
+		f, users := newClusterWithUsers(t)
 		f.Archive.PageWork = 3
 		var alive []said
 		for step := range 200 {
@@ -195,9 +193,6 @@ func TestExportContainsExactlyMessagesOfRequestedUserOrRoom(t *testing.T) {
 				continue
 			case 2:
 				u.apply(fsm.Part{Room: place}.By)
-				if _, open := f.State.Rooms().Room(place); !open && level == 2 {
-					alive = slices.DeleteFunc(alive, func(m said) bool { return m.place == place })
-				}
 				continue
 			case 3:
 				u.apply(fsm.React{Place: old.place, Of: old.at, Text: word, On: true}.By)
@@ -215,7 +210,7 @@ func TestExportContainsExactlyMessagesOfRequestedUserOrRoom(t *testing.T) {
 			case 6, 7:
 				post.Room, post.To, place = "", other.name, room.Conversation(u.who, other.who)
 			}
-			if old.place == place && level == 3 {
+			if old.place == place {
 				post.ReplyTo = old.at
 			}
 			if a := u.apply(post.By); a.Code == fsm.OK {

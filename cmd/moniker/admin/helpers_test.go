@@ -3,6 +3,7 @@ package admin
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -26,6 +27,9 @@ const (
 	alice               = id.Identity("SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg")
 	mallory             = id.Identity("SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw")
 )
+
+// newestLevelLine ends the output of `status` and `node list`.
+var newestLevelLine = fmt.Sprintln("feature level", fsm.Newest)
 
 // fakeCluster implements Node, Cluster and Archive with a real state machine but without Raft or a network.
 type fakeCluster struct {
@@ -53,7 +57,9 @@ type fakeCluster struct {
 	age              atomic.Int64 // the time.Duration that Config.Age returns
 	stopping         chan struct{}
 
-	refusedKind fsm.Kind // Propose answers commands of this kind with fsm.Full
+	refusedKind fsm.Kind      // Propose answers commands of this kind with fsm.Full
+	auditWorks  bool          // hang and proposeErr spare the commands of the audit log
+	changes     []fsm.Command // the commands that Propose has committed, except those of the audit log
 }
 
 func (f *fakeCluster) View(fn func(*fsm.State)) {
@@ -113,11 +119,13 @@ func (f *fakeCluster) RaiseLevel(_ context.Context, level uint64, _ id.Identity)
 }
 
 func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
-	if f.hang {
+	isAudit := c.Kind() == fsm.KindBeginAct || c.Kind() == fsm.KindEndAct
+	spared := isAudit && f.auditWorks
+	if f.hang && !spared {
 		<-ctx.Done()
 		return fsm.Answer{}, cluster.ErrUnknown
 	}
-	if f.proposeErr != nil {
+	if f.proposeErr != nil && !spared {
 		return fsm.Answer{}, f.proposeErr
 	}
 	f.proposing.Lock()
@@ -127,6 +135,12 @@ func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, e
 	}
 	if c.Kind() == f.refusedKind {
 		return fsm.Answer{Code: fsm.Full}, nil
+	}
+	if refusal, newer := fsm.RefuseNewer(c, f.State.Level()); newer {
+		return refusal, nil
+	}
+	if !isAudit {
+		f.changes = append(f.changes, c)
 	}
 	return f.apply(f.self, c), nil
 }
@@ -151,21 +165,25 @@ func (f *fakeCluster) advanceTime(d time.Duration) {
 }
 
 // newEmptyCluster returns a cluster of n1 and n2 without users.
-func newEmptyCluster(t *testing.T) *fakeCluster {
+func newEmptyCluster(t *testing.T) *fakeCluster { return newClusterAtLevel(t, fsm.Newest) }
+
+// newClusterAtLevel returns a cluster of n1 and n2 without users that was created at the given feature level. Only
+// tests of an upgrade or of older data need it.
+func newClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
 	f := &fakeCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 31, 0, 0, time.UTC)), t: t, self: inc1}
 	f.age.Store(int64(41 * time.Second))
-	f.mustApply(0, fsm.Found{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201"})
+	f.mustApply(0, fsm.Found{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Level: level})
 	f.mustApply(0, fsm.Register{Node: node1, Incarnation: inc1, Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Version: fsm.Newest})
 	f.mustApply(inc1, fsm.MakeToken{ID: "t1", Role: member.Voter, TTL: id.Minute})
 	f.mustApply(inc1, fsm.AddMember{Token: "t1", Node: node2, Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})
 	f.mustApply(0, fsm.Register{Node: node2, Incarnation: inc2, Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202", Version: fsm.Newest})
 	f.status = cluster.Status{
-		Self: "n1", Leader: "n3", Term: 5, Quorum: true, Time: id.Time(72 * id.Minute), Level: 2,
+		Self: "n1", Leader: "n3", Term: 5, Quorum: true, Time: id.Time(72 * id.Minute), Level: level,
 		Nodes: []cluster.NodeStatus{
-			{Name: "n1", ID: node1, Voter: true, Unheard: 6 * time.Second, Applied: 18224, Knows: 2, SSH: "127.0.0.1:2201", Peer: "127.0.0.1:7201"},
-			{Name: "n2", ID: node2, Voter: true, Reachable: true, Applied: 18231, Knows: 2, Release: "v1.4.0",
+			{Name: "n1", ID: node1, Voter: true, Unheard: 6 * time.Second, Applied: 18224, Knows: fsm.Newest, SSH: "127.0.0.1:2201", Peer: "127.0.0.1:7201"},
+			{Name: "n2", ID: node2, Voter: true, Reachable: true, Applied: 18231, Knows: fsm.Newest, Release: "v1.4.0",
 				Sessions: 1, SSH: "127.0.0.1:2202", Peer: "127.0.0.1:7202"},
-			{Name: "n3", ID: node3, Voter: true, Leader: true, Reachable: true, Applied: 18231, Knows: 2,
+			{Name: "n3", ID: node3, Voter: true, Leader: true, Reachable: true, Applied: 18231, Knows: fsm.Newest,
 				Release: "v1.4.0", SSH: "127.0.0.1:2203", Peer: "127.0.0.1:7203"},
 		},
 	}
@@ -174,8 +192,9 @@ func newEmptyCluster(t *testing.T) *fakeCluster {
 
 // newPopulatedCluster returns a fake cluster in which alice is connected to n2 and mallory's nickname is in its grace
 // period.
-func newPopulatedCluster(t *testing.T) *fakeCluster {
-	f := newEmptyCluster(t)
+func newPopulatedCluster(t *testing.T) *fakeCluster { return newEmptyCluster(t).populate() }
+
+func (f *fakeCluster) populate() *fakeCluster {
 	f.advanceTime(21*time.Minute + 7*time.Second - 50*time.Second)
 	f.mustApply(0, fsm.Renew{Incarnation: inc2, Counter: 1})
 	f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: mallory, Nick: testNick("mallory")})

@@ -23,7 +23,6 @@ func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 	}
 	f.hostKeys.Now = old
 	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: 2})
 	for _, step := range []struct {
 		args      string
 		exit      int
@@ -46,12 +45,10 @@ func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 	}
 }
 
-// newClusterMidRotation returns a populated fake cluster at the given feature level, after the first step of a host
-// key rotation.
-func newClusterMidRotation(t *testing.T, level uint64) (f *fakeCluster, keys hostKeysJSON) {
+// newClusterMidRotation returns a populated fake cluster after the first step of a host key rotation.
+func newClusterMidRotation(t *testing.T) (f *fakeCluster, keys hostKeysJSON) {
 	f = newPopulatedCluster(t)
 	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: level})
 	var err error
 	if f.hostKeys.Now, _, err = folder.NewHostKey(); err == nil {
 		err = json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys)
@@ -73,7 +70,7 @@ func (f *fakeCluster) runAndExpectOutput(line string, texts ...string) {
 }
 
 func TestKnownHostsLinesAreShownEvenIfQuorumIsLost(t *testing.T) {
-	f, keys := newClusterMidRotation(t, 3)
+	f, keys := newClusterMidRotation(t)
 	if len(keys.KnownHosts) != 4 || !strings.HasPrefix(keys.KnownHosts[3], "[127.0.0.1]:2202 ssh-ed25519 ") {
 		t.Fatalf("two nodes with two keys have the lines %q", keys.KnownHosts)
 	}
@@ -85,7 +82,7 @@ func TestKnownHostsLinesAreShownEvenIfQuorumIsLost(t *testing.T) {
 
 func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	const laptop = id.Fingerprint("SHA256:laptoplaptop")
-	f, keys := newClusterMidRotation(t, 3)
+	f, keys := newClusterMidRotation(t)
 	learn := func(key id.Fingerprint) {
 		f.mustApply(inc2, fsm.LearnHostKey{Key: key, HostKey: id.Fingerprint(keys.Next)})
 	}
@@ -107,33 +104,23 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 
 func TestFinishingHostKeyRotationListsLockedOutUsers(t *testing.T) {
 	for flag, want := range map[string]string{"": "mallory  SHA256:wKSXdhsX", " --json": `"locked_out":[{"nick":"mallory"`} {
-		f, keys := newClusterMidRotation(t, 3)
+		f, keys := newClusterMidRotation(t)
 		f.mustApply(inc2, fsm.LearnHostKey{Key: alice.First(), HostKey: id.Fingerprint(keys.Next)})
 		f.runAndExpectOutput("hostkey rotate --finish"+flag, want)
 	}
 }
 
-func TestHostKeyAdoptionIsNotTrackedBelowFeatureLevel3(t *testing.T) {
-	f, _ := newClusterMidRotation(t, 2)
-	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, any may lack")
-	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":null`)
-	f.runAndExpectOutput("hostkey pending", "feature level 3")
-	f.hostKeys.Next = nil
-	f.runAndExpectOutput("hostkey rotate", "release 0.2.0")
-}
-
 func TestFinishingRotationPromptsIfUsersMayLackNewHostKey(t *testing.T) {
 	for _, c := range []struct {
-		level       uint64
 		learned     []id.Identity
 		flag, about string // the "about" field is a substring of the expected prompt, or "" for no prompt
 	}{
-		{3, []id.Identity{alice}, "", "1 has not learned"},
-		{3, []id.Identity{alice}, " --yes", ""},
-		{3, []id.Identity{alice, mallory}, "", ""},
-		{2, nil, "", "any may lack"},
+		{[]id.Identity{alice}, "", "1 has not learned"},
+		{[]id.Identity{alice}, " --yes", ""},
+		{[]id.Identity{alice, mallory}, "", ""},
+		{nil, "", "2 have not learned"},
 	} {
-		f, keys := newClusterMidRotation(t, c.level)
+		f, keys := newClusterMidRotation(t)
 		for _, who := range c.learned {
 			f.mustApply(inc2, fsm.LearnHostKey{Key: who.First(), HostKey: id.Fingerprint(keys.Next)})
 		}
@@ -145,7 +132,7 @@ func TestFinishingRotationPromptsIfUsersMayLackNewHostKey(t *testing.T) {
 }
 
 func TestFinishingRotationFailsIfHostKeysChangeDuringPrompt(t *testing.T) {
-	f, _ := newClusterMidRotation(t, 3)
+	f, _ := newClusterMidRotation(t)
 	newer := cluster.HostKeys{Now: f.hostKeys.Next, Next: f.hostKeys.Now}
 	r, _ := f.runWithPrompt("hostkey rotate --finish", func(context.Context) (string, error) {
 		f.newerKeys = &newer
@@ -159,7 +146,6 @@ func TestFinishingRotationFailsIfHostKeysChangeDuringPrompt(t *testing.T) {
 func TestStaleNodeDoesNotRestoreRetiredHostKey(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	f.mustApply(0, fsm.RaiseLevel{Level: 2})
 	var keys [3][]byte
 	for i := range keys {
 		var err error
@@ -207,7 +193,7 @@ func TestLastNodeWithCAKeyCannotBeRemoved(t *testing.T) {
 }
 
 func TestHostKeyFailuresAreNotUsageErrors(t *testing.T) {
-	f, _ := newClusterMidRotation(t, 2)
+	f, _ := newClusterMidRotation(t)
 	const rest = " the SSH host keys: disk full.\n  Try again, or use another node.\n"
 	f.rotateErr = errors.New("disk full")
 	expectExactOutput(t, f.run(0, "hostkey rotate --finish"), 1, "", "moniker: n1 cannot store"+rest)

@@ -173,8 +173,8 @@ func TestStdinIsNotReadUnlessRequested(t *testing.T) {
 			t.Errorf("%q has read standard input: %v", words, read)
 		}
 	})
-	// A missing operand must not default to standard input over the local socket, where a client of release 0.2.0
-	// would wait silently. Nor may it do so in an SSH call with a terminal, which has no standard input.
+	// A missing operand must not default to standard input over the local socket, where the client adds "-" when it
+	// forwards its input. Nor may it do so in an SSH call with a terminal, which has no standard input.
 	for _, r := range []Request{{}, {Who: alice, Width: 80}} {
 		r.Args, r.Stdin = []string{"motd", "set"}, iotest.ErrReader(io.ErrNoProgress)
 		expectOutputContains(t, newAuditedCluster(t).runRequest(r), 2, "TEXT is missing.", "motd set - < FILE")
@@ -258,17 +258,17 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	}
 }
 
-func TestAllowlistSyncCreatesOneEntryPerUserAtFeatureLevel3(t *testing.T) {
-	f, phone, laptop := newAuditedClusterAtLevel(t, 3), generateKey("phone"), generateKey("laptop")
+func TestAllowlistSyncNamesOperatorsOutsideFileAndRemovedKeysInIt(t *testing.T) {
+	f, phone, laptop := newAuditedCluster(t), generateKey("phone"), generateKey("laptop")
 	f.runArgs("allow", "add", phone.line, string(alice)) // list the phone key before it is assigned to mallory
 	f.runArgs("key", "add", "mallory", phone.line)
 	f.runArgs("key", "add", "mallory", laptop.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0, "1 added",
-		string(mallory)+" is not in the file, but can log in as a key of mallory", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
+		"0 added, 1 removed", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.runArgs("key", "remove", "mallory", phone.line)
 	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
 		"0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
-	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
+	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != keyFingerprint("laptop").Own() {
 		t.Errorf("the list is %+v", all)
 	}
 }

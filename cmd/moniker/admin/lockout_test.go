@@ -11,9 +11,8 @@ import (
 
 // newClusterWithSessions returns a cluster whose allowlist was turned on while five keys had sessions. The keys laptop
 // and phone belong to one user. They and ben are listed. The operator op and stranger are not listed.
-func newClusterWithSessions(t *testing.T, level uint64) *fakeCluster {
+func newClusterWithSessions(t *testing.T) *fakeCluster {
 	f := newEmptyCluster(t)
-	f.mustApply(0, fsm.RaiseLevel{Level: level})
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	for _, name := range []string{"laptop", "ben", "op", "stranger"} {
 		commitLoginWithKey(f.Log, keyFingerprint(name), testNick(name))
@@ -45,21 +44,17 @@ func (f *fakeCluster) keysWithoutSession() string {
 
 func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 	for _, c := range []struct {
-		level                        uint64
 		before, command, keys, ended string
 	}{
-		{3, "", "allow remove -", "phone", "laptop phone"},
-		{4, "", "allow remove -", "phone", "laptop phone"},
-		{fsm.Newest, "", "allow remove -", "phone", "laptop phone"},
-		{3, "", "allow sync", "laptop", "ben"},
-		{fsm.Newest, "", "allow sync", "laptop", "phone ben"},
-		{fsm.Newest, "", "allow sync --dry-run", "laptop", ""},
-		{fsm.Newest, "", "operator remove -", "op", "op"},
-		{fsm.Newest, "allow add -", "operator remove -", "op", ""},
-		{fsm.Newest, "allow add -", "allow remove -", "op", ""},
-		{fsm.Newest, "setting set allowlist 0", "allow remove -", "ben", ""},
+		{"", "allow remove -", "phone", "laptop phone"},
+		{"", "allow sync", "laptop", "phone ben"},
+		{"", "allow sync --dry-run", "laptop", ""},
+		{"", "operator remove -", "op", "op"},
+		{"allow add -", "operator remove -", "op", ""},
+		{"allow add -", "allow remove -", "op", ""},
+		{"setting set allowlist 0", "allow remove -", "ben", ""},
 	} {
-		f := newClusterWithSessions(t, c.level)
+		f := newClusterWithSessions(t)
 		if c.before != "" {
 			expectOutputContains(t, f.runWithStdin(c.before, fingerprintLines(c.keys)), 0)
 		}
@@ -71,7 +66,7 @@ func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 }
 
 func TestRemovalFailsIfSessionsCannotBeEnded(t *testing.T) {
-	f := newClusterWithSessions(t, fsm.Newest)
+	f := newClusterWithSessions(t)
 	f.failsFrom = f.Index + 2 // after the audit entry and the removal
 	expectOutputContains(t, f.runWithStdin("allow remove -", fingerprintLines("ben")), 1, "The list was changed, but sessions may still be open.")
 }

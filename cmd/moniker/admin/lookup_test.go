@@ -30,7 +30,6 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	f.restartNode1()
 	at := id.Session{Incarnation: inc2, Number: 0xc1}
 	f.mustApply(inc2, fsm.Claim{Session: at, Nick: nickWithSkeletons(t, "carol")})
-	before := f.State.Check()
 	for _, line := range commands {
 		expectExactOutput(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
 			"moniker: no user has the nickname caroI.\n  carol looks similar, but is another nickname.\n  To list all nicknames: moniker admin nick list\n")
@@ -40,8 +39,8 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 			t.Errorf("%s: exit status %d\n%s", line, got.exit, got.err)
 		}
 	}
-	if f.State.Check() != before {
-		t.Error("the state was changed")
+	if len(f.changes) > 0 {
+		t.Errorf("the state was changed by %+v", f.changes)
 	}
 	if n := f.State.Lease().Name("carol"); n.Owner != alice || n.State != lease.Held {
 		t.Errorf("carol is %+v", n)

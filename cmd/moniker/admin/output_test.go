@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -15,25 +16,25 @@ import (
 )
 
 func TestStatusOutput(t *testing.T) {
-	f := newEmptyCluster(t)
+	f, newest := newEmptyCluster(t), fmt.Sprint(fsm.Newest)
 	expectExactOutput(t, f.run(80, "status"), 0, ""+
 		"leader n3   term 5   quorum yes, 2 of 3 voters up   cluster time 1 h 12 min\n"+
 		"NODE  VOTER  STATE             APPLIED  SESSIONS  SSH             RELEASE\n"+
 		"n1    yes    unreachable, 6 s   18,224         -  127.0.0.1:2201  -\n"+
 		"n2    yes    up                 18,231         1  127.0.0.1:2202  v1.4.0\n"+
 		"n3    yes    leader             18,231         0  127.0.0.1:2203  v1.4.0\n"+
-		"feature level 2\n", "")
+		newestLevelLine, "")
 	expectExactOutput(t, f.run(40, "status"), 0, ""+
 		"leader n3   term 5\n"+
 		"NODE  VOTER  STATE             APPLIED\n"+
 		"n1    yes    unreachable, 6 s   18,224\n"+
 		"n2    yes    up                 18,231\n"+
 		"n3    yes    leader             18,231\n"+
-		"feature level 2\n", "")
+		newestLevelLine, "")
 	expectExactOutput(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
-		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
-		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
-		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
+		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
 }
 
 func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
@@ -49,7 +50,7 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 		"Messages take long to be accepted, because a message to n2 and back takes 312ms.\n"+
 		"The clock of n1 is 5 min behind the other nodes' clocks.\n"+
 		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
-		"feature level 2\n", "")
+		newestLevelLine, "")
 	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
 	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) ||
 		!strings.Contains(out, `"clock_ahead_ms":-300000`) {
@@ -75,7 +76,7 @@ func TestStatusExplainsMissingLeader(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
 	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
-		"n2 has lost a membership change, so it does not stand for election.\n  A leader repairs that"
+		"n2 has lost a membership change, so it does not stand for election.\n  " + cluster.StaleConfigurationAdvice
 	if out := f.run(80, "status").out; !strings.Contains(out, want) {
 		t.Error(out)
 	}
@@ -189,7 +190,7 @@ func TestSessionListOutput(t *testing.T) {
 		"SESSION  NAME   NODE  SINCE (UTC)\n"+
 		"n2-4fc1  alice  n2    10:52:07\n", "")
 	expectExactOutput(t, f.run(40, "session list -o json"), 0,
-		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null,"purpose":null}]`+"\n", "")
+		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null,"purpose":"terminal"}]`+"\n", "")
 }
 
 func TestSessionListShowsAwayUsers(t *testing.T) {
@@ -201,16 +202,18 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 	expectExactOutput(t, f.run(80, "session list"), 0, ""+
 		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
 		"n2-4fc1  alice  n2    10:52:07     4 s ago     -        SHA256:JKd708Me  4 s\n", "")
-	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":null}]`) {
+	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":"terminal"}]`) {
 		t.Errorf("%s", got)
 	}
 }
 
 func TestRoomListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
+	expectExactOutput(t, f.run(80, "room list"), 0, ""+
+		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  ARCHIVED  BYTES  TOPIC\n"+
+		"#lobby        2         0  no       -            0      0  -\n", "")
 	expectExactOutput(t, f.run(80, "room list --json"), 0,
-		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
+		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":0,"archived_bytes":0}]`+"\n", "")
 }
 
 func TestSettingListOutput(t *testing.T) {
@@ -218,12 +221,12 @@ func TestSettingListOutput(t *testing.T) {
 	f.mustApply(inc1, fsm.SetSetting{Name: setting.RateLines, Value: 600})
 	wide := f.run(80, "setting list").out
 	for _, row := range []string{
-		"SETTING                  VALUE  DEFAULT  WHAT\n",
-		"idle.away                   5m       5m  idle time after which a user is show...\n",
-		"keepalive.misses             3        3  unanswered keepalives that end a ses...\n",
-		"limit.address.unproven       8        8  concurrent handshakes per node from ...\n",
-		"limit.all.names         200000   200000  total nicknames\n",
-		"rate.lines                 600       60  lines per minute that a user may sen...\n",
+		"SETTING                       VALUE     DEFAULT  WHAT\n",
+		"idle.away                        5m          5m  idle time after which a user...\n",
+		"keepalive.misses                  3           3  unanswered keepalives that e...\n",
+		"limit.address.unproven            8           8  concurrent handshakes per no...\n",
+		"limit.all.names              200000      200000  total nicknames\n",
+		"rate.lines                      600          60  lines per minute that a user...\n",
 	} {
 		if !strings.Contains(wide, row) {
 			t.Errorf("no %q in\n%s", row, wide)
@@ -252,6 +255,7 @@ func TestRoomDetailsOutput(t *testing.T) {
 	expectExactOutput(t, f.run(80, "room show lobby"), 0, ""+
 		"#lobby    2 members, 1 connected\n"+
 		"messages  0 stored\n"+
+		"archive   0 messages, 0 bytes\n"+
 		"online    alice\n"+
 		"offline   mallory\n", "")
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
@@ -260,11 +264,12 @@ func TestRoomDetailsOutput(t *testing.T) {
 	expectExactOutput(t, f.run(80, "room show #OPS"), 0, ""+
 		"#ops      1 member, 1 connected\n"+
 		"messages  1 stored, newest at 10:52:08 UTC\n"+
+		"archive   1 message, 118 bytes\n"+
 		"since     10:52:08 UTC\n"+
 		"mods      alice\n"+
 		"online    alice\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
+		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":1,"archived_bytes":118,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"invited":[],"bans":[],"mutes":[]}`+"\n", "")
 	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
 	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
@@ -295,7 +300,6 @@ func createModeratedRoom(f *fakeCluster) {
 func TestRoomDetailsIncludeReadOnlyMode(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	f.mustApply(inc2, fsm.SetReadOnly{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", On: true})
 	for line, want := range map[string]string{"room show ops": "; read-only", "room show ops --json": `"read_only":true`} {
 		if got := f.run(80, line).out; !strings.Contains(got, want) {
@@ -319,20 +323,21 @@ func TestRoomDetailsIncludeModerationState(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	expectExactOutput(t, f.run(80, "room list"), 0, ""+
-		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW    TOPIC\n"+
-		"#lobby        3         0  no       -       -\n"+
-		"#ops          1         0  yes      30.0 s  the pager\n", "")
+		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW    ARCHIVED  BYTES  TOPIC\n"+
+		"#lobby        3         0  no       -              0      0  -\n"+
+		"#ops          1         0  yes      30.0 s         0      0  the pager\n", "")
 	expectExactOutput(t, f.run(80, "room show ops"), 0, ""+
 		"#ops      1 member, 1 connected; private; slow: 30.0 s between two messages of a user\n"+
 		"topic     the pager\n"+
 		"messages  0 stored\n"+
+		"archive   0 messages, 0 bytes\n"+
 		"since     10:52:08 UTC\n"+
 		"mods      alice\n"+
 		"online    alice\n"+
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
 	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","default":false,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
+		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","default":false,"keeps_ms":null,"closed":false,"archived":0,"archived_bytes":0,"connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
 			`"invited":[],"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")

@@ -12,7 +12,7 @@ import (
 // newClusterWithOldMessages returns a cluster in which #ops has 1.2 MB of messages that are 10 days old, and #new has
 // none.
 func newClusterWithOldMessages(t *testing.T) *fakeCluster {
-	f, u := newClusterWithUsers(t, 3)
+	f, u := newClusterWithUsers(t)
 	u[0].join("#ops")
 	u[0].join("#new")
 	for range 300 {
@@ -107,15 +107,14 @@ func TestRetentionChangeReportsNumberOfErasedMessages(t *testing.T) {
 	}
 }
 
-func TestLoweringHistoryLimitWithoutArchiveWarnsOfErasure(t *testing.T) {
-	for level, want := range map[uint64]string{2: "limit.history.messages is 20. The cluster has no archive yet, so that erases about 5 messages.\n", 3: ""} {
-		f, u := newClusterWithUsers(t, level)
-		u[0].join("#ops")
-		for range 25 {
-			u[0].post("#ops", "hello")
-		}
-		expectExactOutput(t, f.run(0, "setting set limit.history.messages 20"), 0, "", want)
+func TestLoweringHistoryLimitErasesNoMessage(t *testing.T) {
+	f, u := newClusterWithUsers(t)
+	u[0].join("#ops")
+	for range 25 {
+		u[0].post("#ops", "hello")
 	}
+	expectExactOutput(t, f.run(0, "setting set limit.history.messages 20"), 0, "", "")
+	expectOutputContains(t, f.run(0, "room export ops"), 0, "25 messages of #ops exported")
 }
 
 func TestUpgradeWarnsThatOldDefaultSizeLimitRemains(t *testing.T) {
@@ -142,7 +141,7 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 }
 
 func TestErasingUserReportsHowManyMessagesOtherUsersLose(t *testing.T) {
-	f, u := newClusterWithUsers(t, 3)
+	f, u := newClusterWithUsers(t)
 	u[1].apply(fsm.Post{To: "alice", Text: "hello"}.By)
 	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {
 		t.Errorf("got %+v", r)

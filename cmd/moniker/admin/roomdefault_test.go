@@ -9,7 +9,7 @@ import (
 
 func TestDefaultRoomIsListedAuditedAndWatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, _ := newClusterWithUsers(t, 5)
+		f, _ := newClusterWithUsers(t)
 		watch := f.startWatch(f.commands(), Request{}, "")
 		const joins = "New users join #news. Existing users can type: /join #news\n"
 		expectExactOutput(t, f.run(0, "room default News"), 0, "", "#news is a new room, open to all. Operators moderate it.\n"+joins)
@@ -29,7 +29,7 @@ func TestDefaultRoomIsListedAuditedAndWatched(t *testing.T) {
 }
 
 func TestDefaultRoomOffAsksOnlyBeforeClosingHistory(t *testing.T) {
-	f, u := newClusterWithUsers(t, 5)
+	f, u := newClusterWithUsers(t)
 	f.run(0, "room default news")
 	u[0].join("#news")
 	u[0].post("#news", "hello")
@@ -43,9 +43,7 @@ func TestDefaultRoomOffAsksOnlyBeforeClosingHistory(t *testing.T) {
 }
 
 func TestDefaultRoomRefusalsNameTheirCause(t *testing.T) {
-	f, u := newClusterWithUsers(t, 4)
-	expectOutputContains(t, f.run(0, "room default news"), 1, "needs feature level 5: run 'moniker admin upgrade'")
-	f.mustApply(0, fsm.RaiseLevel{Level: 5})
+	f, u := newClusterWithUsers(t)
 	u[0].join("#hr")
 	u[0].apply(fsm.SetPrivate{Room: "#hr", On: true}.By)
 	f.run(0, "setting set limit.all.rooms 2")

@@ -8,7 +8,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/fsm"
 	"moniker/fsm/archival"
 )
 
@@ -37,7 +36,7 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 		{func(a *cluster.ArchiveReport) { a.Trouble = "the disk is full" }, cli.Degraded, "The archive of n1 cannot be written: the disk is full.\n", `"trouble":"the disk is full"`},
 		{func(a *cluster.ArchiveReport) { a.Queued = 70 }, cli.Done, "The archive of n1 does not keep up", `"queue_percent":70`},
 		{func(a *cluster.ArchiveReport) { a.Unindexed = 1e6 }, cli.Done, "The archive of n1 has 1,000,000 messages to index", `"unindexed":1000000`},
-		{func(a *cluster.ArchiveReport) { a.Lost = gap }, cli.Done, "Messages of the entries 1 to 500 may be missing", `"lost":[{"after":0,"through":500}]`},
+		{func(a *cluster.ArchiveReport) { a.Lost = gap }, cli.Done, "Messages of any date (entries 1 to 500) may be missing", `"lost":[{"after":0,"through":500}]`},
 	} {
 		f := newClusterWithArchives(t)
 		c.change(f.status.Nodes[0].Archive)
@@ -107,7 +106,6 @@ func TestBackupOfIncompleteArchiveSuggestsAnotherNode(t *testing.T) {
 
 func TestExportWarnsOfLostMessages(t *testing.T) {
 	f := newClusterWithArchives(t)
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	f.status.Nodes[0].Archive.Lost = archival.Ranges{{Through: 5}}
 	if r := f.run(0, "room export lobby"); r.exit != cli.Done || !strings.Contains(r.err, "may be missing") {
 		t.Errorf("got %+v", r)

@@ -22,7 +22,7 @@ func TestStrictStatusFailsOnLowDiskSpace(t *testing.T) {
 	} {
 		f := newClusterWithArchives(t)
 		f.status.Nodes[0].Disk = store.Space{Size: 1e12, Free: c.free}
-		f.status.Nodes[0].Archive = nil // simulate a node below feature level 3
+		f.status.Nodes[0].Archive = nil // the disk is reported even without an archive
 		f.status.RefusesMessages = c.refuses
 		got := f.run(0, "status --strict")
 		if got.exit != c.exit || !strings.Contains(got.out, c.text) || strings.Contains(got.out, diskAdvice) != (c.text != "") {

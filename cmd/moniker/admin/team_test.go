@@ -147,7 +147,6 @@ func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 			t.Errorf("%s: the list is %v", wantMessage, f.State.ListedKeys())
 		}
 	}
-	newAuditedClusterAtLevel(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
 }
 
 func TestQuestionNamesLeaversThatNoWouldKeep(t *testing.T) {
@@ -439,16 +438,14 @@ func TestSkippedLineFailsTeamSyncOnlyIfUserIsLeftOut(t *testing.T) {
 }
 
 func TestSkippedLineFailsAllowSyncOnlyIfItsKeyIsRemoved(t *testing.T) {
-	for _, level := range []uint64{3, fsm.Newest} {
-		f, ann, bob := newAuditedClusterAtLevel(t, level), generateKey("ann").line, generateKey("bob").line
-		request := func(options string) Request {
-			return Request{Args: strings.Fields("allow sync - " + options), Stdin: strings.NewReader(ann + "\nno-pty " + bob)}
-		}
-		f.runArgs("allow", "add", ann, bob)
-		f.expectNoChange(request("--dry-run"), 1, "1 removed", "skipped line leaves the allowlist")
-		expectOutputContains(t, f.runRequest(request("")), 1, "1 removed")
-		f.expectNoChange(request(""), 0, "is skipped")
+	f, ann, bob := newAuditedCluster(t), generateKey("ann").line, generateKey("bob").line
+	request := func(options string) Request {
+		return Request{Args: strings.Fields("allow sync - " + options), Stdin: strings.NewReader(ann + "\nno-pty " + bob)}
 	}
+	f.runArgs("allow", "add", ann, bob)
+	f.expectNoChange(request("--dry-run"), 1, "1 removed", "skipped line leaves the allowlist")
+	expectOutputContains(t, f.runRequest(request("")), 1, "1 removed")
+	f.expectNoChange(request(""), 0, "is skipped")
 }
 
 func TestWrongAuthorityLineIsAnsweredWithItsForm(t *testing.T) {

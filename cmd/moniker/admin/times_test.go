@@ -22,7 +22,7 @@ func TestPrintedTimesRoundTripThroughTimeFlags(t *testing.T) {
 }
 
 func TestSinceFlagReadsAmbiguousUnitAsMinutesAndWarns(t *testing.T) {
-	f, _ := newClusterWithUsers(t, 3)
+	f, _ := newClusterWithUsers(t)
 	if r := f.run(0, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
 		t.Errorf("export: %+v", r)
 	}
@@ -37,7 +37,7 @@ func TestSinceFlagReadsAmbiguousUnitAsMinutesAndWarns(t *testing.T) {
 }
 
 func TestHintsForRetentionSuggestValidValues(t *testing.T) {
-	f, u := newClusterWithUsers(t, 3)
+	f, u := newClusterWithUsers(t)
 	u[0].join("#ops")
 	for _, command := range []string{"setting set retention.age ", "room keep ops "} {
 		for _, wrong := range []string{"30", "long"} {

@@ -152,7 +152,7 @@ func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 			"10:31:41    attached  alice         1  SHA256:JKd708Me  n2    its owner\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n1    connection ended\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n2    /nick\n"+
-			"10:31:41    freed     alice         1  SHA256:JKd708Me  n2    /nick\n"+
+			"10:31:41    grace     alice         1  SHA256:JKd708Me  n2    /nick\n"+
 			"10:31:41    claimed   anna          2  SHA256:JKd708Me  n2    /nick\n"+
 			"10:31:41    renamed   anna          2  SHA256:JKd708Me  n2    was alice\n"+
 			"10:31:41    detached  anna          2  SHA256:JKd708Me  n2    connection ended\n"+

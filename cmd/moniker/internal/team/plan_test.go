@@ -31,11 +31,10 @@ type testCluster struct {
 	t *testing.T
 }
 
-func newTestCluster(t *testing.T, level uint64) testCluster {
+func newTestCluster(t *testing.T) testCluster {
 	c := testCluster{memlog.New(time.Unix(1e9, 0)), t}
-	c.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2"})
+	c.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
 	c.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
-	c.Commit(0, fsm.RaiseLevel{Level: level})
 	return c
 }
 
@@ -66,7 +65,7 @@ func (c testCluster) step(line string) bool {
 	case "revoke":
 		command = fsm.RevokeKey{Who: who, Key: key}
 	case "disallow":
-		command = fsm.Disallow{Identity: who}
+		command = fsm.DisallowKey{Key: key}
 	case "ban":
 		command = fsm.Ban{What: ban.Out, Subject: string(who)}
 	case "forget":
@@ -122,7 +121,7 @@ func (c testCluster) sync(line string) Plan {
 	listedFor := map[id.Fingerprint][]string{}
 	keyless := map[string]bool{}
 	for _, user := range users {
-		keyless[user.Name.Display] = !slices.ContainsFunc(user.Keys, func(k pubkey.NamedKey) bool { return k.Principal == "" || c.State.Level() >= 5 })
+		keyless[user.Name.Display] = len(user.Keys) == 0
 		for _, k := range user.Keys {
 			listedFor[k.Print] = append(listedFor[k.Print], k.Name)
 		}
@@ -180,7 +179,6 @@ func (c testCluster) access() string {
 // scenarios lists syncs with their past. In doubts, a question has a "?". text is part of a doubt or warning.
 var scenarios = []struct {
 	name, past, sync, access, doubts, text string
-	level                                  uint64
 }{
 	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "had left"},
 	{name: "one of two confirmed", past: "ben:b cy:c; ann:a; operator d", sync: "ben:b cy:c +CY", access: "-*:d cy:c", doubts: "ben?"},
@@ -215,16 +213,12 @@ var scenarios = []struct {
 	{name: "member's key copied", past: "ann:a ben:b eve:e", sync: "ben:ba ann:a", access: "ann:a ben:b", doubts: "ben", text: "another nickname"},
 	{name: "new key twice", past: "ann:a eve:e", sync: "ann:ac cy:c --yes", access: "ann:a", doubts: "ann cy"},
 	{name: "operator in doubt", past: "login e erin; operator e", sync: "erin:d", access: "-*:e", doubts: "erin?", text: "can log in with every key"},
-	{name: "only authority too early", level: 4, past: "ann:a eve:e; operator a", sync: "ann:p", access: "ann*:a", doubts: "ann", text: "admin upgrade"},
-	{name: "authority too early", level: 4, past: "ann:a eve:e", sync: "ann:ap", access: "ann:a", doubts: "ann", text: "admin upgrade"},
-	{name: "new user too early", level: 4, past: "login e eve", sync: "ann:pa", doubts: "ann"},
 	{name: "principal twice", past: "ann:ap", sync: "ann:ap ben:p --yes", access: "ann:a", doubts: "ann ben", text: "principal"},
 	{name: "operator's principal twice", past: "ann:ap; operator a", sync: "ann:ap ben:p", access: "ann*:a", doubts: "ann ben"},
 	{name: "principal corrected", past: "ann:ap; login a ann; ann:ap ben:p", sync: "ann:ap ben:b +ann", access: "ann:ap ben:b"},
 	{name: "only principal corrected", past: "ann:p; login p ann; ann:p ben:p", sync: "ann:p +ann", access: "ann:p"},
 	{name: "misfiled", past: "ann:ap", sync: "ann:a ben:p", access: "ann:a", doubts: "ben?", text: "from ann to a new account"},
 	{name: "misfiled, confirmed", past: "ann:ap", sync: "ann:a ben:p +ben", access: "ann:a ben:p"},
-	{name: "misfiled at level 4", level: 4, past: "ann:ab", sync: "ann:a ben:b +ben", access: "ann:a", doubts: "ben", text: "admin upgrade"},
 	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben?"},
 	{name: "misfiled under an operator", past: "ann:ab; operator a; ann:a ben:b", sync: "ann:a ben:b +ben", access: "ann*:a ben:b"},
 	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", access: "ben:p", doubts: "ann"},
@@ -234,13 +228,13 @@ var scenarios = []struct {
 	{name: "last keys swapped", past: "ann:a ben:b; ann:d ben:c", sync: "ann:c ben:d +ann +ben", access: "ann:c ben:d"},
 	{name: "removed key does not move", past: "ann:ab; ann:a", sync: "ann:a ben:b +ben", access: "ann:a", doubts: "ben", text: "new key"},
 	{name: "revoked after it was misfiled", past: "ann:ab; operator a; ann:a ben:b; revoke b", sync: "ann:a ben:b +ben", access: "ann*:a", doubts: "ben"},
-	{name: "removed principal", level: 5, past: "ann:ap; ann:a", sync: "ann:ap", access: "ann:a", doubts: "ann?", text: "was removed"},
+	{name: "removed principal", past: "ann:ap; revoke p", sync: "ann:ap", access: "ann:a", doubts: "ann?", text: "was removed"},
 }
 
 func TestDoubtHoldsUpOnlyItsAccount(t *testing.T) {
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
-			c := newTestCluster(t, cmp.Or(s.level, fsm.Newest))
+			c := newTestCluster(t)
 			for step := range strings.SplitSeq(s.past, "; ") {
 				if !c.step(step) {
 					t.Fatalf("%q was refused", step)
@@ -275,7 +269,7 @@ func FuzzPlan(f *testing.F) {
 	commands := []string{"login", "operator", "revoke", "disallow", "ban", "forget", "limit.keys", "limit.allowed", "limit.names", "allowlist"}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		const size = 1 + len(testKeys)
-		c := newTestCluster(t, fsm.Newest)
+		c := newTestCluster(t)
 		for b := range slices.Chunk(data[:min(len(data)/size, 30)*size], size) {
 			kind, name := b[0]%16, names[b[0]/16%4]
 			var line string
