@@ -185,6 +185,9 @@ type call struct {
 	stale  bool
 	yes    bool
 	audit  auditEntry
+
+	onOldData  oldDataRule
+	sawOldData bool // the state was below fsm.Oldest when the command last read it
 }
 
 func (c *call) run(ctx context.Context) error {
@@ -195,6 +198,7 @@ func (c *call) run(ctx context.Context) error {
 	args := escapeKeyDashes(c.Args)
 	cli.Warn(c.Stderr, cli.Overridden(root, args)...)
 	err := cli.Execute(ctx, root, args)
+	c.noteOldData(err)
 	c.endAudit(ctx, err)
 	if err == nil && c.Changed != nil && Changes(c.Args) {
 		c.Changed()
@@ -233,9 +237,15 @@ func (c *call) rootCommand() *cobra.Command {
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.audit = newAuditEntry(cmd, args)
+		c.onOldData = oldDataRuleOf(cmd)
 		return c.resolveOutputFormat(cmd)
 	}
 	return root
+}
+
+// commandName returns the words that select cmd, such as "ban add".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().CommandPath()+" ")
 }
 
 // These constants are keys in cobra.Command.Annotations.
@@ -243,6 +253,7 @@ const (
 	annotationReadOnly     = "query"   // the command changes nothing
 	annotationStreaming    = "endless" // the command runs until the caller stops it
 	annotationFileOutput   = "file"    // the command's output is a file, not text
+	annotationExport       = "export"  // the command writes users' messages, and is audited
 	annotationGrantsAccess = "grants"  // the command grants access to keys, which must pass pubkey.Key.Check
 
 	annotationShowsProgress = "slow"         // the command writes its progress to standard error

@@ -73,17 +73,13 @@ type auditFilter struct {
 func (c *call) runAudit(cmd *cobra.Command, f auditFilter) error {
 	var entries []audit.Act
 	var now timestamp
-	var level uint64
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
-		now, level = timestamp(s.Clock()), s.Level()
+		now = timestamp(s.Clock())
 		by := f.operatorMatcher(s)
 		entries = slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return !by(a) })
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case level < fsm.KindBeginAct.Level():
-		return cli.Failf("When all nodes run this release: moniker admin upgrade", "the cluster keeps no record of operators' commands before its upgrade.")
 	}
 	notes := io.Discard
 	if c.Width > 0 && !c.json {

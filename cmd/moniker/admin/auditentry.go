@@ -52,7 +52,8 @@ func (c *call) beginAudit(ctx context.Context) error {
 	return err
 }
 
-// proposeAuditEntry adds the command to the audit log. It does nothing at feature level 1, which has no audit log.
+// proposeAuditEntry adds the command to the audit log. It does nothing on data of feature level 1, which has no audit
+// log. A lost node must be removable there too.
 func (c *call) proposeAuditEntry(ctx context.Context) error {
 	level := fsm.QueryLevel(c.node.View)
 	if level < fsm.KindBeginAct.Level() {
@@ -81,8 +82,7 @@ func (c *call) endAudit(ctx context.Context, err error) {
 	c.logAuditEntry(result)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditResultTimeout)
 	defer cancel()
-	// try to add the entry now, because the command may have raised the cluster to a feature level that has an audit
-	// log
+	// try to add the entry now, because a command with --stale has none yet, and older data may have been converted
 	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil {
 		return
 	}
@@ -114,7 +114,7 @@ func (c *call) logAuditEntry(r audit.Result) {
 // newAuditEntry returns an audit entry with the command line as typed, minus the output flags. The other flags are
 // placed after the arguments, so that truncating a long entry cuts off flag values rather than arguments.
 func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
-	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().CommandPath()+" ")
+	name := commandName(cmd)
 	words := []string{name}
 	for _, a := range args {
 		words = append(words, cli.QuoteArg(safe.Line(plain.Text(a))))

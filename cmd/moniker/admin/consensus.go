@@ -28,10 +28,9 @@ const (
 // state instead, and prints how old that state may be.
 func (c *call) readState(ctx context.Context, gather func(*fsm.State)) error {
 	if c.stale {
-		if err := c.authorize(); err != nil {
+		if err := c.viewState(ctx, gather); err != nil {
 			return err
 		}
-		c.node.View(gather)
 		c.printStateAge()
 		return nil
 	}
@@ -77,11 +76,7 @@ func (c *call) readLinearizable(ctx context.Context, gather func(*fsm.State), hi
 	if err := c.awaitReadBarrier(ctx, hint); err != nil {
 		return err
 	}
-	if err := c.authorize(); err != nil {
-		return err
-	}
-	c.node.View(gather)
-	return nil
+	return c.viewState(ctx, gather)
 }
 
 func (c *call) awaitReadBarrier(ctx context.Context, hint string) error {
@@ -134,6 +129,9 @@ func (c *call) propose(ctx context.Context, command fsm.Command, subject string)
 	if err != nil {
 		return err
 	}
+	if answer.Code == fsm.NeedsLevel && c.sawOldData { // as for `token secret set` on data from before there were secrets
+		return c.oldDataError(ctx)
+	}
 	return answerToError(answer, subject)
 }
 
@@ -177,8 +175,8 @@ func (c *call) beginChange(ctx context.Context, gather func(*fsm.State)) error {
 	return nil
 }
 
-// checkCanChange returns an error if --stale is set, there is no leader, or the caller is not authorized. It does not
-// write to the audit log.
+// checkCanChange returns an error if --stale is set, there is no leader, the caller is not authorized, or the command
+// is refused on older data. It does not write to the audit log.
 func (c *call) checkCanChange(ctx context.Context) error {
 	if c.stale {
 		return &cli.Error{Exit: cli.Usage, What: "--stale is for commands that only read.", Do: "Leave --stale out."}

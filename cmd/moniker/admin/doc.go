@@ -8,6 +8,9 @@
 //
 // The caller must be an operator unless the call comes through the local socket.
 //
+// Until a cluster on older data has raised itself to fsm.Oldest, only `node`, `token` and `backup` change anything. All
+// other changes are refused in one place (olddata.go), so a command may rely on that level.
+//
 // # Adding a command
 //
 // motd.go is a short model. A command runs on a node, so restart the demo to try it.

@@ -52,6 +52,7 @@ func (c *call) exportCommand(use, short string, run func(*cobra.Command, string,
 		}
 		return run(cmd, args[0], export.Export{View: c.node.View, Archive: c.config.Archive, Out: c.Stdout, Since: from, Until: to, Continue: c.authorize})
 	})
+	cmd.Annotations[annotationExport] = "yes"
 	cmd.Flags().StringVar(&since, "since", "", "export only messages since this time: "+timeExamples)
 	cmd.Flags().StringVar(&until, "until", "", "export only messages before this time; a date includes that day")
 	return cmd

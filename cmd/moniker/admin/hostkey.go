@@ -89,12 +89,8 @@ func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
 }
 
 func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
-	level := uint64(0)
-	if err := c.readState(cmd.Context(), func(s *fsm.State) { level = s.Level() }); err != nil {
+	if err := c.readState(cmd.Context(), func(*fsm.State) {}); err != nil {
 		return err
-	}
-	if a, newer := fsm.RefuseNewer(fsm.LearnHostKey{}, level); newer {
-		return answerToError(a, "this command")
 	}
 	keys, err := c.describeHostKeys(c.cluster.HostKeys())
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/fsm"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/safe"
 )
@@ -95,13 +96,13 @@ func (r *stdinNoticeReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// checkBeforeInput returns an error if the command would fail regardless of its input, because there is no leader or
-// the caller is not authorized.
+// checkBeforeInput returns an error if the command would fail regardless of its input, because there is no leader, the
+// caller is not authorized, or the data is from an older release.
 func (c *call) checkBeforeInput(ctx context.Context) error {
 	if !c.stale {
 		if err := c.awaitReadBarrier(ctx, statusHint); err != nil {
 			return err
 		}
 	}
-	return c.authorize()
+	return c.viewState(ctx, func(*fsm.State) {})
 }

@@ -214,8 +214,11 @@ func (c *call) removeKeysCommand(l keyList, short, long string, warn func()) *co
 		if err != nil {
 			return err
 		}
-		defer warn()
-		return c.updateKeyList(cmd, l, args, keys, l.planRemove)
+		err = c.updateKeyList(cmd, l, args, keys, l.planRemove)
+		if c.audit.begun {
+			warn()
+		}
+		return err
 	}))
 	cmd.Long = long + "\n\n" + keyFormatsHelp + multipleKeysHelp
 	return cmd

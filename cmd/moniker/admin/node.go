@@ -94,7 +94,7 @@ func (c *call) runNodeList(cmd *cobra.Command, _ []string) error {
 		{title: "KEY", cell: func(n memberJSON) string { return shortKey(n.ID) }},
 		{title: "RELEASE", cell: func(n memberJSON) string { return n.Release.orDash() }},
 	})
-	io.WriteString(c.Stdout, t.Text(c.Width, c.Color)+featureLevelLine(s))
+	io.WriteString(c.Stdout, t.Text(c.Width, c.Color)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	return nil
 }
 

@@ -100,8 +100,8 @@ func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {
 	}
 	archived, err := c.archiveUsageByRoom(cmd.Context())
 	switch {
-	case closed && errors.Is(err, archival.ErrNone):
-		return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(fsm.KindExpire.Level())}}, "")
+	case closed && err != nil && c.sawOldData:
+		return c.oldDataError(cmd.Context())
 	case closed && err != nil:
 		return cli.Failf(c.completeArchiveHint(cmd.Context()), "%s cannot list closed rooms (%s).", c.config.Self, err)
 	}

@@ -99,6 +99,9 @@ func (c *call) runSettingGet(cmd *cobra.Command, args []string) error {
 		fmt.Fprintln(c.Stdout, s.Value)
 		return nil
 	}
+	if c.sawOldData {
+		return c.oldDataError(cmd.Context())
+	}
 	return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(d.Level)}}, name)
 }
 

@@ -14,6 +14,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/fsmtime"
@@ -33,7 +34,7 @@ type statusJSON struct {
 	UpgradeBlockers []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
 	Bottleneck      *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // true if quorum is lost or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
+	Degraded bool `json:"degraded"` // true if quorum is lost, the data is not converted yet, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 
@@ -148,6 +149,9 @@ func (c *call) statusCommand() *cobra.Command {
 		if err := c.showStatus(ctx, s); err != nil || !strict {
 			return err
 		}
+		if s.Level < fsm.Oldest {
+			return c.unconvertedError(s)
+		}
 		return degradedError(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
@@ -163,14 +167,20 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
 		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
-		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s))
-	if s.Awaits != "" {
-		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
-	}
+		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost permanently: moniker recover --help\n", strings.Join(gone, " and "))
 	}
 	return nil
+}
+
+// unconvertedError returns the error that `status --strict` reports while this node's state is below fsm.Oldest.
+func (c *call) unconvertedError(s cluster.Status) error {
+	problem := oldDataProblem
+	if !c.hasCaughtUp() {
+		problem = s.Self + " has not caught up since its start"
+	}
+	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + problem + ".", Do: strings.TrimSpace(admissionLine(s))}
 }
 
 // degradedError returns the error that `status --strict` reports, or nil if all voters are healthy.
@@ -259,7 +269,7 @@ func statusToJSON(s cluster.Status) statusJSON {
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: !s.Quorum || len(s.Degraded()) > 0, RejectsMessages: s.RefusesMessages,
+		Degraded: !s.Quorum || s.Level < fsm.Oldest || len(s.Degraded()) > 0, RejectsMessages: s.RefusesMessages,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {

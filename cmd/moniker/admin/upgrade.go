@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/render"
 )
@@ -27,80 +27,44 @@ type upgradeJSON struct {
 // upgradeCommand returns the command that finalizes an upgrade by raising the feature level. Older releases cannot
 // read the cluster's data afterwards.
 func (c *call) upgradeCommand() *cobra.Command {
-	upgrade := cli.Command("upgrade", "enable a new release's features; this cannot be undone",
-		func(cmd *cobra.Command, _ []string) error {
-			ctx := cmd.Context()
-			if err := c.beginChangeWithoutState(ctx); err != nil {
-				return err
-			}
-			s := c.cluster.Status(ctx)
-			possible, newest, behind := s.Levels()
-			if possible == s.Level && newest > s.Level {
-				return upgradeBlockedError(s, newest, behind)
-			}
-			if possible > s.Level {
-				if err := c.raiseLevel(ctx, possible); err != nil {
-					return err
-				}
-				defer c.warnIfAllowlistMigrated(s.Level)
-			}
-			defer c.warnIfSizeLimitInherited()
-			switch {
-			case c.json:
-				return c.showJSON(upgradeJSON{OldLevel: s.Level, NewLevel: possible})
-			case possible > s.Level:
-				fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at feature level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
-			default:
-				fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
-			}
-			return nil
-		})
+	upgrade := cli.Command("upgrade", "enable a new release's features; this cannot be undone", c.runUpgrade)
 	upgrade.Long = "Raise the cluster's feature level, which enables the features of a new release.\n" +
 		"All nodes must run that release first. Older releases cannot run afterwards."
 	return upgrade
 }
 
-// archiveEnabledNotice returns a notice about message retention if the upgrade from oldLevel enabled the archive.
-// Otherwise it returns "".
-func (c *call) archiveEnabledNotice(oldLevel uint64) string {
-	const archiveLevel = 3
-	var age, bytes int64
-	begun := false
-	c.node.View(func(s *fsm.State) {
-		begun = oldLevel < archiveLevel && s.HasArchive()
-		age = s.Settings().Get(setting.RetentionAge)
-		bytes = s.Settings().Get(setting.RetentionBytes)
-	})
-	if !begun {
-		return ""
+func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
+	ctx := cmd.Context()
+	if err := c.checkCanChange(ctx); err != nil {
+		return err
 	}
-	kept := "without a time limit"
-	if age > 0 {
-		kept = "for " + formatDuration(id.Duration(age))
+	converted, err := c.awaitConversion(ctx)
+	if err != nil {
+		return err
 	}
-	if bytes > 0 {
-		kept += ", up to " + archivetext.FormatSize(bytes) + " in all"
+	if err := c.beginAudit(ctx); err != nil {
+		return err
 	}
-	return "From now on every node archives all messages, including direct messages. They are kept\n" + kept + ", so the data directories and the backups grow.\n" +
-		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
-}
-
-// warnIfAllowlistMigrated prints a warning if the upgrade from oldLevel converted the allowlist from per-user entries
-// to per-key entries.
-func (c *call) warnIfAllowlistMigrated(oldLevel uint64) {
-	keys, needed := 0, "every key of a user"
-	c.node.View(func(s *fsm.State) {
-		if oldLevel < fsm.KeyListLevel && isAllowlistPerKey(s) {
-			keys = s.Bans().AllowedLen()
+	s := c.cluster.Status(ctx)
+	possible, newest, behind := s.Levels()
+	if possible == s.Level && newest > s.Level {
+		return cli.Failf(adviceForOutdatedNodes(s, newest, behind), "not all nodes know feature level %d, and nothing was changed.", newest)
+	}
+	if possible > s.Level {
+		if err := c.raiseLevel(ctx, possible); err != nil {
+			return err
 		}
-		if s.Level() > fsm.KeyListLevel { // the existing keys are inherited
-			needed = "every key added from now on"
-		}
-	})
-	if keys > 0 {
-		fmt.Fprintf(c.Stderr, "The allowlist holds keys now, and has the %s that it admitted before. A file for\n"+
-			"`allow sync` needs %s. To compare: moniker admin allow sync --dry-run FILE\n", render.Plural(keys, "key"), needed)
 	}
+	defer c.warnIfSizeLimitInherited()
+	switch was := cmp.Or(converted, s.Level); {
+	case c.json:
+		return c.showJSON(upgradeJSON{OldLevel: was, NewLevel: possible})
+	case possible > was:
+		fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at feature level %d.\n", possible, was)
+	default:
+		fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", possible)
+	}
+	return nil
 }
 
 // warnIfSizeLimitInherited prints a warning if the cluster has a retention.bytes limit that it inherited from an
@@ -136,9 +100,8 @@ func (c *call) raiseLevel(ctx context.Context, level uint64) error {
 	}
 }
 
-// upgradeBlockedError returns an error that lists the nodes that do not support the newest feature level, with advice
-// for each.
-func upgradeBlockedError(s cluster.Status, newest uint64, behind []cluster.NodeStatus) error {
+// adviceForOutdatedNodes returns a line of advice for each node that does not support the newest feature level.
+func adviceForOutdatedNodes(s cluster.Status, newest uint64, behind []cluster.NodeStatus) string {
 	release := newestRelease(s, newest)
 	var hints []string
 	for _, n := range behind {
@@ -159,7 +122,7 @@ func upgradeBlockedError(s cluster.Status, newest uint64, behind []cluster.NodeS
 			hints = append(hints, n.Name+" runs "+n.Release+": "+install+".")
 		}
 	}
-	return cli.Failf(strings.Join(hints, "\n"), "not all nodes know feature level %d, and nothing was changed.", newest)
+	return strings.Join(hints, "\n")
 }
 
 // newestRelease returns the release version of a node that supports the newest feature level.
@@ -173,13 +136,17 @@ func newestRelease(s cluster.Status, newest uint64) string {
 }
 
 // featureLevelLine returns the line printed below node tables. It shows the feature level, and whether the level can
-// be raised or which nodes prevent that.
-func featureLevelLine(s cluster.Status) string {
+// be raised or which nodes prevent that. A node that has not caught up since its start may be replaying older entries.
+func featureLevelLine(s cluster.Status, caughtUp bool) string {
 	possible, newest, behind := s.Levels()
 	line := fmt.Sprintf("feature level %d", s.Level)
 	switch {
 	case !s.Quorum && s.Level < fsm.Newest: // the node may have missed an upgrade, or have read only its snapshot
 		line += "; it may be higher, because this node cannot reach a majority"
+	case s.Level < fsm.Oldest && !caughtUp:
+		line += "; it may be higher, because this node has not caught up"
+	case s.Level < fsm.Oldest:
+		line += fmt.Sprintf("; the cluster converts its data by itself when all nodes know level %d", fsm.Oldest)
 	case possible > s.Level:
 		line += fmt.Sprintf("; all nodes know level %d: moniker admin upgrade", possible)
 	case newest > s.Level:

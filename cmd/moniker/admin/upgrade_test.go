@@ -90,7 +90,7 @@ func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 		newestLevelLine:                    {Level: fsm.Newest},
 		withLevels("feature level NEXT\n"): {Quorum: true, Level: nextLevel, Nodes: f.status.Nodes[:2]},
 	} {
-		if got := featureLevelLine(s); got != want {
+		if got := featureLevelLine(s, true); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
