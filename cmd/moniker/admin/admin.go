@@ -65,7 +65,7 @@ type Feed interface {
 }
 
 // Archive is the node's on-disk store of all messages. Its methods read a file, so they must not be called inside
-// View. They return archival.ErrNone below feature level 3, and archival.ErrIncomplete while the archive has a gap.
+// View. They return archival.ErrNone until the node has an archive, and archival.ErrIncomplete while the archive has a gap.
 type Archive interface {
 	// Select returns a page of rows. The rows reflect every change that was visible through View before the call.
 	Select(context.Context, archival.Query) (archival.Page, error)

@@ -25,19 +25,14 @@ type allowedKeyJSON struct {
 func (c *call) allowCommand() *cobra.Command {
 	list := keyList{
 		entryFormat: "%s on the allowlist", limit: setting.LimitAllowed, parse: c.parseKeyOperand,
-		len:      func(s *fsm.State) int { return s.Bans().AllowedLen() },
-		isPerKey: isAllowlistPerKey, warnings: allowlistChangeWarnings,
+		len:    func(s *fsm.State) int { return s.Bans().AllowedLen() },
+		perKey: true, warnings: allowlistChangeWarnings,
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			a, listed := s.Bans().Allowance(who)
 			return a.Note, listed
 		},
-		add: func(who id.Identity, note string) fsm.Command { return fsm.Allow{Identity: who, Note: note, By: c.Who} },
-		remove: func(s *fsm.State, entry id.Identity) fsm.Command {
-			if isAllowlistPerKey(s) {
-				return fsm.DisallowKey{Key: entry.First(), By: c.Who}
-			}
-			return fsm.Disallow{Identity: entry, By: c.Who}
-		},
+		add:    func(who id.Identity, note string) fsm.Command { return fsm.Allow{Identity: who, Note: note, By: c.Who} },
+		remove: func(entry id.Identity) fsm.Command { return fsm.DisallowKey{Key: entry.First(), By: c.Who} },
 	}
 	cmd := cli.Group("allow", "manage the allowlist of keys that may log in",
 		c.addKeysCommand(list, "add keys to the allowlist", "Add keys to the allowlist.", c.warnIfAllowlistOff),
@@ -52,8 +47,6 @@ func (c *call) allowCommand() *cobra.Command {
 		"this list."
 	return cmd
 }
-
-func isAllowlistPerKey(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
 // isInherited reports whether a key is on the allowlist only because its user was listed before an upgrade. A team
 // member has no inherited keys, because the team file lists them all.
@@ -97,10 +90,10 @@ func removalWarnings(s *fsm.State, who id.Identity, givenKeys map[id.Fingerprint
 	return append(warnings, teamFileReminder(s, who)...)
 }
 
-// implicitlyAllowedKeys returns the keys of an allowlisted user that can log in without their own allowlist entry. It
-// omits the keys in givenKeys.
+// implicitlyAllowedKeys returns the keys of an operator, which can log in without an allowlist entry. It omits
+// the keys in givenKeys.
 func implicitlyAllowedKeys(s *fsm.State, who id.Identity, givenKeys map[id.Fingerprint]bool) (keys []id.Fingerprint) {
-	if isAllowlistPerKey(s) && !s.IsOperator(who) {
+	if !s.IsOperator(who) {
 		return nil
 	}
 	for _, k := range s.Keys().Of(who) {

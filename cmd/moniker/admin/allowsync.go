@@ -164,9 +164,7 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 		usersInFile[who] = true
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
-			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a user's entry is stored under the user's first key, even if that key was removed
-				continue
-			}
+			continue
 		}
 		entry := l.entryForKey(s, k.Print)
 		first, duplicate := wanted[entry]

@@ -154,7 +154,7 @@ func (c *call) backfillStillPossibleError(own cluster.ArchiveReport) error {
 // requireArchive returns an error if this node has no archive.
 func (c *call) requireArchive(ctx context.Context) error {
 	if c.config.Repairer == nil || !c.localArchiveReport(ctx).Kept {
-		return cli.Failf("An archive needs feature level 3, and a node that has caught up: moniker admin status", "%s has no archive.", c.config.Self)
+		return cli.Failf("The node must first catch up, or convert the data of an older release: moniker admin status", "%s has no archive.", c.config.Self)
 	}
 	return nil
 }

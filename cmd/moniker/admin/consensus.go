@@ -129,7 +129,7 @@ func (c *call) propose(ctx context.Context, command fsm.Command, subject string)
 	if err != nil {
 		return err
 	}
-	if answer.Code == fsm.NeedsLevel && c.sawOldData { // as for `token secret set` on data from before there were secrets
+	if answer.Code == fsm.NeedsLevel && c.sawOldData { // `token secret` runs on older data, but the oldest has no secret
 		return c.oldDataError(ctx)
 	}
 	return answerToError(answer, subject)

@@ -79,7 +79,7 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 			n, err := c.countMessages(ctx, c.config.Archive, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
 			countErr = cmp.Or(countErr, err)
 			if n > 0 {
-				if err := c.clearUserMessages(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
+				if err := c.propose(ctx, fsm.Clear{Room: name, Who: author, By: c.Who, Counted: uint64(n)}, "messages in "+name); err != nil {
 					return err
 				}
 			}
@@ -104,23 +104,6 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 	}
 	fmt.Fprintf(c.Stdout, "%s of %s deleted.\n", render.Plural(out.Deleted, "message"), found.fullName())
 	return nil
-}
-
-// clearUserMessages deletes all n messages of a user in a room. If the cluster has no archive, it repeats the
-// proposal until no message is left.
-func (c *call) clearUserMessages(ctx context.Context, command fsm.Clear, n int) error {
-	for {
-		archived, left := false, 0
-		c.node.View(func(s *fsm.State) { archived, left = s.HasArchive(), s.History().Said(command.Room, command.Who) })
-		if archived {
-			command.Counted = uint64(n)
-		} else if left == 0 {
-			return nil
-		}
-		if err := c.propose(ctx, command, "messages in "+command.Room); err != nil || archived {
-			return err
-		}
-	}
 }
 
 // parseAuthor parses a nickname, a key, or the identity of a guest.
@@ -323,19 +306,14 @@ func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error
 	}
 	command, out := fsm.DeleteRoom{Room: name, Closed: closed, By: c.Who}, roomDeletedJSON{Room: name}
 	var r room.Room
-	var open, newer bool
-	var needs fsm.Answer
+	var open bool
 	if err := c.beginChange(ctx, func(s *fsm.State) {
-		needs, newer = fsm.RefuseNewer(command, s.Level())
 		r, open = s.Rooms().Room(name)
 		if !closed && name != room.Lobby {
 			out.Members = s.Rooms().Size(name)
 		}
 	}); err != nil {
 		return err
-	}
-	if newer {
-		return answerToError(needs, name)
 	}
 	hasRows := false // tombstones of deleted messages count as rows
 	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool {

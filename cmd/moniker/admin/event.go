@@ -35,7 +35,7 @@ type eventJSON struct {
 	Network        nullString `json:"network"` // the network in a "banned" or "unbanned" event
 	DurationMillis *int64     `json:"for_ms"`  // duration of a ban or mute; null if permanent
 	Reason         nullString `json:"reason"`
-	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event; set since feature level 4
+	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event
 }
 
 // whyCell returns the event's cause for a table. The state records the same cause for /quit and /release. JSON calls

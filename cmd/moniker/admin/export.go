@@ -110,11 +110,7 @@ func (c *call) isExportSubjectUnknown(ctx context.Context, result export.Result,
 func (c *call) reportExportResult(ctx context.Context, subject string, result export.Result, err error) error {
 	if err == nil {
 		fmt.Fprintf(c.Stderr, "%s of %s exported.\n", render.Plural(result.Messages, "message"), subject)
-		if result.StateOnly {
-			fmt.Fprintln(c.Stderr, "There is no archive below feature level 3, so these are only the newest messages.")
-		} else {
-			c.warnIfMessagesMissing(ctx, "export")
-		}
+		c.warnIfMessagesMissing(ctx, "export")
 		return nil
 	}
 	hint := "Try again, or use another node."

@@ -28,7 +28,7 @@ type hostKeysJSON struct {
 	KnownHosts []string   `json:"known_hosts"`      // one known_hosts line for each combination of host key and node address
 
 	// RecentUsers is the number of recently active users. RecentUsers and PendingUsers are set only during a host key
-	// rotation and in the output of --finish. PendingUsers is always null below feature level 3.
+	// rotation and in the output of --finish.
 	RecentUsers  *int `json:"recent_users"`
 	PendingUsers *int `json:"pending_users"` // number of recent users whose clients have not learned the new host key
 
@@ -139,10 +139,7 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 }
 
 func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {
-	k.RecentUsers = &l.recentUsers
-	if l.tracked {
-		k.PendingUsers = &l.pendingUsers
-	}
+	k.RecentUsers, k.PendingUsers = &l.recentUsers, &l.pendingUsers
 }
 
 // hostKeyRotateCommand returns the `hostkey rotate` command. The new key is first announced to clients and only later
@@ -151,7 +148,7 @@ func (c *call) hostKeyRotateCommand() *cobra.Command {
 	finish := false
 	cmd := cli.Command("rotate", "create a new host key, or switch to it with --finish", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
-		if err := c.beginSecretsChange(ctx); err != nil {
+		if err := c.beginChangeWithoutState(ctx); err != nil {
 			return err
 		}
 		if err := c.fetchHostKeys(ctx); err != nil {
@@ -193,11 +190,7 @@ func (c *call) confirmFinishRotation(ctx context.Context, keys cluster.HostKeys)
 	if l.pendingUsers == 0 {
 		return nil
 	}
-	hint := lockedOutWarning
-	if l.tracked {
-		hint += " " + pendingListHint
-	}
-	return c.confirm(ctx, cli.Failf(hint, "%s", l.summary()), "Use the new key anyway?", func() error {
+	return c.confirm(ctx, cli.Failf(lockedOutWarning+" "+pendingListHint, "%s", l.summary()), "Use the new key anyway?", func() error {
 		if err := c.fetchHostKeys(ctx); err != nil {
 			return err
 		}
@@ -230,19 +223,6 @@ func (c *call) hostKeysError(verb string, cause error) error {
 	return cli.Failf("Try again, or use another node.", "%s cannot %s the SSH host keys: %s.", c.config.Self, verb, cause)
 }
 
-// beginSecretsChange begins a change of the host key or the CA. It requires feature level 2, because nodes of release
-// 0.1.0 would keep using the old secret.
-func (c *call) beginSecretsChange(ctx context.Context) error {
-	level := uint64(0)
-	if err := c.beginChange(ctx, func(s *fsm.State) { level = s.Level() }); err != nil {
-		return err
-	}
-	if level < 2 {
-		return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: 2}}, "this command")
-	}
-	return nil
-}
-
 func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bool) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -258,7 +238,7 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 		return err
 	}
 	l := measureHostKeyAdoption(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Current)))
-	if finish && l.tracked {
+	if finish {
 		now.LockedOut = l.pending
 	}
 	now.setCounts(l)
@@ -274,12 +254,8 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 			fmt.Fprintln(c.Stdout, lockedOutWarning, "For lines to hand out: moniker admin hostkey show")
 		}
 	default:
-		who := hostKeyUpdateHelp
-		if !l.tracked {
-			who += "\nNor are the users of nodes that still run release 0.2.0."
-		}
 		fmt.Fprintf(c.Stdout, "The new host key is %s\n%s\n%sThe nodes show the old key until you run:\n  moniker admin hostkey rotate --finish\n",
-			now.Next, who, l.summaryWithHint())
+			now.Next, hostKeyUpdateHelp, l.summaryWithHint())
 	}
 	return nil
 }

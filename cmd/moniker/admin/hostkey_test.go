@@ -174,17 +174,16 @@ func TestStaleNodeDoesNotRestoreRetiredHostKey(t *testing.T) {
 }
 
 func TestLastNodeWithCAKeyCannotBeRemoved(t *testing.T) {
-	up := func(name string, admits bool, release string) cluster.NodeStatus {
-		return cluster.NodeStatus{Name: name, ID: id.Node(name), Voter: true, Reachable: true, Admits: admits, Release: release}
+	up := func(name string, admits bool) cluster.NodeStatus {
+		return cluster.NodeStatus{Name: name, ID: id.Node(name), Voter: true, Reachable: true, Admits: admits}
 	}
 	for name, c := range map[string]struct {
 		nodes  []cluster.NodeStatus
 		refuse bool
 	}{
-		"another has the key":    {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", true, "v2")}, false},
-		"no other has the key":   {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "v2")}, true},
-		"it does not have it":    {[]cluster.NodeStatus{up("n1", false, "v2"), up("n2", false, "v2")}, false},
-		"release 0.1.0 may have": {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "")}, false},
+		"another has the key":  {[]cluster.NodeStatus{up("n1", true), up("n2", true)}, false},
+		"no other has the key": {[]cluster.NodeStatus{up("n1", true), up("n2", false)}, true},
+		"it does not have it":  {[]cluster.NodeStatus{up("n1", false), up("n2", false)}, false},
 	} {
 		if err := checkCAKeyRemains(cluster.Status{Nodes: c.nodes}, "n1"); (err != nil) != c.refuse {
 			t.Errorf("%s: %v", name, err)

@@ -30,7 +30,6 @@ type outdatedClientJSON struct {
 // hostKeyAdoption summarizes which recent users have not yet learned a host key. It excludes guests, because they
 // have no login key.
 type hostKeyAdoption struct {
-	tracked      bool // the cluster records which clients have learned the host key; if false, no recent user is assumed to have learned it
 	recentUsers  int
 	pendingUsers int                  // number of users with at least one client that has not learned the host key
 	pending      []outdatedClientJSON // sorted by nickname
@@ -44,7 +43,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 	pending := l.pending
 	for group := range lease.Groups {
 		node.View(func(s *fsm.State) {
-			l.tracked, l.now = s.Level() >= fsm.KindLearnHostKey.Level(), timestamp(s.Clock())
+			l.now = timestamp(s.Clock())
 			for p := range s.People().In(group) {
 				l.addUser(s, p, hostKey)
 			}
@@ -98,10 +97,7 @@ const (
 // lower case, so that it can be used in errors.
 func (h hostKeyAdoption) summary() string {
 	users := fmt.Sprintf("of %s in the last %d days", render.Plural(h.recentUsers, "user"), recentDays)
-	switch {
-	case !h.tracked:
-		return fmt.Sprintf("%s, any may lack the new key. To know who does, the cluster needs feature level %d.", users, fsm.KindLearnHostKey.Level())
-	case h.pendingUsers == 1:
+	if h.pendingUsers == 1 {
 		return users + ", 1 has not learned the new key."
 	}
 	return fmt.Sprintf("%s, %d have not learned the new key.", users, h.pendingUsers)
@@ -113,10 +109,10 @@ func (h hostKeyAdoption) capitalizedSummary() string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// summaryWithHint returns a line that says how many users' clients have not learned the host key. If such users are
-// known, it adds a hint on how to list them.
+// summaryWithHint returns a line that says how many users' clients have not learned the host key. If there are
+// such users, it adds a hint on how to list them.
 func (h hostKeyAdoption) summaryWithHint() string {
-	if !h.tracked || h.pendingUsers == 0 {
+	if h.pendingUsers == 0 {
 		return h.capitalizedSummary() + "\n"
 	}
 	return h.capitalizedSummary() + "\n  " + pendingListHint + "\n"

@@ -26,9 +26,9 @@ const (
 		"for standard input."
 )
 
-// ReadKeys reads r and returns its text and the public keys in it. It returns an error if there are no keys. name
+// readKeys reads r and returns its text and the public keys in it. It returns an error if there are no keys. name
 // identifies the input in error messages.
-func ReadKeys(r io.Reader, name string) (string, []pubkey.Key, error) {
+func readKeys(r io.Reader, name string) (string, []pubkey.Key, error) {
 	return readList(r, name, pubkey.Parse)
 }
 
@@ -38,7 +38,7 @@ func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
 	if kind == Team {
 		text, _, err = readList(r, name, team.Parse)
 	} else {
-		text, _, err = ReadKeys(r, name)
+		text, _, err = readKeys(r, name)
 	}
 	return text, err
 }
@@ -80,7 +80,7 @@ func keyError(name string, err error) error {
 func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubkey.Key, err error) {
 	if c.isStdinOperand(words) {
 		err = c.readInput(cmd, func(r io.Reader) (err error) {
-			_, keys, err = ReadKeys(r, "standard input")
+			_, keys, err = readKeys(r, "standard input")
 			return err
 		})
 	} else if err = c.checkOperandContiguous(words); err == nil {

@@ -24,10 +24,10 @@ type keyList struct {
 	limit       setting.Name
 	parse       func(cmd *cobra.Command, args []string) ([]pubkey.Key, error)
 	len         func(*fsm.State) int
-	isPerKey    func(*fsm.State) bool // reports whether entries are single keys rather than users with all their keys
+	perKey      bool // entries are single keys rather than users with all their keys
 	note        func(s *fsm.State, entry id.Identity) (note string, listed bool)
 	add         func(entry id.Identity, note string) fsm.Command
-	remove      func(s *fsm.State, entry id.Identity) fsm.Command
+	remove      func(entry id.Identity) fsm.Command
 
 	// warnings returns warnings about changes that affect keys other than those the operator named, or that do not
 	// have the expected effect.
@@ -36,7 +36,7 @@ type keyList struct {
 
 // entryForKey returns the identity under which a key is or would be listed.
 func (l keyList) entryForKey(s *fsm.State, key id.Fingerprint) id.Identity {
-	if l.isPerKey(s) {
+	if l.perKey {
 		return key.Own()
 	}
 	who, _ := s.Keys().Who(key)
@@ -67,9 +67,9 @@ type changeJSON struct {
 func (l keyList) newChange(s *fsm.State, change string, key id.Fingerprint, entry id.Identity, note string) changeJSON {
 	ch := changeJSON{Change: change, Key: key, Identity: entry, Note: nullString(note), entry: entry, command: l.add(entry, note)}
 	if change == changeRemoved {
-		ch.command = l.remove(s, entry)
+		ch.command = l.remove(entry)
 	}
-	if l.isPerKey(s) {
+	if l.perKey {
 		ch.Key = entry.First()
 		ch.Identity, _ = s.Keys().Who(ch.Key)
 	}
@@ -84,7 +84,7 @@ func (l keyList) planUpsert(s *fsm.State, key id.Fingerprint, note string) chang
 	switch was, listed := l.note(s, entry); {
 	case !listed:
 		return l.newChange(s, changeAdded, key, entry, note)
-	case was != note, l.isPerKey(s) && isInherited(s, key):
+	case was != note, l.perKey && isInherited(s, key):
 		return l.newChange(s, changeUpdated, key, entry, note)
 	}
 	return l.newChange(s, changeNone, key, entry, note)
@@ -97,7 +97,7 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key, note string) (changes 
 	for _, k := range keys {
 		key := k.In(s)
 		who, valid := s.Keys().Who(key)
-		if !valid && (who != key.Own() || l.isPerKey(s)) { // a user's first key still identifies the user after that key is removed
+		if !valid && (who != key.Own() || l.perKey) { // a user's first key still identifies the user after that key is removed
 			return nil, answerToError(fsm.Answer{Code: fsm.KeyDenied}, shortKey(key))
 		}
 		ch, shared := first[l.entryForKey(s, key)]
@@ -137,7 +137,7 @@ func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJS
 		for _, ch := range found {
 			ch.shared = seen[ch.entry]
 			seen[ch.entry] = true
-			if !ch.shared || !l.isPerKey(s) { // each key is shown once
+			if !ch.shared || !l.perKey { // each key is shown once
 				changes = append(changes, ch)
 			}
 		}

@@ -263,13 +263,12 @@ func checkQuorumRemains(s cluster.Status, node id.Node, action string) error {
 }
 
 // checkCAKeyRemains returns an error if the node is the only one with the CA key, which is needed to admit new nodes.
-// A reachable voter of release 0.1.0 is assumed to have the key, because that release does not report it.
 func checkCAKeyRemains(s cluster.Status, node id.Node) error {
 	only := ""
 	for _, n := range s.Nodes {
 		if n.ID == node && n.Admits {
 			only = n.Name
-		} else if n.Admits || (n.Voter && n.Reachable && n.Release == "") {
+		} else if n.Admits {
 			return nil
 		}
 	}

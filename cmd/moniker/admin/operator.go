@@ -28,8 +28,7 @@ type operatorJSON struct {
 func (c *call) operatorCommand() *cobra.Command {
 	list := keyList{
 		entryFormat: "operator %s", limit: setting.LimitOperators, parse: c.parseOperatorOperand,
-		len:      func(s *fsm.State) int { return s.Members().OperatorsLen() },
-		isPerKey: func(*fsm.State) bool { return false },
+		len: func(s *fsm.State) int { return s.Members().OperatorsLen() },
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			o, listed := s.Members().Operator(who)
 			return o.Note, listed
@@ -37,7 +36,7 @@ func (c *call) operatorCommand() *cobra.Command {
 		add: func(who id.Identity, note string) fsm.Command {
 			return fsm.AddOperator{Identity: who, Note: note, By: c.Who}
 		},
-		remove:   func(_ *fsm.State, who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
+		remove:   func(who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
 		warnings: operatorWarnings,
 	}
 	return cli.Group("operator", "manage the operators, who may use admin over SSH",

@@ -115,9 +115,7 @@ func isStricter(limit, previous int64) bool { return limit != 0 && (previous == 
 
 // confirmRetentionChange asks for confirmation if a new retention rule will or might erase messages immediately.
 func (c *call) confirmRetentionChange(ctx context.Context, rule string, impact retentionImpact) error {
-	// Without an archive the state machine rejects the rule, so there is nothing to confirm.
-	archived := fsm.Query(c.node.View, func(s *fsm.State) bool { return s.HasArchive() })
-	if !archived || (impact.messages == 0 && impact.countErr == nil) {
+	if impact.messages == 0 && impact.countErr == nil {
 		return nil
 	}
 	warning := &cli.Error{What: fmt.Sprintf("if %s, that %s.", rule, impact), Do: "They are erased on every node. Only backups keep them."}

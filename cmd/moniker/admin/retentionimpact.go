@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/render"
 )
@@ -75,34 +73,6 @@ func (c *call) sizeLimitImpact(ctx context.Context, limit int64) retentionImpact
 	defer cancel()
 	n, err := cluster.CostOfSize(ctx, c.config.Stored, c.node.View, limit)
 	return retentionImpact{int(n), ", first those of closed rooms, then the oldest of the largest rooms and DMs", cmp.Or(gap, err)}
-}
-
-// countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history. The
-// boolean result reports whether the setting can erase messages at all. It is false for unrelated settings, and when
-// the archive retains the messages that leave memory.
-func countOverMemoryLimit(s *fsm.State, name setting.Name, limit int64) (n int64, erases bool) {
-	perPlace := name == setting.LimitRoomMessages || name == setting.LimitRoomBytes
-	inBytes := name == setting.LimitRoomBytes || name == setting.LimitAllBytes
-	if s.HasArchive() || !(perPlace || inBytes || name == setting.LimitAllMessages) {
-		return 0, false
-	}
-	used := int64(0)
-	for _, l := range s.Logs() {
-		if perPlace {
-			used = 0
-		}
-		for _, m := range slices.Backward(l.Messages) {
-			if inBytes {
-				used += int64(m.Cost())
-			} else {
-				used++
-			}
-			if used > limit {
-				n++
-			}
-		}
-	}
-	return n, true
 }
 
 // erasedBySizeJSON counts the messages that retention.bytes has erased so far.

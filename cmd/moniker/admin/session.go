@@ -27,7 +27,7 @@ type sessionJSON struct {
 	LastHeardMillis int64          `json:"last_heard_ms"`
 	Away            *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
 	Address         nullString     `json:"address"` // the client's remote address; null if unknown
-	Purpose         nullString     `json:"purpose"` // the session's interface (terminal, pipe, command or bot); null if the session began below feature level 3
+	Purpose         nullString     `json:"purpose"` // the session's interface (terminal, pipe, command or bot); null for a session in older data
 }
 
 func (c *call) sessionCommand() *cobra.Command {

@@ -121,15 +121,10 @@ func (c *call) runSettingSet(cmd *cobra.Command, args []string) error {
 	if isRetentionSetting(d) {
 		return c.setRetention(cmd.Context(), d, value)
 	}
-	beyond, erases := int64(0), false
-	c.node.View(func(s *fsm.State) { beyond, erases = countOverMemoryLimit(s, d.Name, value) })
 	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
 		return err
 	}
-	if erases {
-		fmt.Fprintf(c.Stderr, "%s is %s. The cluster has no archive yet, so that erases about %s.\n", name,
-			describeSetting(d, value), render.Plural(int(beyond), "message"))
-	} else if arg != setting.Format(d.Unit, value) && !c.json {
+	if arg != setting.Format(d.Unit, value) && !c.json {
 		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
 	}
 	if d.Name == setting.Allowlist {

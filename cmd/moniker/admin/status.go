@@ -89,7 +89,7 @@ type nodeStatusJSON struct {
 	ErasedSince   timestamp `json:"erased_text_since"` // time since which erased text may remain on disk; null if there is none or the node is unreachable
 	ErasedOverdue bool      `json:"erased_text_overdue,omitempty"`
 
-	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable, and below feature level 3
+	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable or has no archive yet
 }
 
 type archiveJSON struct {

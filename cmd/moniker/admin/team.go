@@ -121,12 +121,7 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []
 // planTeamSync plans a sync from the latest state. agreed holds the questions that the operator has answered with yes.
 // An answer does not count if its question has changed since.
 func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team.Caller, agreed []team.Doubt) (plan team.Plan, err error) {
-	var refused error
 	err = c.readState(ctx, func(s *fsm.State) {
-		if answer, newer := fsm.RefuseNewer(fsm.JoinTeam{}, s.Level()); newer {
-			refused = answerToError(answer, "")
-			return
-		}
 		plan = team.NewPlan(s, users, caller)
 		if len(agreed) == 0 {
 			return
@@ -138,7 +133,7 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team
 		}
 		plan = team.NewPlan(s, users, caller)
 	})
-	return plan, cmp.Or(err, withNothingChangedHint(refused))
+	return plan, err
 }
 
 // askTeamQuestions asks a plan's questions at a terminal, and returns the plan to apply. It returns an error if the

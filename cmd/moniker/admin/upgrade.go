@@ -114,8 +114,6 @@ func adviceForOutdatedNodes(s cluster.Status, newest uint64, behind []cluster.No
 			hints = append(hints, n.Name+" has never run: start it"+remove)
 		case !n.Reachable:
 			hints = append(hints, n.Name+" is unreachable and ran an older release: "+install+remove)
-		case n.Release == "":
-			hints = append(hints, n.Name+" runs an older release: "+install+".")
 		case n.Release == release:
 			hints = append(hints, n.Name+" is still starting: try again in a moment.")
 		default:

@@ -51,7 +51,6 @@ func TestUpgradeErrorListsBlockingNodes(t *testing.T) {
 		node cluster.NodeStatus
 		do   string
 	}{
-		{cluster.NodeStatus{Reachable: true, Knows: fsm.Newest}, "n3 runs an older release: install v1.4.0 there and start it."},
 		{cluster.NodeStatus{Reachable: true, Knows: fsm.Newest, Release: "v1.3.9"}, "n3 runs v1.3.9: install v1.4.0 there and start it."},
 		{cluster.NodeStatus{Reachable: true, Knows: fsm.Newest, Release: "v1.4.0"}, "n3 is still starting: try again in a moment."},
 		{cluster.NodeStatus{Knows: fsm.Newest}, "n3 is unreachable and ran an older release: install v1.4.0 there and start it, or remove it: moniker admin node remove n3"},

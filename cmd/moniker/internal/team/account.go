@@ -124,15 +124,9 @@ func (a account) nickBasis(s *fsm.State) basis {
 
 func (a account) nickOwner(s *fsm.State) id.Identity { return s.Lease().Row(a.name.Key).Owner }
 
-// hasNoUsableLine reports whether the file names the account without any key that the cluster can use. The likely
+// hasNoUsableLine reports whether the file names the account without any usable key. The likely
 // cause is a failed download or a mistake in the file, so such lines do not say that the account's keys have left.
-func (a account) hasNoUsableLine(s *fsm.State) bool {
-	return len(a.ambiguous) == 0 && !slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return !needsUpgrade(s, k) })
-}
-
-func needsUpgrade(s *fsm.State, k pubkey.NamedKey) bool {
-	return k.Principal != "" && s.Level() < authorityLevel
-}
+func (a account) hasNoUsableLine() bool { return len(a.keys) == 0 && len(a.ambiguous) == 0 }
 
 // isNew reports whether the account counts as new. An account is new if it does not exist yet, or if it may be left
 // over from a sync that failed before adding its keys to the allowlist.

@@ -11,11 +11,6 @@ import (
 	"moniker/fsm/id"
 )
 
-// authorityLevel is the first feature level at which all nodes admit the certificates of a listed authority.
-const authorityLevel = 5
-
-const upgradeHint = "When all nodes run this release: moniker admin upgrade"
-
 // Doubt explains why an account gains nothing from a sync. Two doubts are equal only if they concern the same account.
 type Doubt struct {
 	Nick     string
@@ -65,8 +60,6 @@ func (p *planner) keyConflict(a account) *Doubt {
 		owner, foreign := a.otherOwner(s, k.Print)
 		_, banned := s.Barred("", ban.Out, k.Print.Own())
 		switch {
-		case needsUpgrade(s, k):
-			return a.doubtf(upgradeHint, "the certificate authority on line %d needs feature level %d", k.Line, authorityLevel)
 		case a.hasKey(s, k.Print):
 		case foreign && (k.Print == owner.First() || mayBeLost(s, k)):
 			return a.doubtf(p.keyConflictHint(a, owner), "the key on line %d belongs to %s, and %s is another account", k.Line, describeUser(s, owner), a.name.Display)

@@ -114,7 +114,7 @@ func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 		}
 	}
 	for _, a := range p.accounts {
-		spared := a.isInTeam(s) && a.hasNoUsableLine(s)
+		spared := a.isInTeam(s) && a.hasNoUsableLine()
 		for _, k := range s.Keys().Of(a.identity) {
 			if spared && !p.inFile[k.Print] {
 				p.keep(a, k.Print)
@@ -146,8 +146,6 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 	case len(a.keys) == 0:
 		return a.doubtf(joinLines("List another key, or admit a removed key again.", a.confirmHint()),
 			"the file has only keys that were removed from %s", describeUser(p.state, a.identity))
-	case q.takesKey && p.state.Level() < fsm.KindDisownKey.Level():
-		return a.doubtf(joinLines(append(q.advice, "A move needs a higher feature level. "+upgradeHint, a.confirmHint())...), "%s", q.reason())
 	case len(q.reasons) > 0 && !consent:
 		doubt := a.doubtf(joinLines(q.advice...), "%s", q.reason())
 		doubt.Question = true

@@ -74,7 +74,7 @@ func (p *planner) removeKeys(a account, name string) {
 		case p.stays[k.Print]:
 			continue
 		case p.keepsKey[who] && (operator || !p.inFile[k.Print]):
-			p.remove(change, p.retire(k))
+			p.remove(change, fsm.RetireKey{Who: who, Key: k.Print, Misfiled: p.inFile[k.Print], By: p.caller.Identity})
 			p.warnOfRemoval(a, name, k)
 		case listed:
 			p.remove(change, fsm.DisallowKey{Key: k.Print, By: p.caller.Identity})
@@ -89,32 +89,15 @@ func (p *planner) removeKeys(a account, name string) {
 	}
 }
 
-func (p *planner) canRetire() bool { return p.state.Level() >= fsm.KindRetireKey.Level() }
-
-// retire returns the command that removes a key, and spares its certificates if the feature level allows that.
-func (p *planner) retire(k keyring.Key) fsm.Command {
-	if p.canRetire() {
-		return fsm.RetireKey{Who: k.Who, Key: k.Print, Misfiled: p.inFile[k.Print], By: p.caller.Identity}
-	}
-	return fsm.RevokeKey{Who: k.Who, Key: k.Print, By: p.caller.Identity}
-}
-
-// warnOfRemoval names the commands that the removal of a plain key may need. The file does not tell whether the key was
+// warnOfRemoval names the command that the removal of a plain key may need. The file does not tell whether the key was
 // lost, or is now certified.
 func (p *planner) warnOfRemoval(a account, name string, k keyring.Key) {
 	_, listed := p.state.Listing(k.Print)
 	neverUsed := !listed && !k.First() && k.Used == 0 // such as a wrong authority, whose note went with its listing
 	hasAuthority := slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" })
 	certified := hasAuthority && !neverUsed && !p.inFile[k.Print]
-	moving := p.inFile[k.Print] && !k.First()
-	switch {
-	case pubkey.IsListedAuthority(p.state, k.Print):
-	case p.canRetire() && certified:
+	if certified && !pubkey.IsListedAuthority(p.state, k.Print) {
 		p.warnf("A removed key of %s still logs in with a certificate. If it was lost: moniker admin key remove %s %s", name, cli.QuoteArg(name), k.Print)
-	case !p.canRetire() && (certified || moving):
-		p.warnf("At this feature level, a key that is removed from %s can neither log in with a certificate nor move to another user. "+
-			"If it should, upgrade, return the key, and sync again at once, because until then it logs in as %[1]s:\n"+
-			"  moniker admin upgrade\n  moniker admin key add %s %s", name, cli.QuoteArg(name), k.Print)
 	}
 }
 
