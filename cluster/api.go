@@ -13,6 +13,10 @@ import (
 // it has backfilled its archive with everything that the members can provide.
 func (n *Node) Ready() <-chan struct{} { return n.readiness.Ready().Done() }
 
+// CaughtUp returns a channel that is closed when the node has applied every entry that was committed before its start.
+// Unlike Ready, it does not wait for other nodes, for the archive, or for the conversion of older data.
+func (n *Node) CaughtUp() <-chan struct{} { return n.env.Ready.Done() }
+
 // Admits returns a channel that is closed when users may connect, which happens no later than when the node becomes
 // ready. With Config.LevelUnknown the node first waits until the cluster is at fsm.Oldest. With Shared.Peers a new
 // node first waits to become a voter and to backfill its archive, and a new cluster waits for all its peers. Without
