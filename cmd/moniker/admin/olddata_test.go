@@ -192,5 +192,7 @@ func TestUpgradeNamesNodeThatBlocksConversion(t *testing.T) {
 			"  n2 is unreachable and ran an older release: install v1.4.0 there and start it, or remove it: moniker admin node remove n2\n")
 		f.status.Nodes[1].Knows = fsm.Newest
 		expectExactOutput(t, f.run(0, "upgrade"), cli.NoLeader, "", oldDataRefusal)
+		f.readErr = cluster.ErrNoLeader
+		expectOutputContains(t, f.run(0, "upgrade"), cli.NoLeader, "no leader", oldDataReason)
 	})
 }

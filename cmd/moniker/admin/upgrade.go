@@ -36,6 +36,10 @@ func (c *call) upgradeCommand() *cobra.Command {
 func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
 	if err := c.checkCanChange(ctx); err != nil {
+		var e *cli.Error
+		if errors.As(err, &e) && e.Exit == cli.NoLeader { // name the nodes for which older data waits
+			e.Do = strings.TrimSpace(e.Do + "\n" + admissionLine(c.statusWithTimeout(ctx)))
+		}
 		return err
 	}
 	converted, err := c.awaitConversion(ctx)
