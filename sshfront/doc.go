@@ -72,8 +72,8 @@
 // # Packages for other programs
 //
 // Write a bot in Go with [moniker/sshfront/bot/client], starting from bot/examples. [moniker/sshfront/record] defines
-// the JSON that scripts and bots receive. The other packages outside internal are parts of the moniker program. Their
-// exported names stay compatible, but they are not designed as libraries.
+// the JSON that scripts and bots receive. All packages except bot/client are parts of the moniker program, and
+// their exported names may change in any release.
 //
 // # Guarantees
 //

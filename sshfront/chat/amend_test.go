@@ -158,10 +158,8 @@ func TestTombstonesAreCollapsed(t *testing.T) {
 	w.post("alice", "#ops", "last")
 	w.post("bob", "#ops", "buy")
 	w.mustConfirm("alice", "/delete bob all")
-	for name, maxCount := range map[string]int{"alice": 20, "carol": 3} {
-		if got := joinMessageTexts(LastHeard(w.State, identityOf(name), "#ops", maxCount)); got != "first last " {
-			t.Errorf("%s sees %q", name, got)
-		}
+	if got := joinMessageTexts(WithoutDeleted(w.State.History().Last("#ops", 100))); got != "first last " {
+		t.Errorf("the room shows %q", got)
 	}
 }
 

@@ -221,8 +221,8 @@ func TestBotCanShareCommandNameWithNewerBuiltIn(t *testing.T) {
 		"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
 		"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",
 	} {
-		if reason := OfferRefusal(name); reason != "" || !BuiltIn(name) {
-			t.Errorf("/%s: built in: %t; %s", name, BuiltIn(name), reason)
+		if reason := OfferRefusal(name); reason != "" || !isBuiltIn(name) {
+			t.Errorf("/%s: built in: %t; %s", name, isBuiltIn(name), reason)
 		}
 	}
 	if bare, addressed := w.receivingBot("alice", "/next"), w.receivingBot("alice", "/next@queue"); bare != "" || addressed == "" {

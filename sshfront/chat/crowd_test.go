@@ -45,7 +45,7 @@ func newCrowdedCluster(t testing.TB, members, connected, rooms int) *testCluster
 		if n >= connected {
 			add(fsm.Detach{Session: s})
 		} else if rooms > 0 {
-			add(JoinRoom(fmt.Sprint("#r", n%rooms)).By(s, first+id.Token(n)))
+			add(ops.JoinCommand(fmt.Sprint("#r", n%rooms)).By(s, first+id.Token(n)))
 		}
 	}
 	flush()
@@ -93,8 +93,8 @@ func TestFormerNickLookupDoesNotScanLargeRoom(t *testing.T) {
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
 		views = 0
-		if who, _, errText := Person(c, typed); who != want {
-			t.Errorf("%s means %q (%s), want %q", typed, who, errText, want)
+		if who, err := c.actor().ResolveMember(typed); who.ID != want {
+			t.Errorf("%s means %q (%v), want %q", typed, who.ID, err, want)
 		}
 		if views >= ops.MaxMembersScanned/ops.MembersPerLock {
 			t.Errorf("%s: the state is locked %d times, which is enough to visit all members", typed, views)

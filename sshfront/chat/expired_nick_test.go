@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/words"
 )
 
 // disconnectAndExpireNick ends a user's session and lets the nickname's grace period expire.
@@ -36,7 +37,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 		w.wantRefusal("alice", line, want)
 	}
 	c := w.newCall("alice")
-	if _, err := OwnerFor(c, "dave"); err == nil || err.Error() != want {
+	if _, err := c.actor().ResolveOwner("dave"); err == nil || err.Error() != want {
 		t.Errorf("OwnerFor: %v", err)
 	}
 	c.Place, c.With = listConversations(w.State, c.Who)[0], "dave"
@@ -109,7 +110,7 @@ func TestHelpReflectsAutoRegistrationSetting(t *testing.T) {
 	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for on, want := range []bool{false, true} {
 		w.setSetting(setting.RegistrationAuto, int64(on))
-		if got := OneLine(w.run("alice", "/help register").Answer); strings.Contains(got, "when you log in") != want {
+		if got := words.CollapseWhitespace(w.run("alice", "/help register").Answer); strings.Contains(got, "when you log in") != want {
 			t.Errorf("with %d: %s", on, got)
 		}
 	}

@@ -97,13 +97,9 @@ func WithoutDeleted(all []history.Message) []history.Message {
 	if !slices.ContainsFunc(all, history.Message.Deleted) {
 		return all
 	}
-	return lastUndeletedMessages(all, len(all))
-}
-
-func lastUndeletedMessages(all []history.Message, n int) []history.Message {
-	kept := make([]history.Message, 0, min(n, len(all)))
+	kept := make([]history.Message, 0, len(all))
 	var thinner chathistory.TombstoneFilter
-	for i := len(all) - 1; i >= 0 && len(kept) < n; i-- {
+	for i := len(all) - 1; i >= 0; i-- {
 		if thinner.ShouldShow(&all[i]) {
 			kept = append(kept, all[i])
 		}

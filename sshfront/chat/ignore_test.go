@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 )
 
 func textsShown(out Outcome) (all []string) {
@@ -51,7 +52,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	}
 	// The user stays ignored after changing nickname, and after releasing the new nickname.
 	p := w.users["mallory"]
-	n, _ := Name("innocent")
+	n, _ := ops.ParseNewNick("innocent")
 	w.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: n})
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("%q", got)

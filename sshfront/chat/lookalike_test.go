@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/nick"
 )
 
@@ -155,7 +156,7 @@ func TestReservedNamesCannotBeClaimed(t *testing.T) {
 			strings.NewReplacer("o", "0").Replace(plain), strings.NewReplacer("a", "а", "o", "о", "e", "е", "p", "р", "s", "ѕ").Replace(plain),
 			strings.NewReplacer("i", "і").Replace(plain), strings.ToUpper(strings.NewReplacer("a", "а", "o", "о", "e", "е").Replace(plain)),
 		} {
-			if n, err := chat.Name(s); err == nil {
+			if n, err := ops.ParseNewNick(s); err == nil {
 				t.Errorf("%q is not reserved: %+v", s, n)
 			}
 		}
@@ -173,7 +174,7 @@ func legacyNick(t *testing.T, s string) lease.Nick {
 
 // logIn attaches a session as a node of the current release would, and returns the result code.
 func (h *testState) logIn(who id.Identity, typed string) fsm.Code {
-	n, err := chat.NameFor(h.s, who, typed)
+	n, err := ops.ParseNickToClaim(h.s, who, typed)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -236,7 +237,7 @@ func TestLegacyNodeCannotClaimLookAlikeOfNewNickname(t *testing.T) {
 func TestFailedLookupSuggestsLookAlikeLegacyNickname(t *testing.T) {
 	h := newTestState(t)
 	h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: alice, Nick: legacyNick(t, "小靑")})
-	_, err := chat.Owner(func(f func(*fsm.State)) { f(h.s) }, "小青")
+	_, err := ops.Actor{View: func(f func(*fsm.State)) { f(h.s) }}.ResolveOwner("小青")
 	if err == nil || !strings.Contains(err.Error(), "小靑 looks like it") {
 		t.Error(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
+	"moniker/sshfront/internal/ops"
 )
 
 func TestMsgCommandProposesDirectMessage(t *testing.T) {
@@ -134,7 +135,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 		w.connect(name, 1)
 	}
 	rename := func(name, to string) {
-		n, _ := Name(to)
+		n, _ := ops.ParseNewNick(to)
 		s := w.users[name].session
 		w.users[name].token = w.mustApply(s.Incarnation, fsm.Claim{Session: s, Nick: n}).Token
 	}
@@ -206,11 +207,11 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.runAndApply("alice", "/query bob")
-	n, _ := Name("robert")
+	n, _ := ops.ParseNewNick("robert")
 	b := w.users["bob"]
 	w.mustApply(b.session.Incarnation, fsm.Claim{Session: b.session, Nick: n})
 	w.connect("mallory", 1)
-	taken, _ := Name("bob")
+	taken, _ := ops.ParseNewNick("bob")
 	m := w.users["mallory"]
 	w.mustApply(m.session.Incarnation, fsm.Claim{Session: m.session, Nick: taken})
 	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {

@@ -79,7 +79,7 @@ func TestChangingResultOfCommandsLeavesTableIntact(t *testing.T) {
 	clear(join.Also)
 	clear(join.Synonyms)
 	for _, name := range []string{"join", "j", "enter"} {
-		if !BuiltIn(name) {
+		if !isBuiltIn(name) {
 			t.Errorf("/%s is gone", name)
 		}
 	}

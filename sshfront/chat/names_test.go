@@ -9,10 +9,12 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 func TestNamesTooLongForStateAreRefused(t *testing.T) {
-	n, err := Name(strings.Repeat("e\u0301\u0316\u0317", 24))
+	n, err := ops.ParseNewNick(strings.Repeat("e\u0301\u0316\u0317", 24))
 	for _, s := range [...]string{n.Display, n.Key, n.Skeletons[0], n.Skeletons[1]} {
 		if err == nil && len(s) > lease.MaxNick {
 			t.Errorf("%d bytes of %q", len(s), s)
@@ -33,8 +35,8 @@ func TestConfusableRoomNameIsRefused(t *testing.T) {
 		"#ор\u0455": "#ops", // Cyrillic
 		"#i\u0307x": "#ix",  // an i with a combining dot, which looks like a plain i
 	} {
-		w.wantAnswer("bob", "/join "+typed, LooksLike(typed, other))
-		if a := w.propose(p.session.Incarnation, JoinRoom(typed).By(p.session, p.token)); a.Code != fsm.Alike || a.Refusal.Room != other {
+		w.wantAnswer("bob", "/join "+typed, texts.ExplainLookAlikeRoom(lang.English, typed, other))
+		if a := w.propose(p.session.Incarnation, ops.JoinCommand(typed).By(p.session, p.token)); a.Code != fsm.Alike || a.Refusal.Room != other {
 			t.Errorf("%s: %+v", typed, a)
 		}
 	}
@@ -77,7 +79,7 @@ func TestNickErrorDescribesLineBreakInWords(t *testing.T) {
 		"x\n/quit": "A line break cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.",
 		"x\x01\ny": "U+0001 cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.",
 	} {
-		if _, err := Name(typed); err == nil || err.Error() != want {
+		if _, err := ops.ParseNewNick(typed); err == nil || err.Error() != want {
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
@@ -103,12 +105,12 @@ func TestOwnedNickIsExemptFromNewerRules(t *testing.T) {
 	w.propose(w.incs[0], fsm.Attach{Session: id.Session{Incarnation: w.incs[0], Number: w.Numbers[w.incs[0]] + 1}, Identity: identityOf("wei"), Nick: old})
 	for typed, owner := range map[string]string{"p\u0430ypal": "p\u0430ypal", "管理员": "管理员", "張偉": "wei", "张伟": "张伟"} {
 		for _, who := range []string{owner, "carol"} {
-			n, err := NameFor(w.State, identityOf(who), typed)
+			n, err := ops.ParseNickToClaim(w.State, identityOf(who), typed)
 			_, taken := w.State.Lease().Rival(n, identityOf(who))
 			if allowed := err == nil && !taken; allowed != (who == owner) {
 				t.Errorf("%s as %s: %+v, %v", who, typed, n, err)
 			}
-			if HasOther(w.State, identityOf(who), mustParseNick(t, typed)) != (who != owner) {
+			if ops.IsOwnedByOther(w.State, identityOf(who), mustParseNick(t, typed)) != (who != owner) {
 				t.Errorf("%s as %s: the owner's key is not told apart", who, typed)
 			}
 		}

@@ -32,7 +32,7 @@ func TestSlashKeepSetsAndShowsRetentionPeriod(t *testing.T) {
 	}
 	w.mustRunAndApply("alice", "/keep 2 weeks")
 	r, _ := w.State.Rooms().Room("#ops")
-	if about := AboutIn(lang.English, w.State, r); about != "#ops keeps messages for 14 d." {
+	if about := DescribeRoom(lang.English, w.State, r, false); about != "#ops keeps messages for 14 d." {
 		t.Errorf("those who enter see %q", about)
 	}
 	w.mustRunAndApply("alice", "/keep default")

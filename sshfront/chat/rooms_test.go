@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/lang"
 )
 
 func TestJoinAndPartCommandsSwitchRooms(t *testing.T) {
@@ -169,7 +170,7 @@ func TestInviteAcceptsRoomArgument(t *testing.T) {
 	w.join("alice", "#deploy")
 	w.join("alice", "#ops")
 	w.mustRunAndApply("alice", "/invite @carol #deploy")
-	if got := Invitations(w.State, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
+	if got := InvitationsIn(lang.English, w.State, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
 		t.Errorf("%q", got)
 	}
 	w.wantRefusal("alice", "/invite carol #elsewhere", "You are not in #elsewhere. /join #elsewhere")
@@ -186,7 +187,7 @@ func TestInvitationsAtLoginAreBoundedAndOmitIgnoredUsers(t *testing.T) {
 	w.join("bob", "#aa")
 	w.mustApplyAsUser("bob", fsm.Invite{Room: "#aa", Who: identityOf("carol")}.By)
 	w.mustRunAndApply("carol", "/ignore bob")
-	got := Invitations(w.State, identityOf("carol"))
+	got := InvitationsIn(lang.English, w.State, identityOf("carol"))
 	if len(got) != maxInvitesAtLogin+1 || got[0] != "alice invites you to #ra: /join #ra" ||
 		got[maxInvitesAtLogin] != "You are invited to 2 more rooms. /rooms lists them." {
 		t.Errorf("%q", got)

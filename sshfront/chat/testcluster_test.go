@@ -186,7 +186,7 @@ func (w *testCluster) sendDirectMessage(name, to, text string) {
 }
 
 func (w *testCluster) join(name, place string) {
-	w.mustApplyAsUser(name, JoinRoom(place).By)
+	w.mustApplyAsUser(name, ops.JoinCommand(place).By)
 }
 
 func (w *testCluster) setSetting(name setting.Name, value int64) {
@@ -284,4 +284,11 @@ func (w *testCluster) wantRefusal(name, line, want string) {
 	if got := w.run(name, line); got.Answer != want || !got.Refused || got.Propose != nil {
 		w.t.Errorf("%s types %s: %q (refused: %v), want %q", name, line, got.Answer, got.Refused, want)
 	}
+}
+
+// isBuiltIn reports whether name is the name, an alias or a synonym of a built-in command.
+func isBuiltIn(name string) bool {
+	_, isCommand := findCommand(name)
+	_, isSynonym := resolveSynonym(name)
+	return isCommand || isSynonym
 }

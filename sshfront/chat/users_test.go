@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/lang"
 )
 
 func TestSlashNamesRequiresRoomMembership(t *testing.T) {
@@ -61,7 +62,7 @@ func TestUserListsAreSortedCaseInsensitively(t *testing.T) {
 	if got := w.run("bob", "/names").Answer; got != "#lobby, 3: alice, bob, Wert" {
 		t.Errorf("%s", got)
 	}
-	if got := Here(w.State, "#lobby"); strings.Join(got, " ") != "alice bob Wert" {
+	if got := HereIn(lang.English, w.State, "#lobby"); strings.Join(got, " ") != "alice bob Wert" {
 		t.Errorf("%q", got)
 	}
 	var in []string

@@ -68,7 +68,7 @@ func TestMentionsAreDetectedInMultilingualTextButNotInURLs(t *testing.T) {
 		"":      {no: []string{"", "bob"}},
 	} {
 		for _, text := range slices.Concat(c.yes, c.no) {
-			if got := Mentions(text, name, isTestNickname); got != slices.Contains(c.yes, text) {
+			if got := (&MentionSearch{Name: name}).In(text, false, isTestNickname); got != slices.Contains(c.yes, text) {
 				t.Errorf("%s in %q: %v", name, text, got)
 			}
 		}
@@ -86,7 +86,7 @@ func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
 		written := rapid.SampledFrom([]string{name, strings.ToUpper(name), strings.ToLower(name)}).Draw(t, "written")
 		words := slices.Concat(other.Draw(t, "before"), []string{strings.Replace(form, "N", written, 1)}, other.Draw(t, "after"))
 		text := strings.Join(words, rapid.SampledFrom([]string{" ", "\t", "\n", "\u3000", "\u00a0"}).Draw(t, "blank"))
-		if got := Mentions(text, name, isTestNickname); got != slices.Contains(mentions, form) {
+		if got := (&MentionSearch{Name: name}).In(text, false, isTestNickname); got != slices.Contains(mentions, form) {
 			t.Fatalf("%s in %q: %v", name, text, got)
 		}
 	})
@@ -108,7 +108,7 @@ func TestMentionSearchYieldsByteRangesOfNicknameInOrder(t *testing.T) {
 func TestMentionSearchLimitsNumberOfNicknameLookups(t *testing.T) {
 	for _, text := range []string{strings.Repeat("小红帽", 1_300), strings.Repeat("bob/", 2_000) + "小红"} {
 		lookups := 0
-		Mentions(text, "小红", func(name string) bool { lookups++; return isTestNickname(name) })
+		(&MentionSearch{Name: "小红"}).In(text, false, func(name string) bool { lookups++; return isTestNickname(name) })
 		if lookups == 0 || lookups > maxLookups {
 			t.Errorf("%d names were asked for", lookups)
 		}

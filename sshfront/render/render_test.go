@@ -302,7 +302,7 @@ func BenchmarkMentions(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				Mentions(text, name, nil)
+				(&MentionSearch{Name: name}).In(text, false, nil)
 			}
 		})
 	}

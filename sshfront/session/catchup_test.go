@@ -55,7 +55,7 @@ func checkOutput(t *testing.T, shown string, texts ...string) {
 func TestResumeListsMissedMentionsAndDirectMessages(t *testing.T) {
 	for _, after := range []int{0, 300} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-			alice.session.StandStill()
+			alice.session.StandStillSince(time.Now())
 			synctest.Wait()
 			r.applyAsBob(fsm.Post{Room: "#lobby", Text: "alice: elsewhere"})
 			r.applyAsBob(fsm.Post{Room: "#ops", Text: "alice: here"})
@@ -128,7 +128,7 @@ func TestDroppedHistoryIsReported(t *testing.T) {
 	for lines, dropped := range map[int]bool{19: false, 31: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
-			alice.session.StandStill()
+			alice.session.StandStillSince(time.Now())
 			synctest.Wait()
 			r.postFiller("#lobby", lines)
 			alice.session.GoOn()
@@ -168,7 +168,7 @@ func TestMentionSentJustBeforeSuspensionIsListedOnResume(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.postAsBob("alice: just before")
 		synctest.Wait()
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.postFiller("#ops", 30)
 		alice.session.GoOn()
@@ -178,7 +178,7 @@ func TestMentionSentJustBeforeSuspensionIsListedOnResume(t *testing.T) {
 
 func TestResumedSessionAnnouncesMissedMentionsAndInvitations(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.applyAsBob(fsm.Join{Room: "#vault", Skeletons: [2]string{"#vault", "#vault"}})
 		r.applyAsBob(fsm.Invite{Room: "#vault", Who: idOf("alice")})
@@ -193,7 +193,7 @@ func TestResumedSessionAnnouncesMissedMentionsAndInvitations(t *testing.T) {
 
 func TestNicknameInURLsIsNotMention(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.applyAsBob(fsm.Post{Room: "#lobby", Text: "alice: the true one"})
 		for i := range 450 {
@@ -221,7 +221,7 @@ func TestEvictedMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
 		shown := alice.captureOutput()
 		alice.typeInput("/mentions\r/join lobby\r")
 		checkOutput(t, shown(), "!no longer kept", "!may be missing") // Alice has seen every message, and the lobby has none.
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.applyAsBob(fsm.Post{To: "alice", Text: "dropped"})
 		r.postFiller("#ops", 120)
@@ -232,7 +232,7 @@ func TestEvictedMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
 
 func TestBusyConversationDoesNotCrowdMentionOutOfList(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		for range 260 {
 			r.applyAsBob(fsm.Post{To: "alice", Text: "more"})
@@ -291,7 +291,7 @@ func BenchmarkMorning(b *testing.B) {
 
 func TestLongConversationStaysUnreadAfterResume(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		for i := range 60 {
 			r.applyAsBob(fsm.Post{To: "alice", Text: fmt.Sprintf("part %d.", i)})

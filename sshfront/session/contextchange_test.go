@@ -107,7 +107,7 @@ func TestReplyAfterResumeGoesToLastVisibleSender(t *testing.T) {
 	for reaction, partner := range map[time.Duration]string{0: "bob", 400 * time.Millisecond: "alice"} {
 		withSlowLink(t, 0, func(r *testEnv, carol *client) {
 			sendFromBobToCarol(r)
-			carol.session.StandStill()
+			carol.session.StandStillSince(time.Now())
 			synctest.Wait()
 			r.all[0].typeAndWait("/msg carol well?\r", time.Second)
 			carol.session.GoOn()

@@ -11,7 +11,6 @@ import (
 type (
 	Config   = host.Config
 	Limits   = host.Limits
-	Counts   = host.Counts
 	Cluster  = host.Cluster
 	Feed     = host.Feed
 	Seat     = host.Seat
@@ -19,8 +18,6 @@ type (
 	Health   = host.Health
 	Standing = host.Standing
 	Client   = host.Client
-	Sender   = host.Sender
-	Refusal  = host.Refusal
 )
 
 // Terminal describes a client's terminal as the client reports it.
@@ -35,12 +32,8 @@ const (
 	Starting = host.Starting
 )
 
-const (
-	// MakeKey is the command that makes an SSH key.
-	MakeKey = texts.MakeKey
-	// MostRows is the maximum number of lines in a message.
-	MostRows = host.MaxRows
-)
+// MakeKey is the command that makes an SSH key.
+const MakeKey = texts.MakeKey
 
 // Errors returned by Seat methods and by Propose. Every error that they return matches one of these with errors.Is.
 var (
@@ -67,6 +60,5 @@ type Host struct {
 // NewHost returns a new Host. c must be valid.
 func NewHost(c Config) *Host {
 	h := host.New(c)
-	h.RunSlash = runSlash
 	return &Host{h, screen.NewShared(h.Now, h.Limits.Stall, h.Limits.Gather)}
 }

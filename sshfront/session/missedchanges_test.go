@@ -3,6 +3,7 @@ package session
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"moniker/fsm"
 	"moniker/sshfront/internal/fakecluster"
@@ -24,7 +25,7 @@ func TestMissedChangesAreShownAfterSuspensionOrFeedGap(t *testing.T) {
 					"bob set the topic: frozen": fsm.SetTopic{Session: bobSession, Token: token, Room: "#ops", Text: "frozen"},
 				}[want]
 				if suspended {
-					alice.session.StandStill()
+					alice.session.StandStillSince(time.Now())
 					synctest.Wait()
 					r.apply(change)
 					alice.session.GoOn()

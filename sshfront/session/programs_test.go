@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/line"
 	"moniker/sshfront/resume"
 )
@@ -62,7 +63,7 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 		r.apply(fsm.Post{Session: bobSession, Token: r.token("bob"), To: "alice", Text: "psst"})
 		spy := connectResumed(r, resume.Where{Place: aliceBobConversation, Room: "#lobby", With: "bob"})
 		defer spy.hangUp()
-		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", MostRows) + "x"})
+		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", host.MaxRows) + "x"})
 		defer tall.hangUp()
 		if said, shown := r.postedTexts("#lobby"), spy.out.String(); said != "" ||
 			strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {

@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 )
@@ -34,18 +35,26 @@ func (s *failingSeat) Do(_ func(id.Session, id.Token) fsm.Command, done func(fsm
 	s.err = ErrUnsent
 }
 
+// openSender logs a client in as an exec command does. The returned function logs it out.
+func openSender(t *testing.T, c *Client) (s *host.Sender, end func()) {
+	t.Helper()
+	c.Identify()
+	user := c.NewCommandSession(false)
+	if err := user.Open(t.Context()); err != nil {
+		user.End()
+		t.Fatal(err)
+	}
+	return user.NewSender("", func(context.Context, time.Duration) error { return errors.New("unexpected slow mode") }), user.End
+}
+
 // A script may resend a message that is reported as unsent. If the first attempt may have succeeded, Send must
 // therefore not return ErrUnsent, even if a later retry fails with that error.
 func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 	for first, wrong := range map[error]error{ErrUnknown: ErrUnsent, ErrUnsent: ErrUnknown} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 			script := NewHost(Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}}).NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
-			script.Identify()
-			s, err := script.NewSender(t.Context(), "")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer s.Close()
+			s, end := openSender(t, script)
+			defer end()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*host.RetryInterval+time.Millisecond) // The context expires between two attempts.
 			defer cancel()
 			if _, err := s.Send(ctx, "#lobby", "hello"); !errors.Is(err, first) || errors.Is(err, wrong) {
@@ -58,13 +67,11 @@ func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 func TestSenderRunsAllStepsOfChange(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		program := r.host.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
-		program.Identify()
-		s, err := program.NewSender(t.Context(), "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
-		err = s.Do(t.Context(), func(actor ops.Actor) (ops.Change, error) { return runSlash(actor, "/private #new") })
+		s, end := openSender(t, program)
+		defer end()
+		err := s.Do(t.Context(), func(actor ops.Actor) (ops.Change, error) {
+			return chat.Parse("/private #new").Run(chat.CallOf(actor)).Change(), nil
+		})
 		if created, _ := r.cluster.Leader.Rooms().Room("#new"); err != nil || !created.Private {
 			t.Errorf("the room is %+v: %v", created, err)
 		}

@@ -131,9 +131,6 @@ func (s *Session) CheckBan() {
 // CheckHostKeys notifies the session that the client has missed a new host key. It does not block.
 func (s *Session) CheckHostKeys() { s.base.inbox.post(func() { s.hostKeysChecked = false }) }
 
-// StandStill notifies the session that the client has stopped responding. It does not block.
-func (s *Session) StandStill() { s.StandStillSince(time.Now()) }
-
 // StandStillSince notifies the session that the client has not responded since the given time. It does not block.
 func (s *Session) StandStillSince(heard time.Time) {
 	s.base.inbox.post(func() { s.suspension.silent, s.suspension.lastHeard = true, heard })

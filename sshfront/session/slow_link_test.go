@@ -318,7 +318,7 @@ func TestTypeAheadProtectionSurvivesSuspension(t *testing.T) {
 		carol.typeAndWait("/join #ops\r", settleTime)
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("carol")})
 		time.Sleep(verySlowRTT)
-		carol.session.StandStill()
+		carol.session.StandStillSince(time.Now())
 		time.Sleep(verySlowRTT)
 		carol.session.GoOn()
 		carol.typeAndWait("secret\r\rmore\r", settleTime)
@@ -363,7 +363,7 @@ func TestKeysOfStalledLinkDoNotWaitForReceipt(t *testing.T) {
 
 func TestLineTypedBeforeUnexpectedQuestionIsNoNickname(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
-		carol.session.StandStill()
+		carol.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.apply(fsm.FreeName{Key: "carol"})
 		r.apply(fsm.Claim{Session: bobSession, Nick: nameOf("carol")})

@@ -17,7 +17,7 @@ import (
 // arrive before the session reclaims her nickname, and some arrive afterwards.
 func TestInputTypedWhileSuspendedIsNotPostedInOtherRoom(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		r.cluster.FallBehind()
@@ -50,7 +50,7 @@ func TestInputTypedWhileSuspendedIsNotPostedAfterFailedSwitch(t *testing.T) {
 				r.apply(fsm.SetPrivate{Session: bobSession, Token: r.token("bob"), Room: "#closed", On: true})
 				alice.typeInput(typed)
 				synctest.Wait()
-				alice.session.StandStill()
+				alice.session.StandStillSince(time.Now())
 				synctest.Wait()
 				r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 				synctest.Wait()
@@ -73,7 +73,7 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 		carol := connect(r.host, "carol", idOf("carol").First())
 		defer carol.hangUp()
 		synctest.Wait()
-		carol.session.StandStill()
+		carol.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
@@ -88,7 +88,7 @@ func TestUnansweredClaimAfterSuspensionLeavesNoSessionBehind(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		sessions := func() int { return len(r.cluster.Leader.Lease().Of(idOf("alice"))) }
 		before := sessions()
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.cluster.FallBehind()
 		alice.session.GoOn()
@@ -114,7 +114,7 @@ func TestNicknameChangeInFlightSurvivesSuspension(t *testing.T) {
 				r.cluster.PauseCommits()
 				alice.typeInput("/nick alicia\r")
 				synctest.Wait()
-				alice.session.StandStill()
+				alice.session.StandStillSince(time.Now())
 				synctest.Wait()
 				if returnsFirst {
 					alice.session.GoOn()
@@ -141,7 +141,7 @@ func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
 	for said, missing := range map[int]bool{5: false, 50: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
-			alice.session.StandStill()
+			alice.session.StandStillSince(time.Now())
 			synctest.Wait()
 			for range said {
 				r.postAsBob("meanwhile")
@@ -162,7 +162,7 @@ func TestPipedInputIsSentIfEOFArrivesWhileSuspended(t *testing.T) {
 		r.cluster.FallBehind() // This makes the lines wait in the queue.
 		program.typeInput(strings.Repeat("x\n", 30))
 		synctest.Wait()
-		program.session.StandStill()
+		program.session.StandStillSince(time.Now())
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
@@ -177,7 +177,7 @@ func TestPipedInputIsSentIfEOFArrivesWhileSuspended(t *testing.T) {
 
 func TestLineAndCtrlDTypedWhileSuspendedAreProcessed(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		alice.session.StandStill()
+		alice.session.StandStillSince(time.Now())
 		synctest.Wait()
 		alice.typeInput("bye all\r\x04")
 		synctest.Wait()
@@ -196,7 +196,7 @@ func TestDirectMessageDraftIsNotRestoredInRoomAfterNicknameLoss(t *testing.T) {
 		alice.typeInput("for bob alone")
 		for _, u := range r.all[:2] {
 			synctest.Wait()
-			u.session.StandStill()
+			u.session.StandStillSince(time.Now())
 		}
 		synctest.Wait()
 		r.apply(fsm.FreeName{Key: "alice"})

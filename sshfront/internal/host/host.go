@@ -97,10 +97,6 @@ func (c Config) withDefaults() Config {
 type Host struct {
 	Config    // with defaults applied
 	Scheduler *scheduler.Scheduler
-	RunSlash  SlashRunner
-
-	// Deprecated: Input and Logins have no effect.
-	Input, Logins Turnstile
 
 	counts       counters
 	limiters     rateLimiters
