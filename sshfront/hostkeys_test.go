@@ -149,19 +149,17 @@ func knowsNextHostKey(h *fronttest.Server, name string) (knows bool) {
 }
 
 func TestOnlyUsersWhoLackNextHostKeyGetNotice(t *testing.T) {
-	for _, level := range []uint64{2, 3} {
-		w := fakecluster.NewAtLevel(t, nil, level)
-		n1, n2 := fronttest.StartServer(t, w.N1, withNextHostKey), fronttest.StartServer(t, w.N2, withNextHostKey)
-		got := fmt.Sprint(
-			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, true),
-			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, false), // alice already has the new host key, so her client requests no proof
-			isShownHostKeyNotice(n2, "alice", fronttest.OpenSSHVersion, false), // her known_hosts may list this node under a different host name
-			isShownHostKeyNotice(n1, "bob", fronttest.OpenSSHVersion, false),
-			isShownHostKeyNotice(n1, "carol", "SSH-2.0-PuTTY", false),
-		)
-		if want := fmt.Sprint(false, level < 3, true, true, true); got != want {
-			t.Errorf("at level %d the notice is shown: %s, want %s", level, got, want)
-		}
+	w := fakecluster.New(t)
+	n1, n2 := fronttest.StartServer(t, w.N1, withNextHostKey), fronttest.StartServer(t, w.N2, withNextHostKey)
+	got := fmt.Sprint(
+		isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, true),
+		isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, false), // alice already has the new host key, so her client requests no proof
+		isShownHostKeyNotice(n2, "alice", fronttest.OpenSSHVersion, false), // her known_hosts may list this node under a different host name
+		isShownHostKeyNotice(n1, "bob", fronttest.OpenSSHVersion, false),
+		isShownHostKeyNotice(n1, "carol", "SSH-2.0-PuTTY", false),
+	)
+	if want := fmt.Sprint(false, false, true, true, true); got != want {
+		t.Errorf("the notice is shown: %s, want %s", got, want)
 	}
 }
 
@@ -179,12 +177,6 @@ func TestDismissedHostKeyNoticeReturnsAtNextRotation(t *testing.T) {
 	if !isShownHostKeyNotice(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is not told of another key")
 	}
-}
-
-func TestHostKeyNoticeOffersNoDismissalBelowLevel3(t *testing.T) {
-	bob := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, withNextHostKey).LogInToLobby("bob")
-	bob.WaitForText("prints nothing")
-	bob.AssertNotShown("done")
 }
 
 func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {

@@ -104,7 +104,6 @@ func TestEditThatMentionsAbsentUserNotifiesSender(t *testing.T) {
 
 func TestReplyToAbsentUserNotifiesSender(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob")
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.wantNotice("bob", "who can?", "")
 	c := w.newCall("alice")
 	c.Target.Pick = w.State.History().Last("#dev", 1)[0].ID

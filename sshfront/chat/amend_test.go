@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,14 +139,14 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 func TestDeleteByNickSkipsMessagesOfFormerOwner(t *testing.T) {
 	w := newOpsRoom(t)
 	w.post("bob", "#ops", "of the first bob")
-	w.rename("bob", "robert")
+	w.renameAndExpireOldNick("bob", "robert")
 	delete(w.users, "bob")
 	w.connectWithIdentity("bob", identityOf("other"), 1)
 	w.wantAnswer("alice", "/delete bob", "bob has no message in #ops that can be found.")
 	w.wantAnswer("alice", "/delete bob all", "bob has no message in #ops that can be found.")
 	w.mustConfirm("alice", "/delete robert all")
-	if m := w.State.History().Last("#ops", 1)[0]; !m.Deleted() {
-		t.Errorf("%+v is left", m)
+	if left := w.State.History().Said("#ops", identityOf("bob")); left > 0 {
+		t.Errorf("%d messages are left", left)
 	}
 }
 
@@ -157,7 +158,11 @@ func TestTombstonesAreCollapsed(t *testing.T) {
 	}
 	w.post("alice", "#ops", "last")
 	w.post("bob", "#ops", "buy")
-	w.mustConfirm("alice", "/delete bob all")
+	for _, m := range slices.Clone(w.State.History().Last("#ops", 100)) {
+		if m.From == identityOf("bob") {
+			w.mustApplyAsUser("alice", w.newCall("alice").actor().Delete(Said{Place: "#ops", Message: m}).Command)
+		}
+	}
 	if got := joinMessageTexts(WithoutDeleted(w.State.History().Last("#ops", 100))); got != "first last " {
 		t.Errorf("the room shows %q", got)
 	}

@@ -39,10 +39,9 @@ func (w *testCluster) receivingBot(user, line string) string {
 	return ""
 }
 
-// newBotCluster returns a cluster at the newest feature level with alice in the lobby.
+// newBotCluster returns a cluster with alice in the lobby.
 func newBotCluster(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)
 	return w
 }

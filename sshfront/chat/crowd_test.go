@@ -17,7 +17,6 @@ import (
 // rooms.
 func newCrowdedCluster(t testing.TB, members, connected, rooms int) *testCluster {
 	w := newTestCluster(t, 1)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitAllRooms, int64(rooms+2))
 	w.setSetting(setting.LimitPeopleBytes, 1<<30)
 	w.connect("alice", 1)

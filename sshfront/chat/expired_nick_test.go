@@ -66,7 +66,6 @@ func TestConversationStaysReadableAfterPartnerNickExpires(t *testing.T) {
 
 func TestErrorForExpiredNickDoesNotSuggestReadOnlyRoom(t *testing.T) {
 	w := newDevRoom(t, "dave", "alice")
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.mustApplyAsUser("dave", fsm.SetReadOnly{Room: "#dev", On: true}.By)
 	w.disconnectAndExpireNick("dave")
 	if got := w.run("alice", "/msg dave hi").Answer; !strings.HasSuffix(got, "mention dave in #lobby.") {
@@ -107,7 +106,6 @@ func TestWhoisShowsNoLastSeenTimeForReservedNick(t *testing.T) {
 
 func TestHelpReflectsAutoRegistrationSetting(t *testing.T) {
 	w := newDevRoom(t, "alice")
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for on, want := range []bool{false, true} {
 		w.setSetting(setting.RegistrationAuto, int64(on))
 		if got := words.CollapseWhitespace(w.run("alice", "/help register").Answer); strings.Contains(got, "when you log in") != want {

@@ -5,17 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
 
-// newRoomWithArchivedHistory returns a cluster at the newest feature level in which alice is viewing #ops. The room
-// has messages 0 to 119, all posted on the previous day. The last 20 are in memory.
+// newRoomWithArchivedHistory returns a cluster in which alice is viewing #ops. The room has messages 0 to 119, all
+// posted on the previous day. The last 20 are in memory.
 func newRoomWithArchivedHistory(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitRoomMessages, 20)
 	w.connect("alice", 1)
 	w.connect("bob", 1)

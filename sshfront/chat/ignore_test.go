@@ -8,7 +8,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/ops"
 )
 
 func textsShown(out Outcome) (all []string) {
@@ -51,9 +50,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 		t.Errorf("the reply goes to an ignored user: %+v", got)
 	}
 	// The user stays ignored after changing nickname, and after releasing the new nickname.
-	p := w.users["mallory"]
-	n, _ := ops.ParseNewNick("innocent")
-	w.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: n})
+	w.renameAndExpireOldNick("mallory", "innocent")
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("%q", got)
 	}

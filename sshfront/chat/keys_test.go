@@ -130,7 +130,6 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 
 func TestKeyRemovalAcceptsSSHKeygenOutput(t *testing.T) {
 	w := newTestCluster(t, 1)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)
 	phone := "SHA256:" + strings.Repeat("p", 43)
 	w.mustApply(w.incs[0], fsm.AssignKey{Who: identityOf("alice"), Key: id.Fingerprint(phone)})

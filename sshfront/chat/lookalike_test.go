@@ -29,7 +29,7 @@ type testState struct {
 
 func newTestState(t *testing.T) *testState {
 	h := &testState{t: t, s: fsm.New()}
-	h.apply(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "n", Name: "n1"}})
+	h.apply(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest}})
 	h.apply(fsm.Proposal{Command: fsm.Register{Node: "n", Incarnation: inc, Version: fsm.Newest}})
 	return h
 }
@@ -163,7 +163,7 @@ func TestReservedNamesCannotBeClaimed(t *testing.T) {
 	}
 }
 
-// legacyNick returns the nickname s with the skeletons that a release 0.2.0 node would compute.
+// legacyNick returns the nickname s with the skeletons that release 0.2.0 has stored.
 func legacyNick(t *testing.T, s string) lease.Nick {
 	n, err := nick.Parse(s)
 	if err != nil {
@@ -182,22 +182,19 @@ func (h *testState) logIn(who id.Identity, typed string) fsm.Code {
 }
 
 func TestLookAlikeNicknamesGrantedByOldReleaseKeepTheirOwners(t *testing.T) {
-	for level := uint64(1); level <= fsm.Newest; level++ {
-		for _, pair := range [][2]string{{"Al清青", "Al淸靑"}, {"Al淸青", "Al清靑"}} {
-			h := newTestState(t)
-			h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: level}})
-			owners := []id.Identity{alice, mallory}
-			for round := range uint64(2) { // the second round logs in again through a node that is not upgraded yet
-				for i, who := range owners {
-					if a := h.applyCommand(fsm.Attach{Session: sessionID(2*round + uint64(i) + 1), Identity: who, Nick: legacyNick(t, pair[i])}); a.Code != fsm.OK {
-						t.Fatalf("level %d: an old node refuses %s: %s", level, pair[i], a.Code)
-					}
-				}
-				for i, who := range owners {
-					for _, typed := range []string{pair[i], strings.ToLower(pair[i])} {
-						if code := h.logIn(who, typed); code != fsm.OK {
-							t.Errorf("level %d: the owner of %s is refused: %s", level, typed, code)
-						}
+	for _, pair := range [][2]string{{"Al清青", "Al淸靑"}, {"Al淸青", "Al清靑"}} {
+		h := newTestState(t)
+		owners := []id.Identity{alice, mallory}
+		for i, who := range owners {
+			if a := h.applyCommand(fsm.Attach{Session: sessionID(uint64(i) + 1), Identity: who, Nick: legacyNick(t, pair[i])}); a.Code != fsm.OK {
+				t.Fatalf("%s is refused with its stored skeletons: %s", pair[i], a.Code)
+			}
+		}
+		for range 2 { // the second round finds the skeletons that the first has stored
+			for i, who := range owners {
+				for _, typed := range []string{pair[i], strings.ToLower(pair[i])} {
+					if code := h.logIn(who, typed); code != fsm.OK {
+						t.Errorf("the owner of %s is refused: %s", typed, code)
 					}
 				}
 			}
@@ -209,7 +206,6 @@ func TestLookAlikesOfNamesStoredByOldReleaseAreRefused(t *testing.T) {
 	forms := []string{"清青", "淸青", "清靑", "淸靑"}
 	for _, old := range forms {
 		h := newTestState(t)
-		h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: 2}})
 		token := h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: alice, Nick: legacyNick(t, old)}).Token
 		h.applyCommand(fsm.Join{Room: "#" + old, Skeletons: legacyNick(t, old).Skeletons}.By(sessionID(1), token))
 		h.applyCommand(fsm.RefuseName{Nick: legacyNick(t, "坏"+old)})
@@ -222,15 +218,6 @@ func TestLookAlikesOfNamesStoredByOldReleaseAreRefused(t *testing.T) {
 				t.Errorf("#%s after #%s: %s", typed, old, code)
 			}
 		}
-	}
-}
-
-func TestLegacyNodeCannotClaimLookAlikeOfNewNickname(t *testing.T) {
-	h := newTestState(t)
-	h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: 2}})
-	h.logIn(alice, "alice靑")
-	if a := h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: mallory, Nick: legacyNick(t, "a1ice靑")}); a.Code != fsm.Taken {
-		t.Error(a.Code)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
-	"moniker/sshfront/internal/ops"
 )
 
 func TestMsgCommandProposesDirectMessage(t *testing.T) {
@@ -134,14 +133,9 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
 	}
-	rename := func(name, to string) {
-		n, _ := ops.ParseNewNick(to)
-		s := w.users[name].session
-		w.users[name].token = w.mustApply(s.Incarnation, fsm.Claim{Session: s, Nick: n}).Token
-	}
 	w.sendDirectMessage("bob", "alice", "one")
-	rename("bob", "robert")
-	rename("carol", "bob")
+	w.renameAndExpireOldNick("bob", "robert")
+	w.rename("carol", "bob")
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {
 		t.Errorf("%+v", got)
 	}
@@ -207,13 +201,9 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.runAndApply("alice", "/query bob")
-	n, _ := ops.ParseNewNick("robert")
-	b := w.users["bob"]
-	w.mustApply(b.session.Incarnation, fsm.Claim{Session: b.session, Nick: n})
+	w.renameAndExpireOldNick("bob", "robert")
 	w.connect("mallory", 1)
-	taken, _ := ops.ParseNewNick("bob")
-	m := w.users["mallory"]
-	w.mustApply(m.session.Incarnation, fsm.Claim{Session: m.session, Nick: taken})
+	w.rename("mallory", "bob")
 	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
 		t.Errorf("%+v", p)
 	}

@@ -12,7 +12,6 @@ import (
 
 func newRetentionCluster(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for _, name := range []string{"alice", "bob"} {
 		w.connect(name, 1)
 		w.mustRunAndApply(name, "/join #ops")

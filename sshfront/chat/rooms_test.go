@@ -19,7 +19,7 @@ func TestJoinAndPartCommandsSwitchRooms(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	got = w.run("alice", "/part")
-	if got.Go != "#lobby" || got.Propose(session, 7) != (fsm.Part{Session: session, Token: 7, Room: "#ops"}) {
+	if got.Go != "#lobby" || got.Propose(session, 7) != (fsm.PartSafely{Session: session, Token: 7, Room: "#ops"}) {
 		t.Errorf("%+v", got)
 	}
 	got = w.run("alice", "/part lobby")
@@ -66,7 +66,7 @@ func TestUserRemovedFromCurrentRoomCanStillJoinAndPart(t *testing.T) {
 	}
 }
 
-func TestPartCommandReportsDeletionOfEmptyRoom(t *testing.T) {
+func TestPartCommandReportsClosingOfEmptyRoom(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -82,6 +82,9 @@ func TestPartCommandReportsDeletionOfEmptyRoom(t *testing.T) {
 	part("alice", "/part OPS", "You have left #ops.")
 	w.join("alice", "#ops")
 	part("bob", "/part", "")
+	part("alice", "/part #ops", "Nobody was left in #ops, so it is closed. Only the server's operators can still export its messages.")
+	w.join("alice", "#ops")
+	w.mustApplyAsUser("alice", fsm.RoomRetain{Room: "#ops", Keeps: id.Day}.By)
 	part("alice", "/part #ops", "Nobody was left in #ops, so it was deleted with its messages.")
 	if got := w.run("alice", "/part #ops"); got.Answer != "You are not in #ops. You are in #lobby." {
 		t.Errorf("%+v", got)

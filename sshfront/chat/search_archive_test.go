@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/setting"
 	"moniker/sshfront/render"
@@ -18,7 +17,6 @@ import (
 // memory.
 func newArchivedOpsRoom(t *testing.T) *testCluster {
 	w := newOpsRoom(t)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitRoomMessages, 20)
 	return w
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/search"
@@ -196,7 +197,6 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 
 func TestSearchMatchesAuthorAcrossChineseScripts(t *testing.T) {
 	w := newDevRoom(t, "alice")
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connectWithIdentity("张伟", identityOf("zhang"), 1)
 	w.post("张伟", "#lobby", "早")
 	if out := w.run("alice", "/search all from:張偉"); len(out.Shown) != 1 {
@@ -299,13 +299,15 @@ func TestSearchReportsScannedTimeRange(t *testing.T) {
 	w := newOpsRoom(t)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	w.post("bob", "#ops", "the contract")
+	expired := fsm.Floor{Place: "#ops", Through: archival.End(w.Index)}
 	w.setClock("10:30:05")
 	for range 20 {
 		w.post("bob", "#ops", "alert")
 	}
+	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Floors: []fsm.Floor{expired}})
 	for typed, want := range map[string]string{
-		"contract":          "\nSearched #ops back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
-		"all contract":      "\nSearched your rooms and DMs back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
+		"contract":          "\nSearched #ops back to 10:30. Older messages of #ops are no longer kept.",
+		"all contract":      "\nSearched your rooms and DMs back to 10:30. Older messages of #ops are no longer kept.",
 		"contract after:1s": "\nSearched #ops back to 10:30.",
 	} {
 		w.setClock("10:30:07")
@@ -319,7 +321,7 @@ func TestSearchReportsScannedTimeRange(t *testing.T) {
 		t.Errorf("a year later: %q", got)
 	}
 	w.runAndApply("alice", "/search alert")
-	w.wantAnswer("alice", "/context 20", "Older messages of #ops are no longer kept, because there is no archive below feature level 3.")
+	w.wantAnswer("alice", "/context 20", "Older messages of #ops are no longer kept.")
 	w.wantAnswer("alice", "/context 1", "")
 }
 

@@ -198,7 +198,6 @@ func TestZoneAcceptsAliasesAndUTCOffsets(t *testing.T) {
 
 func TestLanguageSettingAcceptsAliases(t *testing.T) {
 	w := newDevRoom(t, "alice")
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for typed, want := range map[string]string{"中文": "zh", "zh_CN.UTF-8": "zh", "Chinese": "zh", "English": "en", "en-GB": "en"} {
 		if got := w.runAndGetReply("alice", "/set lang "+typed); !strings.Contains(got, " "+want+" ") {
 			t.Errorf("%s: %s", typed, got)

@@ -45,7 +45,7 @@ type testUser struct {
 func newTestCluster(t testing.TB, nodes int) *testCluster {
 	w := &testCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t: t, users: map[string]*testUser{}}
 	w.Archive.PageWork = 50
-	w.mustApply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2"})
+	w.mustApply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	for range nodes {
 		w.addNode(member.Voter)
 	}
@@ -165,6 +165,16 @@ func (w *testCluster) disconnect(name string) {
 // quit ends a user's newest session and releases the nickname.
 func (w *testCluster) quit(name string) {
 	w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Release{Session: s} })
+}
+
+// renameAndExpireOldNick changes a user's nickname, and lets the grace period of the old nickname expire.
+func (w *testCluster) renameAndExpireOldNick(name, to string) {
+	w.t.Helper()
+	grace := w.State.Settings().Get(setting.LeaseGrace)
+	w.setSetting(setting.LeaseGrace, 0)
+	w.rename(name, to)
+	w.tick()
+	w.setSetting(setting.LeaseGrace, grace)
 }
 
 // rename changes a user's nickname. Test helpers still refer to the user by the original nickname.

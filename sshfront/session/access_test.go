@@ -302,7 +302,6 @@ func TestKickEndsAccessEvenIfSessionHasLongBacklog(t *testing.T) {
 
 func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		alice.typeInput("one\rtwo\r")
 		synctest.Wait()
 		said := r.cluster.Leader.History().Last("#ops", 2)
@@ -326,7 +325,6 @@ func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 
 func TestRenameToRegisteredNickIsNotShownAsJoin(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.apply(fsm.JoinTeam{Nick: nameOf("bob"), Owner: idOf("bob")})
 		r.apply(fsm.JoinTeam{Nick: nameOf("rob"), Owner: idOf("bob")})
 		if !alice.outputContains("bob is now rob") || alice.outputContains("rob joined") || alice.outputContains("rob came online") {

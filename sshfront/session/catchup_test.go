@@ -124,13 +124,16 @@ func TestReturnToPlaceRepeatsOnlyItsLastThreeMessages(t *testing.T) {
 	})
 }
 
-func TestDroppedHistoryIsReported(t *testing.T) {
+func TestExpiredHistoryIsReported(t *testing.T) {
 	for lines, dropped := range map[int]bool{19: false, 31: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 			alice.session.StandStillSince(time.Now())
 			synctest.Wait()
 			r.postFiller("#lobby", lines)
+			if dropped {
+				r.cluster.ExpireEvicted("#lobby")
+			}
 			alice.session.GoOn()
 			not := map[bool]string{false: "!"}[dropped]
 			checkOutput(t, alice.lastRows(4), not+"Older unread messages of #lobby are no longer kept.", not+"#lobby 20+")
@@ -214,10 +217,12 @@ func TestMentionsMatchEveryOwnedNickname(t *testing.T) {
 	})
 }
 
-func TestEvictedMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
+func TestExpiredMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.apply(fsm.SetSetting{Name: setting.LimitAllMessages, Value: 100})
 		r.postFiller("#ops", 120)
+		synctest.Wait()
+		r.cluster.ExpireEvicted("")
 		shown := alice.captureOutput()
 		alice.typeInput("/mentions\r/join lobby\r")
 		checkOutput(t, shown(), "!no longer kept", "!may be missing") // Alice has seen every message, and the lobby has none.
@@ -225,6 +230,7 @@ func TestEvictedMessagesAreReportedOnlyIfTheyWereUnread(t *testing.T) {
 		synctest.Wait()
 		r.applyAsBob(fsm.Post{To: "alice", Text: "dropped"})
 		r.postFiller("#ops", 120)
+		r.cluster.ExpireEvicted("")
 		alice.session.GoOn()
 		checkOutput(t, alice.lastRows(5), "Some may have been for you.")
 	})
@@ -338,7 +344,6 @@ func TestFeedGapIsReportedInBusyRoom(t *testing.T) {
 		want        string
 	}{{3, 3000, "-- 3 messages skipped"}, {3000, 1, "-- at least "}} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-			r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			say := func(n int) {
 				for range n {
 					r.postAsBob(strings.Repeat("long ", 200))
@@ -360,7 +365,6 @@ func TestFeedGapIsReportedInBusyRoom(t *testing.T) {
 
 func TestFeedGapIsReportedInRoomWithoutRetention(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.applyAsBob(fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
 		synctest.Wait()
 		r.cluster.FallBehind()

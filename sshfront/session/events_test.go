@@ -31,7 +31,6 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 	}
 	for _, kind := range turn.Kinds() {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-			r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			carols := id.Session{Incarnation: leaderNode, Number: 2} // Carol is a member of #ops and has logged out with /quit.
 			token := r.cluster.Apply(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
 			r.apply(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
@@ -82,7 +81,6 @@ func TestEveryUserFacingRefusalCodeHasText(t *testing.T) {
 // events to them.
 func TestLaggingSubscriberGetsNoDeletedTextAfterHistoryEviction(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 		r.cluster.FallBehind()
 		for text, instead := range map[string]string{"hunter2": "", "tpyo": "corrected"} {

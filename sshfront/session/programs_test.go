@@ -72,7 +72,7 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 	})
 }
 
-func TestPipeClientCannotEvictTerminalBelowFeatureLevel3(t *testing.T) {
+func TestPipeClientCannotEvictTerminal(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		r.apply(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
 		script := connectWithTerminal(r.host, "alice", idOf("alice").First(), &Terminal{})

@@ -18,8 +18,7 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// laggingNode is node n2 of a fake cluster at feature level 1. The sessions under test connect to it, and its replica
-// can fall behind.
+// laggingNode is node n2 of a fake cluster. The sessions under test connect to it, and its replica can fall behind.
 type laggingNode struct {
 	*fakecluster.Cluster
 	*fakecluster.Node

@@ -137,7 +137,7 @@ func TestNicknameChangeInFlightSurvivesSuspension(t *testing.T) {
 	}
 }
 
-func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
+func TestResumeReportsMessagesExpiredDuringSuspension(t *testing.T) {
 	for said, missing := range map[int]bool{5: false, 50: true} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
@@ -145,6 +145,9 @@ func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
 			synctest.Wait()
 			for range said {
 				r.postAsBob("meanwhile")
+			}
+			if missing {
+				r.cluster.ExpireEvicted("#ops")
 			}
 			alice.session.GoOn()
 			if !alice.outputContains("meanwhile") || alice.outputContains("no longer kept") != missing {

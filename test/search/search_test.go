@@ -101,9 +101,8 @@ func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 		}
 		return a
 	}
-	commit(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"})
+	commit(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: process, Version: fsm.Newest})
-	commit(0, fsm.RaiseLevel{Level: fsm.Newest})
 	commit(process, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 	name, err := nick.Parse("Zoë")
 	must(t, err)

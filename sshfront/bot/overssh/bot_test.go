@@ -189,7 +189,7 @@ func TestBotMessagesArePostedOnceInOrderAcrossReconnects(t *testing.T) {
 }
 
 func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
-	w := fakecluster.NewAtLevel(t, nil, 2) // without an archive
+	w := fakecluster.New(t)
 	w.Set(setting.LimitRoomMessages, 20)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, b := h.LogInToLobby("alice"), h.LogInBot("echo", "")
@@ -201,6 +201,7 @@ func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
 		alice.Type(line + "\r")
 		fakecluster.WaitUntil(t, "said", func() bool { return w.LastMessageText(room.Lobby) == line })
 	}
+	w.ExpireEvicted(room.Lobby)
 	w.Events.Lose()
 	b = h.LogInBot("echo", first.ID)
 	s := b.WaitForEvent("skipped")

@@ -6,11 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"moniker/fsm"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
 )
 
 // roundTrip sends a request and returns the response line.
@@ -66,59 +64,29 @@ func TestResponsesEchoRequestIDAndExplainBadFields(t *testing.T) {
 }
 
 func TestReusedRequestIDLosesNoMessage(t *testing.T) {
-	for _, level := range []uint64{2, fsm.Newest} {
-		w := fakecluster.NewAtLevel(t, nil, level)
-		b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
-		roundTrip(b, `{"do":"join","room":"#ops"}`)
-		first := map[string]string{}
-		for range 2 {
-			for _, id := range []string{"nightly", strings.Repeat("long", 10)} {
-				for _, rest := range []string{`"#lobby","text":"ok"`, `"#lobby","text":"FAILED"`, `"#ops","text":"ok"`} {
-					request := fmt.Sprintf(`{"do":"say","id":%q,"room":%s}`, id, rest)
-					answer := roundTrip(b, request)
-					if before, again := first[request]; again && answer != before {
-						t.Errorf("level %d: %s is answered with %s, and then with %s", level, request, before, answer)
-					}
-					first[request] = answer
+	w := fakecluster.New(t)
+	b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
+	roundTrip(b, `{"do":"join","room":"#ops"}`)
+	first := map[string]string{}
+	for range 2 {
+		for _, id := range []string{"nightly", strings.Repeat("long", 10)} {
+			for _, rest := range []string{`"#lobby","text":"ok"`, `"#lobby","text":"FAILED"`, `"#ops","text":"ok"`} {
+				request := fmt.Sprintf(`{"do":"say","id":%q,"room":%s}`, id, rest)
+				answer := roundTrip(b, request)
+				if before, again := first[request]; again && answer != before {
+					t.Errorf("%s is answered with %s, and then with %s", request, before, answer)
 				}
+				first[request] = answer
 			}
 		}
-		w.AssertHistory(room.Lobby, "ok", "FAILED", "ok", "FAILED")
-		w.AssertHistory("#ops", "ok", "ok")
 	}
-}
-
-// A 0.2.0 node uses the bot's request ID as the idempotency key, so it detects a retry only if the message was stored
-// under that key.
-func TestBotMessageIsPostedOnceAcrossUpgrade(t *testing.T) {
-	w := fakecluster.NewAtLevel(t, nil, 2)
-	b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
-	const request = `{"do":"say","id":"b7f3-1","room":"#lobby","text":"green"}`
-	before := roundTrip(b, request)
-	w.N1.View(func(st *fsm.State) {
-		if _, said := st.People().Said(testkey.ID("ci"), "b7f3-1"); !said {
-			t.Error("a node of 0.2.0 would say the message again")
-		}
-	})
-	w.MustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
-	if after := roundTrip(b, request); after != before {
-		t.Errorf("the answer was %s, and is %s", before, after)
-	}
-	w.AssertHistory(room.Lobby, "green")
-}
-
-// A 0.2.0 node stores a tab as four spaces. A retry that contains the tab must match the stored message.
-func TestBotMessageWithTabIsPostedOnceAcrossUpgrade(t *testing.T) {
-	w := fakecluster.NewAtLevel(t, nil, 2)
-	b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
-	roundTrip(b, `{"do":"say","id":"1","room":"#lobby","text":"a    b"}`)
-	roundTrip(b, `{"do":"say","id":"1","room":"#lobby","text":"a\tb"}`)
-	w.AssertHistory(room.Lobby, "a    b")
+	w.AssertHistory(room.Lobby, "ok", "FAILED", "ok", "FAILED")
+	w.AssertHistory("#ops", "ok", "ok")
 }
 
 func TestConcurrentMessagesWithSameRequestIDAreBothPosted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := fakecluster.NewAtLevel(t, nil, 2)
+		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
 		runs := []*fronttest.Bot{h.LogInBot("ci", ""), h.LogInBot("ci", "")}
 		w.PauseCommits()

@@ -17,7 +17,6 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/keycode"
@@ -523,20 +522,4 @@ func TestBotCannotLeakPairingCodeInNickOrHelpText(t *testing.T) {
 		s.Interface.First = `{"do":"hello","version":1,"nick":"` + strings.ReplaceAll(code.String(), " ", "-") + `"}`
 		s.TryOpen("ops").AssertExited(1, "code of /key add")
 	})
-}
-
-func TestRequestsSucceedBelowFeatureLevel3(t *testing.T) {
-	b := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, nil).LogInBot("echo", "")
-	for _, c := range []struct{ request, want string }{
-		{`{"do":"say","room":"#lobby","text":"*a*","verbatim":true}`, `"ignored":["verbatim"]`},
-		{`{"do":"history","room":"#lobby"}`, `"text":"*a*"`},
-		{`{"do":"search","text":"Tape from: bob"}`, `"terms":["Tape","from:","bob"]`},
-		{`{"do":"search","text":"a"}`, `"text":"*a*"`},
-		{`{"do":"rooms"}`, `"room":"#lobby"`},
-		{`{"do":"command","text":"/delete"}`, `"done"`},
-	} {
-		if got := roundTrip(b, c.request); !strings.Contains(got, c.want) {
-			t.Errorf("%s is answered with %s", c.request, got)
-		}
-	}
 }

@@ -75,11 +75,11 @@ const (
 	CatchUpFromSnapshot                        // none of the missed events appear in the feed
 )
 
-// New returns a cluster at the newest feature level, whose replica applies every command immediately.
-func New(t testing.TB) *Cluster { return NewAtLevel(t, nil, fsm.Newest) }
+// New returns a cluster with high rate limits, whose replica applies every command immediately.
+func New(t testing.TB) *Cluster { return newWithHighRates(t, nil) }
 
 // NewLagging returns a cluster whose replica can fall behind.
-func NewLagging(t testing.TB) *Cluster { return NewAtLevel(t, fsm.New(), fsm.Newest) }
+func NewLagging(t testing.TB) *Cluster { return newWithHighRates(t, fsm.New()) }
 
 // The first incarnations of n1 and n2.
 const (
@@ -87,24 +87,21 @@ const (
 	Incarnation2 id.Incarnation = 0xb200000000000002
 )
 
-// NewAtLevel returns a cluster at the given feature level, with high rate limits. leader is an empty state if the
-// replica must be able to fall behind, and nil otherwise.
-func NewAtLevel(t testing.TB, leader *fsm.State, level uint64) *Cluster {
+func newWithHighRates(t testing.TB, leader *fsm.State) *Cluster {
 	w := Bootstrap(t, leader)
-	w.MustApply(0, fsm.RaiseLevel{Level: level})
 	w.Set(setting.RateBurst, 10_000) // tests type faster than real users
 	w.Set(setting.RateLines, 600_000)
 	return w
 }
 
-// Bootstrap returns a cluster at feature level 1 with the default settings. leader is an empty state if the replica
-// must be able to fall behind, and nil otherwise.
+// Bootstrap returns a new cluster with the default settings. leader is an empty state if the replica must be able to
+// fall behind, and nil otherwise.
 func Bootstrap(t testing.TB, leader *fsm.State) *Cluster {
 	w := &Cluster{t: t, Log: memlog.New(fake.Born()), Leader: leader}
 	w.Log.Archive.PageWork = 50
 	w.N1 = &Node{Cluster: w, ID: "SHA256:n1", Inc: Incarnation1}
 	w.N2 = &Node{Cluster: w, ID: "SHA256:n2", Inc: Incarnation2}
-	w.MustApply(0, fsm.Found{Cluster: "c", Node: w.N1.ID, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201"})
+	w.MustApply(0, fsm.Found{Cluster: "c", Node: w.N1.ID, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201", Level: fsm.Newest})
 	w.MustApply(0, fsm.Register{Node: w.N1.ID, Incarnation: w.N1.Inc, SSH: "127.0.0.1:2201", Version: fsm.Newest})
 	w.MustApply(w.N1.Inc, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
 	w.MustApply(w.N1.Inc, fsm.AddMember{Token: "t", Node: w.N2.ID, Name: "n2", Peer: "b:1", SSH: "127.0.0.1:2202"})
@@ -292,6 +289,16 @@ func (w *Cluster) propose(f func()) {
 func (w *Cluster) Set(name setting.Name, value int64) {
 	w.t.Helper()
 	w.MustApply(w.N1.Inc, fsm.SetSetting{Name: name, Value: value})
+}
+
+// ExpireEvicted expires the messages of a place that are older than those in memory, as retention does. An empty place
+// means all places.
+func (w *Cluster) ExpireEvicted(place string) {
+	w.t.Helper()
+	var oldest id.Event
+	w.N1.View(func(st *fsm.State) { oldest, _ = st.History().First(place) })
+	under := fsm.Query(w.N1.View, (*fsm.State).Retention)
+	w.MustApply(w.N1.Inc, fsm.Expire{Under: under, Floors: []fsm.Floor{{Place: place, Through: oldest.Previous()}}})
 }
 
 // NickStatus returns the current lease status of a nickname.

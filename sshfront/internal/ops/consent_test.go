@@ -166,14 +166,6 @@ func TestEmptyRoomNeedsConfirmationOnlyIfArchiveIsUnreadable(t *testing.T) {
 	}
 }
 
-func TestLeavingWithoutArchiveCountsDeletedMessages(t *testing.T) {
-	w := newClusterWithoutArchive(t)
-	w.join("#own", "alice")
-	w.do("alice", fsm.SetPrivate{Room: "#own", On: true}.By)
-	w.post("alice", "#own", "hello")
-	wantRefusal(t, leave("#own")(w.beginLine("#own")), "deletes it with its 1 message")
-}
-
 func TestMessagesOfIgnoredUsersCountAsLoss(t *testing.T) {
 	w := newTestCluster(t)
 	w.post("bob", "alice", "hello")

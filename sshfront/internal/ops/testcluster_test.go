@@ -25,14 +25,8 @@ type testCluster struct {
 }
 
 func newTestCluster(t *testing.T) *testCluster {
-	w := newClusterWithoutArchive(t)
-	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
-	return w
-}
-
-func newClusterWithoutArchive(t *testing.T) *testCluster {
 	w := &testCluster{memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t, map[string]id.Session{}, map[string]id.Token{}}
-	w.mustApply(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"})
+	w.mustApply(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	w.mustApply(0, fsm.Register{Node: "SHA256:n1", Incarnation: testIncarnation, Version: fsm.Newest})
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, name)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
 	"moniker/sshfront/internal/fakecluster"
@@ -147,7 +146,6 @@ func TestLoginAfterQuitIsAnnouncedAsJoin(t *testing.T) {
 
 func TestRecipientRenameIsShownEvenIfDirectMessagesAreRestricted(t *testing.T) {
 	w := fakecluster.New(t)
-	w.MustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	h := fronttest.StartServer(t, w.N1, nil)
 	hana, carl := h.LogIn("hana"), h.LogIn("carl")
 	carl.WaitForText("#lobby carl> ")

@@ -355,21 +355,6 @@ func TestDumbTerminalPrintsSelectedMessage(t *testing.T) {
 	}, "terminal")
 }
 
-func TestReplyIsRefusedBelowFeatureLevel3(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := fakecluster.NewAtLevel(t, nil, 2)
-		alice := fronttest.StartServer(t, w.N1, nil).LogInToLobby("alice")
-		alice.Type("Friday?\r")
-		alice.WaitForText("alice  Friday?")
-		alice.Type("\x0fyes\r")
-		alice.WaitForText("Replies work once an operator has finished the upgrade")
-		alice.WaitForText("replying to alice")
-		alice.Type("\x1b[27u\r")
-		alice.WaitForText("alice  yes")
-	})
-}
-
 func TestReplyCountsAsMentionOfOriginalAuthor(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
 		mine := p.Post("alice", "spare", "Friday?")
