@@ -167,18 +167,19 @@ func (a *hostKeyAnnouncer) handleProofRequest(ctx context.Context, wg *sync.Wait
 	})
 }
 
-// recordLearnedKey records in the cluster state that the client has learned a host key. If the proposal fails, the
-// user gets an unnecessary notice at the next login.
+// recordLearnedKey records in the cluster state that an admitted client has learned a host key. If the proposal fails,
+// the user gets an unnecessary notice at the next login.
 func (a *hostKeyAnnouncer) recordLearnedKey(ctx context.Context, key chat.HostKey) {
 	c := a.conn
 	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print, Node: c.srv.NodeName}
-	needless := c.key.Own().Guest() || c.newClient().NotAdmitted() != ""
-	c.srv.View(func(st *fsm.State) {
-		needless = needless || st.Level() < learn.Kind().Level() || st.KnowsHostKeyAt(learn.Key, learn.HostKey, learn.Node)
-	})
-	if !needless {
-		ctx, cancel := context.WithTimeout(ctx, c.srv.Limits.Commit)
-		defer cancel()
+	ctx, cancel := context.WithTimeout(ctx, c.srv.Limits.Commit)
+	defer cancel()
+	// The state of a starting node may be empty, and an empty state admits every key.
+	client := c.newClient()
+	if c.key.Own().Guest() || client.AwaitCatchUp(ctx, ctx) != nil || client.NotAdmitted() != "" {
+		return
+	}
+	if !fsm.Query(c.srv.View, func(st *fsm.State) bool { return st.KnowsHostKeyAt(learn.Key, learn.HostKey, learn.Node) }) {
 		_, _ = c.srv.Cluster.Propose(ctx, learn)
 	}
 }

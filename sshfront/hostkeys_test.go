@@ -6,12 +6,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
@@ -163,6 +165,35 @@ func TestOnlyUsersWhoLackNextHostKeyGetNotice(t *testing.T) {
 	}
 }
 
+// The state of a starting node may be empty or old, and may admit a key that the cluster does not.
+func TestStartingNodeRecordsLearnedHostKeyOnlyForAdmittedUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := fakecluster.NewLagging(t)
+		w.FallBehind()
+		w.MustApply(w.N1.Inc, fsm.Allow{Identity: testkey.ID("alice")})
+		w.Set(setting.Allowlist, 1)
+		var caughtUp atomic.Bool
+		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
+			withNextHostKey(c)
+			c.Health = func() session.Health {
+				if caughtUp.Load() {
+					return session.Health{Standing: session.Serving}
+				}
+				return session.Health{Standing: session.Starting}
+			}
+		})
+		dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
+		dialAndCountAnnouncements(h, "mallory", fronttest.OpenSSHVersion, true)
+		time.Sleep(time.Second) // virtual time
+		w.CatchUp(fakecluster.CatchUpWithAllEvents)
+		caughtUp.Store(true)
+		time.Sleep(time.Second)
+		if alice, mallory := knowsNextHostKey(h, "alice"), knowsNextHostKey(h, "mallory"); !alice || mallory {
+			t.Errorf("the key is recorded for alice: %t, for mallory: %t", alice, mallory)
+		}
+	})
+}
+
 func TestDismissedHostKeyNoticeReturnsAtNextRotation(t *testing.T) {
 	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
 	set("host", "next host")
@@ -183,8 +214,8 @@ func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
 	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
 	openSSH, toOpenSSH := dialAndCountAnnouncements(h, "bob", fronttest.OpenSSHVersion, true)
 	chat, _ := dialAndCountAnnouncements(h, "carol", fronttest.ChatVersion, true)
-	oldChat, _ := dialAndCountAnnouncements(h, "dave", fronttest.ChatVersion, false)
-	bob, carol, dave := h.OpenShell(openSSH, true, 80, 24), h.OpenShell(chat, true, 80, 24), h.OpenShell(oldChat, true, 80, 24)
+	ignoringChat, _ := dialAndCountAnnouncements(h, "dave", fronttest.ChatVersion, false)
+	bob, carol, dave := h.OpenShell(openSSH, true, 80, 24), h.OpenShell(chat, true, 80, 24), h.OpenShell(ignoringChat, true, 80, 24)
 	for _, p := range []*fronttest.User{bob, carol, dave} {
 		p.WaitForText("#lobby ")
 	}
