@@ -166,7 +166,7 @@ func (j *requestJob) whois() (s requestPlan, err error) {
 		p, err = actor.Whois(j.Nick)
 	case j.Nick == "":
 		p, err = actor.WhoisByIdentity(id.Identity(j.Owner))
-	default: // both fields are accepted together for compatibility with release 0.3.0
+	default: // schema.json allows both fields, and lets nick take precedence
 		j.recordIgnoredField("owner")
 		p, err = actor.Whois(j.Nick)
 	}

@@ -48,10 +48,7 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 	}
 	m := ops.Message{Text: text, Emote: j.Emote, ReplyTo: id.Event(j.ReplyTo)}
 	if j.Verbatim {
-		c.View(func(st *fsm.State) { m.Form = fsm.Verbatim.At(st.Level()) })
-		if m.Form != fsm.Verbatim {
-			j.recordIgnoredField("verbatim")
-		}
+		m.Form = fsm.Verbatim
 	}
 	m.IsRelayed = j.Verbatim && !c.IsHuman
 	m.Call = j.Call
@@ -62,10 +59,9 @@ func (j *requestJob) postMessage() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	}
-	if j.message == nil { // a retry reuses the idempotency key
-		legacyText := strings.Trim(strings.ReplaceAll(safe.Text(j.Text), "\t", "    "), "\n")
-		j.message = &outgoingMessage{c.Who, j.ID.text, cmp.Or(c.Room, strings.ToLower(j.To), j.ToOwner), c.Place, text, j.Emote, legacyText, id.Event(j.ReplyTo)}
-		j.idempotencyKey = j.message.idempotencyKey(j.user.Client().Past())
+	if j.idempotencyKey == "" { // a retry reuses the idempotency key
+		to := cmp.Or(c.Room, strings.ToLower(j.To), j.ToOwner)
+		j.idempotencyKey = outgoingMessage{id: j.ID.text, to: to, text: text, emote: j.Emote, reply: m.ReplyTo}.idempotencyKey()
 	}
 	return requestPlan{change: change, doneText: change.Note}, nil
 }

@@ -58,9 +58,8 @@ type request struct {
 	Bot      *bool // in an "offer" request, whether the user is a bot; defaults to true
 	Commands []offeredCommand
 
-	ignored        []string         // the fields that have no effect
-	message        *outgoingMessage // message to post; set only for "say" requests
-	idempotencyKey string           // prevents a retry from posting the message twice
+	ignored        []string // the fields that have no effect
+	idempotencyKey string   // prevents a retry from posting the message twice
 }
 
 // offeredCommand is a slash command that a bot offers.

@@ -149,9 +149,6 @@ func (b *botConn) handleClusterResult(r clusterResult) error {
 		if a.Code != fsm.OK {
 			return b.refuse(errorCode(a.Code), b.user.Texts().NameRefused(*j.plan.claimNick, a), 0)
 		}
-	case a.Code == fsm.OK && j.message != nil && j.message.hasKeyConflict(b.client.Past(), j.idempotencyKey, a.Event):
-		j.idempotencyKey = j.message.hash()
-		return nil
 	case ok && step.NextStep != nil:
 		return b.runNextStep(step, a)
 	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so run the request again to ask for confirmation

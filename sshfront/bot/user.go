@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"time"
 
-	"moniker/fsm"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/chathistory"
@@ -124,9 +123,6 @@ func (j *requestJob) testPush() (requestPlan, error) {
 // planFromOutcome converts the outcome of an accepted slash command to a requestPlan.
 func (j *requestJob) planFromOutcome(line chat.Line, out chat.Outcome) requestPlan {
 	s := requestPlan{change: out.Change(), claimNick: out.Take, noRetry: out.Take != nil, leaves: line.Parts(), quit: out.Quit, releaseNick: out.GiveUp}
-	if out.Repeat {
-		s.alreadyDoneCode = fsm.NotThere
-	}
 	s.results.Messages = newAnnotator(j.user.Client(), nil).annotateMessages(out.Shown)
 	s.doneText = appendNote(out.Answer, out.Done)
 	if out.Propose != nil {

@@ -20,7 +20,7 @@ func TestFullDiskRefusesNewMessagesButAcknowledgesRetries(t *testing.T) {
 		t.Errorf("the repeat got %+v, want %+v", again, posted)
 	}
 	b.Send(`{"do":"say","id":"2","room":"#lobby","text":"second"}`)
-	if r := b.WaitForEvent("refused"); r.Error != "unreachable" { // every release of the webhook maps this error to HTTP 503
+	if r := b.WaitForEvent("refused"); r.Error != "unreachable" { // the webhook maps this error to HTTP 503
 		t.Errorf("%+v", r)
 	}
 }
