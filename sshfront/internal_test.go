@@ -70,7 +70,8 @@ func TestEOFDoesNotCancelCommandOnTerminal(t *testing.T) {
 }
 
 func TestServerStatisticsIncludeEveryCounter(t *testing.T) {
-	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: fakecluster.New(t).N1}})
+	w := fakecluster.New(t)
+	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +137,8 @@ func TestEvictedConnectionFailsHandshakeEvenIfAuthenticated(t *testing.T) {
 // newServer returns a server that does not listen.
 func newServer(t *testing.T) *Server {
 	t.Helper()
-	srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: fakecluster.New(t).N1}})
+	w := fakecluster.New(t)
+	srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 	must(t, err)
 	return srv
 }

@@ -47,7 +47,7 @@ func TestSilentClientGetsKeepaliveBeforeBeingDropped(t *testing.T) {
 			w := fakecluster.New(t)
 			w.Set(setting.KeepaliveMisses, misses)
 			w.Set(setting.KeepaliveHold, 0)
-			srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1}})
+			srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -101,7 +101,7 @@ func (w *testCluster) wantBotCommandUnavailable(name string) {
 func TestBotCannotRegisterMisspellingsOfSensitiveCommands(t *testing.T) {
 	w := newBotCluster(t)
 	names := []string{"mgs", "ms", "msgs", "nsg", "rpely", "qeury", "kye", "wisper", "tel", "anser", "e"}
-	w.connectBot("eve", names...) // an older node would have accepted these names
+	w.connectBot("eve", names...) // the state machine accepts these names, so stored offers may have them
 	for _, name := range names {
 		w.wantBotCommandUnavailable(name)
 		if !strings.Contains(OfferRefusal(name), "takes private text") {

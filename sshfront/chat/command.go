@@ -69,7 +69,7 @@ type Call struct {
 	Warned     string                      // warning from the previous line that this line may confirm, see Outcome.Warned
 
 	// Node-local information that is not in the replicated state.
-	Archive chathistory.Archive // nil if there is no archive; commands read it through historyReader
+	Archive chathistory.Archive // commands read it through historyReader
 	Self    string              // the node's own name
 	Leader  string              // the leader's name; empty while none is known
 	Trouble string              // why the state may be stale, such as "n1 has no majority for 12 s"; empty if it is current
@@ -99,7 +99,6 @@ type Outcome struct {
 	Pick    id.Event                               // message that the draft edits, or message to select after switching places
 	Take    *lease.Nick                            // nickname to claim for the session
 	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
-	Repeat  bool                                   // repeat the proposal until it is refused because no work remains
 	Go      string                                 // place to switch to after the proposal is accepted
 	With    string                                 // current nickname of the conversation partner, after any switch of place; empty for a room or if unchanged
 	Focus   Focus                                  // how the user's focus changes

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
@@ -120,13 +119,14 @@ func TestSlashHistoryAcceptsRoomOrConversationArgument(t *testing.T) {
 
 const olderPageHint = "For older ones: /history more"
 
-func TestHistoryWithoutArchiveReportsDiscardedMessages(t *testing.T) {
+func TestHistoryReportsExpiredMessagesOnlyOnOldestPage(t *testing.T) {
 	w := newOpsRoom(t)
-	w.Archive.Fail(archival.ErrNone)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	for n := range 30 {
 		w.post("bob", "#ops", fmt.Sprint("line ", n))
 	}
+	oldest, _ := w.State.History().First("#ops")
+	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Floors: []fsm.Floor{{Place: "#ops", Through: oldest.Previous()}}})
 	const cut = "Older messages of #ops are no longer kept."
 	for line, want := range map[string]string{"/history": cut, "/history 20": cut, "/history #ops 2000": cut, "/history 19": olderPageHint} {
 		w.wantAnswer("alice", line, want)

@@ -187,7 +187,7 @@ func (b *Bookmark) gapsToReport(c Call, missing chathistory.Missing, first bool)
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)
 		missing = missing.RestrictTo(span)
-		if !missing.NoArchive && !slices.Contains(st.Rooms().Reads(c.Who), b.place) {
+		if !slices.Contains(st.Rooms().Reads(c.Who), b.place) {
 			missing.Gaps = nil
 		}
 	})

@@ -97,7 +97,7 @@ type hostKeyRecord struct {
 func (c Call) hostKeyRecord() (r hostKeyRecord) {
 	c.View(func(st *fsm.State) {
 		r.knownOnAnyNode, r.knownOnThisNode = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Self)
-		r.recordable = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
+		r.recordable = !c.Who.Guest()
 	})
 	return r
 }

@@ -179,7 +179,7 @@ func removeKey(c Call, start string) Outcome {
 	}
 	key, closed := found[0].Print, ""
 	c.View(func(st *fsm.State) {
-		if st.Level() >= 3 && st.Keys().HasCode(c.Who, st.Time()) {
+		if st.Keys().HasCode(c.Who, st.Time()) {
 			closed = "\n" + c.Lang.Text("Your open code of /key add is closed as well.")
 		}
 	})

@@ -41,7 +41,7 @@ type Archive interface {
 // Export specifies where an export reads its messages and where it writes them.
 type Export struct {
 	View    func(func(*fsm.State))
-	Archive Archive // nil if the node has no archive
+	Archive Archive
 	Out     io.Writer
 
 	Since, Until id.Wall // time range to export, see archival.Query
@@ -52,10 +52,9 @@ type Export struct {
 
 // Result describes what an export has written. It is valid even if the export failed.
 type Result struct {
-	Messages  int
-	Begun     bool // some output may have been written
-	Known     bool // the room or user exists in the state
-	StateOnly bool // there is no archive, so older messages may be missing
+	Messages int
+	Begun    bool // some output may have been written
+	Known    bool // the room or user exists in the state
 }
 
 // messageRecord is the JSON line for one message.
@@ -149,7 +148,6 @@ func (x Export) writeMessages(ctx context.Context, who id.Identity, header any, 
 			return result, err
 		}
 		rows, missing := cursor.Next(chathistory.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
-		result.StateOnly = result.StateOnly || missing.NoArchive
 		err = missing.Unavailable
 		for i := 0; i < len(rows) && err == nil; i++ {
 			err = lines.Encode(line(&rows[i]))

@@ -13,7 +13,7 @@ const (
 	Message      = "message"         // a room message, or a direct message if the To field is set; in history it may be edited or deleted
 	Edited       = "edited"          // a message was edited; the Of field has its ID, and the Text field its new text
 	Deleted      = "deleted"         // the message in the Of field was deleted; the By field is set unless its author deleted it
-	Cleared      = "cleared"         // an operator deleted the user's messages in the room (below feature level 3, only the newest); the Text field has the count
+	Cleared      = "cleared"         // an operator deleted the user's messages in the room; the Text field has the count
 	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
 	RoomDeleted  = "room deleted"    // an operator erased all messages in the room
 	Reacted      = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author

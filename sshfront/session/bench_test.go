@@ -33,7 +33,7 @@ func BenchmarkFanOut(b *testing.B) {
 	keys, keyboard := io.Pipe()
 	defer keyboard.Close()
 	cluster := newLaggingNode(b)
-	host := NewHost(Config{NodeName: "n2", Cluster: cluster})
+	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
 	token := cluster.Apply(leaderNode, fsm.Attach{Session: bobSession, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
 	for i := range users {
 		name, term := fmt.Sprint("user", i), &Terminal{PTY: true, Term: "xterm-256color"}

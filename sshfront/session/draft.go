@@ -92,8 +92,7 @@ func (d *draftManager) unsentLines() (lines []string) {
 	return lines
 }
 
-// saveToCluster stores drafts in the cluster. Below feature level 3, the cluster retains only the last draft.
-// saveToCluster must be called before the session leaves its seat.
+// saveToCluster stores drafts in the cluster. It must be called before the session leaves its seat.
 func (d *draftManager) saveToCluster(all []queue.Draft) {
 	if !d.user.Named() || d.kind.isProgram() || d.client.Identity().Guest() {
 		return

@@ -18,7 +18,8 @@ func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		var standing atomic.Int32
 		standing.Store(int32(Serving))
-		h := NewHost(Config{NodeName: "n2", Cluster: r.cluster, Health: func() Health { return Health{Standing: Standing(standing.Load())} }})
+		health := func() Health { return Health{Standing: Standing(standing.Load())} }
+		h := NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: r.host.Archive, Health: health})
 		carol, dave := connect(h, "carol", idOf("carol").First()), connectWithTerminal(h, "dave", idOf("dave").First(), &Terminal{})
 		defer carol.hangUp()
 		defer dave.hangUp()

@@ -367,9 +367,6 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	switch {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
 		r.returnRefusedLineToPrompt(p.line, u.Refused(a), false)
-	case plain && a.Code == fsm.NeedsLevel:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. "+
-			"Esc clears the selection."), false)
 	case plain && a.Code == fsm.NotThere:
 		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."), false)
 	case p.message:

@@ -52,7 +52,8 @@ func openSender(t *testing.T, c *Client) (s *host.Sender, end func()) {
 func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 	for first, wrong := range map[error]error{ErrUnknown: ErrUnsent, ErrUnsent: ErrUnknown} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
-			script := NewHost(Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}}).NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
+			node := NewHost(Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}, Archive: r.host.Archive})
+			script := node.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
 			s, end := openSender(t, script)
 			defer end()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*host.RetryInterval+time.Millisecond) // The context expires between two attempts.

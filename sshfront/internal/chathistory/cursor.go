@@ -153,7 +153,7 @@ func (c *Cursor) Next(b Budget) (rows []archival.Row, missing Missing) {
 		atGap := b.StopAtGap && c.remaining.Forward && p.truncateAtGap(c.remaining.After)
 		c.consumePage(&p, &got)
 		c.advance(p)
-		missing.Add(newMissing(p.err, c.gaps.newGaps(c.remaining, c.done, p.Floors)))
+		missing.Add(Missing{Gaps: c.gaps.newGaps(c.remaining, c.done, p.Floors), Unavailable: p.err})
 		if atGap || got.work >= cmp.Or(b.Work, DefaultWork) || time.Since(began) > maxTime {
 			break
 		}
@@ -235,7 +235,7 @@ func (c *Cursor) advance(p page) {
 	c.remaining = c.remaining.From(p.Next)
 	c.time = p.Reach
 	c.done = p.Next.IsZero()
-	c.skipped = c.skipped || newMissing(p.err, nil).Unavailable != nil
+	c.skipped = c.skipped || p.err != nil
 	switch {
 	case c.skipped:
 	case !c.done:

@@ -97,18 +97,15 @@ func (r Reader) FirstMessageAfterGap(g Gap) history.Message {
 // omits gaps that end before the given event or time. Only ID and Wall of the message are set, and both are zero if
 // no message is retained.
 func (r Reader) historyStart(after id.Event, since id.Wall) (oldest history.Message, gaps []Gap) {
-	archived, cut := false, false
-	r.View(func(st *fsm.State) {
-		oldest, cut = st.HistoryBegins()
-		archived = r.Archive != nil && st.HasArchive()
-	})
+	cut := false
+	r.View(func(st *fsm.State) { oldest, cut = st.HistoryBegins() })
 	if !oldest.ID.IsZero() && (!oldest.ID.After(after) || oldest.Wall <= since) {
 		return history.Message{}, nil
 	}
 	if cut {
 		gaps = []Gap{{Through: oldest.ID.Previous()}}
 	}
-	if archived {
+	if r.Archive != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
 		defer cancel()
 		q := archival.Query{Everywhere: true, After: after, Forward: true, Limit: 1}

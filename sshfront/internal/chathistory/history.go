@@ -11,6 +11,7 @@ package chathistory
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -27,6 +28,8 @@ const (
 	itemsPerLock   = 256             // places or rows to process before releasing the state's lock
 )
 
+var errMemoryOnly = errors.New("the read is limited to the messages in memory")
+
 // Archive stores all messages of the cluster, including those that are no longer in memory. It does not check
 // permissions.
 type Archive interface {
@@ -39,14 +42,14 @@ type Archive interface {
 // Reader reads the history on behalf of one user. Its methods take the state's lock, so the caller must not hold it.
 type Reader struct {
 	View    func(func(*fsm.State))
-	Archive Archive // if nil, only in-memory messages are available
+	Archive Archive // if nil, only memory is read, and a read that needs more reports Unavailable
 	Who     id.Identity
 
 	Ignored bool // include the messages and reactions of ignored users
 
 	// Versions makes the reader fetch all rows from the archive, because only the archive records which event last
 	// changed a message. If a read falls back to memory, each row's Version equals its ID, and the read reports
-	// Unavailable or NoArchive.
+	// Unavailable.
 	Versions bool
 }
 
@@ -81,8 +84,8 @@ func (r Reader) readPage(q archival.Query) page {
 			return r.filterReadable(p)
 		}
 	}
-	p.err = archival.ErrNone
-	if view.archived {
+	p.err = errMemoryOnly
+	if r.Archive != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
 		defer cancel()
 		var all archival.Page
@@ -107,10 +110,9 @@ func (r Reader) Count(q archival.Query) (n int, exact bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), maxTime)
 	defer cancel()
 	q.For = r.Who
-	archived := fsm.Query(r.View, func(st *fsm.State) bool { return r.Archive != nil && st.HasArchive() })
 	n, err := q.Count(func(q archival.Query) (archival.Page, error) {
-		if !archived {
-			return archival.Page{}, archival.ErrNone
+		if r.Archive == nil {
+			return archival.Page{}, errMemoryOnly
 		} else if err := ctx.Err(); err != nil {
 			return archival.Page{}, err
 		}

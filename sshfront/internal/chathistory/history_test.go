@@ -99,7 +99,7 @@ func TestArchiveIsQueriedOnlyWhenMemoryMayBeIncomplete(t *testing.T) {
 	} {
 		k.selects, c.q.Places = 0, chathistory.FullHistorySpans("#ops")
 		rows, missing := k.reader().Open(c.q).Next(chathistory.Budget{Rows: c.limit})
-		if len(rows) != c.rows || k.selects > 0 != c.archived || missing.MayBeIncomplete() || missing.NoArchive {
+		if len(rows) != c.rows || k.selects > 0 != c.archived || missing.MayBeIncomplete() {
 			t.Errorf("%+v: %d rows after %d pages of the archive, %+v", c.q, len(rows), k.selects, missing)
 		}
 	}
@@ -107,11 +107,11 @@ func TestArchiveIsQueriedOnlyWhenMemoryMayBeIncomplete(t *testing.T) {
 
 func TestReadFallsBackToMemoryWhenArchiveFails(t *testing.T) {
 	k := newHistoryFixture(t)
-	for failure, unavailable := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
+	for _, failure := range []error{archival.ErrNone, archival.ErrIncomplete, context.DeadlineExceeded} {
 		k.log.Archive.Fail(failure)
 		rows, m := k.reader().Open(chathistory.Query{Everywhere: true}).Next(chathistory.Budget{Rows: 99})
 		gaps := []chathistory.Gap{{Place: "#ops", Through: k.posted[20].Previous()}}
-		if len(rows) != 20 || errors.Is(m.Unavailable, failure) != unavailable || m.NoArchive == unavailable || !slices.Equal(m.Gaps, gaps) {
+		if len(rows) != 20 || !errors.Is(m.Unavailable, failure) || !slices.Equal(m.Gaps, gaps) {
 			t.Errorf("%v: %d rows, %+v", failure, len(rows), m)
 		}
 	}

@@ -24,10 +24,9 @@ const maxSearchWork = 64 << 10
 
 // memoryView holds the in-memory messages that are relevant to a query.
 type memoryView struct {
-	query    archival.Query // restricted to readable spans, and excluding ignored users
-	archived bool           // the node has an archive
-	logs     []archival.Log // non-empty message lists within the query's event range
-	floors   []archival.Floor
+	query  archival.Query // restricted to readable spans, and excluding ignored users
+	logs   []archival.Log // non-empty message lists within the query's event range
+	floors []archival.Floor
 
 	// completeFrom is the event from which all messages are in memory. It is zero if the entire range of the query is
 	// in memory.
@@ -46,7 +45,6 @@ func (r Reader) newMemoryView(q archival.Query) *memoryView {
 	v.query.Partner = ""
 	v.query.Everywhere = false
 	r.View(func(st *fsm.State) {
-		v.archived = r.Archive != nil && st.HasArchive()
 		if prefs := st.Profiles().Of(r.Who); !r.Ignored && len(prefs.Ignores) > 0 {
 			v.query.Match = func(row *archival.Row) bool { return !prefs.Ignoring(row.From) && (q.Match == nil || q.Match(row)) }
 		}
@@ -140,7 +138,7 @@ func (v *memoryView) mayBeComplete() bool {
 // isExpensiveSearch reports whether a text search is large enough to leave to the archive, which has an index and
 // limits concurrent searches.
 func (v *memoryView) isExpensiveSearch() bool {
-	if !v.archived || len(v.query.Terms) == 0 {
+	if len(v.query.Terms) == 0 {
 		return false
 	}
 	work := 0

@@ -21,23 +21,12 @@ type Missing struct {
 	// Unavailable is the error from the archive, if it did not answer. More messages may be available later or on
 	// another node.
 	Unavailable error
-
-	NoArchive bool // the read needed an archive, and the cluster has none
-}
-
-// newMissing builds a Missing from the archive's error and the gaps of a page.
-func newMissing(err error, gaps []Gap) Missing {
-	if errors.Is(err, archival.ErrNone) {
-		return Missing{Gaps: gaps, NoArchive: true}
-	}
-	return Missing{Gaps: gaps, Unavailable: err}
 }
 
 // Add merges the result of another read into m.
 func (m *Missing) Add(other Missing) {
 	m.Gaps = append(slices.Clip(m.Gaps), other.Gaps...)
 	m.Unavailable = cmp.Or(m.Unavailable, other.Unavailable)
-	m.NoArchive = m.NoArchive || other.NoArchive
 }
 
 // MayBeIncomplete reports whether messages may be missing, for whatever reason.
@@ -107,8 +96,6 @@ func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
 		return lang.New("Some messages may be missing, because a part of the archive was lost.")
 	case places[0] == "":
 		return lang.New("Older messages are no longer kept.")
-	case m.NoArchive:
-		return lang.New("Older messages of %s are no longer kept, because there is no archive below feature level 3.", names(places))
 	}
 	return lang.New("Older messages of %s are no longer kept.", names(places))
 }

@@ -44,8 +44,6 @@ func (c command) export() int {
 		exit = c.refuse("%s cannot read its archive. Use another node, or try later.", c.Host.NodeName)
 	case !result.Known && result.Messages == 0:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("Nothing is stored about you."))
-	case result.StateOnly:
-		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("This cluster has no archive yet, so it has only the newest messages."))
 	}
 	if a, knows := c.Host.Archive.(interface{ MayLackRows() bool }); err == nil && knows && a.MayLackRows() {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("The export may lack messages, because a part of the archive was damaged or lost."))

@@ -14,12 +14,8 @@ type serializedArchive struct {
 	who  id.Identity
 }
 
-// serializedArchiveForUser returns an Archive that runs the given user's queries one at a time, or nil if the node
-// has no archive.
+// serializedArchiveForUser returns an Archive that runs the given user's queries one at a time.
 func (h *Host) serializedArchiveForUser(who id.Identity) Archive {
-	if h.Archive == nil {
-		return nil
-	}
 	return serializedArchive{h, who}
 }
 

@@ -121,16 +121,8 @@ func (a *Attachment) SetName(n lease.Nick) {
 // PrepareClaim returns a function that claims a nickname for the current seat. Any goroutine may call the function.
 // The goroutine that owns the attachment must then pass the answer to RecordClaim.
 func (a *Attachment) PrepareClaim(n lease.Nick) func(context.Context) (fsm.Answer, error) {
-	h := a.client.host
-	who := a.client.who
 	seat := a.Seat()
-	program := a.way != Terminal && !a.Named()
-	return func(ctx context.Context) (fsm.Answer, error) {
-		if program {
-			return h.claimNickForProgram(ctx, seat, who, n)
-		}
-		return seat.Take(ctx, n)
-	}
+	return func(ctx context.Context) (fsm.Answer, error) { return seat.Take(ctx, n) }
 }
 
 // RecordClaim records whether the claim made through PrepareClaim was granted. After a successful login it blocks

@@ -57,16 +57,12 @@ func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fs
 }
 
 // beginAuditEntry logs an operator's command and adds it to the audit log. It returns a zero event if the command is
-// empty or the cluster's feature level has no audit log.
+// empty.
 func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAct, command string) (id.Event, error) {
 	if command == "" {
 		return id.Event{}, nil
 	}
 	h.Logger.Info("command of an operator", "key", act.Who, "from", act.Address, "command", command)
-	level := fsm.QueryLevel(h.View)
-	if level < fsm.KindBeginAct.Level() {
-		return id.Event{}, nil
-	}
 	act.Command = command
 	answer, err := h.Cluster.Propose(ctx, act)
 	if err == nil && answer.Code != fsm.OK {

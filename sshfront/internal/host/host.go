@@ -19,7 +19,7 @@ import (
 type Config struct {
 	NodeName string // name shown to users, such as "n1"
 	Cluster  Cluster
-	Archive  Archive                          // if nil, only in-memory messages are available
+	Archive  Archive
 	Health   func() Health                    // must be cheap; if nil, the node is always Serving
 	Others   func(name, user string) []string // returns commands for connecting to other nodes, given a nickname and SSH user; may be nil
 	Logger   hclog.Logger                     // if nil, nothing is logged
@@ -54,6 +54,8 @@ func (c Config) Validate() error {
 		return errors.New("sshfront: the node has no name")
 	case c.Cluster == nil:
 		return errors.New("sshfront: no cluster")
+	case c.Archive == nil:
+		return errors.New("sshfront: no archive")
 	case min(l.Handshake, l.Idle, l.Login, l.Commit, l.Stall, l.Goodbye, l.Gather, l.Return, l.Glance, l.Paste) < 0:
 		return errors.New("sshfront: a negative time limit")
 	}
@@ -101,7 +103,6 @@ type Host struct {
 	counts       counters
 	limiters     rateLimiters
 	wrongCodes   *rate.Limiter // node-wide limit on invalid /key add codes
-	loginLocks   userLocks
 	networks     networkBanMatcher
 	logLimiter   logLimiter
 	fanout       fanout

@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/setting"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
@@ -22,9 +20,6 @@ const (
 	RetryInterval = 200 * time.Millisecond
 	// answerTimeout is the total time that Do waits for an answer, including leader changes.
 	answerTimeout = time.Minute
-	// sessionPurposeLevel is the first feature level at which the state machine prevents exec commands and bots from
-	// evicting terminal sessions.
-	sessionPurposeLevel = 3
 )
 
 // Refusal is an error that explains why the cluster refused the request of an exec command.
@@ -55,29 +50,6 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 
 func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
 	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
-}
-
-// claimNickForProgram claims the first nickname of a non-terminal session. Such a login must not evict a terminal
-// session. Below sessionPurposeLevel the state machine does not prevent the eviction, so the node itself refuses the
-// claim if the user is at the session limit.
-func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
-	level := fsm.QueryLevel(h.View)
-	if level >= sessionPurposeLevel {
-		return seat.Take(ctx, n)
-	}
-	unlock, err := h.loginLocks.lock(ctx, who) // so that each login sees the sessions that earlier logins created
-	if err != nil {
-		return fsm.Answer{}, ErrUnsent
-	}
-	defer unlock()
-	var limit, open int64
-	h.View(func(st *fsm.State) {
-		limit, open = st.Settings().Get(setting.LimitSessions), int64(len(st.Lease().Of(who)))
-	})
-	if open >= limit {
-		return fsm.TooManySessions(limit), nil
-	}
-	return seat.Take(ctx, n)
 }
 
 // Check returns an *End if the session of an exec command or bot has ended permanently. It also updates the

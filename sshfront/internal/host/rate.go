@@ -115,10 +115,10 @@ func (s *rateLimiters) forceAcquireToken(b limiterKey, now time.Time) {
 }
 
 // NextStep returns the next change of a multi-step operation, after the previous change was accepted. The command of
-// the next change counts against the write rate limit, unless it is a repetition.
+// the next change counts against the write rate limit.
 func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
 	next, err := accepted.NextStep()
-	if next.Command != nil && !next.Repeat {
+	if next.Command != nil {
 		a.client.host.limiters.forceAcquireToken(limiterKey{a.client.who, CostWrite, a.way != Terminal}, time.Now())
 	}
 	return next, err

@@ -56,8 +56,8 @@ func countsAsConnected(st *fsm.State, s lease.Session) bool {
 }
 
 // Connected reports whether a user is connected at a terminal, through `ssh -T` or as a bot. An exec command such as
-// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not make the user count as connected. The
-// state distinguishes exec commands from feature level 3 on. All texts and lists use this definition of connected.
+// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not make the user count as connected. All
+// texts and lists use this definition of connected.
 func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(who) }
 
 // InUse reports whether the owner of a nickname is connected under that nickname.

@@ -107,9 +107,7 @@ func LoadOlder(r chathistory.Reader, places []Place) (missing chathistory.Missin
 			missing.Unavailable = missed.Unavailable
 			break
 		}
-		if !missed.NoArchive {
-			work += queryWork
-		}
+		work += queryWork
 		for _, row := range rows {
 			p := byName[row.Place]
 			older[p], work = append(older[p], row.Message), work+row.Cost()

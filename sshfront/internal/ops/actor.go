@@ -40,7 +40,6 @@ type Actor struct {
 // Change is an operation that is ready to be proposed.
 type Change struct {
 	Command func(id.Session, id.Token) fsm.Command
-	Repeat  bool          // propose the command repeatedly until it is refused because no work is left
 	Note    func() string // returns the text to show after Command is accepted; may be nil
 
 	// Audit returns the text of the audit entry, or "" if the current state requires no entry. It may be nil.
@@ -60,21 +59,15 @@ type Change struct {
 	// machine's answer.
 	PredictedErr error        // why the command will fail
 	NoOpReason   *lang.Phrase // why the command will have no effect
-
-	repeated bool // Command was accepted before
 }
 
 // Advance interprets the answer to c.Command, and reports false if the operation is refused. Otherwise the caller
 // shows step.Note and continues with step.NextStep, which is nil if the operation is done.
 func Advance(c Change, a fsm.Answer, u texts.User) (step Change, ok bool) {
-	switch {
-	case a.Code == fsm.OK && c.Repeat && !fsm.Query(u.View, (*fsm.State).HasArchive): // with an archive, one command does all the work
-		c.repeated = true
-		return Change{NextStep: func() (Change, error) { return c, nil }}, true
-	case c.ContinuesAfter(a.Code):
+	if c.ContinuesAfter(a.Code) {
 		return c.Skip(u.Refused(a)), true
 	}
-	return c, a.Code == fsm.OK || (a.Code == fsm.NotThere && c.repeated)
+	return c, a.Code == fsm.OK
 }
 
 // Check returns the error that a text interface should show, or nil. err is the error that was returned with the

@@ -171,8 +171,6 @@ func (a Actor) findPosted(text string, before room.Room) history.Message {
 
 func (a Actor) explainRefusedCall() string {
 	switch may := fsm.Query(a.View, func(st *fsm.State) fsm.Answer { return st.MayCall(a.Place, a.Who) }); {
-	case may.Code == fsm.NeedsLevel:
-		return a.Lang.Text("This called nobody. Calls work once an operator has finished the upgrade of this server.")
 	case may.Code == fsm.NotAllowed:
 		return a.Lang.Text("This called nobody, because calls are turned off on this server.")
 	case may.Code == fsm.NotOperator && may.Refusal == nil:
@@ -204,8 +202,6 @@ func (a Actor) hereWarning(m history.Message) string {
 		return a.Lang.Text("@here alerted nobody, because no other member of %s is connected.", a.Place)
 	case m.Here:
 		return ""
-	case may.Code == fsm.NeedsLevel:
-		return a.Lang.Text("@here alerted nobody. It works once an operator has finished the upgrade of this server.")
 	case may.Code == fsm.NotAllowed:
 		return a.Lang.Text("@here alerted nobody, because it is turned off on this server.")
 	case may.Code == fsm.NotOperator:

@@ -40,24 +40,18 @@ func closesIfUserLeaves(st *fsm.State, name string, who id.Identity) bool {
 type roomCloseEffect struct {
 	losesMessages bool // the room closes and has messages
 	archived      bool // operators can still export the messages
-	deleted       int  // number of deleted messages; set only if the cluster has no archive
 }
 
 func (a Actor) effectOfLeaving(name string, member id.Identity) (c roomCloseEffect) {
-	last, hasArchive := false, false
+	last := false
 	a.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(name)
 		last = closesIfUserLeaves(st, name, member)
-		hasArchive = st.HasArchive()
-		c.archived = hasArchive && r.Keeps == 0
-		c.deleted = st.PartDeletes(name, member)
+		c.archived = r.Keeps == 0
+		c.losesMessages = st.PartDeletes(name, member) > 0
 	})
-	c.losesMessages = c.deleted > 0
-	if hasArchive {
-		a.Who = member
-		c.losesMessages = c.losesMessages || (last && a.mayHaveMessages(name))
-		c.deleted = 0
-	}
+	a.Who = member
+	c.losesMessages = c.losesMessages || (last && a.mayHaveMessages(name))
 	return c
 }
 
@@ -73,9 +67,6 @@ func (a Actor) confirmLeave(name string) error {
 	case c.archived:
 		return confirmationError(name, "You are the last member of %s, so leaving closes it, and no user can read its messages again. "+
 			"The server's operators can export them until they expire or are deleted. To leave, type again: /part %[1]s", name)
-	case c.deleted > 0:
-		return confirmationError(name, "You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s",
-			name, lang.Count(c.deleted, "message"))
 	}
 	return confirmationError(name, "You are the last member of %s, so leaving permanently erases %s. To do that, type again: /part %[1]s",
 		name, formatMessageCount(a.countRoomMessages(0, name)))
@@ -151,10 +142,9 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 		return "", "", err
 	}
 	var names int
-	var closed, audited, ofTeam bool
+	var closed, ofTeam bool
 	var emptied, remaining []string
 	a.View(func(st *fsm.State) {
-		audited = st.Level() >= fsm.ForgetRulesLevel
 		_, ofTeam = st.TeamName(a.Who)
 		emptied = RoomsErasedOnLeave(st, a.Who)
 		remaining = RemovedKeyWarnings(a.Lang, st, a.Who)
@@ -175,7 +165,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	}
 	if ofTeam {
 		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key and your nickname in the team.")
-	} else if audited {
+	} else {
 		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key.")
 	}
 	if closed {

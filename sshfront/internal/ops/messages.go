@@ -31,10 +31,7 @@ type Message struct {
 }
 
 // buildPost returns the command that posts m. The caller sets the destination.
-func (a Actor) buildPost(m Message) fsm.Post {
-	if m.Form != fsm.Markdown {
-		a.View(func(st *fsm.State) { m.Form = m.Form.At(st.Level()) })
-	}
+func buildPost(m Message) fsm.Post {
 	return fsm.Post{Text: m.Text, Emote: m.Emote, Form: m.Form, ReplyTo: m.ReplyTo}
 }
 
@@ -74,7 +71,7 @@ func (a Actor) postToRoom(m Message) Change {
 	alert := a.findAlert(m)
 	m.Form |= alert.form
 	alertNote := a.alertNoteFunc(alert, m)
-	post := a.buildPost(m)
+	post := buildPost(m)
 	post.Room = a.Place
 	return Change{Command: post.By, Note: func() string {
 		posted := history.Message{Text: m.Text, Verbatim: post.Form&fsm.Verbatim != 0}
@@ -94,7 +91,7 @@ func (a Actor) recentMessage(at id.Event) (m history.Message) {
 // SendDirectMessage sends a direct message to the owner of a nickname. The state machine refuses it if the nickname
 // has changed owner in the meantime.
 func (a Actor) SendDirectMessage(to lease.Status, m Message) (Change, error) {
-	post := a.buildPost(m)
+	post := buildPost(m)
 	post.To, post.Owner = to.Key, to.Owner
 	return Change{Command: post.By, Note: func() string { return a.directMessageNote(to) }}, a.CheckNoKeyCodeLeak(m.Text)
 }
@@ -126,10 +123,6 @@ func (a Actor) DeleteRecent(of id.Event) Change {
 
 // Delete deletes a message that the caller has read from the history. The message may be of any age and in any place.
 func (a Actor) Delete(m chathistory.Said) Change {
-	archived := fsm.Query(a.View, (*fsm.State).HasArchive)
-	if !archived {
-		return a.WithPlace(m.Place).DeleteRecent(m.ID)
-	}
 	return Change{Command: fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By}
 }
 
@@ -143,20 +136,13 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 		return Change{}, err
 	}
 	var span archival.Span
-	archived := false
-	a.View(func(st *fsm.State) {
-		span, _ = st.Readable(a.Who, a.Place)
-		archived = st.HasArchive()
-	})
+	a.View(func(st *fsm.State) { span, _ = st.Readable(a.Who, a.Place) })
 	n, exact := a.historyReader().Count(archival.Query{Spans: []archival.Span{span}}.From(who.ID))
 	if n == 0 && exact {
 		return Change{}, newRefusal(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.PlaceTitle())
 	}
-	command := fsm.RoomClear{Room: a.Place, Who: who.ID}
-	if archived {
-		command.Counted = uint64(n)
-	}
-	return Change{Command: command.By, Repeat: !archived}, a.confirmDeleteAll(who, name, formatMessageCount(n, exact))
+	command := fsm.RoomClear{Room: a.Place, Who: who.ID, Counted: uint64(n)}
+	return Change{Command: command.By}, a.confirmDeleteAll(who, name, formatMessageCount(n, exact))
 }
 
 // React adds or removes a reaction to a message in the actor's place. The text must come from ParseReaction.

@@ -68,9 +68,6 @@ func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Name) lease.
 	case taken(n):
 		return lease.Nick(nick.Unfolded(n))
 	}
-	if st.Level() < 3 { // so that nodes on the earlier release can still detect look-alikes
-		return lease.Nick(nick.Unfolded(n))
-	}
 	return lease.Nick(n)
 }
 

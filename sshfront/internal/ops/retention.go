@@ -16,12 +16,10 @@ import (
 // it. A human must confirm the change if it may erase messages.
 func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error) {
 	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, PredictedErr: a.CheckOperator()}
-	var now id.Wall
-	archived := false
-	a.View(func(st *fsm.State) { now, archived = st.Clock(), st.HasArchive() })
-	if retention == 0 || !archived || change.PredictedErr != nil {
+	if retention == 0 || change.PredictedErr != nil {
 		return change, nil
 	}
+	now := fsm.Query(a.View, (*fsm.State).Clock)
 	n, exact := a.countRoomMessages(RetentionCutoff(now, retention), a.Place)
 	messages := formatMessageCount(n, exact)
 	question := fmt.Sprint("/keep ", a.Place, " ", retention)

@@ -100,15 +100,14 @@ func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 // through which a user can leave their last room.
 func (a Actor) Leave(name string) (Change, error) {
 	var rooms []string
-	var archived, safely bool
+	var archived bool
 	a.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(name)
 		rooms = slices.Clone(st.Rooms().Of(a.Who))
-		archived = st.HasArchive() && r.Keeps == 0
-		safely = a.needsConfirmation(name) && st.Level() >= fsm.KindPartSafely.Level()
+		archived = r.Keeps == 0
 	})
 	change := Change{Command: fsm.Part{Room: name}.By, Note: func() string { return a.leaveNote(name, archived) }}
-	if safely { // If the other members leave first, the command is refused with InUse, and the caller calls Leave again.
+	if a.needsConfirmation(name) { // If the other members leave first, the command is refused with InUse, and the caller calls Leave again.
 		change.Command = fsm.PartSafely{Room: name}.By
 	}
 	switch {
@@ -260,18 +259,14 @@ func JoinOrCreateCommand(view func(func(*fsm.State)), name string) fsm.Join {
 
 // roomCreatedNoteFunc returns a Change.Note function that notifies the user if their join has created the room.
 func (a Actor) roomCreatedNoteFunc(name string) func() string {
-	var existed, was bool
-	a.View(func(st *fsm.State) {
-		_, existed = st.Rooms().Room(name)
-		was = st.Rooms().In(name, a.Who)
-	})
+	was := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(name, a.Who) })
 	return func() string {
 		var made, private bool
 		a.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			private = r.Private
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
-			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // the Made field is set only since feature level 3
+			made = in && r.Made == m.Since
 		})
 		if !made || was || name == room.Lobby {
 			return ""

@@ -11,9 +11,9 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// This file converts the queue to and from the state that "moniker chat" carries between nodes of any release. That
-// state has bare texts, and two lists for the rest of their values. The lists name their lines by checksums and in
-// order, so that equal unsent texts keep their own values.
+// This file converts the queue to and from the state that "moniker chat" carries between nodes. That state has bare
+// texts, and two lists for the rest of their values. The lists name their lines by checksums and in order,
+// so that equal unsent texts keep their own values.
 
 // The values of resume.Ahead.Why.
 const (

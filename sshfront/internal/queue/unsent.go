@@ -66,7 +66,7 @@ func (u Unsent) mayBeAstray() bool { return u.Audience.Astray || u.Audience.unse
 
 // The cluster stores a draft line as text. A line with more to say begins with flags, the ID of its selected message
 // and a space. Each flag is one of two characters that users cannot type. The flags mean an edit, a private room, a
-// held line and a line that is astray. Releases 0.3.0 and 0.4.0 read only the first flag, and 0.5.0 reads three.
+// held line and a line that is astray. A stored draft may have fewer flags, and the missing ones are off.
 const (
 	flagOff = "\x01"
 	flagOn  = "\x02"

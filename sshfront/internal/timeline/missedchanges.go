@@ -104,10 +104,7 @@ func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.
 	}
 	slices.SortFunc(elsewhere, func(a, b chathistory.Ref) int { return a.ID.Compare(b.ID) })
 	reader.Versions = true
-	rows, missing := reader.Get(append(elsewhere[max(0, len(elsewhere)-maxOtherPlaceLookups):], here...)...)
-	if missing.NoArchive && q.login { // Without an archive, every login would repeat the same changes.
-		return c
-	}
+	rows, _ := reader.Get(append(elsewhere[max(0, len(elsewhere)-maxOtherPlaceLookups):], here...)...)
 	for _, row := range rows {
 		unsure := row.Version == row.ID
 		if unsure || row.Version.After(q.knownUpTo.LastShown(row.Place)) {

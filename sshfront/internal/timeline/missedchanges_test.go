@@ -177,20 +177,6 @@ func TestManyMissedDeletionsAreSummarized(t *testing.T) {
 	})
 }
 
-func TestMissedEditsAreNotShownAtLoginIfNodeHasNoArchive(t *testing.T) {
-	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		o.Log.Archive.Fail(archival.ErrNone)
-		alice := o.H1.LogInToLobby("alice")
-		o.Press(o.Bob, "at ten\r", "/query alice\r", "tpyo\r")
-		postContext(o)
-		o.Press(alice, "/join #ops\r", "/join #lobby\r")
-		o.Press(o.Bob, "/edit typo\r", "/join #ops\r", "/edit s/ten/eight/\r")
-		checkPrinted(o, &alice.Out, 1, typingStep(o, alice, "/join #ops\r"), "may have changed", "at eight")
-		o.Press(alice, "/join #lobby\r", "/quit\r")
-		checkPrintedAtLogin(o, 0, changedMarker, "typo")
-	})
-}
-
 func TestShowingMissedEditDoesNotMakeItTheReactionTarget(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := fronttest.StartChatClient(o.T, "alice", o.H1, o.H2)

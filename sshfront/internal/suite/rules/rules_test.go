@@ -955,8 +955,8 @@ func checkRefusalsAreCounted(s *fronttest.Fixture) {
 }
 
 func checkTruncatedHistoryIsReported(s *fronttest.Fixture) {
-	s.Cluster.Log.Archive.Fail(archival.ErrNone)
 	s.OverflowHistory()
+	s.Cluster.ExpireEvicted("#ops")
 	openAndReadHistory(s, "ops").AssertShown("skipped|missing", "line 29")
 }
 
