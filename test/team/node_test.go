@@ -46,7 +46,8 @@ func startNode(t *testing.T) *node {
 	front, err := sshfront.New(sshfront.Config{
 		HostKeys: func() []ssh.Signer { return hostKeys },
 		Config: session.Config{
-			NodeName: "n1", Cluster: n, Now: time.Now, Health: func() session.Health { return session.Health{Standing: session.Serving} },
+			NodeName: "n1", Cluster: n, Archive: &n.log.Archive, Now: time.Now,
+			Health: func() session.Health { return session.Health{Standing: session.Serving} },
 		},
 	})
 	n.must(err)

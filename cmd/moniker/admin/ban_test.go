@@ -10,7 +10,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/render"
 )
 
 const carol = id.Identity("SHA256:cccccccccccccccccccccccccccccccccccccccccc0")
@@ -59,7 +60,7 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 		"WHO    KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  400 d  a local user  10:52:08     -\n", "")
 	b, _ := f.State.Bans().Get(ban.Key{Kind: ban.Mute, Subject: string(alice)})
-	if got := chat.Left(b, f.State.Time()); got != "400 d" {
+	if got := render.Left(fsmtime.ToDuration(b.Until.Sub(f.State.Time()))); got != "400 d" {
 		t.Errorf("in rooms it is %s", got)
 	}
 }
