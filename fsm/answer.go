@@ -108,7 +108,7 @@ type Refusal struct {
 	Ban   ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
 	Wait  id.Duration  // the minimum time to wait, if the code is TooSoon
 	Room  string       // the room with a look-alike name, if the code is Alike and the user can see that room
-	// Setting names the limit that was reached. Only TooManySessions sets it, to setting.LimitSessions.
+	// Setting names the limit that was reached. Only refuseTooManySessions sets it, to setting.LimitSessions.
 	Setting setting.Name
 }
 
@@ -136,8 +136,8 @@ func refuse(c Code) Answer { return Answer{Code: c} }
 
 func refuseTooMany(limit int64) Answer { return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit}} }
 
-// TooManySessions returns the refusal for an exec command or bot whose user has already reached the session limit.
-func TooManySessions(limit int64) Answer {
+// refuseTooManySessions returns the refusal for an exec command or bot whose user has already reached the session limit.
+func refuseTooManySessions(limit int64) Answer {
 	return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit, Setting: setting.LimitSessions}}
 }
 

@@ -190,9 +190,9 @@ func (c ForgetPerson) run(t *tx) Answer {
 	return okWithEvent(t.eraseUser(identities, turn.Event{Why: turn.ByOperator, By: c.By}))
 }
 
-// ForgetRulesLevel is the first feature level at which ForgetSelf obeys the "forget" setting and is recorded in the
+// forgetRulesLevel is the first feature level at which ForgetSelf obeys the "forget" setting and is recorded in the
 // audit log.
-const ForgetRulesLevel = 4
+const forgetRulesLevel = 4
 
 // These are the minimum intervals between ForgetSelf commands, per user and across all users. The global interval is
 // needed because a user could bypass the per-user interval by logging in with new keys.
@@ -237,7 +237,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 	}
 	name, _ := t.TeamName(s.Identity) // the audit entry may name the erased user only by their team nickname
 	at := t.eraseUser(identities, turn.Event{})
-	if t.meta.level >= ForgetRulesLevel {
+	if t.meta.level >= forgetRulesLevel {
 		t.auditLog.AddByUser(t.Turn, audit.Act{
 			ID: at, Wall: t.Wall, Who: s.Identity, Name: name.Display, Node: t.NodeName(t.from), Command: "/forget", Ended: true,
 		})
@@ -249,7 +249,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 // MayForgetSelf is a dry run of ForgetSelf. It returns the identities that would be erased, and the answer. It does
 // not check the rate limit.
 func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
-	if s.meta.level >= ForgetRulesLevel && s.setting.Get(setting.Forget) == 0 {
+	if s.meta.level >= forgetRulesLevel && s.setting.Get(setting.Forget) == 0 {
 		return nil, refuse(NoForget)
 	}
 	return s.MayForget(who)

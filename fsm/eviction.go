@@ -18,7 +18,7 @@ func (t *tx) evictForSession(who id.Identity, purpose lease.Purpose) (Answer, bo
 	}
 	evicted, ok := t.selectSessionsToEvict(who, purpose)
 	if !ok {
-		return TooManySessions(t.setting.Get(setting.LimitSessions)), false
+		return refuseTooManySessions(t.setting.Get(setting.LimitSessions)), false
 	}
 	if refusal, ok := t.evictForNewUser(who); !ok {
 		return refusal, false

@@ -18,8 +18,5 @@ func TestVerbatimFlagRequiresLevel3AndSurvivesEdits(t *testing.T) {
 		if kept[0].Verbatim != want || kept[0].Emote || kept[1].Verbatim || !kept[1].Emote {
 			t.Errorf("level %d: %+v", level, kept)
 		}
-		if stated := Verbatim.At(level) == Verbatim; stated != want {
-			t.Errorf("level %d: a node states the form: %v", level, stated)
-		}
 	}
 }

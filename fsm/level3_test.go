@@ -15,17 +15,6 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestUnsupportedSessionTypeFallsBackToUserSession(t *testing.T) {
-	for p, want := range map[Purpose][3]Purpose{
-		ForUser: {ForUser, ForUser, ForUser}, ForCommand: {ForUser, ForCommand, ForCommand}, ForBot: {ForUser, ForUser, ForBot},
-		ForPipe: {ForUser, ForUser, ForPipe},
-	} {
-		if got := [3]Purpose{p.At(1), p.At(2), p.At(3)}; got != want {
-			t.Errorf("purpose %d is %v, want %v", p, got, want)
-		}
-	}
-}
-
 // Each letter in a test case is one of alice's sessions, oldest first: terminal (t), exec command (c), bot (b), pipe
 // (p), or a session from before the upgrade (u). Upper case means that the session's node has missed a renewal.
 func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {

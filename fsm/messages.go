@@ -43,8 +43,8 @@ const (
 	Call     Form = 4 // the message calls the room if State.MayCall allows it, and otherwise Here applies; requires level 6
 )
 
-// At returns f without the flags that the given feature level does not support.
-func (f Form) At(level uint64) Form {
+// at returns f without the flags that the given feature level does not support.
+func (f Form) at(level uint64) Form {
 	switch {
 	case level < 3:
 		return Markdown
@@ -92,7 +92,7 @@ func (c Post) run(t *tx) Answer {
 	}
 	e := turn.Event{
 		Kind: turn.Said, Emote: c.Emote, Identity: s.Identity, Session: s.ID, Token: c.Token,
-		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text, Verbatim: c.Form.At(t.meta.level)&Verbatim != 0,
+		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text, Verbatim: c.Form.at(t.meta.level)&Verbatim != 0,
 	}
 	if a, ok := t.resolvePlace(&e, c); !ok {
 		return a

@@ -129,7 +129,7 @@ func TestNotificationsNeedLevel3(t *testing.T) {
 	}
 	st := newHarnessAtLevel(t, 2)
 	st.logIn("hana", ForUser).mustApply(Post{Room: room.Lobby, Text: "@here", Form: Here})
-	if st.s.History().Last(room.Lobby, 1)[0].Here || Here.At(2) != Markdown {
+	if st.s.History().Last(room.Lobby, 1)[0].Here {
 		t.Error("@here alerts at level 2")
 	}
 }

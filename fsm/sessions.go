@@ -20,14 +20,6 @@ const (
 	ForPipe            // input piped into `ssh -T`; requires level 3
 )
 
-// At returns p if the given feature level supports it, and ForUser otherwise.
-func (p Purpose) At(level uint64) Purpose {
-	if level < 2 || (level < 3 && p > ForCommand) {
-		return ForUser
-	}
-	return p
-}
-
 // toLeasePurpose returns the purpose that the state records for a session at a feature level.
 func (p Purpose) toLeasePurpose(level uint64) lease.Purpose {
 	switch {
@@ -73,13 +65,10 @@ const (
 	Finished                // the session's exec command has finished
 )
 
-// Leave returns the Release or Detach command that ends a session for reason p at the given feature level.
-func (p Parting) Leave(session id.Session, reads []Position, level uint64) Command {
-	switch {
-	case p == GaveUp:
+// Leave returns the Release or Detach command that ends a session for reason p.
+func (p Parting) Leave(session id.Session, reads []Position) Command {
+	if p == GaveUp {
 		return Release{Session: session, Reads: reads}
-	case level < 2:
-		p = LinkLost
 	}
 	return Detach{Session: session, Reads: reads, How: p}
 }

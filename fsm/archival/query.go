@@ -11,7 +11,7 @@ import (
 // These errors mean that an archive cannot answer a query. The caller then falls back to the messages in the
 // in-memory state.
 var (
-	ErrNone       = errors.New("there is no archive below feature level 3")
+	ErrNone       = errors.New("this node has no archive yet")
 	ErrIncomplete = errors.New("the archive of this node has a gap")
 	ErrDamaged    = errors.New("the archive is damaged")
 )
@@ -193,9 +193,6 @@ func (q Query) Count(fetchPage func(Query) (Page, error), inMemory func() []Log)
 				inState++
 			}
 		}
-	}
-	if errors.Is(err, ErrNone) {
-		err = nil
 	}
 	return max(n, inState), err
 }

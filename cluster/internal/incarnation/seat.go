@@ -260,7 +260,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 		reads[i].Session = session.Number // the seat may have been attached again meanwhile
 	}
 	wait := outbox.NewFuture()
-	c := how.Leave(session, reads, fsm.Newest)
+	c := how.Leave(session, reads)
 	s.seats.stream.Propose(session.Incarnation, c, true, func(a fsm.Answer, err error) {
 		seats.clearDetachPending(session)
 		wait.Complete(a, err)

@@ -45,11 +45,7 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 	caller, called := transport.AwaitCaller(waitCtx, network.listener())
 	switch {
 	case called:
-		other := "a cluster"
-		if caller.Cluster != "" {
-			other = "cluster " + caller.Cluster
-		}
-		reason := fmt.Sprintf("a node of %s dialled %s from %s", other, config.PeerAddress(r), caller.Host)
+		reason := fmt.Sprintf("a node of cluster %s dialled %s from %s", caller.Cluster, config.PeerAddress(r), caller.Host)
 		if err := f.Write(folder.InitRefusedFile, []byte(reason)); err != nil {
 			return err
 		}

@@ -113,7 +113,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	if !proposed {
 		return fsm.Answer{Code: fsm.NoSession}, nil
 	}
-	c := how.Leave(h.Session, reads, fsm.Newest)
+	c := how.Leave(h.Session, reads)
 	answer := make(chan fsm.Answer, 1)
 	s.Node.Cluster.propose(func() { s.commit(c, func(a fsm.Answer) { answer <- a }) })
 	select {

@@ -204,7 +204,7 @@ func (d Discoverer) describeError(err error) string {
 func (s *discovery) recordInboundDial(c transport.Caller) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dialedBy, s.dialedAt = strings.TrimSpace("cluster "+c.Cluster)+" from "+c.Host, time.Now()
+	s.dialedBy, s.dialedAt = "cluster "+c.Cluster+" from "+c.Host, time.Now()
 }
 
 func (s *discovery) localNodeInfo() nodeInfo {
