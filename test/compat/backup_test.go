@@ -18,14 +18,15 @@ func TestRecordedBackupGivesSameAdminOutput(t *testing.T) {
 }
 
 // TestBackupFromEachReleaseCanBeRestored restores each release's recorded backup with the current binary. The
-// restored cluster must have the original host key and user data. The old release must in turn be able to restore a
-// backup of that cluster.
+// restored cluster must have the original host key and user data. The previous release must in turn be able to restore
+// a backup of that cluster.
 func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
 		skipOlderReleaseUnlessLong(t, r)
 		n := restoreCluster(t, program, r.dataPath("backup"))
+		checkRaised(t, n)
 		old := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)
 		if !bytes.Equal(readHostKey(t, n.Dir).Marshal(), readHostKey(t, old).Marshal()) {
@@ -35,9 +36,9 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 		clusterDriver{t, n}.writeBackup(newBackup)
 		checkRecordedUserData(t, r, n, n, n)
 
-		t.Run("by the release", func(t *testing.T) {
+		t.Run("by the previous release", func(t *testing.T) {
 			requireReleaseBinaries(t)
-			n := restoreCluster(t, buildRelease(t, r), newBackup)
+			n := restoreCluster(t, buildPreviousRelease(t), newBackup)
 			checkRecordedUserData(t, r, n, n, n)
 		})
 	})
@@ -47,12 +48,17 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 // backup has no options of serve, so the node gets a new push server.
 func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
-	n := newNode(t, t.TempDir(), "n1")
-	if r := run(t, program, "restore", "--from", file, "--dir", n.Dir, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer); r.Exit != 0 {
-		t.Fatalf("restore: %s", r)
-	}
+	n := newRestoredNode(t, program, file)
 	n.enablePush(t)
 	n.start(t, program)
+	return n
+}
+
+// newRestoredNode restores a backup file with the given binary, and returns the node, which is not started yet.
+func newRestoredNode(t *testing.T, program, file string) *node {
+	t.Helper()
+	n := newNode(t, t.TempDir(), "n1")
+	run(t, program, "restore", "--from", file, "--dir", n.Dir, "--name", n.Name, "--ssh", n.SSH, "--peer", n.Peer).Want(t, 0)
 	return n
 }
 

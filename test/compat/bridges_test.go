@@ -16,32 +16,26 @@ import (
 	"moniker/test/support/rig"
 )
 
-// TestBridgesWorkWithNodesOfAnotherRelease runs each release's `moniker irc` and `moniker webhook` against current
-// nodes, and the current bridges against each release's nodes. The node that the bridges connect to first is killed,
-// and every message must still be posted exactly once. The IRC bridge needs nodes of 0.3.0 or later, and the webhook
-// needs 0.2.0 or later.
-func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) {
+// forEachDirection runs test with the current client against the previous release's nodes, and with the previous
+// release's client against current nodes.
+func forEachDirection(t *testing.T, test func(t *testing.T, client, server string)) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
-		released, hasBridges := buildRelease(t, r), slices.Contains(releasesSince("0.3.0"), r)
-		t.Run("its nodes", func(t *testing.T) { checkBridges(t, program, released, hasBridges) })
-		if hasBridges {
-			t.Run("its bridges", func(t *testing.T) { checkBridges(t, released, program, true) })
-		}
-	})
+	released := buildPreviousRelease(t)
+	t.Run("its nodes", func(t *testing.T) { test(t, program, released) })
+	t.Run("its client", func(t *testing.T) { test(t, released, program) })
 }
 
-// The IRC bridge must itself ask the user to confirm a destructive command. A 0.3.0 node does not ask for
-// confirmation, because it treats the bridge's user as a bot.
-func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
-	requireReleaseBinaries(t)
-	t.Parallel()
-	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
+// TestBridgesWorkWithNodesOfAnotherRelease kills the node to which `moniker irc` and `moniker webhook` connect first.
+// Every message must still be posted exactly once.
+func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) { forEachDirection(t, checkBridges) }
+
+func TestIRCUserConfirmsDestructiveCommandsOnNodeOfAnotherRelease(t *testing.T) {
+	forEachDirection(t, func(t *testing.T, client, server string) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, buildRelease(t, r), "--init")
+		n1.start(t, server, "--init")
 		n1.AwaitReady(t)
-		irc := startIRC(t, program, n1)
+		irc := startIRC(t, client, n1)
 		irc.typeText("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
 		for _, step := range [][2]string{
 			{"MONIKER edit secret", "Name the room or DM"},
@@ -58,14 +52,12 @@ func TestIRCBridgeAsksForConfirmationRegardlessOfServerVersion(t *testing.T) {
 	})
 }
 
-func TestIRCBridgeMarksMessagesReadRegardlessOfServerVersion(t *testing.T) {
-	requireReleaseBinaries(t)
-	t.Parallel()
-	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
+func TestIRCBridgeMarksMessagesReadOnNodeOfAnotherRelease(t *testing.T) {
+	forEachDirection(t, func(t *testing.T, client, server string) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, buildRelease(t, r), "--init")
+		n1.start(t, server, "--init")
 		n1.AwaitReady(t)
-		irc := startIRC(t, program, n1)
+		irc := startIRC(t, client, n1)
 		clusterDriver{t, n1}.sendLines("bob", "carol: look")
 		irc.awaitOutput("PING :received-1")
 		irc.typeText("PONG received-1\r\nMARKREAD #lobby\r\n")
@@ -75,15 +67,7 @@ func TestIRCBridgeMarksMessagesReadRegardlessOfServerVersion(t *testing.T) {
 	})
 }
 
-func TestWebhookCallsRoomOnNodeOfAnotherRelease(t *testing.T) {
-	requireReleaseBinaries(t)
-	t.Parallel()
-	forEachRelease(t, releasesSince("0.6.0"), func(t *testing.T, r release) {
-		released := buildRelease(t, r)
-		t.Run("its node", func(t *testing.T) { checkWebhookCall(t, program, released) })
-		t.Run("its webhook", func(t *testing.T) { checkWebhookCall(t, released, program) })
-	})
-}
+func TestWebhookCallsRoomOnNodeOfAnotherRelease(t *testing.T) { forEachDirection(t, checkWebhookCall) }
 
 func checkWebhookCall(t *testing.T, client, server string) {
 	n := newNode(t, t.TempDir(), "n1")
@@ -100,7 +84,7 @@ func checkWebhookCall(t *testing.T, client, server string) {
 	d.mustExec("alice", "mentions --json --after 1-1").Want(t, 0, "the database is down", `"call":true`)
 }
 
-func checkBridges(t *testing.T, client, server string, withIRC bool) {
+func checkBridges(t *testing.T, client, server string) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
 	n1.start(t, server, "--init")
@@ -108,10 +92,7 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	n2.AwaitReady(t)
 	clusterDriver{t, n1}.mustExec("alice", "join lobby") // Alice must be a member to read the lobby's history.
 	webhook := startWebhook(t, client, n2, n1)
-	var irc *interactiveSession
-	if withIRC {
-		irc = startIRC(t, client, n2, n1)
-	}
+	irc := startIRC(t, client, n2, n1)
 	var want []string
 	talk := func(when string) {
 		status, body, err := postAlert(webhook, "an alert "+when)
@@ -120,9 +101,6 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 			t.Fatalf("the webhook answers %d: %s", status, body)
 		}
 		want = append(want, "an alert "+when)
-		if !withIRC {
-			return
-		}
 		irc.awaitOutput("PRIVMSG #lobby :an alert " + when)
 		irc.typeText("PRIVMSG #lobby :an answer " + when + "\r\n")
 		want = append(want, "an answer "+when)
@@ -138,7 +116,7 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	if got := lobbyMessages(t, n1); !slices.Equal(got, want) {
 		t.Errorf("the lobby has %q, want %q", got, want)
 	}
-	if withIRC && strings.Count(irc.out.String(), ":an alert ") != 2 {
+	if strings.Count(irc.out.String(), ":an alert ") != 2 {
 		t.Error("the IRC client has not got each alert once")
 	}
 }

@@ -32,6 +32,12 @@ func buildRelease(t *testing.T, r release) string {
 	return buildFromHistory(t, r, releasedProgram{pkg: "./cmd/moniker"})
 }
 
+// buildPreviousRelease returns the path of the previous release's binary.
+func buildPreviousRelease(t *testing.T) string {
+	t.Helper()
+	return buildRelease(t, previousRelease())
+}
+
 // releasedProgram is a main package in the source of a release.
 type releasedProgram struct {
 	pkg    string

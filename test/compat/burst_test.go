@@ -22,17 +22,13 @@ type faultBurst struct {
 	rng   *rand.Rand
 	nodes []*node
 
-	// demotable is the only node that the burst may demote. Demotions are restricted because, in release 0.3.0,
-	// demoting the leader of a two-voter cluster can deadlock the cluster permanently.
-	demotable *node
-	faulty    []*node // killed or suspended nodes, oldest fault first
-	commands  []*rig.Process
+	faulty   []*node // killed or suspended nodes, oldest fault first
+	commands []*rig.Process
 }
 
 // run executes random steps, and calls beforeStep with the number of each step. All nodes are running again when it
 // returns.
 func (b *faultBurst) run(beforeStep func(step int)) {
-	b.demotable = b.randomRunningNode()
 	for step := range burstSteps {
 		beforeStep(step)
 		b.runRandomStep()
@@ -64,11 +60,13 @@ func (b *faultBurst) runRandomStep() {
 	case 2:
 		b.startAdminCommand("node", "lead", n.Name)
 	case 3:
-		b.startAdminCommand("node", "demote", b.demotable.Name)
+		b.startAdminCommand("node", "demote", b.randomNode().Name)
 	default:
-		b.startAdminCommand("node", "promote", b.demotable.Name)
+		b.startAdminCommand("node", "promote", b.randomNode().Name)
 	}
 }
+
+func (b *faultBurst) randomNode() *node { return b.nodes[b.rng.IntN(len(b.nodes))] }
 
 // randomRunningNode returns a random node without a fault.
 func (b *faultBurst) randomRunningNode() *node {

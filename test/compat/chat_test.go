@@ -23,57 +23,55 @@ import (
 func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
-		released := buildRelease(t, r)
-		for name, programs := range map[string][2]string{"its client": {released, program}, "its nodes": {program, released}} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				own, other, base := programs[0], programs[1], t.TempDir()
-				n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
-				n1.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
-				rig.Eventually(t, waitTimeout, "the release has founded the cluster", func() bool {
-					return strings.Contains(n1.Admin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
-				})
-				n1.Stop(t, syscall.SIGTERM)
-				n1.start(t, other)
-				n2.join(t, other, n1, "--non-voter") // n1 must have a quorum without n2 and n3.
-				n3.join(t, own, n1, "--non-voter")
-				n2.AwaitReady(t)
-				n3.AwaitReady(t)
-
-				client, alice := startChat(t, own, "alice", n2, n3, n1)
-				// The client selects its next node at random. Hold n1 at its connection limit until the client has
-				// resumed on n3.
-				startChat(t, own, "bob", n1)
-				limit := func(connections string) {
-					if r := n1.Admin(t, "setting", "set", "limit.connections", connections); r.Exit != 0 {
-						t.Fatalf("setting set: %s", r)
-					}
-				}
-				limit("1")
-				var want []string
-				for _, n := range []*node{n2, n3} {
-					alice.typeText("begun at " + n.Name)
-					alice.awaitOutput("begun at " + n.Name)
-					n.Stop(t, syscall.SIGKILL)
-					alice.typeText(" and ended later\r")
-					if n == n2 {
-						rig.Eventually(t, waitTimeout, "the client is at n3", func() bool {
-							return strings.Contains(n1.Admin(t, "session", "list", "-o", "json").Out, `"node":"n3"`)
-						})
-						limit("100")
-					}
-					want = append(want, "begun at "+n.Name+" and ended later")
-					rig.Eventually(t, waitTimeout, "the line is said", func() bool { return len(lobbyMessages(t, n1)) >= len(want) })
-				}
-				alice.typeText("/quit\r")
-				rig.Eventually(t, waitTimeout, "moniker chat ends", client.Ended)
-				if got, exit := lobbyMessages(t, n1), client.ExitCode(); !slices.Equal(got, want) || exit != 0 {
-					t.Errorf("the lobby has %q, and the exit status is %d; want %q and 0", got, exit, want)
-				}
+	released := buildPreviousRelease(t)
+	for name, programs := range map[string][2]string{"its client": {released, program}, "its nodes": {program, released}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			own, other, base := programs[0], programs[1], t.TempDir()
+			n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
+			n1.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
+			rig.Eventually(t, waitTimeout, "the release has founded the cluster", func() bool {
+				return strings.Contains(n1.Admin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
 			})
-		}
-	})
+			n1.Stop(t, syscall.SIGTERM)
+			n1.start(t, other)
+			n2.join(t, other, n1, "--non-voter") // n1 must have a quorum without n2 and n3.
+			n3.join(t, own, n1, "--non-voter")
+			n2.AwaitReady(t)
+			n3.AwaitReady(t)
+
+			client, alice := startChat(t, own, "alice", n2, n3, n1)
+			// The client selects its next node at random. Hold n1 at its connection limit until the client has
+			// resumed on n3.
+			startChat(t, own, "bob", n1)
+			limit := func(connections string) {
+				if r := n1.Admin(t, "setting", "set", "limit.connections", connections); r.Exit != 0 {
+					t.Fatalf("setting set: %s", r)
+				}
+			}
+			limit("1")
+			var want []string
+			for _, n := range []*node{n2, n3} {
+				alice.typeText("begun at " + n.Name)
+				alice.awaitOutput("begun at " + n.Name)
+				n.Stop(t, syscall.SIGKILL)
+				alice.typeText(" and ended later\r")
+				if n == n2 {
+					rig.Eventually(t, waitTimeout, "the client is at n3", func() bool {
+						return strings.Contains(n1.Admin(t, "session", "list", "-o", "json").Out, `"node":"n3"`)
+					})
+					limit("100")
+				}
+				want = append(want, "begun at "+n.Name+" and ended later")
+				rig.Eventually(t, waitTimeout, "the line is said", func() bool { return len(lobbyMessages(t, n1)) >= len(want) })
+			}
+			alice.typeText("/quit\r")
+			rig.Eventually(t, waitTimeout, "moniker chat ends", client.Ended)
+			if got, exit := lobbyMessages(t, n1), client.ExitCode(); !slices.Equal(got, want) || exit != 0 {
+				t.Errorf("the lobby has %q, and the exit status is %d; want %q and 0", got, exit, want)
+			}
+		})
+	}
 }
 
 // lobbyMessages returns the texts of the lobby's messages.

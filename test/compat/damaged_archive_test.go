@@ -21,7 +21,7 @@ const (
 // newNodeWithDamagedArchive returns a stopped node whose archive has one damaged message. The node has no other copy
 // of that message in its log or in memory. Both returned backups predate the damage. ancestorBackup is the backup
 // that the node was restored from, and ownBackup was taken on the node itself. The node runs the binary named by
-// program, at the feature level of bootstrapProgram.
+// program, in a cluster that bootstrapProgram has created.
 func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (n *node, ancestorBackup, ownBackup string) {
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
@@ -77,10 +77,9 @@ func (n *node) assertAdminOutput(t *testing.T, text string, args ...string) {
 // Release 0.3.0 marks all history as lost when one message is damaged. After an upgrade, the intact messages must
 // survive and a backup must restore the damaged one.
 func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
-	skipIfShort(t)
 	requireReleaseBinaries(t)
 	t.Parallel()
-	old := buildRelease(t, releasesSince("0.3.0")[0])
+	old := buildRelease(t, releaseNamed("0.3.0"))
 	n1, ancestorBackup, ownBackup := newNodeWithDamagedArchive(t, old, old)
 	n1.start(t, old)
 	n1.awaitExportedLines(t, archivedLines-1)
@@ -104,11 +103,10 @@ func TestUpgradeRecoversHistoryThatOldReleaseMarkedLost(t *testing.T) {
 	}
 }
 
-func TestOldReleaseOpensArchiveAndBackupDespiteMissingMessage(t *testing.T) {
-	skipIfShort(t)
+func TestPreviousReleaseOpensArchiveAndBackupDespiteMissingMessage(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	old := buildRelease(t, releasesSince("0.3.0")[0])
+	old := buildPreviousRelease(t)
 	n, _, intactBackup := newNodeWithDamagedArchive(t, old, program)
 	n.start(t, program)
 	n.Admin(t, "archive", "check").Want(t, 6)

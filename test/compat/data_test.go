@@ -55,7 +55,7 @@ func TestRecordedDataGivesSameAdminOutput(t *testing.T) {
 	if *recordAs == "" {
 		t.Parallel()
 	} else {
-		recordData(t, releasesSince(*recordAs)[0])
+		recordData(t, releaseNamed(*recordAs))
 	}
 	for _, r := range releases() {
 		recorded := readRecordedOutputs(t, r.dataPath("answers.json"))

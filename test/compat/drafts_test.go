@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"moniker/test/support/rig"
 )
@@ -33,7 +32,7 @@ func draftCases() []draftCase {
 		u.awaitOutput("was opened to everybody")
 		u.awaitPrompt(u.room, "secrets")
 		u.awaitMessages(nil)
-		u.confirm()
+		u.typeText("\r")
 		return []string{u.room + " secrets"}
 	}
 	return []draftCase{
@@ -73,7 +72,7 @@ func draftCases() []draftCase {
 			},
 			send: func(u *typist) []string {
 				u.awaitPrompt(u.room, "held")
-				u.confirm()
+				u.typeText("\r")
 				return []string{u.room + " held"}
 			},
 		},
@@ -148,45 +147,36 @@ func TestSavedDraftsAreRestoredByAnotherRelease(t *testing.T) {
 			}
 			u := newTypist(t, to, i)
 			u.subtest(t, c.name, func() {
-				u.logIn(program, from)
-				u.press("/join "+u.room+"\r", u.room, "")
-				c.leave(u)
-				u.term.Kill()
-				awaitOffline(u.t, to, u.name)
-				u.logIn(program, to)
-				u.awaitLive()
-				u.awaitMessages(nil)
-				u.awaitMessages(c.send(u))
+				u.saveDraft(c, program, from)
+				u.sendSavedDraft(c, to)
 			})
 		}
 	})
 }
 
-// forEachNodePair runs test on clusters of two nodes, with each combination of a release and the current code. The
-// second node, to which users move, has a quorum alone.
+// forEachNodePair runs test on clusters of two nodes, with each combination of the previous release and the current
+// code. The second node, to which users move, has a quorum alone.
 func forEachNodePair(t *testing.T, test func(t *testing.T, released string, from, to *node)) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releasesSince("0.4.0"), func(t *testing.T, r release) {
-		released := buildRelease(t, r)
-		for name, programs := range map[string][2]string{
-			"released to current": {released, program}, "current to released": {program, released},
-			"released nodes": {released, released}, "current nodes": {program, program},
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				from, to := newNode(t, t.TempDir(), "n2"), newNode(t, t.TempDir(), "n1")
-				to.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
-				to.AwaitReady(t)
-				clusterDriver{t, to}.runLocalAdmin("setting set limit.address.unproven 100")
-				to.Stop(t, syscall.SIGTERM)
-				to.start(t, programs[1])
-				from.join(t, programs[0], to, "--non-voter")
-				from.AwaitReady(t)
-				test(t, released, from, to)
-			})
-		}
-	})
+	released := buildPreviousRelease(t)
+	for name, programs := range map[string][2]string{
+		"released to current": {released, program}, "current to released": {program, released},
+		"released nodes": {released, released}, "current nodes": {program, program},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			from, to := newNode(t, t.TempDir(), "n2"), newNode(t, t.TempDir(), "n1")
+			to.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
+			to.AwaitReady(t)
+			clusterDriver{t, to}.runLocalAdmin("setting set limit.address.unproven 100")
+			to.Stop(t, syscall.SIGTERM)
+			to.start(t, programs[1])
+			from.join(t, programs[0], to, "--non-voter")
+			from.AwaitReady(t)
+			test(t, released, from, to)
+		})
+	}
 }
 
 // typist is a user of `moniker chat` who looks at the prompt before typing.
@@ -224,6 +214,24 @@ func (u *typist) logIn(client string, nodes ...*node) {
 	u.t.Cleanup(term.Close)
 	u.term, u.in, u.out = term, term.Keyboard, &term.Out
 	u.awaitOutput(u.name + "> ")
+}
+
+// saveDraft leaves the case's unsent text on a node and kills the client, so that the node saves the text.
+func (u *typist) saveDraft(c draftCase, client string, n *node) {
+	u.logIn(client, n)
+	u.press("/join "+u.room+"\r", u.room, "")
+	c.leave(u)
+	u.term.Kill()
+	awaitOffline(u.t, u.leader, u.name)
+}
+
+// sendSavedDraft logs in with the current client, and checks that the saved text reaches its place only when the user
+// sends it.
+func (u *typist) sendSavedDraft(c draftCase, n *node) {
+	u.logIn(program, n)
+	u.awaitLive()
+	u.awaitMessages(nil)
+	u.awaitMessages(c.send(u))
 }
 
 // isOn reports whether the user has a session on a node.
@@ -275,19 +283,6 @@ func (u *typist) press(keys, place, text string) {
 	u.t.Helper()
 	u.typeText(keys)
 	u.awaitPrompt(place, text)
-}
-
-// confirm presses Enter to send a held line. On a released node it repeats the key, because 0.4.0 holds the line again
-// for half a second after each refusal.
-func (u *typist) confirm() {
-	if u.leader.Program == program {
-		u.typeText("\r")
-		return
-	}
-	u.await("the held line to be sent", func() bool {
-		u.typeText("\r")
-		return rig.WaitUntil(time.Second, func() bool { return len(messagesBy(u.t, u.leader, u.name)) > 0 })
-	})
 }
 
 func (u *typist) beginReply() {

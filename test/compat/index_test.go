@@ -11,12 +11,12 @@ import (
 	"moniker/test/support/rig"
 )
 
-// TestSearchIndexIsRebuiltAfterUpgradeAndRollback upgrades a node and rolls it back. Each change of version makes the
-// node rebuild its search index. Search must find archived messages both before and after each rebuild.
-func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
+// TestSearchIndexOfOldReleaseIsRebuilt starts the current binary on a data directory of 0.3.0, whose search index folds
+// text differently, and restores a backup of it. Search must find archived messages both before and after the rebuild.
+func TestSearchIndexOfOldReleaseIsRebuilt(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	released, n := buildRelease(t, releasesSince("0.3.0")[0]), newNode(t, t.TempDir(), "n1")
+	released, n := buildRelease(t, releaseNamed("0.3.0")), newNode(t, t.TempDir(), "n1")
 	n.start(t, released, "--init")
 	r := clusterDriver{t, n}
 	for _, set := range []string{"rate.lines 600000", "rate.burst 1000", "limit.history.messages 20"} {
@@ -27,46 +27,31 @@ func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
 	r.postFillerMessages("lobby", 1100) // enough messages for the node to build an index
 	parts := awaitIndexRebuild(t, n, 0)
 
-	hits := map[string]int{"會議": 1, "會議室": 1, "café": 1, "機密": 1}
-	search := func(n *node, running string) {
+	hits := map[string]int{"會議": 1, "會議室": 1, "café": 1, "機密": 1, "会议": 1, "会议室": 1, "cafe": 1, `"don't"`: 1}
+	search := func(n *node) {
 		t.Helper()
-		finds := func(word string, want int) {
-			t.Helper()
-			if got := (recordedQuery{User: "olga", Command: "search --json " + word}).run(t, n); len(got) != want {
-				t.Errorf("%s finds for %s: %v, want %d", running, word, got, want)
-			}
-		}
 		for word, want := range hits {
-			finds(word, want)
-		}
-		if running == program {
-			for _, word := range []string{"会议", "会议室", "cafe", `"don't"`} {
-				finds(word, 1)
+			if got := (recordedQuery{User: "olga", Command: "search --json " + word}).run(t, n); len(got) != want {
+				t.Errorf("the search for %s finds %v, want %d", word, got, want)
 			}
 		}
 	}
-	var backups []string
-	for _, next := range []string{program, released, program} {
-		backups = append(backups, filepath.Join(t.TempDir(), "backup"))
-		r.writeBackup(backups[len(backups)-1])
-		n.Stop(t, syscall.SIGTERM)
-		n.start(t, next)
-		search(n, next)
-		parts = awaitIndexRebuild(t, n, parts)
-		search(n, next)
-	}
-	for i, other := range []string{program, released} {
-		restored := restoreCluster(t, other, backups[i])
-		awaitIndexRebuild(t, restored, 0)
-		search(restored, other)
-	}
+	backup := n.takeBackup(t)
+	n.Stop(t, syscall.SIGTERM)
+	n.start(t, program)
+	search(n)
+	parts = awaitIndexRebuild(t, n, parts)
+	search(n)
+	restored := restoreCluster(t, program, backup)
+	awaitIndexRebuild(t, restored, 0)
+	search(restored)
 
 	n.RetryAdmin(t, "setting", "set", "erase.within", "5s")
 	n.RetryAdmin(t, "person", "forget", "pete", "--yes")
 	awaitScrubbed(t, n, erasedWord)
 	awaitIndexRebuild(t, n, parts)
 	hits["機密"] = 0
-	search(n, program)
+	search(n)
 }
 
 // awaitIndexRebuild waits until node n has rebuilt its search index, and returns the new index's highest part number.

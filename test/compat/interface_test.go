@@ -19,8 +19,7 @@ type listing map[string]string
 
 // listingKind describes one kind of listing, such as commands or metrics. Each kind is stored in its own file.
 type listingKind struct {
-	file  string
-	since string // first release that has this listing
+	file string
 	// isCompatible reports whether an entry's current type is compatible with the type recorded for a release.
 	isCompatible func(recorded, current string) bool
 }
@@ -29,32 +28,32 @@ func same(recorded, current string) bool { return recorded == current }
 
 func listingKinds() []listingKind {
 	return []listingKind{
-		{"commands.txt", "0.1.0", same},
-		{"calls.txt", "0.1.0", same},
-		{"json.txt", "0.1.0", isCompatibleJSONType},
-		{"chat.txt", "0.1.0", isCompatibleUsage},
-		{"settings.txt", "0.1.0", isCompatibleSetting},
-		{"metrics.txt", "0.1.0", same},
-		{"bot.txt", "0.2.0", isCompatibleBotLine},
-		{"goclient.txt", "0.7.0", same},
-		{"host.txt", "0.3.0", same},
-		{"requests.txt", "0.3.0", isCompatibleBotLine},
-		{"variables.txt", "0.3.0", same},
+		{"commands.txt", same},
+		{"calls.txt", same},
+		{"json.txt", isCompatibleJSONType},
+		{"chat.txt", isCompatibleUsage},
+		{"settings.txt", isCompatibleSetting},
+		{"metrics.txt", same},
+		{"bot.txt", isCompatibleBotLine},
+		{"goclient.txt", same},
+		{"host.txt", same},
+		{"requests.txt", isCompatibleBotLine},
+		{"variables.txt", same},
 	}
 }
 
-// TestInterfaceIsCompatibleWithEveryRelease compares the public interface of the current binary with that of every
-// release. New entries are allowed. An entry that is missing or has a different type would break users' scripts,
-// habits or dashboards.
+// TestInterfaceIsCompatibleWithPreviousRelease compares the public interface of the current binary with that of the
+// previous release. New entries are allowed. An entry that is missing or has a different type would break users'
+// scripts, habits or dashboards, so it must be one of intendedBreaks.
 //
 // Each listing is a subtest, and most of them are long runs. The test builds no release unless it records one.
-func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
+func TestInterfaceIsCompatibleWithPreviousRelease(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
 		t.Parallel()
 	} else {
 		defer func(built string) { program = built }(program)
-		program = buildRelease(t, releasesSince(*recordAs)[0])
+		program = buildRelease(t, releaseNamed(*recordAs))
 	}
 	actual := map[string]listing{"bot.txt": recordBotTranscript(t), "goclient.txt": listGoClient(t)}
 	actual["requests.txt"] = recordRemainingBotRequests(t, actual["bot.txt"])
@@ -72,25 +71,25 @@ func TestInterfaceIsCompatibleWithEveryRelease(t *testing.T) {
 			if actual[p.file] == nil {
 				long.Only(t, "it needs hundreds of logins and processes, and waits for a node's timeout")
 			}
-			for _, r := range releasesSince(p.since) {
-				recorded := readListing(t, r.interfacePath(p.file))
-				for _, broken := range findIncompatibilities(recorded, actual[p.file], p.isCompatible) {
-					t.Errorf("%s: %s", r.name, broken)
-				}
+			recorded := readListing(t, previousRelease().interfacePath(p.file))
+			broken := findIncompatibilities(recorded, actual[p.file], p.isCompatible)
+			for _, fault := range compareWithIntent(p.file, broken, intendedBreaks()) {
+				t.Error(fault)
 			}
 		})
 	}
 }
 
-// findIncompatibilities returns a message for each entry of a release that is missing or has an incompatible type.
-func findIncompatibilities(release, actual listing, isCompatible func(recorded, current string) bool) (broken []string) {
-	for _, name := range slices.Sorted(maps.Keys(release)) {
+// findIncompatibilities maps each entry of a release that is missing or has an incompatible type to a message.
+func findIncompatibilities(release, actual listing, isCompatible func(recorded, current string) bool) map[string]string {
+	broken := map[string]string{}
+	for name, recorded := range release {
 		current, ok := actual[name]
 		switch {
 		case !ok:
-			broken = append(broken, name+" is gone")
-		case !isCompatible(release[name], current):
-			broken = append(broken, fmt.Sprintf("%s was %q and is %q", name, release[name], current))
+			broken[name] = name + " is gone"
+		case !isCompatible(recorded, current):
+			broken[name] = fmt.Sprintf("%s was %q and is %q", name, recorded, current)
 		}
 	}
 	return broken

@@ -12,16 +12,16 @@ import (
 	"moniker/test/support/rig"
 )
 
-// echoBot is the example bot echo.py of a release, which repeats each direct message. The user ci sends it one question
-// at a time.
+// echoBot is the example bot echo.py of the previous release, which repeats each direct message. The user ci sends it
+// one question at a time.
 type echoBot struct {
 	questions []string // acknowledged
 }
 
 // startEchoBot runs the release's script with OpenSSH, and waits until it is connected.
-func startEchoBot(t *testing.T, from release, nodes []*node) *echoBot {
+func startEchoBot(t *testing.T, nodes []*node) *echoBot {
 	rig.RequireTools(t, "ssh", "python3")
-	source, err := exec.Command("git", "show", from.commit+":sshfront/bot/examples/echo.py").Output()
+	source, err := exec.Command("git", "show", previousRelease().commit+":sshfront/bot/examples/echo.py").Output()
 	must(t, err)
 	dir := filepath.Join(createClientHome(t, "echo", nodes), ".ssh")
 	config := fmt.Sprintf("IdentitiesOnly yes\nIdentityFile %s/id_ed25519\nUserKnownHostsFile %[1]s/known_hosts\n", dir)

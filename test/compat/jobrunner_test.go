@@ -12,7 +12,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-// Exit statuses from the manuals of 0.3.0 to 0.6.0.
+// Exit statuses from the previous release's manual.
 const (
 	exitRefused      = 1 // or the node is stopping
 	exitNoQuorum     = 3
@@ -30,8 +30,8 @@ type job struct {
 	successes atomic.Int64
 }
 
-// isRetryable reports whether the manuals attribute a result to the node or the connection, and not to the request.
-// Status 1 can mean either, and the manuals refer to standard error for the reason.
+// isRetryable reports whether the manual attributes a result to the node or the connection, and not to the request.
+// Status 1 can mean either, and the manual refers to standard error for the reason.
 func isRetryable(r rig.Result) bool {
 	if r.Exit == exitRefused {
 		return strings.Contains(r.Err, "Run this again, through any node.")

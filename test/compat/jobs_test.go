@@ -17,12 +17,11 @@ import (
 	"moniker/test/support/rig"
 )
 
-// jobs runs the scripts and jobs that the manuals of 0.3.0 to 0.6.0 describe. They stand for existing installations,
-// so do not adapt them to a later release.
+// jobs runs the scripts and jobs that the previous release's manual describes. They stand for existing installations,
+// so adapt them to the current code only for an intended break.
 type jobs struct {
 	t         *testing.T
 	nodes     []*node
-	from      release
 	webhook   string       // URL
 	installed sync.Map     // maps each node to the binary on its machine
 	keyFile   atomic.Value // the input of the sync job, a string
@@ -30,7 +29,7 @@ type jobs struct {
 
 	periodic, readers *jobGroup
 	tail, mentions    reader
-	echo              *echoBot // nil before 0.5.0
+	echo              *echoBot
 
 	// Each of these fields belongs to one job until that job has stopped.
 	sent, alerts   []string // acknowledged lines
@@ -57,9 +56,9 @@ func (g *jobGroup) stop() {
 }
 
 // startJobs starts all jobs. The nodes must still run the release.
-func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile string) *jobs {
-	webhook, backupDir := startWebhook(t, buildRelease(t, from), nodes...), t.TempDir()
-	s := &jobs{t: t, nodes: nodes, from: from, webhook: webhook, periodic: newJobGroup(t), readers: newJobGroup(t)}
+func startJobs(t *testing.T, nodes []*node, keyFile string) *jobs {
+	webhook, backupDir := startWebhook(t, buildPreviousRelease(t), nodes...), t.TempDir()
+	s := &jobs{t: t, nodes: nodes, webhook: webhook, periodic: newJobGroup(t), readers: newJobGroup(t)}
 	s.keyFile.Store(keyFile)
 	for _, n := range nodes {
 		s.installed.Store(n, n.Program)
@@ -76,17 +75,13 @@ func startJobs(t *testing.T, nodes []*node, from release, syncCommand, keyFile s
 	}
 	s.schedule("send", 250*time.Millisecond, s.sendFile)
 	s.schedule("webhook", 250*time.Millisecond, func(*job) error { return s.sendAlert() })
-	s.schedule("sync", 500*time.Millisecond, func(j *job) error { return j.ssh("alice", syncCommand, s.keyFile.Load().(string)) })
+	s.schedule("sync", 500*time.Millisecond, func(j *job) error { return j.ssh("alice", "admin team sync", s.keyFile.Load().(string)) })
 	s.schedule("backup", time.Second, func(j *job) error { return s.backUp(j, backupDir) })
 	s.schedule("monitor", 500*time.Millisecond, s.monitor)
-	if from.level >= 5 {
-		s.schedule("members", time.Second, auditReaders)
-		s.echo = startEchoBot(t, from, nodes)
-		s.schedule("echo bot", 250*time.Millisecond, s.echo.ask)
-	}
-	if from.level >= 6 {
-		s.schedule("team list", time.Second, auditTeam)
-	}
+	s.schedule("members", time.Second, auditReaders)
+	s.echo = startEchoBot(t, nodes)
+	s.schedule("echo bot", 250*time.Millisecond, s.echo.ask)
+	s.schedule("team list", time.Second, auditTeam)
 	return s
 }
 
@@ -152,8 +147,7 @@ func (s *jobs) sendFile(j *job) error {
 	return nil
 }
 
-// sendAlert posts the next alert. A retry would duplicate a delayed post in the queue of the webhook of 0.4.0. The
-// webhooks of the other releases recognize a retry.
+// sendAlert posts the next alert. If the post is delayed, the next run repeats it, which the webhook recognizes.
 func (s *jobs) sendAlert() error {
 	text := fmt.Sprint("alert ", len(s.alerts))
 	status, body, err := postAlert(s.webhook, text)
@@ -163,12 +157,7 @@ func (s *jobs) sendAlert() error {
 	case status == http.StatusOK:
 		s.alerts = append(s.alerts, text)
 		return nil
-	case s.from.name == "0.3.0" && (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests):
-		return errPostponed
 	case status == http.StatusServiceUnavailable && strings.Contains(body, "The post waits"):
-		if s.from.name == "0.4.0" {
-			s.alerts = append(s.alerts, text)
-		}
 		return errPostponed
 	}
 	return fmt.Errorf("the webhook answers %d: %s", status, body)
@@ -224,14 +213,13 @@ func (s *jobs) runOn(n *node, args ...string) rig.Result {
 	return runLocal(s.t.Context(), append([]string{binary.(string)}, args...)...)
 }
 
-// hasLostNode reports whether a local admin query has failed because its node ended. Releases up to 0.5.0 exit
-// with 1 then, and later ones do so if the query has printed anything.
+// hasLostNode reports whether a local admin query has failed because its node ended after a part of the answer.
 func hasLostNode(r rig.Result) bool {
 	return r.Exit == exitRefused && strings.Contains(r.Err, "the node ended before it answered")
 }
 
-// backUp writes a backup of the next node to a new file, and verifies the file. In every release, a node that shuts
-// down abandons its backup, which then exits with 1.
+// backUp writes a backup of the next node to a new file, and verifies the file. A node that shuts down abandons its
+// backup, which then exits with 1.
 func (s *jobs) backUp(j *job, dir string) error {
 	file := filepath.Join(dir, fmt.Sprint(j.successes.Load(), ".backup"))
 	n := j.nextNode()
@@ -263,7 +251,7 @@ func (s *jobs) monitor(j *job) error {
 		Nodes            []struct{ Name string }
 	}
 	err := json.Unmarshal([]byte(r.Out), &status)
-	valid := err == nil && status.Quorum && len(status.Nodes) == len(s.nodes) && status.Level >= s.from.level
+	valid := err == nil && status.Quorum && len(status.Nodes) == len(s.nodes) && status.Level >= previousRelease().level
 	switch {
 	case valid && r.Exit == exitDegraded && status.Degraded:
 		return errPostponed
@@ -293,9 +281,7 @@ func (s *jobs) finish() {
 	s.tail.check(t, lobby)
 	s.mentions.check(t, slices.DeleteFunc(lobby, func(m event) bool { return !strings.HasPrefix(m.Text, "carol:") }))
 	s.readers.stop()
-	if s.echo != nil {
-		s.echo.check(t, s.nodes)
-	}
+	s.echo.check(t, s.nodes)
 }
 
 // checkSequence reports the first difference between two sequences.

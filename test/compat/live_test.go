@@ -8,9 +8,9 @@ import (
 	"moniker/test/support/long"
 )
 
-// TestNodesRunOnDataFromEarlierReleases starts the current binary on the data of each release. The users must still
-// have their data and be able to post. From feature level 3 on, a new node joins with the shared secret and receives
-// the archive.
+// TestNodesRunOnDataFromEarlierReleases starts the current binary on the data of each release. The nodes must come up
+// without an admin command, and the users must still have their data and be able to post. If the data has a shared
+// secret, a new node joins with it and receives the archive.
 func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 	skipIfShort(t)
 	if !long.Enabled() { // In a long run, this test must finish before TestRollingUpgrade, which needs the same addresses.
@@ -19,6 +19,7 @@ func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 	forEachRelease(t, releases(), func(t *testing.T, r release) {
 		skipOlderReleaseUnlessLong(t, r)
 		nodes := startNodesFromRecordedData(t, r, program)
+		checkRaised(t, nodes...)
 		checkRecordedUserData(t, r, nodes...)
 		if r.level < 3 {
 			return
@@ -111,11 +112,6 @@ func startNodesFromRecordedData(t *testing.T, r release, program string) []*node
 	for _, n := range nodes {
 		unpackDataDir(t, r.dataPath(n.Name+".tar.gz"), n.Dir)
 	}
-	for _, n := range nodes {
-		n.launch(t, program)
-	}
-	for _, n := range nodes {
-		n.awaitServing(t)
-	}
+	startAll(t, program, nodes)
 	return nodes
 }

@@ -20,8 +20,8 @@ var (
 	programFlag = flag.String("program", "", "the program to test or to record; by default it is built from this checkout")
 )
 
-// program is the path of the binary under test. TestMain sets it, and TestInterfaceIsCompatibleWithEveryRelease
-// overrides it while recording a release.
+// program is the path of the binary under test. TestMain sets it, and
+// TestInterfaceIsCompatibleWithPreviousRelease overrides it while recording a release.
 var program string
 
 func TestMain(m *testing.M) {

@@ -1,8 +1,11 @@
 package compat
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,9 +19,6 @@ import (
 
 	"moniker/test/support/rig"
 )
-
-// lastWideRelease returns the last release that does not limit the size of its packets.
-func lastWideRelease() release { return releasesSince("0.6.0")[0] }
 
 // longText returns a message that needs several packets, and that begins with label.
 func longText(label string) string { return label + strings.Repeat(" long", 600) }
@@ -86,44 +86,43 @@ func TestClusterIsUnaffectedWhenPathNarrows(t *testing.T) {
 	})
 }
 
-// The released node dials a current node to join, and a current node joins through the released one. Each version
-// then leads once, because the leader dials its followers.
-func TestNarrowPathWorksBesideReleasedNode(t *testing.T) {
-	requireReleaseBinaries(t)
-	released := buildRelease(t, lastWideRelease())
+// TestNodesDialThroughProxyOverNarrowPath puts a proxy in front of each node's peer port, so that only the dialing end
+// of a connection limits the size of its packets. Each node leads once, because the leader dials its followers.
+func TestNodesDialThroughProxyOverNarrowPath(t *testing.T) {
 	withOwnPath(t, func(p path) {
 		p.narrow()
 		base := t.TempDir()
-		n1, old, n3 := newNode(t, base, "n1"), newNode(t, base, "old"), newNode(t, base, "n3")
-		n1.start(t, program, "--init")
-		old.launch(t, released, n1.JoinFlags(t, n1.CreateToken(t))...)
-		old.AwaitReady(t)
-		makeLeader(t, old)
-		n3.join(t, program, old)
+		n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
+		entry := startTCPProxy(t, n1.Peer)
+		n1.start(t, program, "--init", "--advertise-peer", entry)
+		for _, n := range []*node{n2, n3} {
+			n.start(t, program, "--join", entry, "--token", rig.TokenFile(t, n1.CreateToken(t)), "--advertise-peer", startTCPProxy(t, n.Peer))
+		}
 		awaitAllVotersUp(t, n1)
-		for _, leader := range []*node{old, n1} {
+		for _, leader := range []*node{n2, n3, n1} {
 			makeLeader(t, leader)
-			checkLongMessage(t, leader.Name+" leads", n3, n1, n3)
+			checkLongMessage(t, leader.Name+" leads", n3, n1, n2, n3)
 			awaitAllVotersUp(t, n1)
 		}
 		p.checkNothingDropped()
 	})
 }
 
-func TestClientsReachReleasedNodeOverNarrowPath(t *testing.T) {
-	requireReleaseBinaries(t)
-	released := buildRelease(t, lastWideRelease())
+// TestClientsDialThroughProxyOverNarrowPath puts a proxy in front of the SSH port, so that only the client limits the
+// size of its packets.
+func TestClientsDialThroughProxyOverNarrowPath(t *testing.T) {
 	withOwnPath(t, func(p path) {
-		old := newNode(t, t.TempDir(), "old")
-		old.start(t, released, "--init")
-		old.AwaitReady(t)
+		n := newNode(t, t.TempDir(), "n1")
+		n.start(t, program, "--init")
+		n.AwaitReady(t)
+		proxy := newNodeAt(filepath.Dir(n.Dir), n.Name, startTCPProxy(t, n.SSH), n.Peer)
 		p.narrow()
 
-		_, alice := startChat(t, program, "alice", old)
-		_, bob := startChat(t, program, "bob", old)
+		_, alice := startChat(t, program, "alice", proxy)
+		_, bob := startChat(t, program, "bob", proxy)
 		alice.typeText(longText("typed") + " goodbye\r")
 		bob.awaitOutput("goodbye")
-		status, body, err := postAlert(startWebhook(t, program, old), longText("posted")+" resolved")
+		status, body, err := postAlert(startWebhook(t, program, proxy), longText("posted")+" resolved")
 		must(t, err)
 		if status != http.StatusOK {
 			t.Fatalf("the webhook answers %d: %s", status, body)
@@ -131,12 +130,47 @@ func TestClientsReachReleasedNodeOverNarrowPath(t *testing.T) {
 		bob.awaitOutput("resolved")
 		p.checkNothingDropped()
 
-		// As a control, the release's own client must lose packets on this path.
-		control, err := rig.StartInTerminal(clientCommand(t, released, "chat", "carol", []*node{old}), 120, 40)
+		// As a control, a client without the limit must lose packets on this path.
+		control, err := net.Dial("tcp", proxy.SSH)
 		must(t, err)
 		defer control.Close()
+		_, err = io.WriteString(control, longText("control"))
+		must(t, err)
 		rig.Eventually(t, waitTimeout, "the path drops a packet", func() bool { return p.dropped() > 0 })
 	})
+}
+
+// startTCPProxy starts a proxy to target that runs until the test ends, and returns its address. Like a load balancer,
+// the proxy does not limit the size of its packets.
+func startTCPProxy(t *testing.T, target string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	var relays sync.WaitGroup
+	t.Cleanup(func() {
+		l.Close()
+		relays.Wait()
+	})
+	pass := func(to, from net.Conn) {
+		defer context.AfterFunc(t.Context(), func() { from.Close() })()
+		io.Copy(to, from)
+		to.Close()
+	}
+	relays.Go(func() {
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				return
+			}
+			out, err := net.Dial("tcp", target)
+			if err != nil {
+				in.Close()
+				continue
+			}
+			relays.Go(func() { pass(in, out) })
+			relays.Go(func() { pass(out, in) })
+		}
+	})
+	return l.Addr().String()
 }
 
 // With -v, the test prints how long each copy takes. With -program, it measures another build.

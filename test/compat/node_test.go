@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"io"
+	"net/http"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
@@ -87,8 +89,41 @@ func (n *node) awaitServing(t *testing.T) {
 	})
 }
 
+// stopAll stops the nodes gracefully.
+func stopAll(t *testing.T, nodes []*node) {
+	t.Helper()
+	for _, n := range nodes {
+		n.Stop(t, syscall.SIGTERM)
+	}
+}
+
+// startAll runs the nodes with the given binary, and waits until each serves users.
+func startAll(t *testing.T, program string, nodes []*node) {
+	t.Helper()
+	for _, n := range nodes {
+		n.launch(t, program)
+	}
+	for _, n := range nodes {
+		n.awaitServing(t)
+	}
+}
+
 // join starts the node and joins it to the cluster that member belongs to.
 func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...string) {
 	t.Helper()
 	n.start(t, program, member.JoinFlags(t, member.CreateToken(t, tokenFlags...))...)
+}
+
+// get requests a path from the node's metrics port. The status is 0 if the request fails.
+func (n *node) get(path string) (status int, body string) {
+	answer, err := http.Get("http://" + n.metrics + path)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer answer.Body.Close()
+	data, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return answer.StatusCode, string(data)
 }

@@ -63,7 +63,7 @@ func (p *pushServer) await(t *testing.T, topic string) pushRequest {
 	return push.(pushRequest)
 }
 
-// enablePush gives the node a push server of its own from its next start on. Releases before 0.5.0 ignore it.
+// enablePush gives the node a push server of its own from its next start on.
 func (n *node) enablePush(t *testing.T) {
 	t.Helper()
 	n.push = startPushServer(t, ports.FreeAddr(t))

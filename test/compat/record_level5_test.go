@@ -70,7 +70,7 @@ func (d clusterDriver) identityOf(user string) string {
 func recordInheritedKeys(t *testing.T, rel release) {
 	n := newNode(t, t.TempDir(), "n1")
 	n.metrics = ""
-	n.start(t, buildRelease(t, releasesSince("0.3.0")[0]), "--init")
+	n.start(t, buildRelease(t, releaseNamed("0.3.0")), "--init")
 	d := clusterDriver{t, n}
 	d.sendLines("heir", "/register")
 	for _, command := range []string{

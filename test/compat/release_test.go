@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"moniker/fsm"
 	"moniker/test/support/long"
 )
 
@@ -17,8 +18,8 @@ type release struct {
 	checksum string // checksum of the recorded data, which must never change because it stands for existing installations
 }
 
-// releases returns all releases, the oldest first. No two releases share an address. The newest release's nodes run by
-// default, so they use only 127.0.0.1, and ports below those of package ports and the ephemeral range.
+// releases returns all releases, the oldest first. No two releases share an address. The previous release's nodes run
+// by default, so they use only 127.0.0.1, and ports below those of package ports and the ephemeral range.
 func releases() []release {
 	return []release{
 		{"0.1.0", "3bdabb2", 1, "127.77.0.%d:764%d", "b5e6599d06f26c990895efc02b0d271a9c0fac87c077db0f3de9c642c56ceae9"},
@@ -37,13 +38,31 @@ func releasesSince(name string) []release {
 	return all[slices.IndexFunc(all, func(r release) bool { return r.name == name }):]
 }
 
-func newestRelease() release { return releases()[len(releases())-1] }
+// releaseNamed returns the release with the given version.
+func releaseNamed(name string) release { return releasesSince(name)[0] }
 
-// skipOlderReleaseUnlessLong makes a test a long run for every release but the newest, so that a new release adds no
+// previousRelease returns the newest published release. The current code runs beside no other, and keeps its interface.
+func previousRelease() release { return releases()[len(releases())-1] }
+
+func TestOldestLevelThatServesIsThatOfPreviousRelease(t *testing.T) {
+	if r := previousRelease(); r.level != fsm.Oldest {
+		t.Errorf("%s has feature level %d, and fsm.Oldest is %d", r.name, r.level, fsm.Oldest)
+	}
+}
+
+func TestOnlyPreviousReleaseHasListings(t *testing.T) {
+	found, err := filepath.Glob(release{name: "*"}.interfacePath(""))
+	must(t, err)
+	if want := previousRelease().interfacePath(""); !slices.Equal(found, []string{want}) {
+		t.Errorf("the listings are in %q, want only %s", found, want)
+	}
+}
+
+// skipOlderReleaseUnlessLong makes a test a long run for every release but the previous, so that a new release adds no
 // nodes to the usual run.
 func skipOlderReleaseUnlessLong(t *testing.T, r release) {
 	t.Helper()
-	if r != newestRelease() {
+	if r != previousRelease() {
 		long.Only(t, "it starts nodes on the data of an older release")
 	}
 }

@@ -10,9 +10,6 @@ import (
 	"moniker/test/support/rig"
 )
 
-// releaseBeforeRollCall returns the last release without a roll call. Its bots were free to offer /rollcall.
-func releaseBeforeRollCall() release { return releasesSince("0.6.0")[0] }
-
 // startMixedCluster starts two nodes of a release and a current node. The first node leads.
 func startMixedCluster(t *testing.T, released string) (leader, follower, current *node) {
 	t.Helper()
@@ -26,12 +23,12 @@ func startMixedCluster(t *testing.T, released string) (leader, follower, current
 	return leader, follower, current
 }
 
-// Nodes of 0.6.0 take the call and all answers. Five colleagues answer. The accounts of five others are active without
-// them, and lena has never logged in.
+// Nodes of the previous release take the call and all answers. Five colleagues answer. The accounts of five others are
+// active without them, and lena has never logged in.
 func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	released := buildRelease(t, releaseBeforeRollCall())
+	released := buildPreviousRelease(t)
 	leader, follower, current := startMixedCluster(t, released)
 	old, asker := clusterDriver{t, leader}, clusterDriver{t, current}
 	users := strings.Fields("alice bob carol dave erin frank gina hugo ines jon kim")
@@ -95,7 +92,7 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "ssh")
 	t.Parallel()
-	r := releaseBeforeRollCall()
+	r := previousRelease()
 	released, botProgram := buildRelease(t, r), buildFromHistory(t, r, rollCallBot)
 	for _, version := range []string{"released", "current"} {
 		t.Run("the bot is on a "+version+" node", func(t *testing.T) {

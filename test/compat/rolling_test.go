@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math"
-	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,81 +18,78 @@ import (
 	"moniker/test/support/rig"
 )
 
-// TestRollingUpgrade upgrades a running cluster of each release to the current binary one node at a time, rolls back,
+// TestRollingUpgrade upgrades a cluster of the previous release to the current binary one node at a time, rolls back,
 // and upgrades again in a different order. Old nodes follow a new leader and new nodes follow an old leader, and some
 // leaders are killed. Finally, `admin upgrade` raises the feature level if there is a newer one. Users post
 // throughout. No message may be lost or duplicated, and all nicknames must keep their fencing tokens.
 func TestRollingUpgrade(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releases(), func(t *testing.T, r release) {
-		released := buildRelease(t, r)
-		nodes := startNodesFromRecordedData(t, r, released)
-		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-		before := nickOwnersAndTokens(t, n1)
-		rig.Eventually(t, waitTimeout, "the state keeps all lines of a slow run", func() bool {
-			return n1.Admin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
-		})
-		users := startChatWorkload(t, nodes, "alice", "bob", "erin")
-		for _, step := range []struct {
-			node    *node
-			program string
-			leader  *node // the leader before the node is replaced
-			killed  bool  // whether the leader is killed first
-		}{
-			{n1, program, n1, false},
-			{n2, program, n1, false}, // Afterwards n3 on the old release follows the upgraded leader n1.
-			{n1, released, n3, true}, // Two upgraded nodes elect a successor to n3. The upgraded n2 also follows n3 on the old release.
-			{n2, released, n2, false},
-			{n3, program, n1, false},
-			{n1, program, n2, false},
-			{n2, program, n3, true}, // One node on the old release and one upgraded node elect a successor to n3.
-		} {
-			makeLeader(t, step.leader)
-			users.awaitProgress(t)
-			if step.killed {
-				step.leader.Stop(t, syscall.SIGKILL)
-				users.awaitProgress(t)
-				step.leader.start(t, step.leader.Program)
-				users.awaitProgress(t)
-			}
-			if r.level < fsm.Newest && step.node.Program == released && step.leader.Program == program {
-				if r := step.leader.Admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.Name+" runs ") {
-					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.Name, r)
-				}
-			}
-			step.node.Stop(t, syscall.SIGTERM)
-			step.node.start(t, step.program)
-			users.awaitProgress(t)
-		}
-		if r := n2.Admin(t, "upgrade"); r.Exit != 0 {
-			t.Fatalf("upgrade: %s", r)
-		}
-		rig.Eventually(t, waitTimeout, "n3 is at the newest feature level", func() bool { return featureLevel(t, n3) == fsm.Newest })
-		users.awaitProgress(t)
-		n3.Stop(t, syscall.SIGTERM)
-		if r.level < fsm.Newest {
-			assertReleaseRejectsDataDir(t, n3, r, released)
-			n3.start(t, program)
-		} else {
-			n3.start(t, released) // The feature level is unchanged, so a rollback is still possible.
-		}
-		users.awaitProgress(t)
-		users.stop()
-		if r.level >= 3 {
-			for _, n := range nodes {
-				checkRecordedHistory(t, r, n)
-			}
-		}
-		if after := nickOwnersAndTokens(t, n1); !isJSONSuperset("", before, after) {
-			t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
-		}
-		index := awaitAllApplied(t, n1)
-		for _, n := range nodes {
-			n.Stop(t, syscall.SIGTERM)
-			users.checkStoredHistory(t, n, index)
-		}
+	r := previousRelease()
+	released := buildRelease(t, r)
+	nodes := startNodesFromRecordedData(t, r, released)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	before := nickOwnersAndTokens(t, n1)
+	rig.Eventually(t, waitTimeout, "the state keeps all lines of a slow run", func() bool {
+		return n1.Admin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
 	})
+	users := startChatWorkload(t, nodes, "alice", "bob", "erin")
+	for _, step := range []struct {
+		node    *node
+		program string
+		leader  *node // the leader before the node is replaced
+		killed  bool  // whether the leader is killed first
+	}{
+		{n1, program, n1, false},
+		{n2, program, n1, false}, // Afterwards n3 on the old release follows the upgraded leader n1.
+		{n1, released, n3, true}, // Two upgraded nodes elect a successor to n3. The upgraded n2 also follows n3 on the old release.
+		{n2, released, n2, false},
+		{n3, program, n1, false},
+		{n1, program, n2, false},
+		{n2, program, n3, true}, // One node on the old release and one upgraded node elect a successor to n3.
+	} {
+		makeLeader(t, step.leader)
+		users.awaitProgress(t)
+		if step.killed {
+			step.leader.Stop(t, syscall.SIGKILL)
+			users.awaitProgress(t)
+			step.leader.start(t, step.leader.Program)
+			users.awaitProgress(t)
+		}
+		if r.level < fsm.Newest && step.node.Program == released && step.leader.Program == program {
+			if r := step.leader.Admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.Name+" runs ") {
+				t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.Name, r)
+			}
+		}
+		step.node.Stop(t, syscall.SIGTERM)
+		step.node.start(t, step.program)
+		users.awaitProgress(t)
+	}
+	if r := n2.Admin(t, "upgrade"); r.Exit != 0 {
+		t.Fatalf("upgrade: %s", r)
+	}
+	rig.Eventually(t, waitTimeout, "n3 is at the newest feature level", func() bool { return featureLevel(t, n3) == fsm.Newest })
+	users.awaitProgress(t)
+	n3.Stop(t, syscall.SIGTERM)
+	if r.level < fsm.Newest {
+		assertReleaseRejectsDataDir(t, n3, r, released)
+		n3.start(t, program)
+	} else {
+		n3.start(t, released) // The feature level is unchanged, so a rollback is still possible.
+	}
+	users.awaitProgress(t)
+	users.stop()
+	for _, n := range nodes {
+		checkRecordedHistory(t, r, n)
+	}
+	if after := nickOwnersAndTokens(t, n1); !isJSONSuperset("", before, after) {
+		t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
+	}
+	index := awaitAllApplied(t, n1)
+	for _, n := range nodes {
+		n.Stop(t, syscall.SIGTERM)
+		users.checkStoredHistory(t, n, index)
+	}
 }
 
 // assertReleaseRejectsDataDir checks that an old release refuses to start on the upgraded data directory of a stopped
@@ -102,9 +97,6 @@ func TestRollingUpgrade(t *testing.T) {
 func assertReleaseRejectsDataDir(t *testing.T, n *node, r release, released string) {
 	t.Helper()
 	want := fmt.Sprintf("it is at feature level %d, and this version knows up to level %d", fsm.Newest, r.level)
-	if r.level == 1 {
-		want = "was written by another build of moniker"
-	}
 	n.launch(t, released)
 	rig.Eventually(t, waitTimeout, "the release refuses the folder", n.Ended)
 	if exit := n.ExitCode(); exit != 1 || !strings.Contains(n.Err.String(), want) {
@@ -112,51 +104,44 @@ func assertReleaseRejectsDataDir(t *testing.T, n *node, r release, released stri
 	}
 }
 
-// TestNodesOfTwoReleasesJoinEachOther bootstraps a cluster with each release. A current node joins through an old
-// node and an old node joins through a current one, and then the cluster is upgraded. If the upgrade raises the
+// TestNodesOfTwoReleasesJoinEachOther bootstraps a cluster with the previous release. A current node joins through an
+// old node and an old node joins through a current one, and then the cluster is upgraded. If the upgrade raises the
 // feature level, an old node can no longer join, but its join token stays valid.
 func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releases(), func(t *testing.T, r release) {
-		released, base := buildRelease(t, r), t.TempDir()
-		n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
-		n1.start(t, released, "--init")
-		n2.join(t, program, n1)
-		n3.join(t, released, n2)
-		awaitAllVotersUp(t, n2)
-		for _, old := range []*node{n1, n3} {
-			makeLeader(t, n2)
-			old.Stop(t, syscall.SIGTERM)
-			old.start(t, program)
-		}
-		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { return n1.Admin(t, "upgrade").Exit == 0 })
-		if r.level == fsm.Newest {
-			n4.join(t, released, n1)
-			return
-		}
-		token := rig.TokenFile(t, n1.CreateToken(t))
-		n4.launch(t, released, "--join", n1.Peer, "--token", token)
-		rig.Eventually(t, waitTimeout, "the release is refused", n4.Ended)
-		if stderr := n4.Err.String(); !strings.Contains(stderr, "install the release of n1 there") {
-			t.Errorf("it is refused with: %s", stderr)
-		}
-		n4.start(t, program, "--join", n1.Peer, "--token", token)
-	})
+	r := previousRelease()
+	released, base := buildRelease(t, r), t.TempDir()
+	n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
+	n1.start(t, released, "--init")
+	n2.join(t, program, n1)
+	n3.join(t, released, n2)
+	awaitAllVotersUp(t, n2)
+	for _, old := range []*node{n1, n3} {
+		makeLeader(t, n2)
+		old.Stop(t, syscall.SIGTERM)
+		old.start(t, program)
+	}
+	rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { return n1.Admin(t, "upgrade").Exit == 0 })
+	if r.level == fsm.Newest {
+		n4.join(t, released, n1)
+		return
+	}
+	token := rig.TokenFile(t, n1.CreateToken(t))
+	n4.launch(t, released, "--join", n1.Peer, "--token", token)
+	rig.Eventually(t, waitTimeout, "the release is refused", n4.Ended)
+	if stderr := n4.Err.String(); !strings.Contains(stderr, "install the release of n1 there") {
+		t.Errorf("it is refused with: %s", stderr)
+	}
+	n4.start(t, program, "--join", n1.Peer, "--token", token)
 }
 
-// awaitAllVotersUp waits until n reports that three voters are up and none is lagging. n must run the current binary,
-// while the other nodes may run any release.
+// awaitAllVotersUp waits until n reports that three voters are up and none is lagging.
 func awaitAllVotersUp(t *testing.T, n *node) {
 	t.Helper()
 	rig.Eventually(t, waitTimeout, n.Name+" counts three voters as up", func() bool {
-		answer, err := http.Get("http://" + n.metrics + "/metrics")
-		if err != nil {
-			return false
-		}
-		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body) // A truncated body only fails the check below.
-		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.Admin(t, "status", "--strict").Exit == 0
+		_, metrics := n.get("/metrics")
+		return strings.Contains(metrics, "\nmoniker_voters_up 3\n") && n.Admin(t, "status", "--strict").Exit == 0
 	})
 }
 
@@ -217,15 +202,19 @@ func (u *workloadUser) run(ctx context.Context, nodes []*node, at int) {
 	defer pace.Stop()
 	for n := 0; ; n++ {
 		line := fmt.Sprintf("line %d of %s", n, u.name)
-		for ; ctx.Err() == nil; at++ {
-			if u.tryPost(nodes[at%len(nodes)].SSH, line) {
-				break
+		for posted := false; !posted; {
+			for range nodes {
+				posted = u.tryPost(nodes[at%len(nodes)].SSH, line)
+				if posted {
+					break
+				}
+				at++
 			}
-		}
-		select {
-		case <-pace.C:
-		case <-ctx.Done():
-			return
+			select {
+			case <-pace.C:
+			case <-ctx.Done():
+				return
+			}
 		}
 	}
 }

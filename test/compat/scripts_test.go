@@ -23,11 +23,11 @@ type script struct {
 
 	meant []string // each line that may be delivered, as "PLACE TEXT"
 
-	// A pty with neither size nor modes must deliver all of meant, even if no release does. The promise holds for all
+	// A pty with neither size nor modes must deliver all of meant, even if the release does not. The promise holds for all
 	// line ends, or only for line feeds.
 	promised, promisedForLF bool
 
-	// likeLeak explains why the last line of meant may be held although a release delivers it. A promise takes
+	// likeLeak explains why the last line of meant may be held although the release delivers it. A promise takes
 	// precedence.
 	likeLeak string
 }
@@ -110,17 +110,13 @@ func awaitOffline(t *testing.T, n *node, user string) {
 	})
 }
 
-// TestScriptsWithPtyDeliverWhatReleasesDelivered runs each script with each client and line end against the releases
-// and the current code. The current code must deliver each message that a release delivers to the intended place, and
-// no message that the script did not intend. With -v, the test logs all results.
-func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
+// TestScriptsWithPtyDeliverWhatPreviousReleaseDelivered runs each script with each client and line end against the
+// previous release and the current code. The current code must deliver each message that the release delivers to the
+// intended place, and no message that the script did not intend. With -v, the test logs all results.
+func TestScriptsWithPtyDeliverWhatPreviousReleaseDelivered(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "ssh", "expect")
-	var servers []*node
-	for _, r := range releasesSince("0.3.0") {
-		servers = append(servers, startScriptServer(t, "v"+strings.ReplaceAll(r.name, ".", "-"), buildRelease(t, r)))
-	}
-	servers = append(servers, startScriptServer(t, "current", program))
+	released, current := startScriptServer(t, "released", buildPreviousRelease(t)), startScriptServer(t, "current", program)
 
 	lineEnds := []struct{ name, text string }{{"CR", "\r"}, {"LF", "\n"}, {"CRLF", "\r\n"}}
 	cells := make([]string, len(scripts())*len(scriptClients())*len(lineEnds))
@@ -142,7 +138,7 @@ func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
 				cases.Go(func() {
 					defer func() { <-slots }()
 					t.Run(s.name+"/"+c.name+"/"+end.name, func(t *testing.T) {
-						*cell = scriptRun{script: s, client: c, lineEnd: end.text, user: user}.compare(t, servers)
+						*cell = scriptRun{script: s, client: c, lineEnd: end.text, user: user}.compare(t, released, current)
 					})
 				})
 				if s.hurried {
@@ -152,7 +148,7 @@ func TestScriptsWithPtyDeliverWhatReleasesDelivered(t *testing.T) {
 		}
 	}
 	cases.Wait()
-	logScriptMatrix(t, cells, len(servers)+2)
+	logScriptMatrix(t, cells)
 }
 
 // startScriptServer starts a server with the user bob and his private room #closed.
@@ -167,65 +163,56 @@ func startScriptServer(t *testing.T, name, program string) *node {
 	return n
 }
 
-// compare runs the script on each server and checks the result of the last one, which runs the current code. It
-// returns the cell of the matrix.
-func (r scriptRun) compare(t *testing.T, servers []*node) (cell string) {
-	current := len(servers) - 1
-	delivered, outputs := make([][]string, len(servers)), make([]string, len(servers))
-	var releaseRuns sync.WaitGroup
-	runOn := func(i int) {
-		t.Run(servers[i].Name, func(t *testing.T) {
-			r, n := r, servers[i]
-			r.awaitDelivery = func() {
-				if i == current {
-					releaseRuns.Wait()
-					rig.WaitUntil(waitTimeout/6, func() bool { return r.check(messagesBy(t, n, r.user), delivered[:current]) == nil })
-				}
-			}
+// compare runs the script on both servers and checks the result of the current one. It returns the cell of the matrix.
+func (r scriptRun) compare(t *testing.T, released, current *node) (cell string) {
+	runOn := func(n *node, awaitDelivery func(*testing.T)) (delivered []string, output string) {
+		t.Run(n.Name, func(t *testing.T) {
+			r := r
+			r.awaitDelivery = func() { awaitDelivery(t) }
 			if r.setup != nil {
 				r.setup(t, n, r.user)
 			}
-			outputs[i] = r.client.run(t, r, delayedAddr(t, n.SSH, r.roundTrip))
-			delivered[i] = messagesBy(t, n, r.user)
+			output = r.client.run(t, r, delayedAddr(t, n.SSH, r.roundTrip))
+			delivered = messagesBy(t, n, r.user)
 		})
+		return delivered, output
 	}
-	for i := range current {
-		releaseRuns.Go(func() { runOn(i) })
-	}
-	runOn(current)
-	releaseRuns.Wait()
+	var byRelease []string
+	var releaseRun sync.WaitGroup
+	releaseRun.Go(func() { byRelease, _ = runOn(released, func(*testing.T) {}) })
+	got, output := runOn(current, func(t *testing.T) {
+		releaseRun.Wait()
+		rig.WaitUntil(waitTimeout/6, func() bool { return r.check(messagesBy(t, current, r.user), byRelease) == nil })
+	})
+	releaseRun.Wait()
 
-	if err := r.check(delivered[current], delivered[:current]); err != nil {
+	if err := r.check(got, byRelease); err != nil {
 		t.Error(err)
 	}
-	for i, messages := range delivered {
-		cell += r.grade(messages)
-		if !r.intends(messages...) {
-			t.Logf("%s delivers the unintended %q", servers[i].Name, messages)
-		}
+	if !r.intends(byRelease...) {
+		t.Logf("the release delivers the unintended %q", byRelease)
 	}
+	cell = r.grade(byRelease) + r.grade(got)
 	if t.Failed() {
-		t.Logf("the script has read:\n%s", lastScreen(outputs[current]))
+		t.Logf("the script has read:\n%s", lastScreen(output))
 		cell += "!"
 	}
 	return cell
 }
 
-// check compares the messages that the current code has delivered with the script and with each release's messages.
-func (r scriptRun) check(got []string, byRelease [][]string) error {
+// check compares the messages that the current code has delivered with the script and with the release's messages.
+func (r scriptRun) check(got, byRelease []string) error {
 	lineFeeds := r.lineEnd == "\n"
 	promised := r.client.bare && (r.promised || r.promisedForLF && lineFeeds)
 	if !r.intends(got...) || promised && !slices.Equal(got, r.meant) {
 		return fmt.Errorf("delivered %q, but the script means %q", got, r.meant)
 	}
 	excused := r.likeLeak == blindLogin || r.likeLeak == pastedDM && !lineFeeds // A terminal pastes carriage returns.
-	for _, released := range byRelease {
-		want := slices.DeleteFunc(slices.Clone(released), func(m string) bool {
-			return !r.intends(m) || excused && m == r.meant[len(r.meant)-1]
-		})
-		if !isSubsequence(want, got) {
-			return fmt.Errorf("delivered %q, but a release delivers %q", got, released)
-		}
+	want := slices.DeleteFunc(slices.Clone(byRelease), func(m string) bool {
+		return !r.intends(m) || excused && m == r.meant[len(r.meant)-1]
+	})
+	if !isSubsequence(want, got) {
+		return fmt.Errorf("delivered %q, but the release delivers %q", got, byRelease)
 	}
 	return nil
 }
@@ -272,7 +259,8 @@ func (s script) grade(messages []string) string {
 	return "p"
 }
 
-func logScriptMatrix(t *testing.T, cells []string, width int) {
+func logScriptMatrix(t *testing.T, cells []string) {
+	const width = 5
 	matrix := fmt.Sprintf("%-28s", "")
 	for _, c := range scriptClients() {
 		matrix += fmt.Sprintf("| %-*s", 3*width, c.name)
@@ -284,7 +272,7 @@ func logScriptMatrix(t *testing.T, cells []string, width int) {
 			cells = cells[3:]
 		}
 	}
-	t.Logf("\nA client has cells for CR, LF and CRLF. A cell grades each release, then the current code.\n%s\n%s", grades, matrix)
+	t.Logf("\nA client has cells for CR, LF and CRLF. A cell grades the release, then the current code.\n%s\n%s", grades, matrix)
 }
 
 // messagesBy returns all messages that a user has sent, as "PLACE TEXT" and the oldest first. A reply ends with

@@ -16,7 +16,8 @@ import (
 )
 
 // TestRecordedSnapshotRoundTripsUnchanged decodes and re-encodes each release's snapshots, and checks that the bytes
-// do not change. This matters for rollbacks, because an old release can read only its own snapshot format.
+// do not change. This matters for rollbacks, also before the automatic raise, because a release can read
+// only the snapshot formats that it knows.
 func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases() {

@@ -8,9 +8,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-	"time"
 
-	"moniker/fsm"
 	"moniker/test/support/rig"
 )
 
@@ -19,42 +17,36 @@ var (
 	seedFlag   = flag.Int("seed", 1, "the seed of the first round of bursts")
 )
 
-// TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each node of a release to the current binary during a burst of
-// faults.
+// TestBurstsOfFaultsDoNotBreakRollingUpgrade upgrades each node of the previous release to the current binary during a
+// burst of faults.
 func TestBurstsOfFaultsDoNotBreakRollingUpgrade(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, from release) {
-		runUpgradeTrials(t, from, func(r *upgradeTrial) {
-			for _, i := range r.rng.Perm(len(r.nodes)) {
-				r.runDuringBurst(func(b *faultBurst) { b.install(r.nodes[i], program) })
-			}
-		})
+	runUpgradeTrials(t, previousRelease(), func(r *upgradeTrial) {
+		for _, i := range r.rng.Perm(len(r.nodes)) {
+			r.runDuringBurst(func(b *faultBurst) { b.install(r.nodes[i], program) })
+		}
 	})
 }
 
-// TestBurstsOfFaultsDoNotBreakAdminUpgrade runs `admin upgrade` on a cluster at feature level 2 during a burst of
-// faults. The faults may make the command fail, so the test retries in up to five bursts.
-func TestBurstsOfFaultsDoNotBreakAdminUpgrade(t *testing.T) {
-	requireReleaseBinaries(t)
-	t.Parallel()
-	runUpgradeTrials(t, releasesSince("0.2.0")[0], func(r *upgradeTrial) {
-		t := r.t
-		for _, n := range r.nodes {
-			n.Stop(t, syscall.SIGTERM)
-			n.start(t, program)
-		}
-		if level := featureLevel(t, r.nodes[0]); level != 2 {
-			t.Fatalf("the feature level is %d before the upgrade", level)
-		}
-		for range 5 {
-			r.runDuringBurst(func(b *faultBurst) { b.startAdminCommand("upgrade") })
-			if featureLevel(t, r.nodes[0]) == fsm.Newest {
-				return
+// TestBurstsOfFaultsDoNotBreakAutomaticRaise stops a cluster of an old release, and starts two nodes with the current
+// binary. The third node returns during a burst of faults, so that the raise begins in that burst.
+func TestBurstsOfFaultsDoNotBreakAutomaticRaise(t *testing.T) {
+	forEachOldRelease(t, func(t *testing.T, from release) {
+		runUpgradeTrials(t, from, func(r *upgradeTrial) {
+			t, order := r.t, r.rng.Perm(len(r.nodes))
+			stopAll(t, r.nodes)
+			last := r.nodes[order[0]]
+			last.Program = program
+			for _, i := range order[1:] {
+				r.nodes[i].launch(t, program)
 			}
-		}
-		t.Log("the faults have prevented every upgrade")
-		r.nodes[0].RetryAdmin(t, "upgrade")
+			for _, i := range order[1:] {
+				r.nodes[i].awaitClosedFor(t, last)
+			}
+			r.runBurst(&faultBurst{t: t, rng: r.rng, nodes: r.nodes, faulty: []*node{last}}, func(int) {})
+			checkRaised(t, r.nodes...)
+		})
 	})
 }
 
@@ -87,24 +79,26 @@ func forEachSeed(t *testing.T, from release, test func(*upgradeTrial)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			r := &upgradeTrial{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
 			t.Cleanup(r.races.running.Wait) // This cleanup runs after the nodes have exited.
-			r.bootstrap(released)
+			base := t.ArtifactDir()
+			r.nodes = []*node{newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")}
+			bootstrapCluster(t, released, r.nodes)
 			test(r)
 		})
 	}
 }
 
-func (r *upgradeTrial) bootstrap(released string) {
-	t, base := r.t, r.t.ArtifactDir()
-	first := newNode(t, base, "n1")
-	r.nodes = []*node{first, newNode(t, base, "n2"), newNode(t, base, "n3")}
+// bootstrapCluster makes the nodes the voters of a new cluster, whose limits do not hinder a workload.
+func bootstrapCluster(t *testing.T, released string, nodes []*node) {
+	t.Helper()
+	first := nodes[0]
 	first.start(t, released, "--init")
 	for _, limit := range []string{"limit.history.messages", "rate.burst", "limit.address.unproven"} {
 		first.RetryAdmin(t, "setting", "set", limit, "10000")
 	}
-	for _, n := range r.nodes[1:] {
+	for _, n := range nodes[1:] {
 		n.join(t, released, first)
 	}
-	r.awaitVoters()
+	awaitVoters(t, nodes)
 }
 
 // runDuringBurst runs a burst of faults and calls action during the first half of the burst. It then waits until the
@@ -112,51 +106,45 @@ func (r *upgradeTrial) bootstrap(released string) {
 func (r *upgradeTrial) runDuringBurst(action func(*faultBurst)) {
 	b := &faultBurst{t: r.t, rng: r.rng, nodes: r.nodes}
 	at := r.rng.IntN(burstSteps / 2)
-	b.run(func(step int) {
-		if r.users != nil {
-			r.races.start(r.nodes)
-		}
+	r.runBurst(b, func(step int) {
 		if step == at {
 			action(b)
 		}
 	})
-	r.restartOldNodesIfLeaderless()
+}
+
+// runBurst runs a burst of faults, and calls beforeStep with the number of each step. It then waits until the cluster
+// has recovered.
+func (r *upgradeTrial) runBurst(b *faultBurst, beforeStep func(step int)) {
+	b.run(func(step int) {
+		if r.users != nil {
+			r.races.start(r.nodes)
+		}
+		beforeStep(step)
+	})
 	for _, n := range r.nodes {
 		n.awaitServing(r.t)
-		// Send the promotion through every node, so that it is ordered after any demotion that a node still has in flight.
-		n.RetryAdmin(r.t, "node", "promote", b.demotable.Name)
+		// Send the promotions through every node, so that they are ordered after any demotion that a node still has in flight.
+		for _, member := range r.nodes {
+			n.RetryAdmin(r.t, "node", "promote", member.Name)
+		}
 	}
-	r.awaitVoters()
+	awaitVoters(r.t, r.nodes)
 	if r.users != nil {
 		r.users.awaitProgress(r.t)
 		r.races.start(r.nodes)
 	}
 }
 
-// restartOldNodesIfLeaderless restarts the nodes that run the old release if no leader is elected. A 0.3.0 node that
-// has lost an election can reject all vote requests until it restarts. Current nodes must recover without a restart.
-func (r *upgradeTrial) restartOldNodesIfLeaderless() {
-	hasLeader := func(n *node) bool { return n.Admin(r.t, "status", "--check").Exit == 0 }
-	if rig.WaitUntil(20*time.Second, func() bool { return slices.ContainsFunc(r.nodes, hasLeader) }) {
-		return
-	}
-	for _, n := range r.nodes {
-		if n.Program != program {
-			r.t.Logf("no node leads, so %s of the release is restarted", n.Name)
-			n.Kill()
-			n.launch(r.t, n.Program)
-		}
-	}
-}
-
 // awaitVoters waits until every node counts all nodes as voters.
-func (r *upgradeTrial) awaitVoters() {
+func awaitVoters(t *testing.T, nodes []*node) {
+	t.Helper()
 	type row struct{ Voter bool }
-	for _, n := range r.nodes {
-		rig.Eventually(r.t, waitTimeout, n.Name+" counts three voters", func() bool {
+	for _, n := range nodes {
+		rig.Eventually(t, waitTimeout, n.Name+" counts all nodes as voters", func() bool {
 			var status struct{ Nodes []row }
-			must(r.t, json.Unmarshal([]byte(n.RetryAdmin(r.t, "status", "-o", "json")), &status))
-			return len(status.Nodes) == len(r.nodes) && !slices.Contains(status.Nodes, row{Voter: false})
+			must(t, json.Unmarshal([]byte(n.RetryAdmin(t, "status", "-o", "json")), &status))
+			return len(status.Nodes) == len(nodes) && !slices.Contains(status.Nodes, row{Voter: false})
 		})
 	}
 }

@@ -9,23 +9,20 @@ import (
 	"moniker/fsm"
 )
 
-// TestJobsOfReleasesSurviveUpgradeDuringBursts runs the scripts, jobs and bots from a release's manual while its
-// cluster is upgraded, rolled back and upgraded again during bursts of faults. In each phase, one colleague leaves the
-// key file and another joins it. A release that has the newest feature level gets no `admin upgrade`.
-func TestJobsOfReleasesSurviveUpgradeDuringBursts(t *testing.T) {
+// TestJobsOfPreviousReleaseSurviveUpgradeDuringBursts runs the scripts, jobs and bots from the previous release's
+// manual while its cluster is upgraded, rolled back and upgraded again during bursts of faults. In each phase, one
+// colleague leaves the key file and another joins it. If there is a newer feature level, `admin upgrade` follows.
+func TestJobsOfPreviousReleaseSurviveUpgradeDuringBursts(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, from release) {
-		forEachSeed(t, from, func(r *upgradeTrial) { upgradeWithJobs(r, from) })
-	})
+	forEachSeed(t, previousRelease(), upgradeWithJobs)
 }
 
-func upgradeWithJobs(r *upgradeTrial, from release) {
-	t := r.t
-	staff := &staff{hasTeam: from.level >= fsm.KeyListLevel, hasAuthority: from.level >= 5}
+func upgradeWithJobs(r *upgradeTrial) {
+	t, from, staff := r.t, previousRelease(), &staff{}
 	staff.setUp(t, r.nodes)
 	clusterDriver{t, r.nodes[0]}.forceSnapshots(r.nodes)
-	j := startJobs(t, r.nodes, from, staff.syncCommand(), staff.file())
+	j := startJobs(t, r.nodes, staff.file())
 	replaceColleague := func() {
 		staff.leavers++
 		j.keyFile.Store(staff.file())
@@ -69,14 +66,12 @@ func upgradeWithJobs(r *upgradeTrial, from release) {
 
 // staff is the group of users whose keys the sync job maintains. It has the permanent users and one colleague.
 type staff struct {
-	hasTeam      bool // the release has `team sync`
-	hasAuthority bool // the release accepts certificates
-	leavers      int  // number of colleagues who have left
+	leavers int // number of colleagues who have left
 }
 
-// colleague returns the test user with the given number. If possible, every second colleague has only certificates.
+// colleague returns the test user with the given number. Every second colleague has only certificates.
 func (s *staff) colleague(number int) string {
-	if s.hasAuthority && number%2 == 1 {
+	if number%2 == 1 {
 		return fmt.Sprint("colleague", number, "@", currentAuthority)
 	}
 	return fmt.Sprint("colleague", number)
@@ -86,49 +81,26 @@ func (s *staff) users() []string {
 	return []string{"alice", "bob", "carol", "ci", "alerts", "echo", "logger", s.colleague(s.leavers)}
 }
 
-func (s *staff) syncCommand() string {
-	if s.hasTeam {
-		return "admin team sync"
-	}
-	return "admin allow sync"
-}
-
-// file returns the input of the sync job. Carol has the second key "phone". Only a team file lists that key, because
-// the allowlist of 0.3.0 admits all keys of a user.
+// file returns the team file of the sync job. Carol has the second key "phone".
 func (s *staff) file() string {
 	var file strings.Builder
 	for _, user := range s.users() {
-		if s.hasTeam {
-			file.WriteString(nickOf(user) + " ")
-		}
-		file.WriteString(publicKeyLine(user))
+		file.WriteString(nickOf(user) + " " + publicKeyLine(user))
 	}
-	if s.hasTeam {
-		file.WriteString("carol " + publicKeyLine("phone"))
-	}
-	return file.String()
+	return file.String() + "carol " + publicKeyLine("phone")
 }
 
 // setUp makes alice an operator, and closes the cluster to all users but the staff.
 func (s *staff) setUp(t *testing.T, nodes []*node) {
 	first := nodes[0]
 	first.RetryAdmin(t, "operator", "add", fingerprint("alice"))
-	if !s.hasTeam {
-		first.RetryAdmin(t, "setting", "set", "registration.auto", "1")
-	}
 	script := &job{t: t, name: "setup", nodes: nodes}
-	must(t, script.ssh("alice", s.syncCommand(), s.file()))
+	must(t, script.ssh("alice", "admin team sync", s.file()))
 	must(t, script.ssh("carol", "join lobby", ""))
 	must(t, script.ssh("logger", "join lobby", ""))
-	if !s.hasTeam {
-		first.RetryAdmin(t, "key", "add", "carol", fingerprint("phone"))
-		first.RetryAdmin(t, "setting", "set", "allowlist", "1")
-	}
-	if s.hasAuthority {
-		clusterDriver{t, first}.sendLines("bob", "/who")
-		clusterDriver{t, first}.sendLines("alice", "/private #ops", "/invite bob")
-		awaitOffline(t, first, "alice")
-	}
+	clusterDriver{t, first}.sendLines("bob", "/who")
+	clusterDriver{t, first}.sendLines("alice", "/private #ops", "/invite bob")
+	awaitOffline(t, first, "alice")
 	must(t, script.ssh(s.colleague(0), "send lobby hello", ""))
 }
 

@@ -17,41 +17,34 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm/archival"
 	"moniker/sshfront/render"
-	"moniker/test/support/rig"
 )
 
-// TestUpgradeArchivesExistingMessages upgrades a 0.2.0 cluster whose lobby history is at its limit, and then posts
-// enough to evict the old messages from memory. Every archive must contain the old messages. This includes a node
-// that joins later, and a cluster that is restored from a 0.2.0 backup and upgraded.
-func TestUpgradeArchivesExistingMessages(t *testing.T) {
+// TestRaiseArchivesExistingMessages takes over a cluster of 0.1.0 whose lobby history is at its limit, and then posts
+// enough to evict the old messages from memory. Every archive must contain the old messages. This includes a node that
+// joins later, and a cluster that is restored from a backup that predates the raise.
+func TestRaiseArchivesExistingMessages(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	released, base := buildRelease(t, releasesSince("0.2.0")[0]), t.TempDir()
+	released, base := buildRelease(t, releaseNamed("0.1.0")), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
-	mustAdmin := func(n *node, args ...string) string {
-		t.Helper()
-		r := n.Admin(t, args...)
-		if r.Exit != 0 {
-			t.Fatalf("%v: %s", args, r)
-		}
-		return r.Out
-	}
 	flood := func(n *node, text string) {
 		t.Helper()
 		var lines []string
 		for i := range 25 {
 			lines = append(lines, fmt.Sprint(text, " ", i))
 		}
-		runChatSession(t, n.SSH, "alice", lines...)
+		clusterDriver{t, n}.sendLines("alice", lines...)
 	}
 	n1.start(t, released, "--init")
-	n2.join(t, released, n1)
-	mustAdmin(n1, "setting", "set", "limit.history.messages", "20")
-	mustAdmin(n1, "setting", "set", "rate.burst", "1000")
+	n2.join(t, released, n1, "--non-voter") // n1 must have a quorum without n2.
+	n1.RetryAdmin(t, "setting", "set", "limit.history.messages", "20")
+	n1.RetryAdmin(t, "setting", "set", "rate.burst", "1000")
 	flood(n1, "old")
-	runChatSession(t, n2.SSH, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
-	file := filepath.Join(base, "backup")
-	clusterDriver{t, n1}.writeBackup(file)
+	clusterDriver{t, n2}.sendLines("bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
+	stopAll(t, []*node{n2, n1})
+	n1.launch(t, program)
+	n1.awaitClosedFor(t, n2)
+	file := n1.takeBackup(t)
 	var want []archival.Row
 	var texts []string
 	for _, l := range readBackup(t, file).Logs() {
@@ -64,30 +57,19 @@ func TestUpgradeArchivesExistingMessages(t *testing.T) {
 		strings.Contains(all, "old 0") || strings.Contains(all, "mistake") {
 		t.Fatalf("the release has %q", texts)
 	}
+	if _, err := os.Stat(filepath.Join(n1.Dir, archive.File)); err == nil {
+		t.Error("n1 has an archive before the raise")
+	}
 
-	for _, step := range []struct {
-		node    *node
-		program string
-	}{{n2, program}, {n2, released}, {n1, program}, {n2, program}} {
-		step.node.Stop(t, syscall.SIGTERM)
-		if _, err := os.Stat(filepath.Join(step.node.Dir, archive.File)); err == nil {
-			t.Errorf("%s has an archive before the upgrade", step.node.Name)
-		}
-		step.node.start(t, step.program)
-	}
+	n2.start(t, program)
+	n1.awaitServing(t)
 	restored := restoreCluster(t, program, file)
-	for _, n := range []*node{n1, restored} {
-		var r rig.Result
-		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { r = n.Admin(t, "upgrade"); return r.Exit == 0 })
-		if !strings.Contains(r.Out, "They are kept\nwithout a time limit, up to ") {
-			t.Errorf("upgrade: %s", r)
-		}
-		flood(n, "new")
-	}
-	n3.join(t, program, n2)
-	rig.Eventually(t, waitTimeout, "n3 is ready", func() bool { return strings.Contains(n3.Out.String(), "n3 is ready") })
+	flood(n1, "new")
+	flood(restored, "new")
+	n3.join(t, program, n2, "--non-voter")
+	n3.AwaitReady(t)
 	for _, n := range []*node{n3, n2, n1, restored} {
-		mustAdmin(n, "setting", "get", "guests") // The read ensures that the node has applied all messages.
+		n.RetryAdmin(t, "setting", "get", "guests") // The read ensures that the node has applied all messages.
 	}
 	for _, n := range []*node{n3, n2, n1, restored} {
 		n.Stop(t, syscall.SIGTERM)

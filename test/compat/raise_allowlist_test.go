@@ -6,19 +6,16 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"syscall"
 	"testing"
-
-	"moniker/fsm"
 )
 
-// TestUpgradePreservesAllowlistedKeys upgrades a 0.3.0 cluster that has an allowlist. In 0.3.0 the allowlist contains
-// users, but at the new feature level it contains keys. Each node must admit the same keys at every step, including
-// after a rollback and after restoring a backup. An unchanged `allow sync` job must not lock out any of them.
-func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
+// TestRaisePreservesAllowlistedKeys takes over a cluster of 0.3.0, whose allowlist contains users instead of keys. Each
+// node must admit the same keys before and after the raise, after a restart, and after restoring a backup. An unchanged
+// `allow sync` job must not lock out any of them.
+func TestRaisePreservesAllowlistedKeys(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	released, base := buildRelease(t, releasesSince("0.3.0")[0]), t.TempDir()
+	released, base := buildRelease(t, releaseNamed("0.3.0")), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 	nodes := []*node{n1, n2, n3}
 	n1.start(t, released, "--init")
@@ -41,46 +38,37 @@ func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
 		"allow add $dave2", "key add dave $dave2", // Dave is not on the allowlist, so this entry admits no key.
 		"setting set allowlist 1")
 	r.forceSnapshots(nodes)
-	do("allow add $erin2", "key add erin $erin2", "key remove erin $erin2", "key add frank $frank2", "allow remove $frank2")
+	do("allow add $erin2", "key add erin $erin2", "key remove erin $erin2", "key add frank $frank2", "allow remove $frank2",
+		"key add bob $bob3", "allow add $late")
 	want := expectedAccess{
 		operators: []string{"alice", "alice2"},
-		listed:    []string{"bob", "bob2", "carol2", "erin", "newcomer"},
+		listed:    []string{"bob", "bob2", "bob3", "carol2", "erin", "late", "newcomer"},
 		refused:   []string{"carol", "dave", "dave2", "erin2", "frank", "frank2", "stranger"},
 	}
 	want.check(t, nodes...)
-	restart := func(program string) {
+	oldBackup := n1.takeBackup(t)
+	restart := func() {
 		t.Helper()
-		for _, n := range nodes {
-			n.Stop(t, syscall.SIGTERM)
-			n.start(t, program)
-			want.check(t, n)
-		}
+		stopAll(t, nodes)
+		startAll(t, program, nodes)
+		want.check(t, nodes...)
 	}
-	restart(program)
-	do("key add bob $bob3", "allow add $late") // The old release applies these log entries after the rollback.
-	want.listed = append(want.listed, "bob3", "late")
-	restart(released)
-	restart(program)
+	restart()
 
 	open := openTerminalSession(t, n2, "bob2")
-	n1.RetryAdmin(t, "upgrade")
-	if level := featureLevel(t, n1); level < fsm.KeyListLevel {
-		t.Fatalf("the level is %d", level)
-	}
-	want.check(t, nodes...)
 	jobFile := filepath.Join(base, "authorized_keys")
 	must(t, os.WriteFile(jobFile, []byte(os.Expand("$bob2\n$carol\n$erin\n$newcomer\n$late\n", fingerprint)), 0o600))
 	n1.RetryAdmin(t, "allow", "sync", jobFile)
 	want.check(t, nodes...)
 	r.sendLines("erin", "after the upgrade")
 	open.awaitOutput("after the upgrade")
-	restart(program)
-	file := filepath.Join(base, "backup")
-	r.writeBackup(file)
-	restored := restoreCluster(t, program, file)
-	want.check(t, restored)
-	restored.RetryAdmin(t, "allow", "sync", jobFile)
-	want.check(t, restored)
+	restart()
+	for _, file := range []string{oldBackup, n1.takeBackup(t)} {
+		restored := restoreCluster(t, program, file)
+		want.check(t, restored)
+		restored.RetryAdmin(t, "allow", "sync", jobFile)
+		want.check(t, restored)
+	}
 }
 
 // expectedAccess groups the keys of the test users by whether they should be able to log in.
