@@ -174,14 +174,15 @@ func (r *Readiness) levelWaitReason() string {
 		}
 	}
 	if len(names) == 0 {
-		return "it is catching up with the leader"
+		return "it is waiting for the cluster's feature level"
 	}
 	slices.Sort(names)
-	reason := "the data is from an older release, and is converted when this release also runs on " + strings.Join(names, ", ")
-	if _, _, hasLeader := r.view.Leader(); !hasLeader {
-		return reason + ". It is not in touch with a majority of the nodes"
+	others := strings.Join(names, ", ")
+	if _, _, hasLeader := r.view.Leader(); !hasLeader { // the others may have raised the level already
+		return "it is not in touch with a majority of the nodes, and its data may be from an older release. Start this release on " + others
 	}
-	return reason + ". If a node is lost for good: moniker admin node remove NAME"
+	return "the data is from an older release, and is converted when this release also runs on " + others +
+		". A node of an older release may show as unreachable although it runs. If a node is lost for good: moniker admin node remove NAME"
 }
 
 // voterWaitReason returns the reason that a node configured with Shared.Peers must not admit users yet, or "" if
