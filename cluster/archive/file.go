@@ -65,7 +65,7 @@ const (
 // meta holds the file's format version and counters. It is the first record of the meta table.
 type meta struct {
 	format            uint32
-	coverage          archival.Coverage // read by release 0.3.0; the manifest has the exact coverage
+	coverage          archival.Coverage // all that a file of release 0.3.0 has; the manifest has the exact coverage
 	tokenFingerprint  uint32            // identifies the tokenization rules used to build the search index
 	maxErasureVersion id.Event          // the highest version of any erasure
 	messages          int64             // number of messages, excluding deleted ones

@@ -66,7 +66,7 @@ func lookupHanForm(table func() []hanPair, r rune) rune {
 
 // Unfolded returns n with its skeletons (the forms used to detect look-alikes) computed by the rules of release
 // 0.2.0. That release treats variants such as 靑 and 青 as different characters. The result matches the skeletons
-// that 0.2.0 nodes compute and have stored.
+// that 0.2.0 has stored.
 func Unfolded(n Name) Name {
 	n.Skeletons = computeSkeletons(n.Display, n.Key, unfoldedSkeleton)
 	return n

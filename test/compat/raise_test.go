@@ -128,9 +128,12 @@ func TestOldDataDirectoryIsRaisedAfterRecover(t *testing.T) {
 }
 
 // TestOldReleaseRunsAgainBeforeRaise lets two current nodes elect a leader and append to the log, and then returns them
-// to the old release. After the raise, the old release must refuse the data directory.
+// to the old release. After the raise, the old release must refuse the data directory. 0.1.0 refuses it from the first
+// start of the current binary, because of the format of node.json.
 func TestOldReleaseRunsAgainBeforeRaise(t *testing.T) {
-	forEachOldRelease(t, func(t *testing.T, from release) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	forEachRelease(t, []release{releaseNamed("0.3.0"), releaseNamed("0.5.0")}, func(t *testing.T, from release) {
 		c := newOldCluster(t, from, "n1", "n2", "n3")
 		n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
 		stopAll(t, c.nodes)

@@ -15,7 +15,7 @@ import (
 
 // The archive section of a backup is a single zstd stream with this content:
 //
-//	archive = { item } 0 coverage [ holes ]           release 0.3.0 ignores the holes item and treats holes as lost
+//	archive = { item } 0 coverage [ holes ]           a backup of release 0.3.0 has no holes item
 //	item    = length batch                            a batch with one row or erasure
 //
 // A row that changed during the backup may appear twice. The coverage comes last, because the log index of the backup

@@ -66,8 +66,8 @@ type Header struct {
 	Node    string    `json:"node"`     // node that wrote the backup
 	HostKey []byte    `json:"host_key"` // the cluster's SSH host key, as PEM
 
-	// NextHostKey is the upcoming host key that is announced to clients during a rotation. Release 0.2.0 neither
-	// writes nor reads it.
+	// NextHostKey is the upcoming host key that is announced to clients during a rotation. A backup of release
+	// 0.2.0 lacks it.
 	NextHostKey []byte `json:"next_host_key,omitempty"`
 }
 

@@ -198,17 +198,16 @@ func TestUnsupportedDataDirFormatIsRejected(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 reads only format 3 and rejects unknown fields.
-func TestNodeConfigStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T) {
+func TestNodeConfigKeepsFeatureLevelAndRefusesNewerOne(t *testing.T) {
 	f := openTempDataDir(t)
 	r := Record{Name: "n1", SSH: "a:1", Peer: "a:2", Options: Options{AdvertiseSSH: "a:3"}}
-	for level, want := range map[uint64]string{0: `"format": 3`, fsm.Newest: `"format": 4`} {
+	for _, level := range []uint64{0, 1, fsm.Newest} {
 		r.Level = level
 		if err := f.SetRecord(r); err != nil {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile(f.Path(RecordFile))
-		if err != nil || !strings.Contains(string(text), want) || strings.Contains(string(text), "level") != (level > 1) || strings.Contains(string(text), "a:3") {
+		if err != nil || !strings.Contains(string(text), `"format": 4`) || strings.Contains(string(text), "a:3") {
 			t.Errorf("at level %d the record is %s, %v", level, text, err)
 		}
 		if got, ok, err := ReadRecord(f.Dir()); got != r || !ok || err != nil {
@@ -305,21 +304,6 @@ func TestOpenRestrictsPermissionsOfExistingDir(t *testing.T) {
 	}
 	if folder, file := open(0o755); folder != 0o755 || file != 0o755 {
 		t.Errorf("a data directory that holds another is %v and %v now", folder, file)
-	}
-}
-
-// Release 0.1.0 rejects a record that contains an unknown field.
-func TestNodeConfigAtFeatureLevel1IsReadableByFirstRelease(t *testing.T) {
-	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
-	f := openTempDataDir(t)
-	for _, level := range []uint64{0, 1} {
-		if err := f.SetRecord(Record{Name: "n1", SSH: "a:1", Peer: "a:2", Cluster: "c", Node: "k", Founder: true, Initialised: true, Level: level}); err != nil {
-			t.Fatal(err)
-		}
-		text, _, err := f.Read(RecordFile)
-		if got := strings.Join(strings.Fields(string(text)), ""); got != want || err != nil {
-			t.Errorf("with level %d the record is %s, %v", level, got, err)
-		}
 	}
 }
 

@@ -18,12 +18,11 @@ const (
 	furtherOptionsFile = "further-options.json"
 )
 
-// Format versions of a data directory, including its Raft log and snapshots. A directory uses formatLevel1 while its
-// cluster is at feature level 1, so that release 0.1.0 can read it. At higher levels it uses formatWithLevel, so that
-// release 0.1.0 rejects it with a clear error.
+// Format versions of a data directory, including its Raft log and snapshots. They differ only in that a record of
+// oldestFormat has no feature level.
 const (
-	formatLevel1    = 3
-	formatWithLevel = 4
+	oldestFormat  = 3
+	currentFormat = 4
 )
 
 // recordFile is the content of RecordFile.
@@ -45,7 +44,7 @@ type Record struct {
 	Founder     bool   `json:"founder"`     // this node bootstrapped the cluster
 	Initialised bool   `json:"initialised"` // the node's store was created; if the store is missing later, the node must not start
 
-	// Level is the cluster's feature level as last seen by this node. Zero means level 1.
+	// Level is the cluster's feature level as last seen by this node. It is zero if the node has seen none above 1.
 	Level uint64 `json:"feature_level,omitempty"`
 	// ArchiveOwner is the owner ID that is stored in the message archive. It is set if the archive was created before
 	// the current cluster, for example after `moniker restore` or `moniker recover`. It is empty below feature level
@@ -56,15 +55,14 @@ type Record struct {
 	Further `json:"-"`
 }
 
-// Options holds the options that release 0.1.0 does not support. They are stored in a separate file, because 0.1.0
-// rejects a record with unknown fields and a node may be downgraded to that release.
+// Options holds the options that are stored in options.json. Unknown fields in that file are an error, as in node.json.
 type Options struct {
 	AdvertiseSSH string `json:"advertise_ssh,omitempty"` // the address that users connect to; defaults to Record.SSH
 	LogFormat    string `json:"log_format,omitempty"`    // "json", or empty for text
 }
 
-// Further holds the node options that were added after release 0.2.0. They are stored in further-options.json.
-// Unknown fields in that file are ignored, so that each later release can read a file written by another.
+// Further holds the options that are stored in further-options.json. A new option belongs here, because unknown fields
+// in that file are ignored, so that the previous release can still read it.
 type Further struct {
 	BackupDir   string `json:"backup_dir,omitempty"`   // directory for scheduled backups; empty disables them
 	BackupEvery string `json:"backup_every,omitempty"` // interval between backups, as given to --backup-every; empty means the default
@@ -79,14 +77,6 @@ type Further struct {
 	PushToken string `json:"push_token,omitempty"` // location of the access token in the form @FILE; never the token itself
 }
 
-// formatVersion returns the data directory format that the record's feature level requires.
-func (r Record) formatVersion() int {
-	if r.Level > 1 {
-		return formatWithLevel
-	}
-	return formatLevel1
-}
-
 // ReadRecord reads the record of a data directory, even if another process has the directory open. ok is false if
 // there is no record.
 func ReadRecord(dir string) (r Record, ok bool, err error) {
@@ -99,9 +89,9 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 	if json.Unmarshal(data, &k) == nil { // check the format before strict decoding, because another format may have other fields
 		const hint = "Start the node with that version, or use another data directory: --dir OTHER"
 		switch {
-		case k.Format < formatLevel1 || k.Format > formatWithLevel:
+		case k.Format < oldestFormat || k.Format > currentFormat:
 			return Record{}, false, cli.Failf(hint,
-				"%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, formatWithLevel)
+				"%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, currentFormat)
 		case k.Level > fsm.Newest:
 			return Record{}, false, cli.Failf(hint,
 				"%s was written by a newer version of moniker: it is at feature level %d, and this version knows up to level %d.", cli.Path(dir), k.Level, fsm.Newest)
@@ -142,9 +132,6 @@ func damagedOptions(path, reason string) error {
 
 // SetRecord writes node.json and the option files. It deletes an option file if none of its options is set.
 func (f *Folder) SetRecord(r Record) error {
-	if r.Level == 1 {
-		r.Level = 0 // omit the feature_level field, which release 0.1.0 rejects
-	}
 	if r.Options == (Options{}) {
 		f.Remove(optionsFile)
 	} else if err := f.WriteJSON(optionsFile, r.Options); err != nil {
@@ -155,7 +142,7 @@ func (f *Folder) SetRecord(r Record) error {
 	} else if err := f.WriteJSON(furtherOptionsFile, r.Further); err != nil {
 		return err
 	}
-	return f.WriteJSON(RecordFile, recordFile{r.formatVersion(), r})
+	return f.WriteJSON(RecordFile, recordFile{currentFormat, r})
 }
 
 // WriteJSON writes a value as indented JSON.

@@ -61,8 +61,8 @@ func (b Service) header() backup.Header {
 // WriteState writes a backup of this node's applied state, without the archive.
 func (b Service) WriteState(w io.Writer) error { return backup.Write(w, b.header(), b.node.Image()) }
 
-// WriteAll writes a backup of the state and the archive. Below feature level 3 there is no archive, so the backup
-// contains only the state and release 0.2.0 can read it.
+// WriteAll writes a backup of the state and the archive. Older data may have no archive yet, and the backup then
+// contains only the state.
 func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
 	_, err := b.writeWithArchive(ctx, w)
 	return err
