@@ -189,7 +189,7 @@ func TestUpgradeWaitsForAutomaticRaise(t *testing.T) {
 func TestUpgradeNamesNodeThatBlocksConversion(t *testing.T) {
 	forEachOldLevel(t, func(t *testing.T, f *fakeCluster) {
 		expectExactOutput(t, f.run(0, "upgrade"), cli.Failed, "", "moniker: "+oldDataProblem+".\n  Nothing was changed.\n"+
-			"  n2 is unreachable and ran an older release: install v1.4.0 there and start it, or remove it: moniker admin node remove n2\n")
+			"  n2 is unreachable and ran an older release: install v1.4.0 there and start it. Only if it is lost for good, remove it: moniker admin node remove n2\n")
 		f.status.Nodes[1].Knows = fsm.Newest
 		expectExactOutput(t, f.run(0, "upgrade"), cli.NoLeader, "", oldDataRefusal)
 		f.readErr = cluster.ErrNoLeader

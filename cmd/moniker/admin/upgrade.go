@@ -110,7 +110,7 @@ func adviceForOutdatedNodes(s cluster.Status, newest uint64, behind []cluster.No
 	var hints []string
 	for _, n := range behind {
 		install := "install " + release + " there and start it"
-		remove := ", or remove it: moniker admin node remove " + n.Name
+		remove := ". Only if it is lost for good, remove it: moniker admin node remove " + n.Name
 		switch {
 		case n.Leaving:
 			hints = append(hints, n.Name+" is leaving: wait until it has left.")

@@ -53,8 +53,8 @@ func TestUpgradeErrorListsBlockingNodes(t *testing.T) {
 	}{
 		{cluster.NodeStatus{Reachable: true, Knows: fsm.Newest, Release: "v1.3.9"}, "n3 runs v1.3.9: install v1.4.0 there and start it."},
 		{cluster.NodeStatus{Reachable: true, Knows: fsm.Newest, Release: "v1.4.0"}, "n3 is still starting: try again in a moment."},
-		{cluster.NodeStatus{Knows: fsm.Newest}, "n3 is unreachable and ran an older release: install v1.4.0 there and start it, or remove it: moniker admin node remove n3"},
-		{cluster.NodeStatus{}, "n3 has never run: start it, or remove it: moniker admin node remove n3"},
+		{cluster.NodeStatus{Knows: fsm.Newest}, "n3 is unreachable and ran an older release: install v1.4.0 there and start it. Only if it is lost for good, remove it: moniker admin node remove n3"},
+		{cluster.NodeStatus{}, "n3 has never run: start it. Only if it is lost for good, remove it: moniker admin node remove n3"},
 		{cluster.NodeStatus{Reachable: true, Leaving: true, Knows: fsm.Newest}, "n3 is leaving: wait until it has left."},
 	} {
 		f := newClusterMidUpgrade(t, c.node)
