@@ -416,15 +416,9 @@ func (n *Node) localReport() peer.Report {
 	r.ErasedBySize = n.erasedCounter.Get()
 	_, r.CA = n.port.Credentials()
 	r.Configuration, r.LostConfiguration = n.configuration.Report()
-	r.Health = n.reportedStanding(n.health.LastHealthState()).String()
-	return r
-}
-
-// reportedStanding returns the standing that other nodes and the metrics show. A node that admits no users yet counts
-// as starting, even if it has a lease.
-func (n *Node) reportedStanding(s Standing) Standing {
+	r.Health = n.health.LastHealthState().String()
 	if !n.readiness.AdmitsUsers().IsSet() {
-		return Starting
+		r.Health = Starting.String()
 	}
-	return s
+	return r
 }

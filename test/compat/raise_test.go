@@ -56,6 +56,19 @@ func TestOldClusterRaisesItselfWhenNodesRestartInTurn(t *testing.T) {
 	})
 }
 
+// The first release stores the names of nodes only in the state, which is empty without a snapshot or a majority.
+func TestLoneNodeOnOldestDataNamesMembersByAddress(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	c := newOldCluster(t, releaseNamed("0.1.0"), "n1", "n2")
+	n1, n2 := c.nodes[0], c.nodes[1]
+	c.users.stop()
+	stopAll(t, c.nodes)
+	n1.launch(t, program)
+	rig.Eventually(t, waitTimeout, "n1 names the address of n2", func() bool { return n1.Err.Has("Start this release on " + n2.Peer) })
+	n1.checkClosed(t)
+}
+
 // TestRaiseWaitsUntilLostMemberIsRemoved also checks what an operator can do meanwhile: they take a backup and add a
 // replacement, but change nothing else.
 func TestRaiseWaitsUntilLostMemberIsRemoved(t *testing.T) {

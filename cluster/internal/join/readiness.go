@@ -16,6 +16,7 @@ import (
 	"moniker/cluster/internal/view"
 	"moniker/cluster/store"
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/transport"
 )
@@ -111,7 +112,7 @@ func (r *Readiness) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, readinessPollInterval) {
 		reason := r.notReadyReason()
 		r.waitReason.Store(reason)
-		if len(r.shared.Peers) == 0 && !r.awaitsLevel() {
+		if len(r.shared.Peers) == 0 && !r.AwaitsLevel() {
 			r.admitsUsers.Set()
 		}
 		// a successful linearizable read proves that a recent promotion is committed
@@ -142,7 +143,7 @@ func (r *Readiness) Run(ctx context.Context) {
 // until its archive is backfilled, so that an operator who replaces nodes one by one never removes the last copy of a
 // message.
 func (r *Readiness) notReadyReason() string {
-	if r.awaitsLevel() && (!r.isNew || r.env.Ready.IsSet()) { // a new node has no data of its own
+	if r.AwaitsLevel() && (!r.isNew || r.env.Ready.IsSet()) { // a new node has no data of its own
 		return r.levelWaitReason()
 	}
 	if len(r.shared.Peers) > 0 {
@@ -162,15 +163,15 @@ func (r *Readiness) notReadyReason() string {
 	return ""
 }
 
-// awaitsLevel reports whether the cluster may still be below fsm.Oldest.
-func (r *Readiness) awaitsLevel() bool { return r.levelUnknown && r.view.Level() < fsm.Oldest }
+// AwaitsLevel reports whether the cluster may still be below fsm.Oldest.
+func (r *Readiness) AwaitsLevel() bool { return r.levelUnknown && r.view.Level() < fsm.Oldest }
 
 // levelWaitReason says why the state has not reached fsm.Oldest, and names the nodes that hold it back.
 func (r *Readiness) levelWaitReason() string {
 	var names []string
 	for _, node := range r.view.Nodes() {
 		if m, _ := r.view.Member(node); node != r.env.Self && m.Version < fsm.Oldest {
-			names = append(names, r.view.NameOf(node))
+			names = append(names, r.nameOrAddress(node))
 		}
 	}
 	if len(names) == 0 {
@@ -183,6 +184,15 @@ func (r *Readiness) levelWaitReason() string {
 	}
 	return "the data is from an older release, and is converted when this release also runs on " + others +
 		". A node of an older release may show as unreachable although it runs. If a node is lost for good: moniker admin node remove NAME"
+}
+
+// nameOrAddress returns a node's name, or its address if the state is empty and the data directory has stored no names.
+func (r *Readiness) nameOrAddress(node id.Node) string {
+	name := r.view.NameOf(node)
+	if server, ok := r.view.Server(node); ok && name == string(node) {
+		return string(server.Address)
+	}
+	return name
 }
 
 // voterWaitReason returns the reason that a node configured with Shared.Peers must not admit users yet, or "" if
