@@ -49,12 +49,18 @@ func (s *State) checkAlert(name string, who id.Identity, last id.Time, interval 
 	switch {
 	case s.setting.Get(setting.Here) == 0:
 		return refuse(NotAllowed)
-	case int64(s.rooms.Size(name)) > members && !s.Runs(name, who):
+	case s.limitsAlertsBySize() && int64(s.rooms.Size(name)) > members && !s.Runs(name, who):
 		return Answer{Code: NotOperator, Refusal: &Refusal{Limit: members}}
 	case last > 0 && wait > 0:
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait}}
 	}
 	return Answer{Code: OK}
+}
+
+// limitsAlertsBySize reports whether the setting here.members applies. Its default protects a public room from
+// strangers. On a closed server it would only keep a team from calling, because leavers stay members of their rooms.
+func (s *State) limitsAlertsBySize() bool {
+	return s.meta.level < closedLevel || s.setting.Get(setting.Allowlist) == 0 || s.setting.IsSet(setting.HereMembers)
 }
 
 // tryCall reports whether a post asks for a call that is allowed. If so, it records the time of the call.

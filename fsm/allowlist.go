@@ -17,7 +17,19 @@ import (
 // admits a user with all their keys. The query methods in this file work at every level.
 const KeyListLevel = 4
 
+// closedLevel is the first feature level at which the allowlist is on by default. Such a server is usually a team's,
+// so from this level a member keeps their push topic through a lockout, and a large room can be called.
+const closedLevel = 7
+
 func (s *State) hasPerKeyAllowlist() bool { return s.meta.level >= KeyListLevel }
+
+// keepOpenServerOpen stores the value of an allowlist setting that is off by default, so that an upgrade to
+// closedLevel does not change who may log in.
+func (t *tx) keepOpenServerOpen(by id.Identity) {
+	if t.setting.Get(setting.Allowlist) == 0 && !t.setting.IsSet(setting.Allowlist) {
+		SetSetting{Name: setting.Allowlist, Value: 0, By: by}.run(t)
+	}
+}
 
 // convertAllowlistToKeys replaces the entry of each user with entries for their keys, in an upgrade to the given
 // level. From level 5, it marks the keys of a user who has or had several keys as inherited. That includes the first
@@ -183,11 +195,11 @@ func (t *tx) disallowUserKeys(who, by id.Identity) Answer {
 
 // removeFromAllowlist removes the allowlist entry of a key. It also cancels the owner's pending one-time code for
 // adding another key, and distrusts their push topic. The removed key may have been stolen, and the thief may know both.
-// A user loses the topic together with their last entry.
+// Below closedLevel, a user loses the topic together with their last entry.
 func (t *tx) removeFromAllowlist(key id.Fingerprint, owner, by id.Identity) id.Event {
 	t.keys.Close(t.Turn, owner)
 	at := t.bans.DisallowKey(t.Turn, key, owner, by)
-	if len(t.ListedKeysOf(owner)) == 0 {
+	if t.meta.level < closedLevel && len(t.ListedKeysOf(owner)) == 0 {
 		t.revokePushTopic(owner)
 	} else {
 		t.distrustPushTopic(owner)

@@ -106,8 +106,9 @@
 //
 // To add a setting, add its name to setting/setting.go. Insert its definition, with its feature level, into
 // definitions, which is sorted by name. The admin commands, the help and the checks read the definition. Below its
-// level a setting has the value zero and not its default, so code that reads it needs a condition on the level. The
-// default and the bounds of a released setting cannot change, so add another setting instead.
+// level a setting has the value zero and not its default, so code that reads it needs a condition on the level. A
+// new default of a released setting is a line in changedDefaults. Its bounds cannot change, so add another setting
+// instead.
 //
 // To add a preference, list it with its feature level in profile/definition.go. A new value of a released preference
 // needs a case in RefuseNewer for the command that sets it, SetOwn or SetPush. Below the level of the value, that

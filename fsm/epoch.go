@@ -78,6 +78,25 @@ func (s *State) ClearAges() {
 	})
 }
 
+// suspendedBy marks the row of the allowlist setting while logins are suspended. It is no key's identity.
+const suspendedBy id.Identity = "restore"
+
+// SuspendLogins makes LoginsSuspended true if the allowlist is on, because a key may have been removed since this
+// state was saved. It is not a command, and is called directly after NextEpoch.
+func (s *State) SuspendLogins() {
+	if s.setting.Get(setting.Allowlist) == 1 {
+		s.applySyntheticEntry(func(t *tx) { SetSetting{Name: setting.Allowlist, Value: 1, By: suspendedBy}.run(t) })
+	}
+}
+
+// LoginsSuspended reports whether nodes must refuse every login, even an operator's. A SetSetting for the allowlist
+// ends that. No command depends on the result, so users keep their keys, rights and push topics, and the mark works at
+// every feature level.
+func (s *State) LoginsSuspended() bool {
+	row, _ := s.setting.Row(setting.Allowlist)
+	return row.By == suspendedBy
+}
+
 // RepeatErasures applies the deletions and erasures from a newer archive to the in-memory history. It is not a
 // command, and is called directly after NextEpoch.
 func (s *State) RepeatErasures(b archival.Batch) {

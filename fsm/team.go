@@ -93,7 +93,7 @@ func (c LeaveTeam) run(t *tx) Answer {
 }
 
 // RetireKey removes a key that the team file no longer lists for a user. The rules of RevokeKey apply, but the key can
-// still be the key inside a listed authority's certificate.
+// still be the key inside a listed authority's certificate. This release does not propose the command.
 type RetireKey struct {
 	Who      id.Identity
 	Key      id.Fingerprint

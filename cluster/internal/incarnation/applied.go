@@ -86,11 +86,11 @@ func (r *Renewer) OnRestored() {
 // the incarnation cannot be applied first. Only the goroutine that applies that entry closes the stream. By then,
 // that goroutine has delivered the answers to all earlier commands.
 func (r *Renewer) onIncarnationLive(inc id.Incarnation) {
-	live, ready := false, false
+	live := false
 	r.machine.View(func(s *fsm.State) {
 		live = s.Lease().Live(inc)
 		if live {
-			ready = r.openStream(s, inc)
+			r.stream.Open(inc)
 		}
 	})
 	if !live {
@@ -101,9 +101,7 @@ func (r *Renewer) onIncarnationLive(inc id.Incarnation) {
 	r.env.Log.Info("serving", "incarnation", inc)
 	r.hooks.IncarnationLive()
 	r.seats.reattachAll(inc)
-	if ready {
-		r.env.Ready.Set()
-	}
+	r.env.Ready.Set()
 }
 
 // onIncarnationEnded closes the stream and detaches the seats after the state machine has ended this node's

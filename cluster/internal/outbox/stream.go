@@ -54,18 +54,6 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.openLocked(inc)
-}
-
-// OpenWithCommand opens the stream with a first command, which no other caller can overtake.
-func (s *Stream) OpenWithCommand(inc id.Incarnation, first fsm.Command, done func(fsm.Answer, error)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.openLocked(inc)
-	_ = s.addLocked(inc, first, true, done) // cannot fail, because the stream is open and the command is forced
-}
-
-func (s *Stream) openLocked(inc id.Incarnation) {
 	s.inc = inc
 	s.next = 1
 	s.sent = 0
