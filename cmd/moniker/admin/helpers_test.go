@@ -18,6 +18,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/test/support/memlog"
 )
 
@@ -164,12 +165,22 @@ func (f *fakeCluster) advanceTime(d time.Duration) {
 	f.Now = f.Now.Add(id.Duration(d.Microseconds()))
 }
 
-// newEmptyCluster returns a cluster of n1 and n2 without users.
+// newEmptyCluster returns an open cluster of n1 and n2 without users.
 func newEmptyCluster(t *testing.T) *fakeCluster { return newClusterAtLevel(t, fsm.Newest) }
 
-// newClusterAtLevel returns a cluster of n1 and n2 without users that was created at the given feature level. Only
-// tests of an upgrade or of older data need it.
+// newClusterAtLevel returns an open cluster of n1 and n2 without users that was created at the given feature level.
+// Only tests of an upgrade or of older data need it.
 func newClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
+	f := newDefaultCluster(t, level)
+	if f.State.Settings().Get(setting.Allowlist) == 1 {
+		f.mustApply(inc1, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
+	}
+	return f
+}
+
+// newDefaultCluster returns a cluster of n1 and n2 without users in which no setting has been set. At the newest level
+// it therefore admits nobody.
+func newDefaultCluster(t *testing.T, level uint64) *fakeCluster {
 	f := &fakeCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 31, 0, 0, time.UTC)), t: t, self: inc1}
 	f.age.Store(int64(41 * time.Second))
 	f.mustApply(0, fsm.Found{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Level: level})
