@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/safe"
 )
@@ -59,6 +60,7 @@ func sanitizeInput(text string) string {
 //   - fingerprints, alone, with a comment, or as ssh-keygen -l writes them
 //   - lines of .pub files, certificates and authorized_keys, even if they are wrapped
 //   - cert-authority lines, which give one key for each principal. Key.Check rejects these keys
+//   - the fingerprint of a pair of an authority and a principal, with its note as the comment
 //   - the RFC 4716 format, in which PuTTY saves public keys
 //
 // Parse skips empty lines and lines that begin with #. Anything else results in an *Error, so that no key is silently
@@ -155,18 +157,21 @@ func parseEntry(lines []string) (keys []Key, used int, err *Error) {
 	line := strings.Join(words, " ")
 	if m := fingerprintLine.FindStringSubmatch(line); m != nil {
 		k, used = keyFromFingerprintMatch(m), 1
+		if principal, _, isPair := authority.ParseNote(k.Comment); isPair { // the note ends with a fingerprint of its own
+			return []Key{k}, used, checkComment(k.Print, principal)
+		}
 	} else if strings.HasPrefix(line, beginBlock) {
 		k, used, err = parseRFC4716Block(lines)
 	} else {
 		return parseAuthorizedKey(lines)
 	}
-	return []Key{k}, used, cmp.Or(err, checkComment(k))
+	return []Key{k}, used, cmp.Or(err, checkComment(k.Print, k.Comment))
 }
 
-// checkComment returns an error if a lost line break has turned another key into the comment of k.
-func checkComment(k Key) *Error {
-	if keyFragment.MatchString(strings.ReplaceAll(k.Comment, string(k.Print), "")) {
-		return &Error{What: "the comment of " + string(k.Print) + " has another key, or a part of one", Do: oneKeyPerLineHint}
+// checkComment returns an error if a lost line break has turned another key into the comment of key.
+func checkComment(key id.Fingerprint, comment string) *Error {
+	if keyFragment.MatchString(strings.ReplaceAll(comment, string(key), "")) {
+		return &Error{What: "the comment of " + string(key) + " has another key, or a part of one", Do: oneKeyPerLineHint}
 	}
 	return nil
 }
@@ -259,7 +264,7 @@ func parseAuthorizedKey(lines []string) ([]Key, int, *Error) {
 	if keys == nil {
 		keys = []Key{k}
 	}
-	return keys, used, checkComment(k)
+	return keys, used, checkComment(k.Print, k.Comment)
 }
 
 // isWrappedComment reports whether a line is user@host and nothing else.

@@ -40,7 +40,7 @@ func Note(authority ssh.PublicKey, principal string) string {
 	return principal + suffix
 }
 
-var notePattern = regexp.MustCompile(`^(.+) by authority (SHA256:\S+)$`)
+var notePattern = regexp.MustCompile(`^(.+) by authority (SHA256:[A-Za-z0-9+/]{43})$`)
 
 // IsListed reports whether a key is a pair on the allowlist. It goes by the note, so it must not decide on access.
 func IsListed(st *fsm.State, key id.Fingerprint) bool {
