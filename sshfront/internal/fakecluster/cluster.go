@@ -94,9 +94,16 @@ func newWithHighRates(t testing.TB, leader *fsm.State) *Cluster {
 	return w
 }
 
-// Bootstrap returns a new cluster with the default settings. leader is an empty state if the replica must be able to
-// fall behind, and nil otherwise.
+// Bootstrap returns a new cluster that admits any key, and otherwise has the default settings. leader is an empty state
+// if the replica must be able to fall behind, and nil otherwise.
 func Bootstrap(t testing.TB, leader *fsm.State) *Cluster {
+	w := NewClosed(t, leader)
+	w.Set(setting.Allowlist, 0)
+	return w
+}
+
+// NewClosed returns a new cluster with the default settings, so it admits nobody. leader is as for Bootstrap.
+func NewClosed(t testing.TB, leader *fsm.State) *Cluster {
 	w := &Cluster{t: t, Log: memlog.New(fake.Born()), Leader: leader}
 	w.Log.Archive.PageWork = 50
 	w.N1 = &Node{Cluster: w, ID: "SHA256:n1", Inc: Incarnation1}

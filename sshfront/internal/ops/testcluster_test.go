@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/test/support/memlog"
 )
 
@@ -28,6 +29,7 @@ func newTestCluster(t *testing.T) *testCluster {
 	w := &testCluster{memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t, map[string]id.Session{}, map[string]id.Token{}}
 	w.mustApply(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	w.mustApply(0, fsm.Register{Node: "SHA256:n1", Incarnation: testIncarnation, Version: fsm.Newest})
+	w.mustApply(testIncarnation, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, name)
 	}
