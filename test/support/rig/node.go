@@ -116,6 +116,13 @@ func (n *Node) RetryAdmin(t testing.TB, args ...string) string {
 	return r.Want(t, 0).Out
 }
 
+// AllowAnyKey turns the allowlist off, because a new cluster admits no user. Another node admits any key as soon as it
+// has applied the change.
+func (n *Node) AllowAnyKey(t testing.TB) {
+	t.Helper()
+	n.RetryAdmin(t, "setting", "set", "allowlist", "0")
+}
+
 // CreateToken returns a new join token. The flags are those of `admin token create`.
 func (n *Node) CreateToken(t testing.TB, flags ...string) string {
 	t.Helper()
