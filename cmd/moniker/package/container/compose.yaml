@@ -1,15 +1,12 @@
-# Three nodes on one machine. In this directory, create the cluster's secret once, and start them:
+# Three nodes on one machine. In this directory, create the cluster's secret once, start them, and admit your team:
 #
 #   (umask 077; echo "MONIKER_SECRET=$(head -c 32 /dev/urandom | base64)" >.env)
-#   docker compose up --build
+#   docker compose up --build --wait
+#   docker compose exec -T n1 moniker admin team sync < team
 #   ssh -p 2201 alice@localhost
 #
-# The status page is http://localhost:7211. Only this machine reaches the ports, and any SSH key may
-# log in. Before you open the chat to other machines, restrict it to your team:
-#
-#   docker compose exec -T n1 moniker admin team sync < team
-#
-# Then take 127.0.0.1 out of the ports 2201 to 2203, and put the machine's name into MONIKER_ADVERTISE_SSH.
+# Each line of the file team has a nickname and a public key. For users on other machines, put this machine's name into
+# MONIKER_ADVERTISE_SSH. The status page is http://localhost:7211. It has no password, so only this machine reaches it.
 name: moniker
 
 x-node: &node
@@ -34,19 +31,19 @@ services:
     build: {context: ../../../.., dockerfile: cmd/moniker/package/container/Containerfile}
     hostname: n1
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2201"}
-    ports: ["127.0.0.1:2201:2222", "127.0.0.1:7211:7202"]
+    ports: ["2201:2222", "127.0.0.1:7211:7202"]
     volumes: ["n1:/data", "backups:/backups"]
   n2:
     <<: *node
     hostname: n2
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2202"}
-    ports: ["127.0.0.1:2202:2222", "127.0.0.1:7212:7202"]
+    ports: ["2202:2222", "127.0.0.1:7212:7202"]
     volumes: ["n2:/data", "backups:/backups"]
   n3:
     <<: *node
     hostname: n3
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2203"}
-    ports: ["127.0.0.1:2203:2222", "127.0.0.1:7213:7202"]
+    ports: ["2203:2222", "127.0.0.1:7213:7202"]
     volumes: ["n3:/data", "backups:/backups"]
 
 volumes: {n1: {}, n2: {}, n3: {}, backups: {}}

@@ -1,15 +1,13 @@
 # Three nodes in Kubernetes. Set image, MONIKER_ADVERTISE_SSH and the sizes of the volumes below, create the cluster's
-# secret once, and apply:
+# secret once, apply, and admit your team:
 #
 #   head -c 32 /dev/urandom | base64 | kubectl create secret generic moniker --from-file=secret=/dev/stdin
 #   kubectl apply -f kubernetes.yaml
 #   kubectl rollout status statefulset moniker
+#   kubectl exec -i moniker-0 -- moniker admin team sync < team
 #   kubectl port-forward moniker-0 7202    # for the status page
 #
-# The chat has no address outside Kubernetes yet. Restrict it to your team, and then open it:
-#
-#   kubectl exec -i moniker-0 -- moniker admin team sync < team
-#   kubectl apply -f kubernetes-service.yaml
+# Each line of the file team has a nickname and a public key.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -104,6 +102,20 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 20Gi} # must hold eight full backups
+---
+# The address for users, which may be public.
+apiVersion: v1
+kind: Service
+metadata:
+  name: moniker
+spec:
+  type: LoadBalancer
+  # loadBalancerSourceRanges: [192.0.2.0/24] # admits only your networks
+  # Kubernetes then keeps the client's address, which bans and limits need.
+  externalTrafficPolicy: Local
+  selector: {app.kubernetes.io/name: moniker}
+  ports:
+    - {name: ssh, port: 2222, targetPort: ssh}
 ---
 # The names by which the nodes find each other.
 apiVersion: v1
