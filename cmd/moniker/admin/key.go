@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -40,11 +41,13 @@ func (c *call) keyCommand() *cobra.Command {
 	add.Long = "Add a key to a user. The key logs in as that user, with the same nicknames,\n" +
 		"rooms, direct messages and settings. If the key has been used before, its\n" +
 		"previous user is deleted, with their nickname and rooms. The key of a user on\n" +
-		"the allowlist is listed too. To lock out a lost key, remove it afterwards." + userArgHelp + "\n" + keyFormatsHelp
+		"the allowlist is listed too. To lock out a lost key, remove it afterwards.\n\n" +
+		"The command also brings back a removed key, and moves a key that is locked out\n" +
+		"of another user, unless it is that user's first key. If nobody has the nickname\n" +
+		"NAME now, it only frees such a key for the next `team sync`." + userArgHelp + "\n" + keyFormatsHelp
 	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a user who has another one", c.runKeyRemove))
 	remove.Long = "Remove a key from a user. Its sessions end, and it cannot log in any more,\n" +
-		"even with a certificate, unless the user gets it again. This also works for a\n" +
-		"key that `team sync` has removed." + userArgHelp + "\n" + keyFormatsHelp
+		"even with a certificate, unless `key add` brings it back." + userArgHelp + "\n" + keyFormatsHelp
 	return cli.Group("key", "list, add and remove a user's keys", withOperand(Person, queryCommand("list NAME", "list the keys of a user", c.runKeyList)), add, remove)
 }
 
@@ -121,54 +124,88 @@ func countKeySessions(s *fsm.State, who id.Identity, key id.Fingerprint) (n int)
 }
 
 func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
-	ended := 0 // number of sessions that the key had under its previous identity, which the command ends
-	return c.changeKey(cmd, args, func(s *fsm.State, who id.Identity, key id.Fingerprint) fsm.Command {
-		if own := key.Own(); own != who {
+	who, typed, err := c.parseUserAndKey(cmd, args)
+	if err != nil {
+		return err
+	}
+	freed, hasUser, err := c.freeMisfiledKey(cmd.Context(), who, typed)
+	if err != nil {
+		return err
+	}
+	if freed != "" && !hasUser {
+		if c.json {
+			return c.showJSON(changedKeyJSON{Identity: freed.Own(), Key: freed})
+		}
+		fmt.Fprintf(c.Stdout, "%s belongs to no user now. The next team sync can give it to a new member.\n", shortKey(freed))
+		return nil
+	}
+	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
+		ended := 0 // the sessions that the key has under its previous identity
+		if own := key.Own(); own != user {
 			ended = len(s.Lease().Of(own))
 		}
-		return fsm.AssignKey{Who: who, Key: key, By: c.Who}
-	}, func(who resolvedTarget, key id.Fingerprint) (string, int) {
-		return fmt.Sprintf("%s is a key of %s now.", shortKey(key), who.fullName()), ended
+		return fsm.AssignKey{Who: user, Key: key, By: c.Who}, ended
 	})
+}
+
+// freeMisfiledKey takes a key from another user than who, if it cannot log in and is not that user's first key. It
+// returns the key if it has done so. hasUser is false if who has no account, or is a nickname that nobody has now. Its
+// last owner may be another person than the new member who brings the key.
+func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.Key) (freed id.Fingerprint, hasUser bool, err error) {
+	var row keyring.Key
+	misfiled := false
+	err = c.beginChange(ctx, func(s *fsm.State) {
+		user := id.Identity(who.find(s).subject)
+		_, hasUser = s.People().Get(user)
+		hasUser = hasUser && (who.key.Print != "" || s.Lease().Row(who.name.Key).Owner == user)
+		row, misfiled = s.Keys().Key(typed.In(s))
+		misfiled = misfiled && row.Who != user && !row.First() && (row.Removed || s.UnlistedKey(row.Print))
+	})
+	if err != nil || !misfiled {
+		return "", hasUser, err
+	}
+	return row.Print, hasUser, c.propose(ctx, fsm.DisownKey{Who: row.Who, Key: row.Print, By: c.Who}, shortKey(row.Print))
 }
 
 func (c *call) runKeyRemove(cmd *cobra.Command, args []string) error {
-	ended := 0
-	return c.changeKey(cmd, args, func(s *fsm.State, who id.Identity, key id.Fingerprint) fsm.Command {
-		ended = countKeySessions(s, who, key)
-		return fsm.RevokeKey{Who: who, Key: key, By: c.Who}
-	}, func(who resolvedTarget, key id.Fingerprint) (string, int) {
-		return fmt.Sprintf("%s is no longer a key of %s, and cannot log in.", shortKey(key), who.fullName()), ended
+	who, typed, err := c.parseUserAndKey(cmd, args)
+	if err != nil {
+		return err
+	}
+	const done = "%s is no longer a key of %s, and cannot log in."
+	return c.changeKey(cmd.Context(), who, typed, done, func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
+		return fsm.RevokeKey{Who: user, Key: key, By: c.Who}, countKeySessions(s, user, key)
 	})
 }
 
-// changeKey implements `key add` and `key remove`. It proposes the command that newProposal builds. It then prints
-// the result, using the message and the number of ended sessions from the summarize callback.
-func (c *call) changeKey(
-	cmd *cobra.Command, args []string, newProposal func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command,
-	summarize func(resolvedTarget, id.Fingerprint) (string, int),
-) error {
+func (c *call) parseUserAndKey(cmd *cobra.Command, args []string) (who targetArg, key pubkey.Key, err error) {
 	if args[0] == "-" {
-		return cli.UsageErrorf(cmd, "only KEY can be read from standard input.")
+		return who, key, cli.UsageErrorf(cmd, "only KEY can be read from standard input.")
 	}
-	who, err := c.parseUserArg(cmd, args[0])
-	if err != nil {
-		return err
+	if who, err = c.parseUserArg(cmd, args[0]); err != nil {
+		return who, key, err
 	}
-	typed, err := c.parseSingleKeyOperand(cmd, args[1:])
-	if err != nil {
-		return err
-	}
+	key, err = c.parseSingleKeyOperand(cmd, args[1:])
+	return who, key, err
+}
+
+// changeKey implements `key add` and `key remove`. newProposal returns the command, and the number of sessions that it
+// ends. done is the format of the result, and takes the key and the user.
+func (c *call) changeKey(
+	ctx context.Context, who targetArg, typed pubkey.Key, done string,
+	newProposal func(*fsm.State, id.Identity, id.Fingerprint) (fsm.Command, int),
+) error {
 	var proposal fsm.Command
 	var key id.Fingerprint
-	found, err := who.resolve(cmd.Context(), c.beginChange, func(s *fsm.State, user id.Identity) {
+	var ended int
+	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, user id.Identity) {
 		key = typed.In(s)
-		proposal = newProposal(s, user, key)
+		proposal, ended = newProposal(s, user, key)
 	})
 	if err != nil {
 		return err
 	}
-	answer, err := c.submit(cmd.Context(), proposal)
+	answer, err := c.submit(ctx, proposal)
 	if err != nil {
 		return err
 	}
@@ -177,10 +214,10 @@ func (c *call) changeKey(
 	}
 	warnings := fsm.Query(c.node.View, func(s *fsm.State) []string { return keyWarnings(s, id.Identity(found.subject)) })
 	defer c.printWarnings(warnings)
-	text, ended := summarize(found, key)
 	if c.json {
 		return c.showJSON(changedKeyJSON{found.nick, id.Identity(found.subject), key, ended})
 	}
+	text := fmt.Sprintf(done, shortKey(key), found.fullName())
 	if ended > 0 {
 		text += " " + render.Plural(ended, "session") + " ended."
 	}
@@ -239,5 +276,8 @@ func (c *call) keyTakenError(key id.Fingerprint) error {
 	if operator {
 		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(key), "%s is the key of an operator.", shortKey(key))
 	}
-	return cli.Failf("Use a new key.", "%s is or was a key of %s, who has several.", shortKey(key), owner.fullName())
+	if key == id.Identity(owner.subject).First() {
+		return cli.Failf("Use a new key.", "%s is the first key of %s, and cannot move.", shortKey(key), owner.fullName())
+	}
+	return cli.Failf("To move it, first lock it out, with `key remove` or `team sync`.", "%s logs in as %s.", shortKey(key), owner.fullName())
 }

@@ -15,7 +15,6 @@ import (
 	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
@@ -43,23 +42,22 @@ The last line admits that authority's certificates for that principal. A line
 that can admit nobody, such as a DSA key, is skipped with a warning. The exit
 status is then 1 if its user has no other line or loses a key.
 
-The command turns the allowlist on. A key that is removed from the file is
-locked out at once. A user whose keys are replaced keeps their nickname, rooms
-and DMs. A user who is removed from the file loses access and operator rights,
-but their messages stay. A user who is named without a usable key keeps their
-keys, except those that the file has under another nickname.
+Afterwards only the keys in the file log in, and only members are operators.
+A key that is deleted while its user keeps another is out for good, with its
+certificates, unless you run "key add". A user who is deleted keeps their
+messages. A user who is named without a usable key keeps their keys.
 
-The command asks before it gives an account from outside the team to a new key,
-renames a user, lets a user back in, or moves a key to another user. --yes does
-not answer for accounts whose keys are mixed up.
+An account continues unasked while its nickname and one working key stay. The
+command asks about a return, a rename, and all keys being replaced. An account
+with an open question or a conflict gains nothing, and the exit status is 1.
+All other changes are made, including every removal.
 
-An account with an open question or a conflict gains nothing, and the exit
-status is 1. All other changes are made, including every removal. Nothing is
-changed if the file cannot be parsed, or if you answer no. Over SSH, give the
-file as < FILE.`
+Nothing is changed if the file cannot be parsed, or if you answer no. A sync
+that locks out most members, or takes your own rights, needs your consent as a
+whole. Over SSH, give the file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")
-	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
+	sync.Flags().BoolVar(&c.yes, "yes", false, "agree to every question; do not use it in a job")
 	return cli.Group("team", "manage a closed team from one file", c.teamListCommand(), sync)
 }
 
@@ -92,12 +90,15 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []
 	caller := team.Caller{Identity: c.Who, Key: c.Key, Yes: c.yes, Confirmed: confirmed}
 	plan, err := c.planTeamSync(ctx, users, caller, nil)
 	if err == nil && !dry && !c.yes {
-		plan, err = c.askTeamQuestions(ctx, users, caller, plan)
+		plan, err = c.obtainTeamConsent(ctx, users, caller, plan)
 	}
 	if err != nil {
 		return err
 	}
 	c.printWarnings(plan.Warnings)
+	if dry && !c.yes && plan.Lockout.NeedsConsent() {
+		defer c.printWarnings([]string{"Without consent nothing would be changed, because " + describeLockout(plan.Lockout)})
+	}
 	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, leftOut: plan.LeftOut, dry: dry}
 	if dry || (len(result.changes) == 0 && len(c.findSessionsNotOnAllowlist()) == 0) {
 		return c.showTeamResult(result)
@@ -136,48 +137,13 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team
 	return plan, err
 }
 
-// askTeamQuestions asks a plan's questions at a terminal, and returns the plan to apply. It returns an error if the
-// operator declines. Without an answer, the accounts stay in doubt.
-func (c *call) askTeamQuestions(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (team.Plan, error) {
-	var questions []team.Doubt
-	var lines []string
-	for _, d := range plan.Doubts {
-		if d.Question {
-			questions = append(questions, d)
-			lines = append(lines, strings.TrimSpace(d.Nick+" is in doubt, because "+d.Reason+".\n"+d.Advice))
-		}
-	}
-	if len(questions) == 0 {
-		return plan, nil
-	}
-	for _, change := range plan.Removals {
-		if change.Kind == team.Left {
-			lines = append(lines, "The file also removes "+change.Nick+".")
-		}
-	}
-	lines = append(lines, "Answer no to change nothing. After "+render.Ago(promptTimeout)+" without an answer, all other changes are made.")
-	err := c.ask(ctx, cli.Failf(strings.Join(lines, "\n"), "this file needs your consent."), "Continue? [y/N] ", "y", "yes")
-	switch {
-	case err == nil:
-		return c.planTeamSync(ctx, users, caller, questions)
-	case errors.Is(err, errNoAnswer):
-		if c.Width > 0 {
-			fmt.Fprintln(c.Stdout) // the cursor is still after the question
-		}
-		return c.planTeamSync(ctx, users, caller, nil)
-	case errors.Is(err, sshfront.ErrNoKeyboard):
-		return plan, nil
-	}
-	return plan, err
-}
-
 // applyTeamPlan applies a plan's additions, and then the removals that the resulting state needs, even if additions
-// have failed. It also ends the sessions whose keys are not on the allowlist. Such sessions may have begun before the
-// allowlist was enabled.
+// have failed. It enforces the list only after both, so that an interrupted sync neither locks out a listed key nor
+// opens a restored server to a removed key. Last, it ends the sessions whose keys are not on the allowlist.
 func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
 	r := teamResult{users: users, leftOut: plan.LeftOut}
 	var addErr error
-	for _, group := range [][]team.Change{plan.Moves, plan.Names, plan.Additions} {
+	for _, group := range [][]team.Change{plan.Names, plan.Additions} {
 		// an account gains nothing more after a refusal
 		group = slices.DeleteFunc(group, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
 		addErr = c.proposeTeamChanges(ctx, &r, group)
@@ -191,9 +157,11 @@ func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller tea
 	}
 	var removals []team.Change
 	c.node.View(func(s *fsm.State) { removals = team.Removals(s, users, caller) })
-	removeErr := c.proposeTeamChanges(ctx, &r, removals)
-	err := c.endSessions(ctx, c.findSessionsNotOnAllowlist())
-	return r, cmp.Or(addErr, removeErr, err)
+	err := cmp.Or(addErr, c.proposeTeamChanges(ctx, &r, removals))
+	if err == nil {
+		err = c.proposeTeamChanges(ctx, &r, plan.Enforcement)
+	}
+	return r, cmp.Or(err, c.endSessions(ctx, c.findSessionsNotOnAllowlist()))
 }
 
 // proposeTeamChanges proposes changes and records their outcome in r. A refusal by the state machine puts only that

@@ -3,11 +3,14 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -36,7 +39,14 @@ const (
 )
 
 func (c *call) teamListCommand() *cobra.Command {
-	cmd := queryCommand("list", "show who can be reached, and who can log in, during an outage", c.runTeamList)
+	var asFile bool
+	cmd := queryCommand("list", "show who can be reached, and who can log in, during an outage", func(cmd *cobra.Command, _ []string) error {
+		if asFile {
+			return c.printTeamFile(cmd)
+		}
+		return c.runTeamList(cmd)
+	})
+	cmd.Flags().BoolVar(&asFile, "file", false, "print the present team as a team file, to edit and sync")
 	cmd.Long = `List the team, with each member's last login, push and ways to log in.
 
 PUSH shows the user's value of /set push. Only a drill shows whether a
@@ -48,7 +58,19 @@ fails. A new nickname counts as a login.`
 	return cmd
 }
 
-func (c *call) runTeamList(cmd *cobra.Command, _ []string) error {
+func (c *call) printTeamFile(cmd *cobra.Command) error {
+	if c.json {
+		return cli.UsageErrorf(cmd, "--file has no JSON form.")
+	}
+	var file string
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { file = team.Format(s) }); err != nil {
+		return err
+	}
+	_, err := io.WriteString(c.Stdout, file)
+	return err
+}
+
+func (c *call) runTeamList(cmd *cobra.Command) error {
 	members := []teamMemberJSON{}
 	var now timestamp
 	err := c.readState(cmd.Context(), func(s *fsm.State) {

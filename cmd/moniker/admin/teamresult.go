@@ -84,7 +84,7 @@ func (c *call) showTeamResult(r teamResult) error {
 		fmt.Fprintf(c.Stdout, "The file has %s. This was a dry run, so nothing was changed.\n", size)
 	case len(r.doubts) > 0: // the team differs from the file
 	case slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Kind == team.AllowlistOn }):
-		fmt.Fprintf(c.Stdout, "The team has %s.\nThe allowlist is on now, so only these keys and operators can log in.\n", size)
+		fmt.Fprintf(c.Stdout, "The team has %s.\nThe allowlist is on now, so only these keys can log in.\n", size)
 	case len(r.changes) == 0:
 		fmt.Fprintf(c.Stdout, "The team has %s, as before.\n", size)
 	default:
@@ -106,7 +106,7 @@ func (c *call) showTeamResult(r teamResult) error {
 // it first prints the reason for each.
 func (c *call) reportTeamDoubts(r teamResult) error {
 	var each []*cli.Error
-	var names, options []string
+	var names []string
 	for _, d := range r.doubts {
 		outcome := "was not changed"
 		if r.dry || slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Nick == d.Nick }) {
@@ -114,9 +114,6 @@ func (c *call) reportTeamDoubts(r teamResult) error {
 		}
 		each = append(each, cli.Failf(d.Advice, "%s %s, because %s.", d.Nick, outcome, d.Reason))
 		names = append(names, d.Nick)
-		if d.Question {
-			options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
-		}
 	}
 	if len(each) == 0 {
 		return nil
@@ -128,9 +125,7 @@ func (c *call) reportTeamDoubts(r teamResult) error {
 		}
 		err = cli.Failf("", "%d accounts are in doubt: %s.", len(names), strings.Join(names, ", "))
 	}
-	if len(options) > 0 { // the node cannot print the whole command, because it knows neither the file nor the client's options
-		err.Do = strings.TrimSpace(err.Do + "\nTo agree, repeat the command with: " + strings.Join(options, " "))
-	}
+	err.Do = strings.TrimSpace(err.Do + "\n" + confirmHint(r.doubts))
 	return err
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/nick"
@@ -128,12 +127,6 @@ func (a account) nickOwner(s *fsm.State) id.Identity { return s.Lease().Row(a.na
 // cause is a failed download or a mistake in the file, so such lines do not say that the account's keys have left.
 func (a account) hasNoUsableLine() bool { return len(a.keys) == 0 && len(a.ambiguous) == 0 }
 
-// isNew reports whether the account counts as new. An account is new if it does not exist yet, or if it may be left
-// over from a sync that failed before adding its keys to the allowlist.
-func (a account) isNew(s *fsm.State) bool {
-	return !accountExists(s, a.identity) || (a.isInTeam(s) && !isInAnyRoom(s, a.identity))
-}
-
 // isRenamed reports whether the file gives the account a nickname other than its current one.
 func (a account) isRenamed(s *fsm.State) bool {
 	if name, ofTeam := s.TeamName(a.identity); ofTeam {
@@ -152,8 +145,19 @@ func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	return valid && owner == a.identity
 }
 
-func (a account) lists(key id.Fingerprint) bool {
-	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Print == key })
+// keepsWorkingKey reports whether the account's lines have a key that logs in to it now.
+func (a account) keepsWorkingKey(s *fsm.State) bool {
+	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return a.hasKey(s, k.Print) && !s.UnlistedKey(k.Print) })
+}
+
+// firstKeyNote returns the comment on the line of the key from which the account's identity is derived.
+func (a account) firstKeyNote() string {
+	for _, k := range a.keys {
+		if k.Print == a.identity.First() {
+			return k.Comment
+		}
+	}
+	return ""
 }
 
 // listsKeyOf reports whether the account's lines have a current or removed key of a user.
@@ -168,12 +172,6 @@ func (a account) listsKeyOf(s *fsm.State, who id.Identity) bool {
 func (a account) otherOwner(s *fsm.State, key id.Fingerprint) (id.Identity, bool) {
 	owner, _ := s.Keys().Who(key)
 	return owner, owner != a.identity && accountExists(s, owner)
-}
-
-// mayBeLost reports whether a key was removed in a way that can mean its loss. A principal cannot be lost.
-func mayBeLost(s *fsm.State, k pubkey.NamedKey) bool {
-	row, _ := s.Keys().Key(k.Print)
-	return k.Principal == "" && row.Removed && row.Cause != keyring.Misfiled
 }
 
 // accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or

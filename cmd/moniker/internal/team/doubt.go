@@ -61,10 +61,10 @@ func (p *planner) keyConflict(a account) *Doubt {
 		_, banned := s.Barred("", ban.Out, k.Print.Own())
 		switch {
 		case a.hasKey(s, k.Print):
-		case foreign && (k.Print == owner.First() || mayBeLost(s, k)):
-			return a.doubtf(p.keyConflictHint(a, owner), "the key on line %d belongs to %s, and %s is another account", k.Line, describeUser(s, owner), a.name.Display)
+		case foreign:
+			return a.doubtf(p.keyConflictHint(a, k.Print, owner), "the key on line %d belongs to %s, and %s is another account", k.Line, describeUser(s, owner), a.name.Display)
 		case s.IsOperator(k.Print.Own()) && !s.IsOperator(a.identity):
-			return a.doubtf("To make it an ordinary key: moniker admin operator remove "+string(k.Print),
+			return a.doubtf(a.operatorKeyHint(),
 				"line %d has the key of an operator, and %s is not an operator", k.Line, a.name.Display)
 		case banned:
 			return a.doubtf("To lift the ban: moniker admin ban remove "+string(k.Print), "the key on line %d is banned", k.Line)
@@ -73,10 +73,19 @@ func (p *planner) keyConflict(a account) *Doubt {
 	return nil
 }
 
-// keyConflictHint returns advice for a listed key that cannot leave another account. It never advises to erase a
+// operatorKeyHint returns advice for a listed key that is an operator of its own.
+func (a account) operatorKeyHint() string {
+	return fmt.Sprintf("A sync takes that key's rights, and the next sync adds the key.\n"+
+		"If %s should have these rights: moniker admin operator add %s", a.name.Display, cli.QuoteArg(a.name.Display))
+}
+
+// keyConflictHint returns advice for a listed key that belongs to another account. It never advises to erase a
 // colleague who is in the file and has logged in.
-func (p *planner) keyConflictHint(a account, owner id.Identity) string {
-	const correct = "An account keeps its first key and its removed keys. Correct the line, or use a new key."
+func (p *planner) keyConflictHint(a account, key id.Fingerprint, owner id.Identity) string {
+	if key != owner.First() {
+		return "Correct the line, or move the key and sync again: " + keyAddCommand(a.name.Display, key)
+	}
+	const correct = "An account keeps its first key. Correct the line, or use a new key."
 	erase := "If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
 	switch {
 	case !isInAnyRoom(p.state, owner):
@@ -94,6 +103,10 @@ func (a account) nickOwnerHint(s *fsm.State) string {
 		return ""
 	}
 	return fmt.Sprintf("If the %s who has the nickname now is another user: moniker admin nick release %s", a.name.Display, cli.QuoteArg(a.name.Display))
+}
+
+func keyAddCommand(user string, key id.Fingerprint) string {
+	return "moniker admin key add " + cli.QuoteArg(user) + " " + string(key)
 }
 
 func releaseNickHint(name string) string {

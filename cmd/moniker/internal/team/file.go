@@ -3,10 +3,13 @@ package team
 import (
 	"errors"
 	"fmt"
+	"strings"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
+	"moniker/sshfront/safe"
 )
 
 // User is a nickname from the team file together with its usable keys, without duplicates.
@@ -34,6 +37,36 @@ func Parse(text string) ([]*User, error) {
 		return nil, f.users[0].Skipped[0]
 	}
 	return f.users, nil
+}
+
+// Format returns the team file whose sync changes no member. The state has only the fingerprints of keys. A member who
+// is locked out gets a line without a key, because without a line the member would leave.
+func Format(s *fsm.State) string {
+	var file strings.Builder
+	for _, name := range s.Lease().Team() {
+		hasLine := false
+		for _, k := range s.Keys().Of(name.Owner) {
+			if !s.UnlistedKey(k.Print) {
+				entry, _ := s.Listing(k.Print)
+				fmt.Fprintln(&file, formatLine(name.Display, k.Print, entry.Note))
+				hasLine = true
+			}
+		}
+		if !hasLine {
+			fmt.Fprintln(&file, name.Display)
+		}
+	}
+	return file.String()
+}
+
+// formatLine omits a note that Parse would take for a second key.
+func formatLine(name string, key id.Fingerprint, note string) string {
+	line := name + " " + string(key)
+	withNote := strings.TrimSpace(line + " " + safe.Line(note))
+	if keys, err := pubkey.ParseNamed(withNote); err != nil || len(keys) != 1 {
+		return line
+	}
+	return withNote
 }
 
 // fileParser accumulates the users from the lines parsed so far.

@@ -2,10 +2,8 @@ package team
 
 import (
 	"fmt"
-	"slices"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
 
@@ -30,9 +28,7 @@ func (a account) demands(s *fsm.State) []demand {
 		names++
 	}
 	for _, k := range a.keys {
-		_, listed := s.Listing(k.Print)
-		_, moves := a.otherOwner(s, k.Print)
-		if !listed || moves && !a.canRelistMovedKey(s) {
+		if _, listed := s.Listing(k.Print); !listed {
 			entries++
 		}
 	}
@@ -46,14 +42,6 @@ func (a account) demands(s *fsm.State) []demand {
 		{setting.LimitAllKeys, "keys", s.Keys().Len() + s.Keys().Codes(), keyRows},
 		{setting.LimitPeopleBytes, "bytes of user data", s.PeopleBytes(), (names + keyRows) * bytesPerRow},
 	}
-}
-
-// canRelistMovedKey reports whether a key that moves to the account is sure to get back the allowlist entry that it
-// gives up. Over the limit, the state machine lists a key only for a user who has another listed key.
-func (a account) canRelistMovedKey(s *fsm.State) bool {
-	withinLimit := int64(s.Bans().AllowedLen()) <= s.Settings().Get(setting.LimitAllowed)
-	keeps := func(key id.Fingerprint) bool { return a.lists(key) && a.hasKey(s, key) }
-	return withinLimit || slices.ContainsFunc(s.ListedKeysOf(a.identity), keeps)
 }
 
 func (a account) countNewKeys(s *fsm.State) (n int) {

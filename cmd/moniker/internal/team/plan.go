@@ -23,11 +23,11 @@ const (
 	Renamed         Kind = "renamed"
 	Left            Kind = "left"
 	KeyAdded        Kind = "key added"
-	KeyMoved        Kind = "key moved"
 	KeyRemoved      Kind = "key removed"
 	NoteChanged     Kind = "note changed"
 	OperatorRemoved Kind = "operator removed"
 	AllowlistOn     Kind = "allowlist on"
+	LoginsResumed   Kind = "logins resumed"
 )
 
 // Change is one difference between the cluster and the file.
@@ -43,21 +43,25 @@ type Change struct {
 type Plan struct {
 	// The four groups must be applied in this order. The changes within a group can be applied in any order.
 	// Removals is a forecast that assumes that all other changes succeed. To apply it, call the function Removals.
-	Moves, Names, Additions, Removals []Change
+	// Enforcement closes an open server or opens a restored server, and must wait until the list of keys is right.
+	Names, Additions, Removals, Enforcement []Change
 
+	Lockout  Lockout
 	Doubts   []Doubt  // the accounts that gain nothing, in the order of the file
 	LeftOut  []string // the nicknames that have a skipped line and lose a key
 	Warnings []string // access and privileges that are not apparent from the file
 }
 
 // Changes returns all changes in the order in which they are applied.
-func (p Plan) Changes() []Change { return slices.Concat(p.Moves, p.Names, p.Additions, p.Removals) }
+func (p Plan) Changes() []Change {
+	return slices.Concat(p.Names, p.Additions, p.Removals, p.Enforcement)
+}
 
 // Caller is the operator who runs the command.
 type Caller struct {
 	Identity  id.Identity    // the operator's identity; empty if the command came through the node's local socket
 	Key       id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes       bool           // the --yes flag: confirm most questions, readmit removed keys, and remove outside operators
+	Yes       bool           // the operator has answered all questions with yes
 	Confirmed []string       // the nicknames whose questions the operator has answered with yes
 }
 
@@ -76,7 +80,7 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) Plan {
 	}
 	room := newBudget(s, p.accounts)
 	for _, a := range p.accounts {
-		if doubt := p.admit(a, confirmed[a.name.Key], room); doubt != nil {
+		if doubt := p.admit(a, caller.Yes || confirmed[a.name.Key], room); doubt != nil {
 			p.Doubts = append(p.Doubts, *doubt)
 			p.preserveAccess(a, room)
 		}
@@ -85,6 +89,8 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) Plan {
 		}
 	}
 	p.planRemovals()
+	p.planEnforcement()
+	p.Lockout = p.lockout()
 	return p.Plan
 }
 
@@ -93,30 +99,31 @@ type planner struct {
 	state    *fsm.State
 	caller   Caller
 	accounts []account
-	inFile   map[id.Fingerprint]bool // under any nickname
-	named    map[id.Identity]bool    // the identities of the accounts
+	named    map[id.Identity]bool // the identities of the accounts
 
 	// These fields describe the cluster after the additions that are planned so far.
 	joining  map[id.Identity]lease.Nick // new team nicknames
 	stays    map[id.Fingerprint]bool    // keys that are not removed
 	keepsKey map[id.Identity]bool       // accounts that have such a key
+	admitted map[id.Identity]bool       // accounts whose keys in the file are all on the allowlist
 }
 
 func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 	p := &planner{
-		state: s, caller: caller, accounts: findAccounts(s, users), inFile: map[id.Fingerprint]bool{}, named: map[id.Identity]bool{},
-		joining: map[id.Identity]lease.Nick{}, stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{},
+		state: s, caller: caller, accounts: findAccounts(s, users), named: map[id.Identity]bool{}, joining: map[id.Identity]lease.Nick{},
+		stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{}, admitted: map[id.Identity]bool{},
 	}
+	inFile := map[id.Fingerprint]bool{} // under any nickname
 	for _, a := range p.accounts {
 		p.named[a.identity] = true
 		for _, k := range slices.Concat(a.keys, a.ambiguous) {
-			p.inFile[k.Print] = true
+			inFile[k.Print] = true
 		}
 	}
 	for _, a := range p.accounts {
 		spared := a.isInTeam(s) && a.hasNoUsableLine()
 		for _, k := range s.Keys().Of(a.identity) {
-			if spared && !p.inFile[k.Print] {
+			if spared && !inFile[k.Print] {
 				p.keep(a, k.Print)
 			}
 		}
@@ -138,24 +145,22 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 	if doubt := p.conflict(a); doubt != nil {
 		return doubt
 	}
-	contested := p.isContested(a) // needs all of the account's lines, also those whose keys stay out
-	a.keys = p.keysToAdmit(a)
-	q := p.question(a, contested)
-	consent := confirmed || (p.caller.Yes && !q.takesKey && !q.contested)
-	switch {
-	case len(a.keys) == 0:
-		return a.doubtf(joinLines("List another key, or admit a removed key again.", a.confirmHint()),
-			"the file has only keys that were removed from %s", describeUser(p.state, a.identity))
-	case len(q.reasons) > 0 && !consent:
-		doubt := a.doubtf(joinLines(q.advice...), "%s", q.reason())
-		doubt.Question = true
-		return doubt
+	var removed []string
+	a.keys, removed = a.withoutRemovedKeys(p.state)
+	if len(a.keys) == 0 {
+		advice := append(removed, "Then repeat the command with: --confirm "+cli.QuoteArg(a.name.Display))
+		return a.doubtf(joinLines(advice...), "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
+	}
+	p.Warnings = append(p.Warnings, removed...)
+	question := a.question(p.state)
+	if question != nil && !confirmed {
+		return question
 	}
 	if doubt := room.reserve(p.state, a); doubt != nil {
 		return doubt
 	}
-	if len(q.reasons) > 0 {
-		p.warnf("%s needs consent, because %s. You have agreed.", a.name.Display, q.reason())
+	if question != nil {
+		p.warnf("%s needs consent, because %s. You have agreed.", a.name.Display, question.Reason)
 	}
 	p.planNickChanges(a)
 	p.planKeyChanges(a)
@@ -174,22 +179,22 @@ func (p *planner) preserveAccess(a account, room budget) {
 	}
 }
 
-// keysToAdmit returns the account's keys that belong on the allowlist. Without --yes it skips the keys that may be lost
-// with a warning, so that consent cannot readmit them.
-func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
+// withoutRemovedKeys returns the account's keys that can be admitted, and a notice for each of the others. A removed
+// key may be stolen, so no sync brings it back, even with consent.
+func (a account) withoutRemovedKeys(s *fsm.State) (keys []pubkey.NamedKey, notices []string) {
 	owner := string(a.identity)
-	if a.isInTeam(p.state) {
-		owner = cli.QuoteArg(a.name.Display)
+	if a.isInTeam(s) {
+		owner = a.name.Display
 	}
 	for _, k := range a.keys {
-		if p.caller.Yes || !mayBeLost(p.state, k) {
+		if _, valid := s.Keys().Who(k.Print); valid {
 			keys = append(keys, k)
 			continue
 		}
-		p.warnf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
-			"To admit it again: moniker admin key add %s %s", k.Line, describeUser(p.state, a.identity), owner, k.Print)
+		notices = append(notices, fmt.Sprintf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
+			"To admit it again: %s", k.Line, describeUser(s, a.identity), keyAddCommand(owner, k.Print)))
 	}
-	return keys
+	return keys, notices
 }
 
 func (p *planner) planNickChanges(a account) {
@@ -204,21 +209,22 @@ func (p *planner) planNickChanges(a account) {
 	if old, renamed := p.state.TeamName(a.identity); renamed {
 		change.Kind, change.Note = Renamed, "was "+old.Display
 	}
-	p.Names = append(p.Names, change.withCommands(fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Identity}))
+	// A new account's first key is listed before the account exists. An interrupted sync then leaves a working key, and
+	// its repetition needs no consent.
+	if !accountExists(p.state, a.identity) {
+		change.Commands = []fsm.Command{fsm.Allow{Identity: a.identity, Note: a.firstKeyNote(), By: p.caller.Identity}}
+	}
+	change.Commands = append(change.Commands, fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Identity})
+	p.Names = append(p.Names, change)
 }
 
 func (p *planner) planKeyChanges(a account) {
 	for _, k := range a.keys {
 		p.keep(a, k.Print)
-		owner, moves := a.otherOwner(p.state, k.Print)
-		if moves {
-			p.planMove(k.Print, owner, a)
-		}
+		p.admitted[a.identity] = true
 		change := Change{Kind: KeyAdded, Nick: a.name.Display, Key: k.Print, Note: k.Comment}
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
 		switch entry, listed := p.state.Listing(k.Print); {
-		case moves && k.Print == a.identity.First(): // the key begins a new account
-			p.Additions = append(p.Additions, change.withCommands(allow))
 		case !a.hasKey(p.state, k.Print):
 			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}, allow))
 			if p.state.IsOperator(a.identity) {
@@ -233,13 +239,13 @@ func (p *planner) planKeyChanges(a account) {
 	}
 }
 
-// planMove takes a key from its owner, so that it counts as a new key of another account.
-func (p *planner) planMove(key id.Fingerprint, from id.Identity, to account) {
-	owner := describeUser(p.state, from)
-	change := Change{Kind: KeyMoved, Nick: to.name.Display, Key: key, Note: "from " + owner}
-	p.Moves = append(p.Moves, change.withCommands(fsm.DisownKey{Who: from, Key: key, By: p.caller.Identity}))
-	if p.state.IsOperator(from) {
-		p.warnf("The operator rights of %s do not move with the key. To check them: moniker admin operator list", owner)
+func (p *planner) planEnforcement() {
+	allowlistOn := fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Identity}
+	switch {
+	case p.state.LoginsSuspended():
+		p.Enforcement = []Change{Change{Kind: LoginsResumed}.withCommands(allowlistOn)}
+	case p.state.Settings().Get(setting.Allowlist) == 0:
+		p.Enforcement = []Change{Change{Kind: AllowlistOn, Note: "other sessions end"}.withCommands(allowlistOn)}
 	}
 }
 

@@ -3,11 +3,10 @@ package team
 import (
 	"slices"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
-	"moniker/fsm/setting"
+	"moniker/fsm/lease"
 	"moniker/sshfront/pubkey"
 )
 
@@ -22,11 +21,7 @@ func Removals(s *fsm.State, users []*User, caller Caller) []Change {
 func (p *planner) planRemovals() {
 	done := map[id.Identity]bool{} // members of the team, before or after the sync
 	for _, a := range p.accounts {
-		name, member := p.state.TeamName(a.identity)
-		if joined, joins := p.joining[a.identity]; joins {
-			name, member = joined, true
-		}
-		if member {
+		if name, member := p.teamName(a.identity); member {
 			done[a.identity] = true
 			p.removeKeys(a, name.Display)
 		}
@@ -44,38 +39,45 @@ func (p *planner) planRemovals() {
 		}
 	}
 	for _, o := range p.state.Members().Operators() {
-		switch {
-		case done[o.ID]:
-		case p.mentions(o.ID):
-			p.warnf("%s is not in the team, but is an operator and can log in with every key.", describeUser(p.state, o.ID))
-		case p.caller.Yes:
-			p.remove(Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}, fsm.RemoveOperator{Identity: o.ID})
-		default:
-			p.warnf("%s is not in the file, but is an operator and can log in.", describeUser(p.state, o.ID))
+		if !done[o.ID] {
+			change := Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
+			p.remove(change, fsm.RemoveOperator{Identity: o.ID})
+			p.warnOfLostRights(o.ID, describeUser(p.state, o.ID))
 		}
-	}
-	if p.state.Settings().Get(setting.Allowlist) == 0 {
-		p.remove(Change{Kind: AllowlistOn, Note: "other sessions end"}, fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Identity})
 	}
 }
 
-// removeKeys locks out the keys that the file no longer lists for a member. It removes them, so that an old copy of
-// the file cannot readmit a lost key. It only takes a key off the allowlist if the member would have no key left, or
-// if the file has the key under another nickname. Consent then readmits or moves the key.
-//
-// An operator bypasses the allowlist, and therefore loses either the key or the rights.
+// teamName returns a user's team nickname after the additions that are planned so far.
+func (p *planner) teamName(who id.Identity) (name lease.Nick, member bool) {
+	if name, joins := p.joining[who]; joins {
+		return name, true
+	}
+	return p.state.TeamName(who)
+}
+
+// staysOperator reports whether a user is an operator after the sync. An operator bypasses the allowlist, so only a
+// member who keeps a key keeps the rights.
+func (p *planner) staysOperator(who id.Identity) bool {
+	_, member := p.teamName(who)
+	return p.state.IsOperator(who) && member && p.keepsKey[who]
+}
+
+// removeKeys locks out the keys that the file no longer lists for a member. If the member keeps another key, it revokes
+// them, so that neither a certificate nor an old copy of the file can readmit a lost key. Otherwise it only takes them
+// off the allowlist, and consent readmits them.
 func (p *planner) removeKeys(a account, name string) {
 	who := a.identity
-	operator := p.state.IsOperator(who)
 	for _, k := range p.state.Keys().Of(who) {
 		entry, listed := p.state.Listing(k.Print)
 		change := Change{Kind: KeyRemoved, Nick: name, Key: k.Print, Note: entry.Note}
 		switch {
 		case p.stays[k.Print]:
 			continue
-		case p.keepsKey[who] && (operator || !p.inFile[k.Print]):
-			p.remove(change, fsm.RetireKey{Who: who, Key: k.Print, Misfiled: p.inFile[k.Print], By: p.caller.Identity})
-			p.warnOfRemoval(a, name, k)
+		case p.keepsKey[who]:
+			p.remove(change, fsm.RevokeKey{Who: who, Key: k.Print, By: p.caller.Identity})
+			if listed && a.listsAuthority(p.state) && !pubkey.IsListedAuthority(p.state, k.Print) {
+				p.warnf("Certificates for the removed key %s of %s are locked out too. A certificate needs a new key.", k.Print, name)
+			}
 		case listed:
 			p.remove(change, fsm.DisallowKey{Key: k.Print, By: p.caller.Identity})
 		}
@@ -83,26 +85,19 @@ func (p *planner) removeKeys(a account, name string) {
 			p.warnf("Your own key is not in the file under your nickname, and is locked out.")
 		}
 	}
-	if operator && !p.keepsKey[who] {
+	if p.state.IsOperator(who) && !p.staysOperator(who) {
 		p.remove(Change{Kind: OperatorRemoved, Nick: name, Key: who.First(), Note: "has no key left"}, fsm.RemoveOperator{Identity: who})
 		p.warnOfLostRights(who, name)
 	}
 }
 
-// warnOfRemoval names the command that the removal of a plain key may need. The file does not tell whether the key was
-// lost, or is now certified.
-func (p *planner) warnOfRemoval(a account, name string, k keyring.Key) {
-	_, listed := p.state.Listing(k.Print)
-	neverUsed := !listed && !k.First() && k.Used == 0 // such as a wrong authority, whose note went with its listing
-	hasAuthority := slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" })
-	certified := hasAuthority && !neverUsed && !p.inFile[k.Print]
-	if certified && !pubkey.IsListedAuthority(p.state, k.Print) {
-		p.warnf("A removed key of %s still logs in with a certificate. If it was lost: moniker admin key remove %s %s", name, cli.QuoteArg(name), k.Print)
-	}
+// listsAuthority reports whether the account's lines have an authority, in its own form or as a fingerprint.
+func (a account) listsAuthority(s *fsm.State) bool {
+	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool { return k.Principal != "" || pubkey.IsListedAuthority(s, k.Print) })
 }
 
 func (p *planner) warnOfLostRights(who id.Identity, name string) {
-	p.warnf("%s is no longer an operator. To undo that, once %[1]s can log in again: moniker admin operator add %s", name, who)
+	p.warnf("%s is no longer an operator. To undo that, once %[1]s is in the team and can log in: moniker admin operator add %s", name, who)
 }
 
 // losesKey reports whether a key that logs in as a user does not stay.
@@ -118,14 +113,6 @@ func (p *planner) removeMember(who id.Identity, name string) {
 		p.warnOfLostRights(who, name)
 	}
 	p.remove(change, fsm.LeaveTeam{Who: who, By: p.caller.Identity})
-	if who == p.caller.Identity {
-		p.warnf("Your own nickname is not in the file, so you are locked out.")
-	}
-}
-
-// mentions reports whether the file has a nickname or a key of a user.
-func (p *planner) mentions(who id.Identity) bool {
-	return p.named[who] || slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return p.inFile[k.Print] })
 }
 
 func (p *planner) remove(change Change, command fsm.Command) {

@@ -1,0 +1,101 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/team"
+	"moniker/sshfront"
+	"moniker/sshfront/render"
+)
+
+// obtainTeamConsent asks a plan's questions at a terminal, and returns the plan to apply. Without an answer, the
+// accounts stay in doubt. It returns an error if the operator declines, or has not agreed to a lockout that needs consent.
+func (c *call) obtainTeamConsent(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (team.Plan, error) {
+	questions := slices.DeleteFunc(slices.Clone(plan.Doubts), func(d team.Doubt) bool { return !d.Question })
+	if len(questions) == 0 && !plan.Lockout.NeedsConsent() {
+		return plan, nil
+	}
+	var agreed team.Lockout
+	err := c.ask(ctx, teamPrompt(plan), "Continue? [y/N] ", "y", "yes")
+	switch {
+	case err == nil:
+		agreed = plan.Lockout
+		plan, err = c.planTeamSync(ctx, users, caller, questions)
+	case errors.Is(err, errNoAnswer):
+		if c.Width > 0 {
+			fmt.Fprintln(c.Stdout) // the cursor is still after the question
+		}
+		plan, err = c.planTeamSync(ctx, users, caller, nil)
+	case errors.Is(err, sshfront.ErrNoKeyboard):
+		err = nil
+	}
+	if err == nil && plan.Lockout.NeedsConsent() && !plan.Lockout.IsCoveredBy(agreed) {
+		return plan, lockoutError(plan)
+	}
+	return plan, err
+}
+
+// teamPrompt returns all that an answer of yes agrees to.
+func teamPrompt(plan team.Plan) *cli.Error {
+	lines := describeDoubts(plan.Doubts)
+	if plan.Lockout.NeedsConsent() {
+		lines = append(lines, "An answer of yes agrees to all of this. Any other answer changes nothing.")
+		return cli.Failf(strings.Join(lines, "\n"), "%s", describeLockout(plan.Lockout))
+	}
+	for _, change := range plan.Removals {
+		if change.Kind == team.Left {
+			lines = append(lines, "The file also removes "+change.Nick+".")
+		}
+	}
+	lines = append(lines, "Answer no to change nothing. After "+render.Ago(promptTimeout)+" without an answer, all other changes are made.")
+	return cli.Failf(strings.Join(lines, "\n"), "this file needs your consent.")
+}
+
+// lockoutError returns the refusal of a plan whose lockout has no consent. It shows all that --yes would agree to.
+func lockoutError(plan team.Plan) error {
+	lines := describeDoubts(plan.Doubts)
+	if hint := confirmHint(plan.Doubts); hint != "" {
+		lines = append(lines, hint)
+	}
+	lines = append(lines, "To add a line to the present team, begin with: moniker admin team list --file",
+		"If this file is right, agree to all of this: add --yes")
+	return cli.Failf(strings.Join(lines, "\n"), "nothing was changed, because %s", describeLockout(plan.Lockout))
+}
+
+func describeLockout(l team.Lockout) string {
+	var effects []string
+	if l.Caller {
+		effects = append(effects, "take your own operator rights")
+	}
+	if len(l.Out) > 0 {
+		effects = append(effects, fmt.Sprintf("lock out %d of %s: %s", len(l.Out), render.Plural(len(l.Out)+l.In, "member"), strings.Join(l.Out, ", ")))
+	}
+	return "this file would " + strings.Join(effects, ", and ") + "."
+}
+
+func describeDoubts(doubts []team.Doubt) (lines []string) {
+	for _, d := range doubts {
+		lines = append(lines, strings.TrimSpace(d.Nick+" is in doubt, because "+d.Reason+".\n"+d.Advice))
+	}
+	return lines
+}
+
+// confirmHint returns the options that answer the questions among doubts, or "" if there are none. The node cannot
+// print the whole command, because it knows neither the file nor the client's options.
+func confirmHint(doubts []team.Doubt) string {
+	var options []string
+	for _, d := range doubts {
+		if d.Question {
+			options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
+		}
+	}
+	if len(options) == 0 {
+		return ""
+	}
+	return "To agree, repeat the command with: " + strings.Join(options, " ")
+}
