@@ -79,6 +79,9 @@ const serveHelp = `Run a node. The same command line works for the first start a
 ~/.local/share or your system's equivalent, where serve and admin find it
 without --dir. The data directory remembers the options for the next start.
 
+A new server admits nobody. ` + "`moniker admin team sync FILE`" + ` admits your team,
+and ` + "`moniker admin setting set allowlist 0`" + ` makes the server public.
+
 With --peers, all nodes have the same options and start in any order. They
 bootstrap a cluster once, and a node with an empty data directory rejoins it.
 A start with --peers ignores the options of earlier starts.

@@ -14,8 +14,9 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/accesstext"
+	"moniker/cmd/moniker/internal/adminclient"
 	"moniker/cmd/moniker/internal/backupset"
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
@@ -29,7 +30,6 @@ import (
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
 	"moniker/fsm"
-	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/transport"
 )
@@ -339,20 +339,20 @@ func closeUnstartedNode(node *cluster.Node, cause error) error {
 	return errors.Join(cause, node.Run(ended))
 }
 
-// announceReady prints how to log in. On a standalone server, it also prints the host key, and how to restrict
-// access.
+// announceReady prints how to log in. On a standalone server, it also prints the host key. If the server admits nobody
+// or any key, the last line has the command that changes that.
 func announceReady(p nodeDeps, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
+	command := adminclient.CommandFor(p.folder.Dir())
+	advice := fsm.Query(node.View, func(s *fsm.State) []string { return accesstext.Advice(s, command) })
 	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
-	if !node.IsOnlyMember() || p.record.Peers != "" {
-		return
+	if node.IsOnlyMember() && p.record.Peers == "" {
+		if login := config.RemoteLoginCommand(p.record, config.HostName()); login != "" {
+			p.out.Announce("From other machines: %s", login)
+		}
+		p.out.Announce("SSH host key: %s", ssh.FingerprintSHA256(p.hostKeys.Get()[0].PublicKey()))
 	}
-	if login := config.RemoteLoginCommand(p.record, config.HostName()); login != "" {
-		p.out.Announce("From other machines: %s", login)
-	}
-	p.out.Announce("SSH host key: %s", ssh.FingerprintSHA256(p.hostKeys.Get()[0].PublicKey()))
-	admitsAnyKey := fsm.Query(node.View, func(s *fsm.State) bool { return s.Settings().Get(setting.Allowlist) == 0 })
-	if admitsAnyKey {
-		p.out.Announce("To admit only your team's keys: moniker admin --dir %s team sync FILE", cli.QuoteArg(p.folder.Dir()))
+	for _, line := range advice {
+		p.out.Announce("%s", line)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,6 +15,21 @@ import (
 
 // serviceDataDir is the data directory of the systemd service.
 const serviceDataDir = "/var/lib/moniker"
+
+// CommandFor returns the start of the command line with which an operator reaches this process's node, whose data
+// directory is dir. It has --dir only if `moniker admin` would not find the node without it.
+func CommandFor(dir string) string {
+	command, found := "moniker admin", cli.ExpandPath(config.Getenv("MONIKER_DIR"))
+	if config.IsService() { // the operator's shell has neither the service's user nor its environment
+		command, found = "sudo "+command, serviceDataDir
+	} else if found == "" {
+		found, _ = defaultTargetDir(io.Discard) // without a result, the command gets --dir
+	}
+	if filepath.IsAbs(found) && filepath.Clean(found) == filepath.Clean(dir) {
+		return command
+	}
+	return command + " --dir " + cli.QuoteArg(dir)
+}
 
 // defaultTargetDir returns the data directory to use when an admin command does not specify one. It writes notices to
 // w.

@@ -115,11 +115,14 @@ func unknownEnvHint(name string, known []string) string {
 	return "See 'moniker serve --help' for options, and 'moniker admin setting list' for settings."
 }
 
+// IsService reports whether systemd started this process.
+func IsService() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+
 // WithSystemdHint adds a hint about /etc/default/moniker to a usage error if systemd started this process. The hint
 // describes the file's syntax, because systemd skips lines that it cannot parse.
 func WithSystemdHint(err error) error {
 	var e *cli.Error
-	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
+	if !IsService() || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err
 	}
 	return cmdio.UsageError(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
