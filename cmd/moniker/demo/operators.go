@@ -22,6 +22,26 @@ const (
 // userKey identifies a public key of the user who runs the demo.
 type userKey struct{ fingerprint, note string }
 
+// openToAnyKey makes a demo public, so that any key and nickname can try it. Its nodes listen only on loopback. The
+// state decides, because an earlier start may have been interrupted, and because a user's own choice must stay.
+func (d *demo) openToAnyKey(ctx context.Context, viaNode int) error {
+	var allowlist struct {
+		Value string
+		SetAt *string `json:"set_at"`
+	}
+	err := d.runStartupAdminJSON(ctx, viaNode, &allowlist, "setting", "get", "allowlist")
+	if err != nil || allowlist.SetAt != nil || allowlist.Value == "0" {
+		return err
+	}
+	var listed []struct{}
+	err = d.runStartupAdminJSON(ctx, viaNode, &listed, "allow", "list")
+	if err != nil || len(listed) > 0 {
+		return err
+	}
+	_, err = d.runAdminDuringStartup(ctx, viaNode, "setting", "set", "allowlist", "0")
+	return err
+}
+
 // addOperators registers each of the user's public keys as an operator. It reports whether the user has any key.
 func (d *demo) addOperators(ctx context.Context, viaNode int) (bool, error) {
 	keys := findUserKeys(d.Home, d.Agent)

@@ -37,13 +37,17 @@ type welcomeNode struct {
 	leader bool
 }
 
-// setUpUserAccess makes the user an operator, writes the ssh_config and returns the text of the welcome screen.
+// setUpUserAccess writes the ssh_config, opens the cluster, makes the user an operator and returns the text of the
+// welcome screen.
 func (d *demo) setUpUserAccess(ctx context.Context, viaNode int, s clusterStatus) (string, error) {
 	host, err := d.hostKey(viaNode)
 	if err != nil {
 		return "", err
 	}
 	if err := d.writeSSHConfig(host); err != nil {
+		return "", err
+	}
+	if err := d.openToAnyKey(ctx, viaNode); err != nil {
 		return "", err
 	}
 	own, err := d.addOperators(ctx, viaNode)
