@@ -30,6 +30,8 @@ type View struct {
 	NamesHidden bool
 	Names       []Name
 	More        bool // there are more nicknames than the page lists
+
+	LoginsSuspended bool
 }
 
 // Node is a row of the table of nodes.

@@ -6,16 +6,32 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/internal/resources"
 	"moniker/cmd/moniker/metrics"
+	"moniker/fsm"
 	"moniker/sshfront"
 )
 
 // AddNodeMetrics registers the metrics of a node, its archive and its data directory.
 func AddNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, release string) {
-	e.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
+	e.Add(func() []metrics.Metric { return nodeMetrics(withSuspension(n.Counts(), n.View)) })
 	e.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
 	e.Add(func() []metrics.Metric { return machineMetrics(dir, release) })
 	info := clusterInfoMetric(clusterID)
 	e.Add(func() []metrics.Metric { return []metrics.Metric{info} })
+}
+
+// These are values of moniker_standing.
+const (
+	standingServing  = 0
+	standingStarting = 4
+)
+
+// withSuspension reports a serving node as starting while logins are suspended, so that the alert for a node that
+// cannot serve its users rings.
+func withSuspension(c cluster.Counts, view func(func(*fsm.State))) cluster.Counts {
+	if c.Standing == standingServing && fsm.Query(view, (*fsm.State).LoginsSuspended) {
+		c.Standing = standingStarting
+	}
+	return c
 }
 
 // machineMetrics returns the metrics for build information and for the free space in the data directory.

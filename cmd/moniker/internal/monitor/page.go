@@ -36,7 +36,10 @@ func StatusPage(n PageNode, now func() time.Duration) func() page.View {
 	return func() page.View {
 		v := statusView(n.Status(context.Background())) // no timeout is needed, because Status returns within about a second
 		v.Lines = lines.addSample(now(), n.Counts().Messages)
-		n.View(func(s *fsm.State) { v.NamesHidden = s.Settings().Get(setting.PageNames) == 0 })
+		n.View(func(s *fsm.State) {
+			v.NamesHidden = s.Settings().Get(setting.PageNames) == 0
+			v.LoginsSuspended = s.LoginsSuspended()
+		})
 		if !v.NamesHidden {
 			v.Names, v.More = listActiveNicks(n)
 		}

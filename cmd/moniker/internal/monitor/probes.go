@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/internal/accesstext"
 	"moniker/fsm"
 )
 
@@ -29,15 +30,24 @@ func LivenessHandler(n Node) http.Handler {
 }
 
 // ReadinessHandler returns the handler for /readyz. The handler responds with status 200 if users can log in and post
-// messages, and otherwise with 503 and the reason.
+// messages, and otherwise with 503 and the reason. Suspended logins change only the text, because a deployment may wait
+// for readiness before it runs the sync that resumes them, and because users must reach the node to learn the reason.
 func ReadinessHandler(n Node, stopping <-chan struct{}) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if reason := notReadyReason(n, stopping); reason != "" {
 			writeProbeResponse(w, http.StatusServiceUnavailable, reason)
 			return
 		}
-		writeProbeResponse(w, http.StatusOK, "ready")
+		writeProbeResponse(w, http.StatusOK, "ready"+suspensionNote(n))
 	})
+}
+
+// suspensionNote returns the words that follow "ready" or "serving" while logins are suspended, and otherwise "".
+func suspensionNote(n Node) string {
+	if !fsm.Query(n.View, (*fsm.State).LoginsSuspended) {
+		return ""
+	}
+	return ", but " + accesstext.Suspension + ": see moniker admin status"
 }
 
 // notReadyReason returns the reason why users cannot log in and post messages, or "" if they can.

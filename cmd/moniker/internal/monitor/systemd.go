@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -50,7 +49,11 @@ func (s systemdNotifier) run(n Node, stopping, ended <-chan struct{}) {
 	stops := stopping
 	shown := ""
 	for {
-		if status := cmp.Or(notReadyReason(n, stopping), "serving"); status != shown {
+		status := notReadyReason(n, stopping)
+		if status == "" {
+			status = "serving" + suspensionNote(n)
+		}
+		if status != shown {
 			shown = status
 			s.notify("STATUS=" + status)
 		}

@@ -16,6 +16,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/accesstext"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodekeys"
@@ -38,7 +39,7 @@ type epochData struct {
 	hostKeys cluster.HostKeys
 	command  string             // the command to record in the audit log
 	staging  *folder.Folder     // staging directory for the new files; nil if not created yet
-	cleared  *retentionCommands // if not nil, the state's retention periods are cleared and saved here
+	cleared  *retentionCommands // if not nil, the state is outdated: logins are suspended, and its retention periods are cleared and saved here
 	erased   archival.Batch     // deletions and erasures in the archive that are newer than the state
 }
 
@@ -80,6 +81,7 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epochData, errs io.Writ
 	}
 	if e.cleared != nil {
 		e.cleared.captureAndClear(state)
+		state.SuspendLogins()
 	}
 	state.RecordAct(newLocalAuditEntry(e.command, r.Name, began))
 	e.pending.Extend(changes, state)
@@ -185,6 +187,13 @@ func printNextSteps(out io.Writer, dir string, r folder.Record) {
 	fmt.Fprintf(out, "APPLIED in `admin status` jumps to about 16 digits, so that no event id is given out twice.\n"+
 		"%s is a cluster of its own now. Start its service as usual, or:\n  moniker serve --dir %s\n"+
 		"Other nodes join with an empty data directory: by --peers and --secret, or with a join token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
+}
+
+// printSuspension prints how to resume the logins of the node in dir, if they are suspended.
+func printSuspension(out io.Writer, dir string, s *fsm.State) {
+	if s.LoginsSuspended() {
+		fmt.Fprintln(out, strings.Join(accesstext.Suspended("moniker admin --dir "+cli.QuoteArg(dir)), "\n  "))
+	}
 }
 
 // summarizeContents returns a summary such as "57 names, 1 room, 4,312 messages", given a state and the number of

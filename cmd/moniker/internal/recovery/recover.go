@@ -42,6 +42,8 @@ func RecoverCommand(s cmdio.Streams) *cobra.Command {
 		"directory. If raft.db is damaged, it uses the newest snapshot, the archive and\n" +
 		"the entries that are still readable. It erases newer messages from the archive,\n" +
 		"so copy the data directory first.\n\n" +
+		"After a recovery from a copy or from damage, a server with an allowlist admits\n" +
+		"nobody until the next `admin team sync` or `admin allow sync`.\n\n" +
 		"If several nodes are left, check each. Recover the node whose last entry has the\n" +
 		"highest term, and among those the highest entry: a longer log of a lower term\n" +
 		"can lack accepted messages. But prefer a node with a complete archive to one\n" +
@@ -130,6 +132,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	}
 	printNextSteps(s.Out, dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(dir))
+	printSuspension(s.Out, dir, stored.State)
 	return nil
 }
 

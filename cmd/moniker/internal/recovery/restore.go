@@ -59,7 +59,9 @@ func RestoreCommand(s cmdio.Streams) *cobra.Command {
 		"Users find the same server as before: its SSH host key, their nicknames, rooms,\n" +
 		"messages and settings. Changes after the backup are lost. Nodes of the old\n" +
 		"cluster can rejoin with an empty data directory. Stop those that still run, or\n" +
-		"users will be split between two clusters."
+		"users will be split between two clusters.\n\n" +
+		"A server with an allowlist then admits nobody until the next `admin team sync`\n" +
+		"or `admin allow sync`, because a key may have been removed since the backup."
 	cmd.Example = "  moniker restore --check chat.backup\n" +
 		"  moniker restore --dir data --from chat.backup"
 	flags := cmd.Flags()
@@ -73,7 +75,7 @@ func RestoreCommand(s cmdio.Streams) *cobra.Command {
 
 // These warnings name the two ways in which a cluster from old data can be more open than the lost one.
 const (
-	accessWarning  = "Users and keys that lost access after this data was saved have it again, also to rooms: repeat those changes.\n"
+	accessWarning  = "This data lacks later bans, and later removals of keys, operators and room members: repeat those changes.\n"
 	optionsWarning = "A backup has no options of serve: add yours again, such as --ssh, --peer and --backup-dir.\n"
 )
 
@@ -133,6 +135,7 @@ func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams)
 	io.WriteString(s.Out, accessWarning+optionsWarning)
 	printNextSteps(s.Out, c.Dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))
+	printSuspension(s.Out, c.Dir, b.State)
 	return nil
 }
 
