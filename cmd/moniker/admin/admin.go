@@ -186,6 +186,8 @@ type call struct {
 	yes    bool
 	audit  auditEntry
 
+	staleOnNode string // if not empty, this call may not use --stale, and the operator must run this command on the node
+
 	onOldData  oldDataRule
 	sawOldData bool // the state was below fsm.Oldest when the command last read it
 }
@@ -238,6 +240,9 @@ func (c *call) rootCommand() *cobra.Command {
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.audit = newAuditEntry(cmd, args)
 		c.onOldData = oldDataRuleOf(cmd)
+		if err := c.restrictStale(cmd); err != nil {
+			return err
+		}
 		return c.resolveOutputFormat(cmd)
 	}
 	return root
@@ -292,6 +297,24 @@ func (c *call) resolveOutputFormat(cmd *cobra.Command) error {
 		return cli.UsageErrorf(cmd, "-o must be table or json, not %s.", c.output)
 	}
 	return nil
+}
+
+// restrictStale refuses --stale for a backup or an export, unless the call came through the local socket. A node
+// without a majority cannot know who is still an operator, and these commands hand out the host key or users' messages.
+func (c *call) restrictStale(cmd *cobra.Command) error {
+	writesFile := cmd.Annotations[annotationFileOutput] != ""
+	if c.local || (!writesFile && cmd.Annotations[annotationExport] == "") {
+		return nil
+	}
+	c.staleOnNode = adminCommand + " " + c.audit.command + " --stale"
+	if writesFile && !cmd.Flags().Changed("to") {
+		c.staleOnNode += " --to FILE"
+	}
+	if !c.stale {
+		return nil
+	}
+	return cli.Failf("Run this on the node's machine: "+c.staleOnNode,
+		"%s takes no --stale over SSH, because a node without a majority cannot know who is still an operator.", c.audit.name)
 }
 
 // authorize returns an error unless the caller uses the local socket or is an operator.

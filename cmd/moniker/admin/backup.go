@@ -41,7 +41,7 @@ func (c *call) backupCommand() *cobra.Command {
 		"It has everything that was acknowledged before: users, rooms, messages,\n" +
 		"including direct messages, settings, and the SSH host keys. Keep it secret. The\n" +
 		"node reads it back while it writes it. The file is complete if the exit status\n" +
-		"is 0.\n\n" +
+		"is 0. " + staleOnlyLocalHelp + "\n\n" +
 		"For backups on a schedule: moniker serve --backup-dir DIR\n" +
 		"To check a file, or to create a new cluster from it: moniker restore"
 	cmd.Annotations[annotationFileOutput] = "yes"

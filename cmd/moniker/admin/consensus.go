@@ -34,7 +34,11 @@ func (c *call) readState(ctx context.Context, gather func(*fsm.State)) error {
 		c.printStateAge()
 		return nil
 	}
-	return c.readLinearizable(ctx, gather, "To read "+c.config.Self+"'s own copy, which may be out of date: add --stale")
+	hint := "To read " + c.config.Self + "'s own copy, which may be out of date"
+	if c.staleOnNode != "" {
+		return c.readLinearizable(ctx, gather, hint+", run this on its machine: "+c.staleOnNode)
+	}
+	return c.readLinearizable(ctx, gather, hint+": add --stale")
 }
 
 // readStateInGroups reads a long list without holding the state lock for long. It first runs the gather callback

@@ -6,7 +6,8 @@
 // Stderr. Without --stale, a command sees every write that any node acknowledged before the call. Package cli defines
 // the exit statuses. The types whose names end in JSON define the output of -o json.
 //
-// The caller must be an operator unless the call comes through the local socket.
+// The caller must be an operator unless the call comes through the local socket. Only that socket gives a backup or an
+// export with --stale (restrictStale).
 //
 // Until a cluster on older data has raised itself to fsm.Oldest, only `node`, `token` and `backup` change anything. All
 // other changes are refused in one place (olddata.go), so a command may rely on that level.

@@ -19,7 +19,9 @@ import (
 )
 
 const exportHelp = "\n\nDeleted messages are left out. The export is complete if the exit status is 0,\n" +
-	"and `audit` records it."
+	"and `audit` records it. " + staleOnlyLocalHelp
+
+const staleOnlyLocalHelp = "--stale does not work over SSH."
 
 func (c *call) roomExportCommand() *cobra.Command {
 	cmd := c.exportCommand("export ROOM", "write the messages of a room as JSON lines", c.runRoomExport)
