@@ -35,26 +35,16 @@ func (c *call) allowCommand() *cobra.Command {
 		remove: func(entry id.Identity) fsm.Command { return fsm.DisallowKey{Key: entry.First(), By: c.Who} },
 	}
 	cmd := cli.Group("allow", "manage the allowlist of keys that may log in",
-		c.addKeysCommand(list, "add keys to the allowlist", "Add keys to the allowlist.", c.warnIfAllowlistOff),
+		c.addKeysCommand(list, "add keys to the allowlist", "Add keys to the allowlist.", c.warnIfAllowlistUnused),
 		queryCommand("list", "list all keys on the allowlist", c.runAllowList),
 		c.removeKeysCommand(list, "remove a key and its user's other keys from the allowlist",
 			"Remove a key, and all other keys of its user, from the allowlist. Their sessions\n"+
-				"end if the allowlist is on.", c.warnIfAllowlistOff),
+				"end if the allowlist is on.", c.warnIfAllowlistUnused),
 		c.allowSyncCommand(list))
-	cmd.Long = "Manage the allowlist, the keys that may log in while the setting allowlist is 1.\n" +
-		"Operators can always log in. Open sessions stay when the list is turned on. For\n" +
-		"a team with nicknames and several devices, `moniker admin team sync` maintains\n" +
-		"this list."
+	cmd.Long = "Manage the allowlist, the keys that may log in while the setting allowlist is 1,\n" +
+		"as on a new server. Operators need no entry. For a team with nicknames and\n" +
+		"several devices, `moniker admin team sync` maintains this list."
 	return cmd
-}
-
-// isInherited reports whether a key is on the allowlist only because its user was listed before an upgrade. A team
-// member has no inherited keys, because the team file lists them all.
-func isInherited(s *fsm.State, key id.Fingerprint) bool {
-	entry, _ := s.Listing(key)
-	who, _ := s.Keys().Who(key)
-	_, ofTeam := s.TeamName(who)
-	return entry.Inherited && !ofTeam
 }
 
 // allowlistChangeWarnings returns the warnings that `allow add` or `allow remove` prints. givenKeys holds the keys
@@ -106,11 +96,12 @@ func implicitlyAllowedKeys(s *fsm.State, who id.Identity, givenKeys map[id.Finge
 
 const allowlistOffHint = "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1"
 
-func (c *call) warnIfAllowlistOff() {
-	inForce := fsm.QuerySetting(c.node.View, setting.Allowlist) == 1
-	if !inForce {
+// warnIfAllowlistUnused writes a hint if the allowlist does not decide who logs in.
+func (c *call) warnIfAllowlistUnused() {
+	if fsm.QuerySetting(c.node.View, setting.Allowlist) == 0 {
 		fmt.Fprintln(c.Stderr, allowlistOffHint)
 	}
+	c.warnIfSuspended()
 }
 
 func userLabel(s *fsm.State, who id.Identity) string {
@@ -166,6 +157,9 @@ func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string)
 			}
 		}
 	}
+	if s.LoginsSuspended() {
+		lines = append(lines, suspensionNotice)
+	}
 	return lines
 }
 
@@ -173,7 +167,7 @@ func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string)
 func (c *call) warnIfAllowlistEmpty() {
 	empty := fsm.Query(c.node.View, func(s *fsm.State) bool { return len(s.ListedKeys()) == 0 && s.Settings().Get(setting.Allowlist) == 1 })
 	if empty {
-		fmt.Fprint(c.Stderr, "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+
+		fmt.Fprint(c.Stderr, "The allowlist is on and empty, so only operators can log in.\n"+
 			"  To add a key: moniker admin allow add KEY\n")
 	}
 }

@@ -46,7 +46,9 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 		"notes. Nothing is changed if the file has no key, if one line is damaged, or if\n" +
 		"the list would exceed its limit. A run that finds no difference is not in the\n" +
 		"audit log. A line that can admit nobody is skipped, and the exit status is 1 if\n" +
-		"its key leaves the list."
+		"its key leaves the list.\n\n" +
+		"The command does not turn the allowlist on. After a restore it resumes logins,\n" +
+		"even if it finds no difference."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
 	return c.withYesFlag(cmd)
 }
@@ -69,7 +71,7 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	}
 	answer := plan.allowSyncJSON
 	answer.DryRun = dry
-	if !dry && len(answer.Changes) > 0 {
+	if !dry && (len(answer.Changes) > 0 || c.loginsSuspended()) {
 		c.audit.input = answer.summary() + ":"
 		for _, ch := range answer.Changes {
 			c.audit.input += " " + map[string]string{changeRemoved: "-", changeAdded: "+", changeUpdated: "~"}[ch.Change] + shortKey(ch.Key)
@@ -84,13 +86,20 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 			return err
 		}
 		answer.Changes, err = c.applyListChanges(ctx, l, answer.Changes)
+		if err == nil && c.loginsSuspended() { // after the removals, so that no removed key can log in for a moment
+			err = c.resumeLoginsAfterSync(ctx)
+		}
 	}
 	if err != nil && len(answer.Changes) == 0 {
 		return err
 	}
 	c.printWarnings(plan.warnings)
-	c.warnIfAllowlistOff()
+	c.warnIfAllowlistUnused()
 	return cmp.Or(err, c.showAllowSyncResult(answer), plan.leftOutError())
+}
+
+func (c *call) resumeLoginsAfterSync(ctx context.Context) error {
+	return partialFailureError(c.setAllowlist(ctx, 1), "The list matches the file, but logins may still be suspended. Repeat the command.")
 }
 
 func (p allowSyncPlan) leftOutError() error {
@@ -132,7 +141,7 @@ func (c *call) planAllowSync(ctx context.Context, l keyList, keys []pubkey.Key) 
 // confirmOverridingTeam asks before a file replaces the allowlist that `team sync` maintains. Otherwise a cron job from
 // before the team existed would readmit users who have left.
 func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubkey.Key, plan allowSyncPlan) error {
-	if !plan.hasTeam || c.yes {
+	if !plan.hasTeam || len(plan.Changes) == 0 || c.yes {
 		return nil
 	}
 	warning := &cli.Error{
@@ -149,19 +158,17 @@ func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubk
 	return err
 }
 
-// diffAllowlist returns the changes that make the allowlist contain exactly the given keys and their users' inherited
-// keys, with removals first. It also returns a warning for each given key that will still be blocked, and for each
-// other key that will still be admitted.
+// diffAllowlist returns the changes that make the allowlist contain exactly the given keys, with removals first. It
+// also returns a warning for each given key that will still be blocked, and for each other key that will still be
+// admitted.
 func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
-	usersInFile := map[id.Identity]bool{}
 	for _, k := range keys {
 		k.Comment = l.defaultNote(s, k)
 		k.Print, inFile[k.Certificate] = k.In(s), true
 		inFile[k.Print] = true
 		who, admitted := s.Keys().Who(k.Print)
-		usersInFile[who] = true
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
 			continue
@@ -180,11 +187,6 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 			continue
 		}
 		ch := l.newChange(s, changeRemoved, a.Who.First(), a.Who, a.Note)
-		if usersInFile[ch.Identity] && isInherited(s, ch.Key) {
-			plan.Unchanged++
-			warnings = append(warnings, notInFileWarning(s, ch.Key, ch.Identity))
-			continue
-		}
 		plan.Changes = append(plan.Changes, ch)
 		warnings = append(warnings, teamFileReminder(s, ch.Identity)...)
 		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
@@ -200,15 +202,11 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 			plan.Changes = append(plan.Changes, ch)
 		}
 		for _, key := range implicitlyAllowedKeys(s, ch.Identity, inFile) {
-			warnings = append(warnings, notInFileWarning(s, key, ch.Identity))
+			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, userLabel(s, ch.Identity)))
 		}
 	}
 	slices.Sort(warnings)
 	return plan, slices.Compact(warnings)
-}
-
-func notInFileWarning(s *fsm.State, key id.Fingerprint, who id.Identity) string {
-	return fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, userLabel(s, who))
 }
 
 func (j allowSyncJSON) summary() string {

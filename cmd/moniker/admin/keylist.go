@@ -47,7 +47,7 @@ func (l keyList) entryForKey(s *fsm.State, key id.Fingerprint) id.Identity {
 const (
 	changeAdded   = "added"
 	changeRemoved = "removed"
-	changeUpdated = "changed" // the entry's note was changed, or its key is no longer inherited
+	changeUpdated = "changed" // the entry's note was changed
 	changeNone    = "unchanged"
 )
 
@@ -84,7 +84,7 @@ func (l keyList) planUpsert(s *fsm.State, key id.Fingerprint, note string) chang
 	switch was, listed := l.note(s, entry); {
 	case !listed:
 		return l.newChange(s, changeAdded, key, entry, note)
-	case was != note, l.perKey && isInherited(s, key):
+	case was != note:
 		return l.newChange(s, changeUpdated, key, entry, note)
 	}
 	return l.newChange(s, changeNone, key, entry, note)
@@ -267,7 +267,7 @@ func (c *call) printWarnings(warnings []string) {
 }
 
 // applyListChanges proposes the changes, removals first, and returns the changes that succeeded. It stops after a
-// failure. In either case it ends the sessions that the removals have locked out.
+// failure. In either case it ends the sessions that the allowlist excludes.
 func (c *call) applyListChanges(ctx context.Context, l keyList, changes []changeJSON) ([]changeJSON, error) {
 	ofKinds := func(kinds ...string) []changeJSON {
 		return slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
@@ -276,7 +276,7 @@ func (c *call) applyListChanges(ctx context.Context, l keyList, changes []change
 		return c.propose(ctx, ch.command, fmt.Sprintf(l.entryFormat, shortKey(ch.Key)))
 	}
 	made, err := proposeInBatches(ctx, propose, ofKinds(changeRemoved), ofKinds(changeAdded, changeUpdated))
-	endErr := c.endSessions(ctx, c.findSessionsLockedOutBy(ofKinds(changeRemoved)))
+	endErr := c.endSessions(ctx, c.findSessionsNotOnAllowlist())
 	switch {
 	case err == nil:
 		return changes, partialFailureError(endErr, "The list was changed, but sessions may still be open. To see them: moniker admin session list")

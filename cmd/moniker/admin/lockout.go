@@ -2,11 +2,14 @@ package admin
 
 import (
 	"context"
-	"slices"
+	"fmt"
+	"strings"
 
+	"moniker/cmd/moniker/internal/accesstext"
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/sshfront/render"
 )
 
 // findSessionsNotOnAllowlist returns the open sessions whose keys the allowlist does not admit.
@@ -23,16 +26,6 @@ func (c *call) findSessionsNotOnAllowlist() (all []lease.Session) {
 	return all
 }
 
-// findSessionsLockedOutBy returns the open sessions of the removals' users whose keys the allowlist does not admit. It
-// omits other users, because a session may stay when the allowlist is turned on.
-func (c *call) findSessionsLockedOutBy(removals []changeJSON) []lease.Session {
-	users := map[id.Identity]bool{}
-	for _, ch := range removals {
-		users[ch.Identity] = true
-	}
-	return slices.DeleteFunc(c.findSessionsNotOnAllowlist(), func(s lease.Session) bool { return !users[s.Identity] })
-}
-
 // endSessions ends sessions through the log, so that they cannot act through a node that has not yet applied their
 // loss of access. It ignores the cancellation of ctx, because the caller may have lost access too.
 func (c *call) endSessions(ctx context.Context, sessions []lease.Session) error {
@@ -42,4 +35,39 @@ func (c *call) endSessions(ctx context.Context, sessions []lease.Session) error 
 		return err
 	}, sessions)
 	return err
+}
+
+// setAllowlist turns the allowlist on or off, which also resumes suspended logins. It then ends the sessions that the
+// allowlist excludes.
+func (c *call) setAllowlist(ctx context.Context, value int64) error {
+	wasSuspended := c.loginsSuspended()
+	if err := c.propose(ctx, fsm.SetSetting{Name: setting.Allowlist, Value: value, By: c.Who}, string(setting.Allowlist)); err != nil {
+		return err
+	}
+	if wasSuspended {
+		fmt.Fprintln(c.Stderr, "Logins are resumed.")
+	}
+	excluded := c.findSessionsNotOnAllowlist()
+	if err := c.endSessions(ctx, excluded); err != nil {
+		return partialFailureError(err, "The allowlist is on, but sessions that it excludes may still be open. Repeat the command.")
+	}
+	if len(excluded) > 0 {
+		fmt.Fprintf(c.Stderr, "Ended %s that the allowlist excludes.\n", render.Plural(len(excluded), "session"))
+	}
+	return nil
+}
+
+func (c *call) loginsSuspended() bool { return fsm.Query(c.node.View, (*fsm.State).LoginsSuspended) }
+
+// adminCommand begins the command lines in advice.
+const adminCommand = "moniker admin"
+
+// suspensionNotice explains a suspension of logins, and names the commands that end it.
+var suspensionNotice = strings.Join(accesstext.Suspended(adminCommand), "\n  ")
+
+// warnIfSuspended is for commands that admit a key, which still cannot log in while logins are suspended.
+func (c *call) warnIfSuspended() {
+	if c.loginsSuspended() {
+		fmt.Fprintln(c.Stderr, suspensionNotice)
+	}
 }

@@ -41,7 +41,8 @@ func (c *call) operatorCommand() *cobra.Command {
 	}
 	return cli.Group("operator", "manage the operators, who may use admin over SSH",
 		queryCommand("list", "list the keys of all operators", c.runOperatorList),
-		c.addKeysCommand(list, "give operator rights to users or keys", "Give operator rights to keys, so that they may use admin over SSH."+teamNickHelp, func() {}),
+		c.addKeysCommand(list, "give operator rights to users or keys", "Give operator rights to keys, so that they may use admin over SSH."+teamNickHelp+
+			"\nThe next `team sync` removes each operator who is not a member.", c.warnIfSuspended),
 		c.removeKeysCommand(list, "remove an operator, with all their keys", "Remove the operator rights of a user, for all their keys."+teamNickHelp, func() {}))
 }
 
@@ -80,16 +81,25 @@ func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey
 }
 
 // operatorWarnings warns about the other keys of a user who becomes an operator. Operators bypass the allowlist, so a
-// key that the allowlist was blocking, such as a lost key, can log in again.
+// key that the allowlist was blocking, such as a lost key, can log in again. It also warns if a team sync will remove the
+// operator.
 func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
+	hasTeam := len(s.Lease().Team()) > 0
 	for _, ch := range changes {
+		if ch.shared || ch.Change == changeRemoved {
+			continue
+		}
 		_, member := s.TeamName(ch.Identity) // a member's first key may only stand for the nickname
+		if hasTeam && !member {
+			warnings = append(warnings, userLabel(s, ch.Identity)+" is not in the team, so the next `team sync` removes this operator. "+
+				"To keep the rights, add the key to the team file.")
+		}
 		remedy := "key remove NAME KEY"
 		if member {
 			remedy = "team sync FILE"
 		}
 		for _, k := range s.Keys().Of(ch.Identity) {
-			if !ch.shared && (member || !givenKeys[k.Print]) && s.UnlistedKey(k.Print) {
+			if (member || !givenKeys[k.Print]) && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
 					"To lock it out: moniker admin %s", k.Print, userLabel(s, ch.Identity), remedy))
 			}

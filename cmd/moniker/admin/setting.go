@@ -59,7 +59,7 @@ func (c *call) readSettings(cmd *cobra.Command) ([]settingJSON, error) {
 		}
 		in := func(v int64) string { return formatSetting(d, v) }
 		all = append(all, settingJSON{
-			Name: d.Name, Value: in(values[d.Name]), Default: in(d.Default), Min: in(d.Min), Max: in(d.Max),
+			Name: d.Name, Value: in(values[d.Name]), Default: in(d.DefaultAt(level)), Min: in(d.Min), Max: in(d.Max),
 			Help: d.Help, By: nullString(rows[d.Name].By), At: timestamp(rows[d.Name].Wall),
 		})
 	}
@@ -121,14 +121,22 @@ func (c *call) runSettingSet(cmd *cobra.Command, args []string) error {
 	if isRetentionSetting(d) {
 		return c.setRetention(cmd.Context(), d, value)
 	}
-	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
+	if d.Name == setting.Allowlist {
+		err = c.setAllowlist(cmd.Context(), value)
+	} else {
+		err = c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name)
+	}
+	if err != nil {
 		return err
 	}
 	if arg != setting.Format(d.Unit, value) && !c.json {
 		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
 	}
-	if d.Name == setting.Allowlist {
+	switch {
+	case d.Name == setting.Allowlist:
 		c.warnIfAllowlistEmpty()
+	case d.Name == setting.Guests && value == 1 && fsm.QuerySetting(c.node.View, setting.Allowlist) == 1:
+		fmt.Fprintln(c.Stderr, "The allowlist is on, and keeps guests out. To admit guests and any key: moniker admin setting set allowlist 0")
 	}
 	return nil
 }

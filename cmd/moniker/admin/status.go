@@ -13,6 +13,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/accesstext"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -34,9 +35,10 @@ type statusJSON struct {
 	UpgradeBlockers []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
 	Bottleneck      *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // true if quorum is lost, the data is not converted yet, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
+	Degraded bool `json:"degraded"` // true if quorum is lost, logins are suspended, the data is not converted yet, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
+	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore
 
 	NoLeaderReason     string               `json:"waits_for_leader,omitempty"` // why the queried node has no leader
 	NotAdmittingReason string               `json:"admits_no_users,omitempty"`  // why the queried node does not admit users yet
@@ -146,28 +148,38 @@ func (c *call) statusCommand() *cobra.Command {
 		if c.stale {
 			c.printStateAge()
 		}
-		if err := c.showStatus(ctx, s); err != nil || !strict {
+		suspended := c.hasCaughtUp() && c.loginsSuspended() // the entry that resumed logins may follow the node's snapshot
+		if err := c.showStatus(ctx, s, suspended); err != nil || !strict {
 			return err
 		}
 		if s.Level < fsm.Oldest {
 			return c.unconvertedError(s)
 		}
+		if suspended {
+			return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + accesstext.Suspension + ".", Do: strings.Join(accesstext.Resume(adminCommand), "\n")}
+		}
 		return degradedError(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
 	cmd.Flags().BoolVar(&strict, "strict", false,
-		"like --check, but also exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
+		"like --check, but also exit with 6 if logins are suspended, or if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
-func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
+func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool) error {
 	if c.json {
-		return c.showJSON(statusToJSON(s))
+		j := statusToJSON(s)
+		j.LoginsSuspended = suspended
+		j.Degraded = j.Degraded || suspended
+		return c.showJSON(j)
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
 		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
+	if suspended {
+		fmt.Fprintln(c.Stdout, suspensionNotice)
+	}
 	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost permanently: moniker recover --help\n", strings.Join(gone, " and "))
 	}

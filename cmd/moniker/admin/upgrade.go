@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/accesstext"
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/render"
@@ -29,7 +28,8 @@ type upgradeJSON struct {
 func (c *call) upgradeCommand() *cobra.Command {
 	upgrade := cli.Command("upgrade", "enable a new release's features; this cannot be undone", c.runUpgrade)
 	upgrade.Long = "Raise the cluster's feature level, which enables the features of a new release.\n" +
-		"All nodes must run that release first. Older releases cannot run afterwards."
+		"All nodes must run that release first. Older releases cannot run afterwards.\n" +
+		"The command names each default that changes. It never changes who may log in."
 	return upgrade
 }
 
@@ -55,11 +55,12 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 		return cli.Failf(adviceForOutdatedNodes(s, newest, behind), "not all nodes know feature level %d, and nothing was changed.", newest)
 	}
 	if possible > s.Level {
+		notes := fsm.Query(c.node.View, func(state *fsm.State) []string { return describeNewDefaults(state.Settings(), s.Level, possible) })
 		if err := c.raiseLevel(ctx, possible); err != nil {
 			return err
 		}
+		defer c.printWarnings(notes)
 	}
-	defer c.warnIfSizeLimitInherited()
 	switch was := cmp.Or(converted, s.Level); {
 	case c.json:
 		return c.showJSON(upgradeJSON{OldLevel: was, NewLevel: possible})
@@ -71,19 +72,34 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
-// warnIfSizeLimitInherited prints a warning if the cluster has a retention.bytes limit that it inherited from an
-// older default, rather than one set by an operator.
-func (c *call) warnIfSizeLimitInherited() {
-	var limit int64
-	isSet := false
-	c.node.View(func(s *fsm.State) {
-		limit = s.Retention().Bytes
-		isSet = slices.ContainsFunc(s.Settings().Rows(), func(r setting.Row) bool { return r.Name == setting.RetentionBytes })
-	})
-	if limit > 0 && !isSet {
-		fmt.Fprintf(c.Stderr, "This cluster keeps its limit of %s of messages, and erases old ones beyond that, so a flood\n"+
-			"can push history out. A new cluster has no limit. To lift it: moniker admin setting set retention.bytes 0\n", archivetext.FormatSize(limit))
+// describeNewDefaults returns a line for each default that a raise of the feature level changes, unless an operator has
+// set the value. settings is the table before the raise.
+func describeNewDefaults(settings *setting.Table, from, to uint64) (lines []string) {
+	for _, d := range setting.Definitions() {
+		was, now := d.DefaultAt(from), d.DefaultAt(to)
+		switch {
+		case d.Level > from || was == now:
+		case d.Name == setting.Allowlist:
+			lines = append(lines, describeAllowlistAfterRaise(settings)...)
+		case !settings.IsSet(d.Name):
+			lines = append(lines, fmt.Sprintf("The default of %s is now %s. To keep the old value: moniker admin setting set %[1]s %[3]s",
+				d.Name, describeSetting(d, now), formatSetting(d, was)))
+		}
 	}
+	return lines
+}
+
+// describeAllowlistAfterRaise returns what the raise that turns the allowlist on by default means for an existing
+// server. That raise never changes who may log in.
+func describeAllowlistAfterRaise(settings *setting.Table) []string {
+	switch {
+	case settings.Get(setting.Allowlist) == 0:
+		return []string{"The server stays open. " + accesstext.Open(adminCommand)}
+	case !settings.IsSet(setting.HereMembers):
+		return []string{fmt.Sprintf("The default of %s no longer limits a server with an allowlist. To keep the limit: moniker admin setting set %[1]s %[2]d",
+			setting.HereMembers, settings.Get(setting.HereMembers))}
+	}
+	return nil
 }
 
 func (c *call) raiseLevel(ctx context.Context, level uint64) error {
