@@ -47,15 +47,9 @@ func newCredential(view func(func(*fsm.State)), key ssh.PublicKey, user string, 
 // credentialKey is the key of the credential in ssh.Permissions.ExtraData.
 type credentialKey struct{}
 
-// permissions wraps the credential for the SSH library, which returns it once the client has proven its key. They
-// waive the touch of a security key, because the node has no record of which keys were generated with
-// no-touch-required. In a login through an authority, only the certificate can waive the touch.
+// permissions wraps the credential for the SSH library, which returns it once the client has proven its key.
 func (c credential) permissions() *ssh.Permissions {
-	p := &ssh.Permissions{ExtraData: map[any]any{credentialKey{}: c}}
-	if c.cert == nil {
-		p.Extensions = map[string]string{"no-touch-required": ""}
-	}
-	return p
+	return &ssh.Permissions{ExtraData: map[any]any{credentialKey{}: c}}
 }
 
 func credentialOf(p *ssh.Permissions) credential {

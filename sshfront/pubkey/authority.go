@@ -18,11 +18,11 @@ const authorityLineHint = `An authority's line is for the team file: alice cert-
 var principalsOption = regexp.MustCompile(`^(?i:principals)="((?:\\"|[^"\x{FFFD}])*)"$`)
 
 // authorityPairs returns one key for each principal of a cert-authority line. k, pub and options are the parsed line.
-// The result is empty for any other line, and for a weak authority. As with sshd, the line must have one principals
+// The result is empty for any other line, and for an unusable authority. As with sshd, the line must have one principals
 // option in quotes, and principals are compared exactly.
 func authorityPairs(k Key, pub ssh.PublicKey, options []string) (pairs []Key) {
 	at := slices.Index(k.options, "principals")
-	if at < 0 || slices.Contains(k.options[at+1:], "principals") || !k.isAuthority() || k.Certificate != "" || k.weakReason != "" {
+	if at < 0 || slices.Contains(k.options[at+1:], "principals") || !k.isAuthority() || k.Certificate != "" || k.unusableReason != "" {
 		return nil
 	}
 	m := principalsOption.FindStringSubmatch(options[at])

@@ -30,8 +30,8 @@ const (
 var (
 	keyType = regexp.MustCompile(`^(ssh-(rsa|dss|ed25519)|(sk-)?ecdsa-sha2-nistp\d+|sk-ssh-ed25519)(-cert-v01)?(@openssh\.com)?$`)
 	// fingerprintLine matches a SHA256 fingerprint, optionally in the format of ssh-keygen -l. The submatches are the
-	// bit size, digest, comment and key type.
-	fingerprintLine = regexp.MustCompile(`^(?:(\d+) )?(?i:SHA256):([A-Za-z0-9+/]{43})=?(?: (.*?))??(?: \(([A-Z0-9]+)(?:-SK)?(?:-CERT)?\))?$`)
+	// bit size, digest and comment, the text in parentheses at the end, and the key type in that text.
+	fingerprintLine = regexp.MustCompile(`^(?:(\d+) )?(?i:SHA256):([A-Za-z0-9+/]{43})=?(?: (.*?))??( \(([A-Z0-9-]+?)(?:-SK)?(?:-CERT)?\))?$`)
 	// keyFragment matches the start of a fingerprint or of key data, even if the rest is damaged.
 	keyFragment   = regexp.MustCompile(`(?i:SHA256|MD5):|\bAAAA[A-Z][A-Za-z0-9+/]{3}|-- ?BEGIN `)
 	commentHeader = regexp.MustCompile(`(?i)(?:^|\s)Comment: ?(.*)`)
@@ -191,8 +191,13 @@ func parseFingerprintList(words []string) (keys []Key) {
 // keyFromFingerprintMatch builds a Key from the submatches of fingerprintLine.
 func keyFromFingerprintMatch(m []string) Key {
 	k := Key{Print: id.Fingerprint("SHA256:" + m[2]), Comment: m[3]}
-	if bits, err := strconv.Atoi(m[1]); err == nil {
-		k.weakReason = describeWeakKey(m[4], bits)
+	switch bits, err := strconv.Atoi(m[1]); {
+	case err != nil: // the line is not from ssh-keygen, so the parentheses belong to the comment
+		k.Comment = strings.TrimSpace(m[3] + m[4])
+	case m[5] == "RSA":
+		k.unusableReason = describeWeakRSAKey(bits)
+	case !slices.Contains([]string{"", "ECDSA", "ED25519"}, m[5]):
+		k.unusableReason = describeUnusableType(m[5])
 	}
 	if k.Comment == "no comment" {
 		k.Comment = ""

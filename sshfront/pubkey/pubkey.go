@@ -20,6 +20,10 @@ import (
 
 const minRSABits = 2048
 
+// noTouchRequired is the option of authorized_keys, and the extension of a certificate, that lets a security key sign
+// without a touch.
+const noTouchRequired = "no-touch-required"
+
 // Key is a public key, or only its fingerprint.
 type Key struct {
 	Print       id.Fingerprint // fingerprint of the key; for a certificate, this is the fingerprint of the key inside the certificate
@@ -27,9 +31,9 @@ type Key struct {
 	Comment     string
 	Principal   string // set for a cert-authority line; Print and Comment then describe the pair of authority and principal
 
-	weakReason string           // why the key is too weak to log in; empty if it is acceptable
-	options    []string         // lower-case names of the key's authorized_keys options
-	parsedCert *ssh.Certificate // set only by Parse, because In does not verify it
+	unusableReason string           // why the type or size of the key cannot log in; empty if it can
+	options        []string         // lower-case names of the key's authorized_keys options
+	parsedCert     *ssh.Certificate // set only by Parse, because In does not verify it
 }
 
 // Error describes why key input was rejected.
@@ -51,54 +55,50 @@ func Of(key ssh.PublicKey) Key {
 	var k Key
 	if cert, is := key.(*ssh.Certificate); is {
 		k.Certificate, key = id.Fingerprint(ssh.FingerprintSHA256(cert)), cert.Key
-	} else if cert, is := key.(opaqueKey); is && cert.inner != nil {
-		k.Certificate, key = id.Fingerprint(ssh.FingerprintSHA256(cert)), cert.inner
 	}
 	k.Print = id.Fingerprint(ssh.FingerprintSHA256(key))
-	if key.Type() == dsaType {
-		k.weakReason = describeWeakKey("DSA", 0)
+	if !isLoginType(key.Type()) {
+		k.unusableReason = describeUnusableType(key.Type())
 	} else if c, ok := key.(ssh.CryptoPublicKey); ok {
 		if r, ok := c.CryptoPublicKey().(*rsa.PublicKey); ok {
-			k.weakReason = describeWeakKey("RSA", r.N.BitLen())
+			k.unusableReason = describeWeakRSAKey(r.N.BitLen())
 		}
 	}
 	return k
 }
 
-// describeWeakKey explains why a key of this type and size may not log in. It returns "" if the key is acceptable.
-func describeWeakKey(kind string, bits int) string {
-	switch {
-	case kind == "DSA":
-		return "a DSA key, which cannot log in"
-	case kind == "RSA" && bits < minRSABits:
-		return fmt.Sprintf("an RSA key of %d bits, and a login needs %d", bits, minRSABits)
+func describeUnusableType(kind string) string {
+	return "a key of type " + kind + ", which cannot log in"
+}
+
+// describeWeakRSAKey explains why an RSA key of this size may not log in. It returns "" if the key is acceptable.
+func describeWeakRSAKey(bits int) string {
+	if bits >= minRSABits {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("an RSA key of %d bits, and a login needs %d", bits, minRSABits)
 }
 
 // harmlessOptions lists the authorized_keys options (see sshd(8)) that are safe to ignore. They control features that
 // a node does not offer anyway, such as forwarding and running a user's rc file, or they impose no restriction.
 var harmlessOptions = []string{
 	"no-agent-forwarding", "no-port-forwarding", "no-x11-forwarding", "no-user-rc", "permitlisten", "permitopen", "tunnel",
-	"agent-forwarding", "port-forwarding", "x11-forwarding", "user-rc", "pty", "no-touch-required",
+	"agent-forwarding", "port-forwarding", "x11-forwarding", "user-rc", "pty", noTouchRequired,
 }
 
 // restrictingOptions lists the authorized_keys options that impose a restriction that moniker does not enforce.
 var restrictingOptions = []string{"cert-authority", "command", "environment", "expiry-time", "from", "no-pty", "principals", "restrict", "verify-required"}
 
-// Check returns an *Error if the key must not be granted permissions. It rejects keys that are too weak to log in,
+// Check returns an *Error if the key must not be granted permissions. It rejects keys that cannot log in,
 // and keys with an authorized_keys restriction that moniker would not enforce. A rejected key can still have its
 // existing permissions revoked.
 func (k Key) Check() error {
 	if k.Print == "" {
 		return &Error{What: "this line has no key", Do: namedKeyFormatHint}
 	}
-	label := string(k.Print)
-	if k.Comment != "" {
-		label += fmt.Sprintf(" (%.60s)", k.Comment)
-	}
-	if k.weakReason != "" {
-		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To create a new key: ssh-keygen -t ed25519"}
+	label := k.label()
+	if k.unusableReason != "" {
+		return &Error{What: fmt.Sprintf("%s is %s", label, k.unusableReason), Do: "To create a new key: ssh-keygen -t ed25519"}
 	}
 	if k.isAuthority() {
 		return &Error{What: "a certificate authority needs a nickname and principals in quotes", Do: authorityLineHint}
@@ -115,6 +115,34 @@ func (k Key) Check() error {
 		}
 	}
 	return nil
+}
+
+// Warning returns a note for the operator who admits the key, if its line asks for more than a node grants. It returns
+// "" otherwise.
+func (k Key) Warning() string {
+	if !slices.Contains(k.options, noTouchRequired) {
+		return ""
+	}
+	return k.label() + " has the option " + noTouchRequired + ", which moniker ignores.\n" +
+		"  A security key needs its touch, unless a certificate from a listed authority waives it."
+}
+
+func (k Key) label() string {
+	if k.Comment == "" {
+		return string(k.Print)
+	}
+	return fmt.Sprintf("%s (%.60s)", k.Print, k.Comment)
+}
+
+// WaivesTouch reports whether key is a certificate that lets its security key sign without a touch. It does not verify
+// the certificate.
+func WaivesTouch(key ssh.PublicKey) bool {
+	cert, isCert := key.(*ssh.Certificate)
+	if !isCert {
+		return false
+	}
+	_, waives := cert.Extensions[noTouchRequired]
+	return waives && strings.HasPrefix(cert.Key.Type(), "sk-")
 }
 
 // In returns the fingerprint under which the cluster state st identifies a user who logs in with this key. The result

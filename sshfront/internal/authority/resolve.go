@@ -20,6 +20,9 @@ import (
 // maxPrincipals is OpenSSH's limit for one certificate.
 const maxPrincipals = 256
 
+// KeyLockedOut refuses a certificate whose inner key was removed or banned.
+var KeyLockedOut = lang.New("The key in your certificate is locked out. Get a certificate for a new key.")
+
 // Pair is a listed pair of an authority and a principal.
 type Pair struct {
 	Key       id.Fingerprint
@@ -60,7 +63,7 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 		return refuse(lang.New("This server does not list your certificate's authority %s for %s.",
 			ssh.FingerprintSHA256(cert.SignatureKey), display(cert.ValidPrincipals...)))
 	case innerRefused:
-		return refuse(lang.New("The key in your certificate is locked out. Get a certificate for a new key."))
+		return refuse(KeyLockedOut)
 	}
 	if cause := checkValidity(cert, pairs[0].Principal, now); cause != nil {
 		return refuse(cause)
@@ -72,6 +75,19 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 		return refuse(lang.New("Your certificate fits several users. Log in with the nickname of one: ssh NICKNAME@HOST"))
 	}
 	return pairs[0], nil
+}
+
+// Vouches reports whether a certificate is valid, and names a listed pair of the user who owns its inner key.
+func Vouches(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, now time.Time) bool {
+	if checkForm(cert) != nil {
+		return false
+	}
+	pairs := pairsOf(cert)
+	view(func(st *fsm.State) {
+		owner, _ := st.Keys().Who(inner)
+		pairs = slices.DeleteFunc(keepListed(st, pairs), func(p Pair) bool { return p.Owner != owner })
+	})
+	return len(pairs) > 0 && checkValidity(cert, pairs[0].Principal, now) == nil
 }
 
 // Names returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair is no
