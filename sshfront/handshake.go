@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/pubkey"
 	"moniker/sshfront/session"
 )
 
@@ -59,13 +60,9 @@ func serverConfig() *ssh.ServerConfig {
 			},
 			MACs: []string{ssh.HMACSHA256ETM, ssh.HMACSHA512ETM, ssh.HMACSHA256, ssh.HMACSHA512},
 		},
-		PublicKeyAuthAlgorithms: []string{
-			ssh.KeyAlgoED25519, ssh.KeyAlgoSKED25519, ssh.KeyAlgoSKECDSA256,
-			ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521,
-			ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
-		},
-		ServerVersion: version,
-		MaxAuthTries:  maxAuthTries,
+		PublicKeyAuthAlgorithms: pubkey.LoginAlgorithms(),
+		ServerVersion:           version,
+		MaxAuthTries:            maxAuthTries,
 	}
 }
 
@@ -74,7 +71,7 @@ func serverConfig() *ssh.ServerConfig {
 // first and a user with a key would become a guest.
 func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
 	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
-	if !guests && s.Health().Standing != session.Starting { // a starting node checks the setting once it has caught up
+	if !guests && s.Health().Standing != session.Starting && !s.LoginsSuspended() { // otherwise the session refuses the guest
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}
 	return credential{key: id.Fingerprint(id.Guest(rand.Text()))}.permissions(), nil
@@ -110,7 +107,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keySelector{view: s.View, starting: starting, withoutKey: s.authenticateWithoutKey}
+	keys := &keySelector{view: s.View, acceptsUnlisted: starting || s.LoginsSuspended(), withoutKey: s.authenticateWithoutKey}
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
 	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
 	conf.AddHostKey(signer)

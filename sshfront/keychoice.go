@@ -21,6 +21,7 @@ import (
 var (
 	errAnotherKey  = errors.New("the nickname asked for is not this key's, and the client may have another")
 	errUnlistedKey = errors.New("the key is not on the allowlist")
+	errTouchWaived = errors.New("the certificate waives the touch, and no listed authority vouches for it")
 )
 
 // keySelector decides which of a client's keys identifies the client. An SSH client offers keys in its agent's order,
@@ -37,8 +38,11 @@ var (
 // A keySelector serves one handshake.
 type keySelector struct {
 	view       func(func(*fsm.State))
-	starting   bool                                                                               // the node has only its last snapshot, which may lack the client's key
 	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
+
+	// acceptsUnlisted leaves the refusal of a key to its session. A starting node has only its last snapshot, which may
+	// lack the key. While logins are suspended, the allowlist is not the reason for a refusal.
+	acceptsUnlisted bool
 
 	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
 	fallbackBlob []byte           // the fallback as the client offered it
@@ -56,7 +60,10 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}
-	if !k.starting && needsRefusal(m.ClientVersion()) && k.isUnlisted(offered.key) {
+	if k.waivesTouchWithoutAuthority(key, offered) {
+		return nil, &ssh.BannerError{Err: errTouchWaived, Message: explainTouch(fault)}
+	}
+	if !k.acceptsUnlisted && needsRefusal(m.ClientVersion()) && k.isUnlisted(offered.key) {
 		k.unlisted = cmp.Or(k.unlisted, offered.key)
 		return nil, &ssh.BannerError{Err: errUnlistedKey, Message: explainUnlisted(offered.key, fault)}
 	}
@@ -66,6 +73,20 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 		return nil, errAnotherKey
 	}
 	return offered.permissions(), nil
+}
+
+// waivesTouchWithoutAuthority reports whether key is a certificate that would let a plain security key log in
+// untouched. The SSH library honours the waiver of any certificate, and anybody can sign one. A client whose
+// certificate is refused goes on to offer the plain key.
+func (k *keySelector) waivesTouchWithoutAuthority(key ssh.PublicKey, offered credential) bool {
+	return pubkey.WaivesTouch(key) && offered.key == pubkey.Of(key).Print &&
+		!authority.Vouches(k.view, key.(*ssh.Certificate), offered.key, time.Now())
+}
+
+// explainTouch returns the banner for a certificate that may not waive the touch. The fault may be nil.
+func explainTouch(fault *authority.Fault) string {
+	const refusal = "Your certificate is refused, because only a valid one from a listed authority can waive the touch of a security key.\n"
+	return strings.ReplaceAll(texts.User{CertificateFault: fault}.WithCertificateFault(refusal), "\n", "\r\n")
 }
 
 // isUnlisted reports whether the allowlist is on and does not admit a key. Operators need no entry, but their removed

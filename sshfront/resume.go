@@ -9,6 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/member"
 	"moniker/sshfront/resume"
+	"moniker/sshfront/session"
 )
 
 // This file handles the requests of moniker chat, which moves a terminal from node to node. See package resume.
@@ -32,9 +33,11 @@ func (c *conn) handleAccountRequest(r *ssh.Request) {
 	}
 }
 
-// handleNodesRequest replies with the addresses of all nodes, if the client is admitted to the chat.
+// handleNodesRequest replies with the addresses of all nodes, if the client is admitted to the chat. A starting or
+// removed node cannot know that.
 func (c *conn) handleNodesRequest(r *ssh.Request) {
-	if !r.WantReply || c.newClient().NotAdmitted() != "" {
+	health := c.srv.Health()
+	if !r.WantReply || health.Standing == session.Starting || health.Removed || c.newClient().NotAdmitted() != "" {
 		reply(r, false)
 		return
 	}

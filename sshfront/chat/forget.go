@@ -3,8 +3,8 @@ package chat
 func newSlashForgetCommand() Command {
 	return Command{
 		Name: "forget", Usage: "[CODE]",
-		Help: "permanently erase yourself from this server: your nicknames, keys, preferences, messages and DMs. It first shows " +
-			"what would be erased, and a CODE to continue",
+		Help: "permanently erase yourself from this server, if its operators allow that: your nicknames, keys, preferences, messages " +
+			"and DMs. It first shows what would be erased, and a CODE to continue",
 		Run:      runSlashForget,
 		Synonyms: []string{"forgetme", "erase"},
 	}

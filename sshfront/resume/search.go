@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -61,11 +62,14 @@ type notReadyError string
 
 func (e notReadyError) Error() string { return string(e) }
 
-// In returns the error message in the given language. Only the most common reason, a lost majority, is translated.
-// The node sends the reason in English, because it does not know the client's language yet.
+// In returns the error message in the given language. The node sends the reason in English, because it does not know
+// the client's language yet. A reason that this release does not know stays in English.
 func (e notReadyError) In(l lang.Lang) string {
 	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
 		return l.Text("%s cannot reach a majority", node)
+	}
+	if string(e) == texts.LoginsSuspended.Error() {
+		return texts.LoginsSuspended.In(l)
 	}
 	return string(e)
 }

@@ -102,7 +102,7 @@ func Run(ctx context.Context, ch Channel, line string) int {
 // awaitCatchUp waits until the node can admit or refuse the client. An operator's admin command does not wait, so that
 // `admin status` can tell why a node does not catch up.
 func (c command) awaitCatchUp(line string) error {
-	if name, _, _ := words.Cut(line); name == "admin" && c.Client.Identify() && c.isOperator() {
+	if name, _, _ := words.Cut(line); name == "admin" && c.Client.NotAdmitted() == "" && c.isOperator() {
 		return nil
 	}
 	return c.Client.AwaitCatchUp(c.ctx, c.Server)

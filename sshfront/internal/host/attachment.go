@@ -300,7 +300,7 @@ type End struct {
 	Text  string // explanation for the user
 	Code  fsm.Code
 
-	// Denied is set if the key was taken off the allowlist, or if this node ends a session that still exists in the
+	// Denied is set if the key is not on the allowlist, or if this node ends a session that still exists in the
 	// state. Bots then get the code "not allowed".
 	Denied bool
 
@@ -336,6 +336,8 @@ func (a *Attachment) WhyEnded() *End {
 	case v.usesAuthority && c.certifiedKey != "": // A session outlives its certificate, so the client probably has one from the new authority.
 		text := c.Lang().Text("The certificate of this session is no longer accepted. Connect again with a new one.")
 		return &End{Cause: Unreachable, Text: text, logReason: v.rejectionReason()}
+	case v.certifiedRevoked:
+		return &End{Cause: KeyRemoved, Text: c.accessRevokedText(v), logReason: v.rejectionReason()}
 	case v.removed:
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
 	case v.who != c.who:
@@ -345,9 +347,7 @@ func (a *Attachment) WhyEnded() *End {
 		}
 		return &End{Cause: cause, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
 	case !v.canStayConnected():
-		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.delisted, logReason: v.rejectionReason()}
-	case why == turn.ByOperator && v.unlisted: // the user cannot connect again
-		return &End{Cause: Excluded, Text: c.loginDeniedText(v), logReason: v.rejectionReason()}
+		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.unlisted, logReason: v.rejectionReason()}
 	}
 	reason, ended := map[turn.Why]string{turn.GaveWay: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
 	if !ended {

@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -13,7 +14,8 @@ const catchUpPoll = 50 * time.Millisecond
 
 // AwaitCatchUp waits until the node's state is recent enough to admit or refuse the client. Every interface calls it
 // before NotAdmitted, because programs take a refusal as final. It gives up after Limits.Commit, or when the context
-// of the client or the server ends. Any error is an *End with the cause Unreachable.
+// of the client or the server ends. It also fails while logins are suspended, because that passes and says nothing
+// about the client's key. Any error is an *End with the cause Unreachable.
 func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
 	judgedByOldState := c.certificateFault != nil && c.isStateTooOld()
 	for began := time.Now(); c.isStateTooOld(); {
@@ -21,7 +23,13 @@ func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
 			return c.notCaughtUpError()
 		}
 	}
-	if judgedByOldState || c.MustReconnect() {
+	switch {
+	case c.host.Health().Removed: // it may have learned that while it was starting, and then never catches up
+		return c.nodeRemovedError()
+	case c.host.LoginsSuspended():
+		c.LogTurnedAway()
+		return &End{Cause: Unreachable, Text: texts.LoginsSuspended.In(c.Lang())}
+	case judgedByOldState || c.MustReconnect():
 		return c.wasBehindError()
 	}
 	return nil
@@ -43,14 +51,30 @@ func (c *Client) isStateTooOld() bool {
 
 func (c *Client) isAdmitted() bool { return c.loginDeniedText(c.currentAdmission()) == "" }
 
-// notCaughtUpError explains why the node cannot serve the client. Only admitted clients learn of the other nodes.
+// notCaughtUpError explains why the node cannot serve the client. Only admitted users whom the state knows learn of the
+// other nodes, because the server may have been closed since an old state that admits any key.
 func (c *Client) notCaughtUpError() *End {
 	h, l := c.host, c.Lang()
 	if !c.isAdmitted() {
 		return &End{Cause: Unreachable, Text: l.Text("%s cannot reach a majority, so it cannot check your key.", h.NodeName)}
 	}
 	text := l.Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
-	return &End{Cause: Unreachable, Text: text + h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)}
+	if fsm.Query(h.View, c.isKnown) {
+		text += h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)
+	}
+	return &End{Cause: Unreachable, Text: text}
+}
+
+// isKnown reports whether the client's key is listed, or belongs to a user or an operator.
+func (c *Client) isKnown(st *fsm.State) bool {
+	who, _ := st.Keys().Who(c.key)
+	_, isUser := st.People().Get(who)
+	_, listed := st.Listing(c.key)
+	return isUser || listed || st.IsOperator(who)
+}
+
+func (c *Client) nodeRemovedError() *End {
+	return &End{Cause: Unreachable, Text: c.Lang().Text("%s was removed from the cluster. Connect to another node.", c.host.NodeName)}
 }
 
 func (c *Client) wasBehindError() *End {

@@ -26,13 +26,12 @@ import (
 // Client represents the peer of an authenticated connection. It is owned by the session or command that runs on the
 // connection. Other goroutines may also call NotAllowed, Banned and AwaitExclusion.
 type Client struct {
-	host   *Host
-	key    id.Fingerprint // key that the client authenticated with
-	who    id.Identity    // owner of the key at the last call of Identify
-	user   string         // SSH user name
-	addr   net.Addr
-	listed atomic.Bool  // at the last admission, the key was on the allowlist or belonged to an operator
-	lang   atomic.Value // holds a lang.Lang
+	host *Host
+	key  id.Fingerprint // key that the client authenticated with
+	who  id.Identity    // owner of the key at the last call of Identify
+	user string         // SSH user name
+	addr net.Addr
+	lang atomic.Value // holds a lang.Lang
 
 	certifiedKey     id.Fingerprint   // the key inside the certificate, if the client has logged in through an authority
 	certificateFault *authority.Fault // may be nil
@@ -54,11 +53,6 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 // else why its certificate did not admit it. Refusals name the fault.
 func SetCertificate(c *Client, certifiedKey id.Fingerprint, fault *authority.Fault) {
 	c.certifiedKey, c.certificateFault = certifiedKey, fault
-}
-
-// hasRevokedCertificate reports whether the key inside the client's certificate was revoked after the login.
-func (c *Client) hasRevokedCertificate(st *fsm.State) bool {
-	return c.certifiedKey != "" && authority.IsRevoked(st, c.certifiedKey)
 }
 
 // Key returns the fingerprint of the key that the client authenticated with. For a guest it returns a placeholder.
@@ -117,20 +111,23 @@ type admissionResult struct {
 	ban     ban.Ban
 	now     id.Time
 
-	usesAuthority bool // the key was removed, but a certificate may still admit its user
+	unlisted bool // the allowlist is on, and does not have the key
 
-	delisted bool // the allowlist is enabled and the key was removed from it
+	usesAuthority    bool // the key was removed, but a certificate may still admit its user
+	certifiedRevoked bool // what was removed is the key inside the client's certificate
 
 	// These conditions reject new sessions and commands, but do not end open sessions.
-	unlisted, unregistered, noGuests bool
+	suspended, unregistered, noGuests bool
 }
 
 // canStayConnected reports whether an open session may stay connected.
-func (r *admissionResult) canStayConnected() bool { return !r.removed && !r.banned && !r.delisted }
+func (r *admissionResult) canStayConnected() bool { return !r.removed && !r.banned && !r.unlisted }
 
 // rejectionReason describes, for the log, which rule rejects the client.
 func (r *admissionResult) rejectionReason() string {
 	switch {
+	case r.suspended:
+		return "logins are suspended"
 	case r.removed:
 		return "the key was removed"
 	case r.banned && ban.Network(r.ban.ID.Subject):
@@ -152,11 +149,12 @@ func (r *admissionResult) rejectionReason() string {
 func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
 	operator := st.IsOperator(who)
+	certifiedRevoked := c.certifiedKey != "" && authority.IsRevoked(st, c.certifiedKey)
 	v := admissionResult{
-		who: who, removed: !admitted || c.hasRevokedCertificate(st), now: st.Time(),
+		who: who, removed: !admitted || certifiedRevoked, certifiedRevoked: certifiedRevoked, now: st.Time(), suspended: st.LoginsSuspended(),
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
-	v.usesAuthority = v.removed && !c.hasRevokedCertificate(st) && authority.IsListedFor(st, who)
+	v.usesAuthority = v.removed && !certifiedRevoked && authority.IsListedFor(st, who)
 	v.ban, v.banned = st.Barred("", ban.Out, who)
 	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
 		if a, ok := gate.AddressOf(c.addr); ok {
@@ -165,11 +163,6 @@ func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 			}
 		}
 	}
-	if !v.unlisted {
-		_, listed := st.Listing(c.key)
-		c.listed.Store(listed || operator)
-	}
-	v.delisted = v.unlisted && c.listed.Load()
 	return v
 }
 
@@ -185,17 +178,21 @@ func (c *Client) NotAdmitted() string {
 	return c.loginDeniedText(v)
 }
 
+func (c *Client) refusalTexts() texts.User {
+	return texts.User{View: c.host.View, Key: c.key, Lang: c.Lang(), CertificateFault: c.certificateFault}
+}
+
 func (c *Client) loginDeniedText(v admissionResult) string {
-	u := texts.User{Key: c.key, Lang: c.Lang(), CertificateFault: c.certificateFault}
+	u := c.refusalTexts()
 	switch {
+	case v.suspended:
+		return texts.LoginsSuspended.In(u.Lang)
 	case v.usesAuthority && c.certificateFault == nil:
 		return c.accessRevokedText(v) + "\n" + u.RenewCertificate()
 	case v.removed:
 		return u.WithCertificateFault(c.accessRevokedText(v))
 	case !v.canStayConnected():
 		return c.accessRevokedText(v)
-	case v.unlisted:
-		return u.NotListed()
 	case v.unregistered:
 		return u.NotRegistered()
 	case v.noGuests:
@@ -205,17 +202,19 @@ func (c *Client) loginDeniedText(v admissionResult) string {
 }
 
 // NotAllowed returns the reason why a client with a session must be disconnected, or "" if it may stay. The possible
-// reasons are a removed key, a ban, and removal from the allowlist.
+// reasons are a removed key, a ban, and the allowlist.
 func (c *Client) NotAllowed() string { return c.accessRevokedText(c.currentAdmission()) }
 
 func (c *Client) accessRevokedText(v admissionResult) string {
 	switch {
+	case v.certifiedRevoked:
+		return authority.KeyLockedOut.In(c.Lang())
 	case v.removed:
 		return c.Lang().Text("this key was removed, and cannot log in any more.") + "\n" + c.Lang().Text("  your key   %s", c.key)
 	case v.banned:
 		return v.banText(c.Lang())
-	case v.delisted:
-		return texts.User{Key: c.key, Lang: c.Lang()}.NotListed()
+	case v.unlisted:
+		return c.refusalTexts().NotListed()
 	}
 	return ""
 }

@@ -121,7 +121,7 @@ func (s *CommandSession) Keep(ctx context.Context, suspended bool) (retryAt time
 		}
 	}
 	if health.Removed {
-		return retryAt, &End{Cause: Unreachable, Text: s.client.Lang().Text("%s was removed from the cluster. Connect to another node.", s.client.host.NodeName)}
+		return retryAt, s.client.nodeRemovedError()
 	}
 	if !suspended {
 		retryAt = time.Now().Add(loginRetryInterval)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"moniker/fsm"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -45,8 +47,14 @@ func (h *Host) Trouble() string {
 	if is := h.Health(); is.outageLevel() > 0 || is.Standing == Starting {
 		return h.NoMajority()
 	}
+	if h.LoginsSuspended() {
+		return texts.LoginsSuspended.Error()
+	}
 	return ""
 }
+
+// LoginsSuspended reports whether the node's state admits nobody after a restore.
+func (h *Host) LoginsSuspended() bool { return fsm.Query(h.View, (*fsm.State).LoginsSuspended) }
 
 // OtherNodes returns the introduction followed by the commands for connecting to the other nodes, one per line. The
 // name parameter is the nickname, and user is the SSH user name. It returns "" if there are no such commands.

@@ -6,8 +6,13 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/authority"
 	"moniker/sshfront/lang"
 )
+
+// LoginsSuspended refuses a login while fsm.State.LoginsSuspended is true.
+var LoginsSuspended = lang.New("Logins are suspended, because this server was restored from older data. " +
+	"An operator must run this on a node: moniker admin team sync FILE")
 
 // Refused explains why the state machine refused a command.
 func (u User) Refused(a fsm.Answer) string {
@@ -157,8 +162,11 @@ func (u User) KeyNotListed() string {
 }
 
 // RenewCertificate returns advice for a refused client that has offered no certificate. An agent drops a certificate
-// when it expires.
+// when it expires. A renewal does not help a revoked key.
 func (u User) RenewCertificate() string {
+	if fsm.Query(u.View, func(st *fsm.State) bool { return authority.IsRevoked(st, u.Key) }) {
+		return u.Lang.Text("If you usually log in with a certificate, get one for a new key.")
+	}
 	return u.Lang.Text("If you usually log in with a certificate, renew it instead.")
 }
 
