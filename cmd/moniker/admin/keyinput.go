@@ -142,7 +142,13 @@ func (c *call) warnOfSkippedLine(line string, reason *pubkey.Error) {
 	fmt.Fprintf(c.Stderr, "%s is skipped, because %s.\n  %s\n", line, reason.What, reason.Do)
 }
 
+// warnOfCertificates warns of what a node ignores in the lines of the keys, such as the fields of a certificate.
 func (c *call) warnOfCertificates(keys []pubkey.Key) {
+	for _, k := range keys {
+		if warning := k.Warning(); warning != "" {
+			fmt.Fprintln(c.Stderr, warning)
+		}
+	}
 	countsAsItsKey := func(k pubkey.Key) bool {
 		return k.Certificate != "" && slices.Contains([]id.Fingerprint{k.Print, k.Certificate}, fsm.Query(c.node.View, k.In))
 	}
