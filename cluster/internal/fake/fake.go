@@ -21,6 +21,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/transport"
 	"moniker/transport/memnet"
 )
@@ -77,10 +78,18 @@ type Log struct {
 }
 
 // NewLog returns a Log whose first entry has bootstrapped a cluster at the newest feature level, with firstNode as its
-// only member.
+// only member. The cluster admits any key. The incarnation that has opened it has ended, so that the test's
+// incarnations begin with empty streams.
 func NewLog(t testing.TB, m Machine, firstNode id.Node) *Log {
 	l := &Log{t: t, machine: m}
-	l.Apply(0, fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: string(firstNode) + ":1", Level: fsm.Newest})
+	const opener = id.Incarnation(1 << 60)
+	peer := string(firstNode) + ":1"
+	l.Commit(
+		fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: peer, Level: fsm.Newest}}.Encode(nil),
+		fsm.Proposal{Command: fsm.Register{Node: firstNode, Incarnation: opener, Peer: peer, Version: fsm.Newest}}.Encode(nil),
+		fsm.Proposal{From: opener, Number: 1, Command: fsm.SetSetting{Name: setting.Allowlist, Value: 0}}.Encode(nil),
+		fsm.Proposal{Command: fsm.Exit{Incarnation: opener}}.Encode(nil),
+	)
 	return l
 }
 

@@ -47,8 +47,8 @@ func newTestNode(t *testing.T) *testNode {
 	n.stream = outbox.New(n.clock, timing.New(), func() uint64 { return n.machine.Summary().Level })
 	n.seats = NewSeats(n.env, n.machine, n.stream)
 	n.renewer = NewRenewer(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{IncarnationLive: func() {}})
+	n.Log = fake.NewLog(t, n.machine, "me") // before the hooks are set, so that the Renewer has no pending notification
 	n.machine.Hooks = replica.Hooks{Applied: n.renewer.OnApplied, Restored: n.renewer.OnRestored}
-	n.Log = fake.NewLog(t, n.machine, "me")
 	return n
 }
 

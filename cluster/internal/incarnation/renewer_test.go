@@ -19,7 +19,6 @@ func newServingNode(t *testing.T) *testNode {
 	if n.stream.Incarnation() != n.renewer.incarnation {
 		t.Fatal("its stream did not open")
 	}
-	n.drainStream() // the first command of a new cluster
 	return n
 }
 

@@ -105,10 +105,6 @@ func (s *Stream) Propose(inc id.Incarnation, c fsm.Command, force bool, done fun
 func (s *Stream) Add(inc id.Incarnation, c fsm.Command, force bool, done func(fsm.Answer, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.addLocked(inc, c, force, done)
-}
-
-func (s *Stream) addLocked(inc id.Incarnation, c fsm.Command, force bool, done func(fsm.Answer, error)) error {
 	switch {
 	case s.inc == 0 || s.inc != inc:
 		return base.ErrUnsent

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/fsm/member"
 	"moniker/fsm/turn"
 )
@@ -41,6 +42,8 @@ func newLargeState(t testing.TB, users int) *fsm.State {
 	put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	flush()
 	put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: inc, Version: fsm.Newest}})
+	number++
+	put(fsm.Proposal{From: inc, Number: number, Command: fsm.SetSetting{Name: setting.Allowlist, Value: 0}})
 	for i := range users {
 		sum := sha256.Sum256(fmt.Append(nil, i))
 		name := base64.RawURLEncoding.EncodeToString(sum[:])[:6+i%6]
