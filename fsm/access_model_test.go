@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"moniker/fsm/id"
+	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/test/support/long"
 )
 
-// accessModel is a simple reference implementation of login access and team membership at level 4. It applies the
+// accessModel is a simple reference implementation of login access and team membership from level 4. It applies the
 // commands that the real state accepted. The only data that it reads from the real state is the owner of each key.
 type accessModel struct {
+	closed    bool
 	listed    map[id.Fingerprint]bool
 	operators map[id.Identity]bool
 	team      map[id.Identity]string
@@ -30,6 +32,7 @@ func newAccessModel(s *State) *accessModel {
 	for _, key := range allowlistedKeys(s) {
 		w.listed[key] = true
 	}
+	w.closed = readAllowlist(s).enabled
 	w.loadKeyOwners(s)
 	return w
 }
@@ -53,6 +56,8 @@ func (m *accessModel) applyCommand(c Command, s *State) {
 		return who
 	}
 	switch c := c.(type) {
+	case SetSetting:
+		m.closed = c.Value == 1
 	case Allow:
 		m.listed[c.Identity.First()] = true
 	case Disallow:
@@ -108,7 +113,10 @@ func (m *accessModel) diff(st *harness) string {
 	if got, want := allowlistedKeys(st.s), slices.Sorted(maps.Keys(m.listed)); !slices.Equal(got, want) {
 		return fmt.Sprintf("the list is %v, the twin's %v", got, want)
 	}
-	want := slices.DeleteFunc(generatorKeys(), func(key id.Fingerprint) bool { return !m.listed[key] && !m.operators[m.owners[key]] })
+	want := slices.DeleteFunc(generatorKeys(), func(key id.Fingerprint) bool {
+		owner, valid := m.owners[key]
+		return !valid || m.closed && !m.listed[key] && !m.operators[owner]
+	})
 	if got := st.keysThatCanLogIn(generatorKeys()...); !slices.Equal(got, want) {
 		return fmt.Sprintf("%v can log in, at the twin %v", got, want)
 	}
@@ -133,7 +141,7 @@ func (g *logGenerator) randomLevel4Command() Command {
 	return JoinTeam{g.randomNick(), g.randomIdentity(), alice}
 }
 
-// randomAccessCommand returns a random command that affects keys, the allowlist, operators or nicknames.
+// randomAccessCommand returns a random command that affects keys, the allowlist, operators, nicknames or push topics.
 func (g *logGenerator) randomAccessCommand() Command {
 	s, who, key := g.randomSession(upgradedIncA), g.randomIdentity(), g.randomIdentity().First()
 	all := []Command{
@@ -144,14 +152,15 @@ func (g *logGenerator) randomAccessCommand() Command {
 		FreeName{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameName{g.randomNick().Key, g.randomNick(), ""},
 		AssignKey{who, key, ""}, AssignKey{who, key, ""}, RevokeKey{who, key, ""}, RevokeKey{who, who.First(), ""},
 		ForgetPerson{Who: who}, g.randomLevel4Command(), g.randomLevel4Command(), g.randomLevel4Command(),
+		SetPush{s, g.randomToken(s), profile.On, fmt.Sprint("topic", g.s.Applied())},
 	}
 	all = slices.DeleteFunc(all, func(command Command) bool { return command.Kind().Level() > g.s.Level() })
 	return all[g.intN(len(all), "of access")]
 }
 
-// Each random log starts below level 4. The upgrade must not change the allowlist or the set of keys that can log in.
-// After the upgrade, the model and the observer check every command. Only allowlisted keys and operators' keys may
-// log in.
+// Each random log starts below level 4, and is raised twice. No raise may change the allowlist or the set of keys that
+// can log in. After the first raise, the model and the observer check every command. While the allowlist is on, only
+// its keys and operators' keys may log in. Every fifth log is open by default, until it has the newest level.
 func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
@@ -165,7 +174,9 @@ func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 			st := newHarnessAtLevel(t, 1+seed%3)
 			st.mustApply(upgradedIncA, SetSetting{setting.LimitNames, 20, ""})
 			st.mustApply(upgradedIncA, SetSetting{setting.LimitSessions, 20, ""})
-			st.enableAllowlistFor()
+			if seed%5 != 0 {
+				st.enableAllowlistFor()
+			}
 			c, obs := newLogGenerator(seededSource(seed), st), newObserver(st.s)
 			for range 150 {
 				st.applyObserved(obs, st.nextProposal(upgradedIncA, c.randomAccessCommand()))
@@ -174,8 +185,8 @@ func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 			if d := w.diff(st); d != "" {
 				t.Fatalf("before the upgrade: %s", d)
 			}
-			var command Command = RaiseLevel{Level: 4}
-			for range 150 {
+			var command Command = RaiseLevel{Level: []uint64{4, 4, 6, Newest}[seed%4]}
+			for i := range 150 {
 				if st.applyObserved(obs, st.nextProposal(upgradedIncA, command)).Answers[0].Code == OK {
 					accepted[command.Kind()] = true
 					w.applyCommand(command, st.s)
@@ -188,11 +199,18 @@ func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 					counter := uint64(st.index)
 					st.applyObserved(obs, sampleProposal(Renew{upgradedIncA, counter, nil}), sampleProposal(Renew{upgradedIncB, counter, nil}), sampleProposal(Tick{}))
 				}
-				command = c.randomAccessCommand()
+				switch {
+				case i == 75:
+					command = RaiseLevel{Level: Newest}
+				case i > 75 && c.oneIn(30):
+					command = SetSetting{setting.Allowlist, int64(c.intN(2, "closed")), ""}
+				default:
+					command = c.randomAccessCommand()
+				}
 			}
 		})
 	}
-	for _, k := range []Kind{KindDisallowKey, KindJoinTeam, KindLeaveTeam, KindAddKey, KindAssignKey, KindRemoveKey, KindRevokeKey} {
+	for _, k := range []Kind{KindDisallowKey, KindJoinTeam, KindLeaveTeam, KindAddKey, KindAssignKey, KindRemoveKey, KindRevokeKey, KindSetPush} {
 		if !accepted[k] {
 			t.Errorf("no command of kind %d was accepted", k)
 		}

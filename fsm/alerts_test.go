@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"testing"
 
 	"moniker/fsm/id"
@@ -51,4 +52,46 @@ func TestCallThatIsNotAllowedCountsAsHere(t *testing.T) {
 	moderator.wantCall(OK, true)
 	st.mustApply(member.s.Incarnation, SetSetting{Name: setting.Here})
 	moderator.wantCall(NotAllowed, false)
+}
+
+func TestDefaultOfHereMembersDoesNotLimitClosedServerFromLevel7(t *testing.T) {
+	st := newHarnessAtLevel(t, 6)
+	var names []string
+	for i := range 51 {
+		names = append(names, fmt.Sprint("u", i))
+	}
+	member := st.addUsersToChessRoom(names...)[1]
+	st.mustApply(upgradedIncA, Allow{Identity: member.who})
+	st.mustApply(upgradedIncA, Allow{Identity: "SHA256:u0"}) // or else the member would act for the moderator
+	closed, open := SetSetting{setting.Allowlist, 1, ""}, SetSetting{setting.Allowlist, 0, ""}
+	limit := func(n int64) SetSetting { return SetSetting{setting.HereMembers, n, ""} }
+	for _, c := range []struct {
+		level    uint64
+		settings []SetSetting
+		want     Code
+	}{
+		{6, nil, NotOperator},
+		{6, []SetSetting{closed}, NotOperator},
+		{6, []SetSetting{closed, limit(50)}, NotOperator},
+		{6, []SetSetting{closed, limit(51)}, OK},
+		{7, nil, NotOperator},
+		{7, []SetSetting{closed}, OK},
+		{7, []SetSetting{closed, open}, NotOperator},
+		{7, []SetSetting{closed, limit(50)}, NotOperator},
+		{7, []SetSetting{closed, limit(51)}, OK},
+		{7, []SetSetting{open, limit(50)}, NotOperator},
+	} {
+		t.Run(fmt.Sprint("level ", c.level, c.settings), func(t *testing.T) {
+			u := member
+			u.st = st.fork(t)
+			for _, set := range c.settings {
+				u.st.mustApply(upgradedIncA, set)
+			}
+			u.st.mustApply(0, RaiseLevel{Level: c.level})
+			if got := u.st.s.MayAlert(chess, u.who).Code; got != c.want {
+				t.Errorf("@here is answered %v, want %v", got, c.want)
+			}
+			u.wantCall(c.want, c.want == OK)
+		})
+	}
 }

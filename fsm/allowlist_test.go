@@ -42,9 +42,7 @@ func allowlistedKeys(s *State) (all []id.Fingerprint) {
 // keysThatCanLogIn attempts a login with each key on a copy of the state, and returns the keys that succeed.
 func (st *harness) keysThatCanLogIn(keys ...id.Fingerprint) (all []id.Fingerprint) {
 	st.t.Helper()
-	try := *st
-	try.next = map[id.Incarnation]uint64{upgradedIncB: st.next[upgradedIncB]}
-	try.reloadFromSnapshot()
+	try := st.fork(st.t)
 	var logins []Proposal
 	for i, key := range keys {
 		who, _ := try.s.Keys().Who(key)

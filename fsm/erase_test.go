@@ -109,6 +109,7 @@ func TestStateAndArchiveAgreeAfterRandomErasures(t *testing.T) {
 	accepted := map[Kind]int{}
 	for seed := range uint64(24) {
 		st := newArchiveHarness(t)
+		st.mustApply(upgradedIncA, SetSetting{setting.Forget, 1, ""})
 		st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
 		st.mustApply(upgradedIncA, SetSetting{setting.LimitRoomMessages, 20, ""})
 		c := newLogGenerator(seededSource(seed), st)
@@ -208,6 +209,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 
 func TestAllKeysOfUserStayMutedAfterSelfErasure(t *testing.T) {
 	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.Forget, 1, ""})
 	v := st.logIn("bob", ForUser)
 	st.mustApply(upgradedIncA, AssignKey{bob, "SHA256:phone", ""})
 	st.mustApply(upgradedIncA, Ban{What: ban.Mute, Subject: string(bob)})
@@ -232,6 +234,7 @@ func TestInvalidErasuresAreRefused(t *testing.T) {
 
 func TestSelfErasureIsRateLimited(t *testing.T) {
 	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.Forget, 1, ""})
 	st.logIn("alice", ForUser).mustApply(ForgetSelf{})
 	other, again := st.logIn("bob", ForUser), st.logIn("alice", ForUser)
 	other.wantRefused(ForgetSelf{}, TooSoon)

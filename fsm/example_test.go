@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 )
 
 // This example follows a nickname through a claim, a renewal, a release and its expiry. It applies log entries to one
@@ -42,6 +43,7 @@ func Example() {
 	}
 	apply(fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}})
 	apply(fsm.Proposal{Command: fsm.Register{Node: node, Incarnation: incarnation, Version: fsm.Newest}})
+	propose(fsm.SetSetting{Name: setting.Allowlist, Value: 0}) // a new cluster admits only listed keys
 	alice := id.Session{Incarnation: incarnation, Number: 1}
 	bob := id.Session{Incarnation: incarnation, Number: 2}
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"moniker/fsm/id"
@@ -36,12 +37,22 @@ const (
 	grace = 10 * id.Minute
 )
 
-// newHarness returns a cluster of two nodes at the newest feature level. Their incarnations are incA and incB.
+// newHarness returns an open cluster of two nodes at the newest feature level. Their incarnations are incA and incB.
 func newHarness(t testing.TB) *harness { return newHarnessFoundedAt(t, Newest) }
 
-// newHarnessFoundedAt returns a cluster of two nodes that was bootstrapped at a feature level. The nodes support no
-// higher level.
+// newHarnessFoundedAt returns a cluster of two nodes that was bootstrapped at a feature level, and admits any key. The
+// nodes support no higher level.
 func newHarnessFoundedAt(t testing.TB, level uint64) *harness {
+	st := newHarnessWithDefaults(t, level)
+	if level >= closedLevel {
+		st.setSetting(setting.Allowlist, 0)
+	}
+	return st
+}
+
+// newHarnessWithDefaults returns a cluster of two nodes that was bootstrapped at a feature level, and in which no
+// setting has been set.
+func newHarnessWithDefaults(t testing.TB, level uint64) *harness {
 	found := Found{"c1", nodeA, "n1", "a:1", "a:2", level}
 	if level == 1 {
 		found.Level = 0 // release 0.1.0 writes no level, and the golden hashes cover this entry
@@ -212,13 +223,19 @@ func (st *harness) startNewLeader() {
 
 func (st *harness) setSetting(n setting.Name, v int64) {
 	st.t.Helper()
-	for _, inc := range []id.Incarnation{incA, incB} {
-		if st.s.Lease().Live(inc) {
-			st.mustApply(inc, SetSetting{n, v, alice})
-			return
+	st.mustApply(st.liveIncarnation(), SetSetting{n, v, alice})
+}
+
+// liveIncarnation returns the live incarnation with the lowest ID.
+func (st *harness) liveIncarnation() id.Incarnation {
+	st.t.Helper()
+	for _, i := range st.s.Lease().Incarnations() {
+		if !i.Ended {
+			return i.ID
 		}
 	}
-	st.t.Fatal("nobody is there to set", n)
+	st.t.Fatal("no incarnation is live")
+	return 0
 }
 
 // wantNick checks the state and the owner of a nickname.
@@ -282,6 +299,14 @@ func (st *harness) reloadFromSnapshot() {
 		st.t.Fatalf("restored to %x from %x", got, want)
 	}
 	st.s = back
+}
+
+// fork returns an independent copy of the cluster for a subtest.
+func (st *harness) fork(t testing.TB) *harness {
+	fork := *st
+	fork.t, fork.next, fork.renewCounters = t, maps.Clone(st.next), maps.Clone(st.renewCounters)
+	fork.reloadFromSnapshot()
+	return &fork
 }
 
 func participant(place string, who id.Identity) room.Participant {

@@ -104,6 +104,7 @@ type stateSummary struct {
 	names  map[string]lease.Status
 	values map[setting.Name]int64
 	usage  map[string]limitUsage
+	topics map[id.Identity]string // the push topics
 }
 
 // observedEntry holds a log entry, its outcome and the state after it.
@@ -153,6 +154,7 @@ func summarizeState(s *State) stateSummary {
 	for _, n := range s.Lease().Names() {
 		v.names[n.Nick.Key] = n
 	}
+	v.topics = pushTopics(s)
 	return v
 }
 
@@ -224,6 +226,7 @@ func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome,
 	o.checkPosts(t)
 	o.checkAmendAnswers(t)
 	o.checkProfiles(t)
+	o.checkPushTopics(t)
 	o.checkLimits(t)
 	o.checkGraceLimit(t)
 	o.checkRegistrations(t)

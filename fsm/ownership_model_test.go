@@ -40,6 +40,7 @@ type modelSettings struct {
 	maxNames, maxSessions int
 	grace, reservation    id.Duration
 	autoRegister          bool
+	selfErasure           bool
 }
 
 type modelKey struct {
@@ -88,7 +89,7 @@ func newOwnershipModel(st *harness) *ownershipModel {
 		modelSettings: modelSettings{
 			level: st.s.Level(), maxNames: int(get(setting.LimitNames)), maxSessions: int(get(setting.LimitSessions)),
 			grace: id.Duration(get(setting.LeaseGrace)), reservation: id.Duration(get(setting.RegistrationTTL)),
-			autoRegister: get(setting.RegistrationAuto) == 1,
+			autoRegister: get(setting.RegistrationAuto) == 1, selfErasure: st.s.Level() < 4 || get(setting.Forget) == 1,
 		},
 		blocked: map[refused.ID]lease.Nick{}, erasedAt: map[id.Identity]id.Time{}, reached: map[modelRule]bool{},
 		nodes: map[id.Node]id.Incarnation{nodeA: incA, nodeB: incB}, sessions: map[id.Session]modelSession{},

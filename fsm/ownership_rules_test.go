@@ -342,7 +342,7 @@ func (o *ownershipModel) eraseSelf(who id.Identity) {
 		at, erased := o.erasedAt[who]
 		return erased && o.now < at.Add(d)
 	}
-	if !erasedWithin(who, id.Hour) && !erasedWithin("", 10*id.Second) {
+	if o.selfErasure && !erasedWithin(who, id.Hour) && !erasedWithin("", 10*id.Second) {
 		o.erase(who)
 		o.erasedAt[""] = o.now
 	}

@@ -21,8 +21,13 @@ func TestWhatEachLevelMayProposeIsStable(t *testing.T) {
 	}
 	for _, d := range setting.Definitions() {
 		text := fmt.Sprintf("setting %s, default %s, from %s to %s",
-			d.Name, setting.Format(d.Unit, d.Default), setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max))
+			d.Name, setting.Format(d.Unit, d.DefaultAt(d.Level)), setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max))
 		lines = append(lines, goldenLine{requiredLevel(SetSetting{Name: d.Name}), text})
+		for level := d.Level + 1; level <= Newest; level++ {
+			if value := d.DefaultAt(level); value != d.DefaultAt(level-1) {
+				lines = append(lines, goldenLine{level, fmt.Sprintf("setting %s, default %s", d.Name, setting.Format(d.Unit, value))})
+			}
+		}
 	}
 	for _, d := range profile.Definitions() {
 		text := fmt.Sprintf("preference %s, token %t, length %d", d.Name, d.Token, d.Most)

@@ -70,35 +70,46 @@ func TestEveryLossOfKeyRevokesPushTopicAtLevel5(t *testing.T) {
 	}
 }
 
-func TestPushTopicOutlivesKeyButNotAccess(t *testing.T) {
+func TestPushTopicOutlivesKeyAndFromLevel7Lockout(t *testing.T) {
 	const laptop = "SHA256:laptop"
 	for _, c := range []struct {
-		losses []Command
-		topic  string
+		losses   []Command
+		keptFrom uint64 // the first level that keeps the topic
 	}{
-		{[]Command{RemoveKey{Key: laptop}}, "first"},
-		{[]Command{RevokeKey{Who: alice, Key: laptop}}, "first"},
-		{[]Command{RetireKey{Who: alice, Key: laptop}}, "first"},
-		{[]Command{DisownKey{Who: alice, Key: laptop}}, "first"},
-		{[]Command{DisallowKey{Key: laptop}}, "first"},
-		{[]Command{DisallowKey{Key: laptop}, DisallowKey{Key: alice.First()}}, ""},
-		{[]Command{RemoveKey{Key: laptop}, Ban{What: ban.Out, Subject: string(alice)}}, ""},
-		{[]Command{Disallow{Identity: alice}}, ""},
-		{[]Command{LeaveTeam{Who: alice}}, ""},
+		{[]Command{RemoveKey{Key: laptop}}, 6},
+		{[]Command{RevokeKey{Who: alice, Key: laptop}}, 6},
+		{[]Command{RetireKey{Who: alice, Key: laptop}}, 6},
+		{[]Command{DisownKey{Who: alice, Key: laptop}}, 6},
+		{[]Command{DisallowKey{Key: laptop}}, 6},
+		{[]Command{DisallowKey{Key: laptop}, DisallowKey{Key: alice.First()}}, 7},
+		{[]Command{DisallowKey{Key: alice.First()}, RevokeKey{Who: alice, Key: laptop}}, 7},
+		{[]Command{Disallow{Identity: alice}}, 7},
+		{[]Command{LeaveTeam{Who: alice}}, 7},
+		{[]Command{RemoveKey{Key: laptop}, Ban{What: ban.Out, Subject: string(alice)}}, Newest + 1},
+		{[]Command{LeaveTeam{Who: alice}, Ban{What: ban.Out, Subject: string(alice)}}, Newest + 1},
 	} {
-		st := newUpgradedHarness(t)
-		u := st.logInTeamMember("alice")
-		st.enableAllowlistFor(u)
-		u.mustApply(SetPush{Value: profile.Text, Topic: "first"})
-		u.mustApplyWithOutcome(AssignKey{Who: alice, Key: laptop})
-		for _, loss := range c.losses {
-			u.mustApplyWithOutcome(loss)
-		}
-		st.reloadFromSnapshot()
-		if got := st.s.Profiles().Of(alice); got.PushTopic != c.topic || got.PushExposed != (c.topic != "") {
-			t.Errorf("after %#v: %+v", c.losses, got)
-		}
-		if c.topic != "" {
+		for level := uint64(6); level <= Newest; level++ {
+			st := newHarnessAtLevel(t, level)
+			u := st.logInTeamMember("alice")
+			st.enableAllowlistFor(u)
+			u.mustApply(SetPush{Value: profile.Text, Topic: "first"})
+			u.mustApplyWithOutcome(AssignKey{Who: alice, Key: laptop})
+			for _, loss := range c.losses {
+				u.mustApplyWithOutcome(loss)
+			}
+			st.reloadFromSnapshot()
+			kept := level >= c.keptFrom
+			if got := st.s.Profiles().Of(alice); (got.PushTopic == "first") != kept || got.PushExposed != kept || !kept && got.PushTopic != "" {
+				t.Errorf("at level %d, after %#v: %+v", level, c.losses, got)
+			}
+			if !kept {
+				continue
+			}
+			if c.keptFrom == 7 {
+				u.wantRefused(SetPush{Value: profile.On, Topic: "second"}, NotAllowed)
+				st.enableAllowlistFor(u)
+				u.wantPush(profile.Text, "first")
+			}
 			u.mustApply(SetPush{Value: profile.On, Topic: "second"})
 			u.mustApply(SetPush{Value: profile.Text, Topic: "third"})
 			u.wantPush(profile.Text, "second")

@@ -20,11 +20,15 @@ func checkAtLevels(t *testing.T, property func(t *testing.T, rt *rapid.T, level 
 	}
 }
 
-// startRandomLog returns a new cluster that admits guests, and a generator that continues its log.
+// startRandomLog returns a new cluster that admits guests, and a generator that continues its log. With mixKeys, the
+// setting forget keeps its default. With the other mixes, users can erase themselves.
 func startRandomLog(t testing.TB, draw func(string) uint64, level uint64, mix commandMix) (*harness, *logGenerator) {
 	st := newHarnessFoundedAt(t, level).allowGuests()
 	g := newLogGenerator(draw, st)
 	g.mix = mix
+	if level >= closedLevel && mix != mixKeys {
+		st.setSetting(setting.Forget, 1)
+	}
 	if mix != mixLimits {
 		return st, g
 	}
@@ -38,6 +42,16 @@ func startRandomLog(t testing.TB, draw func(string) uint64, level uint64, mix co
 		st.setSetting(setting.RegistrationAuto, 1)
 	}
 	return st, g
+}
+
+// admitOnlySomeUsers turns the allowlist on, and lists the first keys of three of the generator's five users.
+func (st *harness) admitOnlySomeUsers() {
+	st.t.Helper()
+	from := st.liveIncarnation()
+	for _, who := range []id.Identity{alice, bob, "SHA256:carol"} {
+		st.mustApply(from, Allow{Identity: who})
+	}
+	st.mustApply(from, SetSetting{setting.Allowlist, 1, ""})
 }
 
 // isModelled reports whether ownershipModel can follow the logs of a mix.

@@ -31,7 +31,7 @@ func dumpQueryResults(s *State) string {
 			out += fmt.Sprintln(p, s.Rooms().ReadAt(participant(p, who)), s.History().Last(p, 1000))
 		}
 	}
-	out += fmt.Sprintln(s.Acts().Acts())
+	out += fmt.Sprintln(s.Acts().Acts(), summarizeState(s).values)
 	for _, i := range s.Lease().Incarnations() {
 		last, open := s.Streams().Last(i.ID)
 		answer, _ := s.Streams().Answer(i.ID, last)
@@ -75,6 +75,9 @@ func TestSameLogProducesSameStateOnAllReplicas(t *testing.T) {
 			begin = newHarnessAtLevel(t, level)
 		}
 		c := newLogGenerator(rapidSource(rt), begin)
+		if c.oneIn(3) {
+			begin.admitOnlySomeUsers()
+		}
 		replicas := []*State{begin.s, cloneViaSnapshot(rt, begin.s), cloneViaSnapshot(rt, begin.s)}
 		type taken struct {
 			im   *Image

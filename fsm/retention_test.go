@@ -68,7 +68,7 @@ func TestMessageExpiryAffectsStateAndArchiveEqually(t *testing.T) {
 func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 	for name, change := range map[string]func(testUser){
 		"age":        func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)}) },
-		"bytes":      func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionBytes}) },
+		"bytes":      func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionBytes, Value: 1e9}) },
 		"room's age": func(v testUser) { v.mustApply(RoomRetain{Room: chess, Keeps: 2 * id.Hour}) },
 		"new room": func(v testUser) {
 			v.mustApply(Part{Room: chess})

@@ -85,8 +85,7 @@ func (r *faultyReplica) restart() error {
 
 // runChecksOnRandomLog applies a random log to a replica with the given fault. It returns the first failure reported
 // by each check. If check names are given, it stops as soon as all of those checks have failed.
-func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, level uint64, f fault, m commandMix, entries int, wanted ...string) map[string]string {
-	begin, c := startRandomLog(t, draw, level, m)
+func runChecksOnRandomLog(t testing.TB, begin *harness, c *logGenerator, f fault, entries int, wanted ...string) map[string]string {
 	correct, err := Restore(begin.s.Image().Encode())
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +115,7 @@ func runChecksOnRandomLog(t testing.TB, draw func(string) uint64, level uint64, 
 		if err := r.s.Invariants(); err != nil {
 			record(byInvariants, index, err)
 		}
-		if m.isModelled() {
+		if c.mix.isModelled() {
 			w.apply(term, stamp, ps)
 			if d := w.diff(r.s); d != "" {
 				record(byModel, index, d)
@@ -158,7 +157,11 @@ func TestInvariantsHoldOnRandomLogs(t *testing.T) {
 	t.Parallel()
 	checkAtLevels(t, func(t *testing.T, rt *rapid.T, level uint64) {
 		mix := commandMix(rapid.IntRange(0, int(numMixes)-1).Draw(rt, "mix"))
-		if detected := runChecksOnRandomLog(t, rapidSource(rt), level, fault{}, mix, 80); len(detected) > 0 {
+		begin, c := startRandomLog(t, rapidSource(rt), level, mix)
+		if !mix.isModelled() && c.oneIn(2) { // ownershipModel has no allowlist
+			begin.admitOnlySomeUsers()
+		}
+		if detected := runChecksOnRandomLog(t, begin, c, fault{}, 80); len(detected) > 0 {
 			rt.Fatalf("an honest replica is suspected: %v", detected)
 		}
 	})
@@ -202,7 +205,8 @@ func TestSaboteursAreCaught(t *testing.T) {
 				if len(left) == 0 {
 					break
 				}
-				for check, what := range runChecksOnRandomLog(t, seededSource(seed), Newest, f, commandMix(seed%uint64(numMixes)), entries, left...) {
+				begin, c := startRandomLog(t, seededSource(seed), Newest, commandMix(seed%uint64(numMixes)))
+				for check, what := range runChecksOnRandomLog(t, begin, c, f, entries, left...) {
 					detected[check] = cmp.Or(detected[check], fmt.Sprintf("log %d, %s", seed, what))
 				}
 			}

@@ -232,7 +232,8 @@ func (w *storyRunner) terminalProposal(c Command) []Proposal {
 	return w.sequencedProposal(w.current.session.Incarnation, c)
 }
 
-// addNode adds a node to the cluster and registers its first incarnation. The node n1 bootstraps the cluster.
+// addNode adds a node to the cluster and registers its first incarnation. The node n1 bootstraps the cluster,
+// and opens it to any key.
 func (w *storyRunner) addNode(name string) {
 	inc := id.Incarnation(name[1]-'0')<<8 + 1
 	w.nodes[name] = inc
@@ -245,6 +246,9 @@ func (w *storyRunner) addNode(name string) {
 			w.sequencedProposal(0, AddMember{token, nodeID(name), name, "p", "s"})))
 	}
 	w.applyEntry(Stamp{}, w.unsequencedProposal(Register{Node: nodeID(name), Incarnation: inc, Version: Newest}))
+	if name == "n1" {
+		w.applyEntry(Stamp{}, w.sequencedProposal(inc, SetSetting{Name: setting.Allowlist, Value: 0}))
+	}
 }
 
 // parseMicroseconds reads a duration such as 1m30s.

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// newTableAtLatestLevel returns the defaults of the newest feature level.
+// newTableAtLatestLevel returns the defaults of the newest feature level that has added a setting.
 func newTableAtLatestLevel() *Table {
 	tab := New()
 	for _, d := range Definitions() {
@@ -40,7 +40,7 @@ func TestDefinitionsAreSortedAndHaveValidDefaults(t *testing.T) {
 		if got, ok := Define(d.Name); !ok || got != d {
 			t.Errorf("Define(%s) is %+v", d.Name, got)
 		}
-		if tab.Get(d.Name) != d.Default || tab.Try(d.Name, d.Default) != "" {
+		if tab.Get(d.Name) != d.DefaultAt(tab.level) || tab.Try(d.Name, d.Default) != "" {
 			t.Errorf("%s: the default is not in force", d.Name)
 		}
 	}
@@ -94,5 +94,21 @@ func TestSnapshotWithUnknownSettingIsRejected(t *testing.T) {
 	New().Parts()[0].Code(d.Coder())
 	if d.Done() == nil {
 		t.Fatal("it is taken")
+	}
+}
+
+func TestChangedDefaultsAreValidAndInOrder(t *testing.T) {
+	var level uint64
+	for _, c := range changedDefaults {
+		d, known := Define(c.name)
+		tab := New()
+		tab.Raise(c.level)
+		if !known || c.level < level || c.level <= d.Level || c.value == d.DefaultAt(c.level-1) {
+			t.Errorf("%+v is out of order, or changes nothing", c)
+		}
+		if tab.Get(c.name) != c.value || tab.IsSet(c.name) || tab.Try(c.name, c.value) != "" {
+			t.Errorf("%+v is not in force as a default", c)
+		}
+		level = c.level
 	}
 }
