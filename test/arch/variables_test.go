@@ -11,7 +11,8 @@ import (
 // State outside fsm.State would be missing from snapshots. The only package variables of fsm are therefore errors and
 // the tables that are named here. The rule finds assignments to a table by its name, and does not follow aliases.
 func TestStateMachineHasNoPackageState(t *testing.T) {
-	isTable := func(e ast.Expr) bool { return slices.Contains([]string{"commandSpecs", "definitions"}, firstName(e)) }
+	tables := []string{"commandSpecs", "definitions", "changedDefaults"}
+	isTable := func(e ast.Expr) bool { return slices.Contains(tables, firstName(e)) }
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			if !isUnderDir(f.pkg, "fsm") || f.test {

@@ -284,20 +284,23 @@ func (c *chat) allow(u *user) {
 	u.listed = true
 }
 
-// unlist removes a user from the allowlist, which revokes their topic. Some users get a new topic before the allowlist
-// is enforced, so that only the sender's own check stops their pushes.
+// unlist removes a user from the allowlist, which exposes their topic. Some users get a new topic before the allowlist
+// is enforced. Only the sender's own check stops the pushes to either topic. Some users keep their topic after they
+// return.
 func (c *chat) unlist(m *mention) {
 	u := m.to
 	c.admin(fsm.Disallow{Identity: u.identity()})
-	u.listed, u.topic = false, ""
-	if !c.allowlist && !c.oneIn(3) {
+	u.listed, u.exposed = false, u.topic
+	if !c.allowlist && c.oneIn(3) {
 		c.turnPushOn(u)
 	}
 	c.admin(fsm.SetSetting{Name: setting.Allowlist, Value: 1})
 	c.allowlist = true
 	c.undo = append(c.undo, func() {
 		c.allow(u)
-		c.turnPushOn(u)
+		if c.oneIn(2) {
+			c.turnPushOn(u)
+		}
 		if !slices.ContainsFunc(c.users, func(u *user) bool { return !u.listed }) {
 			c.admin(fsm.SetSetting{Name: setting.Allowlist})
 			c.allowlist = false

@@ -23,6 +23,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/test/support/memarchive"
 	"moniker/transport"
 	"moniker/transport/memnet"
@@ -134,8 +135,8 @@ type Options struct {
 	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore       // see Cluster.WrapArchive
 }
 
-// NewWithOptions starts a cluster of n nodes named n1, n2 and so on. It returns when all nodes are serving and are
-// voters.
+// NewWithOptions starts a cluster of n nodes named n1, n2 and so on, which admits any key. It returns when all nodes
+// are serving and are voters.
 func NewWithOptions(t testing.TB, n int, o Options) *Cluster {
 	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger, openArchive: o.OpenArchive, WrapArchive: o.WrapArchive}
 	if o.OpenArchive != nil {
@@ -180,6 +181,9 @@ func start(c *Cluster, n int) *Cluster {
 	first.bootstrap = true
 	first.Start()
 	c.Await("n1 serves", first.IsServing)
+	if fsm.Query(first.View, func(s *fsm.State) bool { return s.Settings().Get(setting.Allowlist) == 1 }) {
+		c.must(first.Do(fsm.SetSetting{Name: setting.Allowlist, Value: 0}))
+	}
 	for range n - 1 {
 		c.Join(member.Voter)
 	}

@@ -148,27 +148,3 @@ func TestClockJumpOnSingleNodeErasesNothing(t *testing.T) {
 		awaitRetainedMessages(t, c.Nodes, "young")
 	})
 }
-
-func TestRetentionSizeIsUnlimitedUntilSet(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := New(t, 1)
-		defer c.Close()
-		n := c.Leader()
-		wantSize := func(want int64) {
-			t.Helper()
-			n.View(func(s *fsm.State) {
-				if got := s.Retention().Bytes; got != want {
-					t.Errorf("retention.bytes is %d, want %d", got, want)
-				}
-			})
-		}
-		<-n.Ready()
-		wantSize(0)
-		c.must(n.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 4e9}))
-		n.Crash()
-		n.Start()
-		c.Await("it serves", n.IsServing)
-		wantSize(4e9)
-	})
-}
