@@ -220,8 +220,15 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		m.refusedKind = rapid.SampledFrom([]fsm.Kind{fsm.KindJoinTeam, fsm.KindAssignKey, fsm.KindAllow}).Draw(t, "kind")
 	}
 	got := m.runAdmin(t, line, input)
+	m.checkRemovedKeysStayOut(t, before.State)
 	if !yes {
 		m.checkNoAccountTakeover(t, before.State, team, file, confirmed)
+	}
+	if !yes && strings.Contains(got.err, "nothing was changed, because this file would lock out") {
+		if got.exit != 1 || m.Index != before.Index {
+			t.Fatal("a refused sync has succeeded or changed something")
+		}
+		return
 	}
 	if fails && got.exit != 0 {
 		m.checkInvariants(t)
@@ -240,13 +247,11 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		return
 	}
 	m.file = file
-	if !yes { // a removed key stays out, as checkNoAccountTakeover has checked
-		maps.DeleteFunc(m.file, func(key id.Fingerprint, _ string) bool {
-			_, valid := m.State.Keys().Who(key)
-			return !valid
-		})
-	}
-	m.checkStateMatchesTeamFile(t, yes)
+	maps.DeleteFunc(m.file, func(key id.Fingerprint, _ string) bool { // a removed key stays out
+		_, valid := m.State.Keys().Who(key)
+		return !valid
+	})
+	m.checkStateMatchesTeamFile(t)
 	for name, was := range team {
 		if now, stays := m.teamNickOwners()[name]; stays && now != was {
 			t.Fatalf("%s was %s and is %s", name, was, now)
@@ -258,8 +263,8 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	}
 }
 
-// checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session,
-// except for operators outside the team. An account in doubt has gained nothing, unless a proposal was refused midway.
+// checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session.
+// An account in doubt has gained nothing, unless a proposal was refused midway.
 func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file map[id.Fingerprint]string, got callResult) {
 	var result struct {
 		InDoubt []teamDoubtJSON `json:"in_doubt"`
@@ -274,10 +279,8 @@ func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file 
 	for _, s := range m.State.Lease().Sessions() {
 		logins[s.Print()] = s.Identity
 	}
-	for key, who := range logins {
-		_, wasMember := before.TeamName(who)
-		_, member := m.State.TeamName(who)
-		if file[key] == "" && (wasMember || member || !m.State.IsOperator(who)) {
+	for key := range logins {
+		if file[key] == "" {
 			t.Fatalf("%s is not in the file, and has access", key)
 		}
 	}
@@ -296,20 +299,25 @@ func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file 
 	}
 }
 
-// checkNoAccountTakeover checks that a sync without --yes did not readmit a removed key, and did not give any key
-// access to another user's account. Both conditions must hold even if the sync failed. Only the confirmed nickname
-// may take an account, or get back a key that was removed only because its line had another nickname.
+// checkRemovedKeysStayOut checks that a sync did not readmit a removed key, even if it failed or had consent.
+func (m *accessModel) checkRemovedKeysStayOut(t *rapid.T, before *fsm.State) {
+	for _, key := range m.keys {
+		was, wasValid := before.Keys().Who(key)
+		if now, valid := m.State.Keys().Who(key); now == was && valid && !wasValid && m.keysThatCanLogIn(t)[key] != "" {
+			t.Fatalf("the removed key %s is admitted again", key)
+		}
+	}
+}
+
+// checkNoAccountTakeover checks that a sync without --yes did not give any key access to another user's account, even
+// if the sync failed. Only the confirmed nickname may take an account.
 func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string, confirmed string) {
 	for _, key := range m.keys {
 		was, wasValid := before.Keys().Who(key)
-		row, _ := before.Keys().Key(key)
-		if file[key] == confirmed && (wasValid || row.Cause == keyring.Misfiled) {
+		if file[key] == confirmed && wasValid {
 			continue
 		}
-		now, valid := m.State.Keys().Who(key)
-		if now == was && valid && !wasValid && m.keysThatCanLogIn(t)[key] != "" {
-			t.Fatalf("the removed key %s is admitted again", key)
-		}
+		now, _ := m.State.Keys().Who(key)
 		if file[key] == "" || now == was || now == team[file[key]] {
 			continue
 		}
@@ -322,13 +330,13 @@ func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team
 
 // checkStateMatchesTeamFile checks that the allowlist, nicknames and sessions match the team file after a successful
 // sync.
-func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
+func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T) {
 	log, listed, operators := m.cloneLog(t), m.allowlistedKeys(t), m.operatorKeys()
 	names := map[id.Identity]string{}
 	for _, key := range m.keys {
 		name := m.file[key]
 		if name == "" {
-			if listed[key] != "" || yes && operators[key] != "" {
+			if listed[key] != "" || operators[key] != "" {
 				t.Fatalf("%s is not in the file, but is listed or an operator's", key)
 			}
 			continue
@@ -346,7 +354,7 @@ func (m *accessModel) checkStateMatchesTeamFile(t *rapid.T, yes bool) {
 		t.Fatalf("a stranger's login: %v", code)
 	}
 	for _, s := range m.State.Lease().Sessions() {
-		if key := s.Print(); m.file[key] == "" && operators[key] == "" {
+		if key := s.Print(); m.file[key] == "" {
 			t.Fatalf("%s still has a session", key)
 		}
 	}

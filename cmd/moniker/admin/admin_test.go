@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/transport"
 )
 
@@ -79,8 +80,8 @@ func TestRemoteCallerMustBeOperator(t *testing.T) {
 		t.Errorf("an operator got %+v", got)
 	}
 	expectExactOutput(t, f.runRequest(Request{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
-	if rows := f.State.Settings().Rows(); len(rows) != 1 || rows[0].By != alice {
-		t.Errorf("rows are %+v", rows)
+	if row, _ := f.State.Settings().Row(setting.LimitNames); row.By != alice {
+		t.Errorf("the row is %+v", row)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
 
@@ -61,7 +60,7 @@ func TestAddingOperatorWarnsAboutNewlyAdmittedKeys(t *testing.T) {
 func TestAllowlistSyncWarnsWhenRemovingTeamMember(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
-	expectOutputContains(t, f.runWithStdin("allow sync --yes", string(mallory)), 0, "ann is in the team")
+	expectOutputContains(t, f.runLocally("allow sync --yes -", string(mallory)), 0, "ann is in the team")
 }
 
 func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
@@ -71,53 +70,35 @@ func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
 	expectOutputContains(t, f.runArgs("allow", "remove", string(carol)), 1, allowlistOffHint, "there is no")
 }
 
-// newClusterWithInheritedKeys returns a converted cluster in which the keys of mallory are inherited, and the second
-// key. The revoked key, which may be empty, is removed before the conversion.
-func newClusterWithInheritedKeys(t *testing.T, revoked string) (f *fakeCluster, second string) {
-	f = newAuditedClusterAtLevel(t, fsm.KeyListLevel-1)
-	f.mustApply(f.self, fsm.Allow{Identity: mallory})
-	f.mustApply(f.self, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
-	f.mustApply(f.self, fsm.AssignKey{Who: mallory, Key: keyFingerprint("lost")})
-	if revoked != "" {
-		f.mustApply(f.self, fsm.RevokeKey{Who: mallory, Key: id.Fingerprint(revoked)})
-	}
+func TestAllowSyncLeavesOpenServerOpen(t *testing.T) {
+	f := newAuditedClusterAtLevel(t, fsm.Oldest)
+	expectOutputContains(t, f.runWithStdin("allow sync", fingerprintLines("laptop")), 0, allowlistOffHint)
 	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
-	return f, generateKey("lost").fingerprint
-}
-
-func TestAllowlistSyncKeepsInheritedKeyWhileItsUserIsInFile(t *testing.T) {
-	first, second := string(mallory), generateKey("lost").fingerprint
-	for name, c := range map[string]struct{ file, kept, revoked string }{
-		"first key":          {file: first, kept: second},
-		"second key":         {file: second, kept: first},
-		"replaced first key": {file: first, kept: second, revoked: first},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f, _ := newClusterWithInheritedKeys(t, c.revoked)
-			warning := c.kept + " is not in the file, but can log in as a key of mallory"
-			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed")
-			expectOutputContains(t, f.runWithStdin("allow sync", c.file), 0, warning, "0 added, 0 removed, 0 changed")
-			expectOutputContains(t, f.runWithStdin("allow sync", string(carol)), 0, "removed  "+c.kept)
-			if !f.State.Unlisted(mallory) {
-				t.Errorf("mallory has left the file, and the list is %v", f.State.ListedKeys())
-			}
-		})
+	expectOutputContains(t, f.runWithStdin("allow sync", fingerprintLines("phone")), 0, allowlistOffHint)
+	if f.loginIdentity("stranger") == "" {
+		t.Error("the server is closed")
 	}
 }
 
-func TestInheritedKeyLeavesWithItsLineOnceItWasListed(t *testing.T) {
-	for command, prefix := range map[string]string{"allow sync": "", "allow add -": "", "team sync --yes": "mallory "} {
-		f, second := newClusterWithInheritedKeys(t, "")
-		expectOutputContains(t, f.runWithStdin(command, prefix+string(mallory)+"\n"+prefix+second), 0)
-		f.mustApply(f.self, fsm.AddOperator{Identity: alice}) // `team sync --yes` removes the caller
-		expectOutputContains(t, f.runWithStdin("allow sync --yes", string(mallory)), 0, "removed  "+second, "0 changed")
-	}
+func TestAddingOperatorOutsideTeamWarnsOfNextSync(t *testing.T) {
+	f, job := newEmptyCluster(t), generateKey("job")
+	f.syncTeam("", "ann laptop")
+	expectExactOutput(t, f.runArgs("operator", "add", "ann"), 0, "", "")
+	expectOutputContains(t, f.runArgs("operator", "add", job.line), 0, "is not in the team, so the next `team sync` removes this operator.")
+	expectExactOutput(t, f.runArgs("operator", "remove", job.line), 0, "", "")
 }
 
-func TestTeamSyncRemovesInheritedKey(t *testing.T) {
-	f, _ := newClusterWithInheritedKeys(t, "")
-	expectOutputContains(t, f.runWithStdin("team sync --yes", "mallory "+string(mallory)), 0)
-	if f.loginIdentity("lost") != "" {
-		t.Error("a key outside the team file logs in")
+func TestSyncRemovesInheritedKey(t *testing.T) {
+	for command, prefix := range map[string]string{"allow sync -": "", "team sync -": "mallory "} {
+		f := newAuditedClusterAtLevel(t, fsm.KeyListLevel-1)
+		f.mustApply(f.self, fsm.Allow{Identity: mallory})
+		f.mustApply(f.self, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+		f.mustApply(f.self, fsm.AssignKey{Who: mallory, Key: keyFingerprint("lost")})
+		f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+		expectOutputContains(t, f.runLocally("allow sync - --dry-run", string(mallory)), 0, "removed  "+generateKey("lost").fingerprint, "0 changed")
+		expectOutputContains(t, f.runLocally(command, prefix+string(mallory)), 0)
+		if f.loginIdentity("lost") != "" || f.State.Unlisted(mallory) {
+			t.Errorf("after %s, the list is %v", command, f.State.ListedKeys())
+		}
 	}
 }

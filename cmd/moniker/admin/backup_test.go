@@ -35,6 +35,33 @@ func TestBackupWithoutQuorumRequiresStaleFlag(t *testing.T) {
 	})
 }
 
+func TestStaleBackupAndExportsNeedLocalSocket(t *testing.T) {
+	f := newAuditedCluster(t)
+	for line, onNode := range map[string]string{
+		"backup":                       "backup --stale --to FILE",
+		"backup --without-archive":     "backup --without-archive --stale --to FILE",
+		"person export alice":          "person export alice --stale",
+		"room export lobby --since 2d": "room export lobby --since 2d --stale",
+	} {
+		got := f.runWithStdin(line + " --stale")
+		expectOutputContains(t, got, cli.Failed, "takes no --stale over SSH", "Run this on the node's machine: moniker admin "+onNode+"\n")
+		if got.out != "" {
+			t.Errorf("%s has written %q", line, got.out)
+		}
+		expectOutputContains(t, f.run(0, line+" --stale"), cli.Done)
+		expectOutputContains(t, f.runWithStdin(line), cli.Done)
+	}
+	expectOutputContains(t, f.runWithStdin("nick list --stale"), cli.Done)
+}
+
+func TestBackupOverSSHWithoutQuorumNamesCommandForNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newAuditedCluster(t)
+		f.readErr = cluster.ErrNoLeader
+		expectOutputContains(t, f.runWithStdin("backup"), cli.NoLeader, "run this on its machine: moniker admin backup --stale --to FILE\n")
+	})
+}
+
 func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.State = fsm.New()

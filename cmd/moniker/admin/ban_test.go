@@ -203,7 +203,8 @@ func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+
+	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "Ended 1 session that the allowlist excludes.\n"+
+		"The allowlist is on and empty, so only operators can log in.\n"+
 		"  To add a key: moniker admin allow add KEY\n")
 	comes := func() fsm.Code {
 		return f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: mallory, Nick: testNick("mallory")}).Code

@@ -8,12 +8,14 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
 func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newAuditedClusterAtLevel(t, fsm.Newest-1)
+		f.mustApply(inc3, fsm.SetSetting{Name: setting.Allowlist}) // the raise would otherwise store this value
 		all, one := f.startWatch(f.commands(), Request{}, ""), f.startWatch(f.commands(), Request{}, "alice")
 		f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest, By: alice})
 		f.mustApply(inc3, fsm.AssignKey{Who: alice, Key: "SHA256:phone"})

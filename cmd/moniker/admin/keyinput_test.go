@@ -83,7 +83,7 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 			t.Errorf("%s %s has not acted on ann alone", step.list, step.verb)
 		}
 	}
-	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+authorizedKeyLine(cert))), 0, "counts as the key in it")
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", "ann "+authorizedKeyLine(cert))), 0, "counts as the key in it")
 	if !f.State.UnlistedKey(ann.First()) {
 		t.Error("the authority has left the team file, and is still listed")
 	}

@@ -9,8 +9,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// newClusterWithSessions returns a cluster whose allowlist was turned on while five keys had sessions. The keys laptop
-// and phone belong to one user. They and ben are listed. The operator op and stranger are not listed.
+// newClusterWithSessions returns an open cluster in which five keys have sessions. The keys laptop and phone belong to
+// one user. They and ben are listed. The operator op and stranger are not listed.
 func newClusterWithSessions(t *testing.T) *fakeCluster {
 	f := newEmptyCluster(t)
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
@@ -21,7 +21,6 @@ func newClusterWithSessions(t *testing.T) *fakeCluster {
 	commitLoginWithKey(f.Log, keyFingerprint("phone"), testNick("laptop"))
 	f.runWithStdin("allow add -", fingerprintLines("laptop phone ben"))
 	f.runWithStdin("operator add -", fingerprintLines("op"))
-	f.run(0, "setting set allowlist 1")
 	return f
 }
 
@@ -42,6 +41,18 @@ func (f *fakeCluster) keysWithoutSession() string {
 	return strings.Join(slices.DeleteFunc(all, func(name string) bool { return open[keyFingerprint(name)] }), " ")
 }
 
+func TestTurningAllowlistOnEndsSessionsThatItExcludes(t *testing.T) {
+	f := newClusterWithSessions(t)
+	expectExactOutput(t, f.run(0, "setting set allowlist 0"), 0, "", "")
+	f.failsFrom = f.Index + 2 // after the audit entry and the setting
+	expectOutputContains(t, f.run(0, "setting set allowlist 1"), 1, "The allowlist is on, but sessions that it excludes may still be open.")
+	f.failsFrom = 0
+	expectExactOutput(t, f.run(0, "setting set allowlist 1"), 0, "", "Ended 1 session that the allowlist excludes.\n")
+	if got := f.keysWithoutSession(); got != "stranger" {
+		t.Errorf("the sessions of %q have ended", got)
+	}
+}
+
 func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 	for _, c := range []struct {
 		before, command, keys, ended string
@@ -55,11 +66,12 @@ func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 		{"setting set allowlist 0", "allow remove -", "ben", ""},
 	} {
 		f := newClusterWithSessions(t)
+		f.run(0, "setting set allowlist 1")
 		if c.before != "" {
 			expectOutputContains(t, f.runWithStdin(c.before, fingerprintLines(c.keys)), 0)
 		}
 		expectOutputContains(t, f.runWithStdin(c.command, fingerprintLines(c.keys)), 0)
-		if got := f.keysWithoutSession(); got != c.ended {
+		if got := f.keysWithoutSession(); got != strings.TrimSpace(c.ended+" stranger") {
 			t.Errorf("%+v has ended the sessions of %q", c, got)
 		}
 	}
@@ -67,6 +79,7 @@ func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 
 func TestRemovalFailsIfSessionsCannotBeEnded(t *testing.T) {
 	f := newClusterWithSessions(t)
+	f.run(0, "setting set allowlist 1")
 	f.failsFrom = f.Index + 2 // after the audit entry and the removal
 	expectOutputContains(t, f.runWithStdin("allow remove -", fingerprintLines("ben")), 1, "The list was changed, but sessions may still be open.")
 }

@@ -221,12 +221,12 @@ func TestSettingListOutput(t *testing.T) {
 	f.mustApply(inc1, fsm.SetSetting{Name: setting.RateLines, Value: 600})
 	wide := f.run(80, "setting list").out
 	for _, row := range []string{
-		"SETTING                       VALUE     DEFAULT  WHAT\n",
-		"idle.away                        5m          5m  idle time after which a user...\n",
-		"keepalive.misses                  3           3  unanswered keepalives that e...\n",
-		"limit.address.unproven            8           8  concurrent handshakes per no...\n",
-		"limit.all.names              200000      200000  total nicknames\n",
-		"rate.lines                      600          60  lines per minute that a user...\n",
+		"SETTING                      VALUE    DEFAULT  WHAT\n",
+		"idle.away                       5m         5m  idle time after which a user i...\n",
+		"keepalive.misses                 3          3  unanswered keepalives that end...\n",
+		"limit.address.unproven           8          8  concurrent handshakes per node...\n",
+		"limit.all.names             200000     200000  total nicknames\n",
+		"rate.lines                     600         60  lines per minute that a user m...\n",
 	} {
 		if !strings.Contains(wide, row) {
 			t.Errorf("no %q in\n%s", row, wide)

@@ -33,6 +33,7 @@ func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 		"setting set retention.bytes 0": "", "room keep ops 1y": "", "room keep new nothing": "",
 	} {
 		f := newClusterWithOldMessages(t)
+		f.run(0, "setting set retention.bytes 4GB")
 		rules := func() [3]any {
 			ops, _ := f.State.Rooms().Room("#ops")
 			other, _ := f.State.Rooms().Room("#new")
@@ -68,7 +69,7 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 		}
 	}
 	expectExactOutput(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
-	if got := f.State.Retention(); got != (fsm.Retention{Bytes: 4e9}) {
+	if got := f.State.Retention(); got != (fsm.Retention{}) {
 		t.Errorf("the retention is %+v", got)
 	}
 }
@@ -115,17 +116,6 @@ func TestLoweringHistoryLimitErasesNoMessage(t *testing.T) {
 	}
 	expectExactOutput(t, f.run(0, "setting set limit.history.messages 20"), 0, "", "")
 	expectOutputContains(t, f.run(0, "room export ops"), 0, "25 messages of #ops exported")
-}
-
-func TestUpgradeWarnsThatOldDefaultSizeLimitRemains(t *testing.T) {
-	f := newClusterWithOldMessages(t)
-	if r := f.run(0, "upgrade"); !strings.HasPrefix(r.err, "This cluster keeps its limit of 4") {
-		t.Errorf("got %+v", r)
-	}
-	f.run(0, "setting set retention.bytes 4GB")
-	if r := f.run(0, "upgrade"); r.err != "" {
-		t.Errorf("got %+v", r)
-	}
 }
 
 func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {

@@ -1,8 +1,11 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"moniker/fsm"
 )
 
 func TestSettingsAcceptHumanReadableValues(t *testing.T) {
@@ -33,4 +36,22 @@ func TestDurationFlagsEchoParsedValue(t *testing.T) {
 			t.Errorf("--since %s: %+v", since, got)
 		}
 	}
+}
+
+func TestSettingsShowDefaultInForce(t *testing.T) {
+	for level, defaults := range map[uint64]map[string]string{
+		6: {"allowlist": "0", "forget": "1", "retention.bytes": "4000000000"},
+		7: {"allowlist": "1", "forget": "0", "retention.bytes": "0"},
+	} {
+		f := newDefaultCluster(t, level)
+		for name, value := range defaults {
+			expectOutputContains(t, f.run(0, "setting list --json"), 0, fmt.Sprintf(`{"name":%q,"value":%q,"default":%[2]q,`, name, value))
+		}
+	}
+}
+
+func TestAdmittingGuestsWarnsIfAllowlistKeepsThemOut(t *testing.T) {
+	f := newDefaultCluster(t, fsm.Newest)
+	expectOutputContains(t, f.run(0, "setting set guests 1"), 0, "The allowlist is on, and keeps guests out.", "setting set allowlist 0")
+	expectExactOutput(t, f.run(0, "setting set guests 0"), 0, "", "")
 }

@@ -21,7 +21,6 @@ var withLevels = strings.NewReplacer("BEFORE", fmt.Sprint(fsm.Newest-1), "NEWEST
 // n3.
 func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
 	f := newEmptyCluster(t)
-	f.mustApply(inc1, fsm.SetSetting{Name: setting.RetentionBytes}) // as in a new cluster
 	third.Name, third.ID = "n3", node3
 	f.status = cluster.Status{Quorum: true, Level: fsm.Newest, Nodes: []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Knows: nextLevel, Release: "v1.4.0"},
@@ -42,6 +41,34 @@ func TestUpgradeSelectsFeatureLevelSupportedByAllNodes(t *testing.T) {
 	expectExactOutput(t, f.run(80, "upgrade -o json"), 0, withLevels(`{"was_feature_level":NEXT,"feature_level":NEXT}`)+"\n", "")
 	if len(f.raiseLevelCalls) > 0 {
 		t.Errorf("it was raised to %v", f.raiseLevelCalls)
+	}
+}
+
+func TestUpgradeNamesDefaultsThatItChanges(t *testing.T) {
+	const (
+		open    = "The server stays open. Any key may log in. To admit only your team's keys: moniker admin team sync FILE\n"
+		members = "The default of here.members no longer limits a server with an allowlist. To keep the limit: moniker admin setting set here.members 50\n"
+		forget  = "The default of forget is now off (0). To keep the old value: moniker admin setting set forget 1\n"
+		bytes   = "The default of retention.bytes is now 0, which is no limit. To keep the old value: moniker admin setting set retention.bytes 4000000000\n"
+	)
+	for _, c := range []struct {
+		set  map[setting.Name]int64
+		want string
+	}{
+		{nil, open + forget + bytes},
+		{map[setting.Name]int64{setting.Allowlist: 0, setting.Forget: 1}, open + bytes},
+		{map[setting.Name]int64{setting.Allowlist: 1, setting.RetentionBytes: 0}, members + forget},
+		{map[setting.Name]int64{setting.Allowlist: 1, setting.HereMembers: 50, setting.Forget: 0, setting.RetentionBytes: 4e9}, ""},
+	} {
+		f := newDefaultCluster(t, 6)
+		for name, value := range c.set {
+			f.mustApply(inc1, fsm.SetSetting{Name: name, Value: value})
+		}
+		expectExactOutput(t, f.run(0, "upgrade --json"), 0, withLevels(`{"was_feature_level":6,"feature_level":NEWEST}`)+"\n", c.want)
+		f.raiseErr = cluster.ErrHeldBack
+		if got := f.run(0, "upgrade"); strings.Contains(got.err, "default") {
+			t.Errorf("a raise that has failed prints %s", got.err)
+		}
 	}
 }
 

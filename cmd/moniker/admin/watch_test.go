@@ -243,7 +243,7 @@ func TestWatchShowsBans(t *testing.T) {
 		}
 		expectExactOutput(t, one.stop(), 0, watchHeader+mallorys+banned+unbanned, "")
 		first, _, _ := strings.Cut(objects.stop().out, "\n")
-		if want := `{"time":"2026-01-06T10:52:08Z","index":21,"event":"muted","nick":"mallory","old":null,"token":null,"owner":"` + string(mallory) +
+		if want := `{"time":"2026-01-06T10:52:08Z","index":22,"event":"muted","nick":"mallory","old":null,"token":null,"owner":"` + string(mallory) +
 			`","node":null,"session":null,"setting":null,"value":null,"by":"` + string(alice) + `","why":null,` +
 			`"room":"#ops","network":null,"for_ms":3600000,"reason":null}`; first != want {
 			t.Errorf("got\n%s\nwant\n%s", first, want)
@@ -311,9 +311,9 @@ func TestWatchPrintsEventsAsJSON(t *testing.T) {
 		f.mustApply(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
 		synctest.Wait()
 		expectExactOutput(t, w.stop(), 0, ""+
-			`{"time":"2026-01-06T10:31:00Z","index":6,"event":"claimed","nick":"alice","old":null,"token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"was free","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
-			`{"time":"2026-01-06T10:31:00Z","index":7,"event":"renamed","nick":"Alice","old":"alice","token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"/nick","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
-			`{"time":"2026-01-06T10:31:00Z","index":8,"event":"set","nick":null,"old":null,"token":null,"owner":null,"node":null,"session":null,"setting":"lease.grace","value":"1m","by":"`+string(mallory)+`","why":null,"room":null,"network":null,"for_ms":null,"reason":null}`+"\n", "")
+			`{"time":"2026-01-06T10:31:00Z","index":7,"event":"claimed","nick":"alice","old":null,"token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"was free","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
+			`{"time":"2026-01-06T10:31:00Z","index":8,"event":"renamed","nick":"Alice","old":"alice","token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"/nick","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
+			`{"time":"2026-01-06T10:31:00Z","index":9,"event":"set","nick":null,"old":null,"token":null,"owner":null,"node":null,"session":null,"setting":"lease.grace","value":"1m","by":"`+string(mallory)+`","why":null,"room":null,"network":null,"for_ms":null,"reason":null}`+"\n", "")
 	})
 }
 

@@ -24,6 +24,7 @@ func startNodeWithMessages(t *testing.T) (c Config, stop func() error) {
 	t.Helper()
 	c = newBootstrapConfig(t, "n1")
 	_, stop = startAndWait(t, c)
+	allowAnyKey(t, c)
 	mustRunAdmin(t, c, "setting", "set", "limit.history.messages", "20")
 	mustRunAdmin(t, c, "setting", "set", "rate.burst", "100")
 	client, err := rig.Dial(c.SSH, "alice", time.Minute)

@@ -227,7 +227,7 @@ func TestRecoveryFromCopiedDataDirChangesClusterIDButNotHostKeys(t *testing.T) {
 	if exit != cli.Done || clusterID(t, c) == oldID {
 		t.Fatalf("exit status %d: %s%s", exit, out, errs)
 	}
-	wantContains(t, out, "keys that lost access")
+	wantContains(t, out, "later removals of keys", "Logins are suspended after a restore")
 	wantContains(t, out, regexp.MustCompile(`SHA256:\S+`).FindAllString(keys, -1)...)
 	startAndWait(t, c)
 	if mustRunAdmin(t, c, "hostkey", "show") != keys {

@@ -13,6 +13,7 @@ func startAsSingleServer(t *testing.T, c Config) (stop func() error) {
 	t.Helper()
 	c.Peers, c.SecretText, c.Init = "", "", true
 	_, stop = startAndWait(t, c)
+	allowAnyKey(t, c)
 	runOverSSH(t, c, "alice", "send lobby hello", "")
 	return stop
 }

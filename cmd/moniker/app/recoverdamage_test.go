@@ -21,6 +21,8 @@ func stoppedNodeWithSnapshot(t *testing.T, messages ...string) Config {
 	must(t, stop())
 	recoverFromCopy(t, c) // the quickest way to a snapshot
 	_, stop = startAndWait(t, c)
+	mustRunAdmin(t, c, "allow", "add", fingerprintOf("alice"))
+	mustRunAdmin(t, c, "setting", "set", "allowlist", "1")
 	for _, text := range messages {
 		runOverSSH(t, c, "alice", "send lobby "+text, "")
 	}
@@ -52,10 +54,10 @@ func TestErrorOfDamagedSingleServerLeadsToItsHistory(t *testing.T) {
 			advised := strings.Fields(regexp.MustCompile("recover .*").FindString(refusal))
 
 			_, preview, _ := runMoniker(t, advised...)
-			wantContains(t, preview, " UTC is given up.", "This erases "+damage.erases, "copy the data directory", "keys that lost access", "Type yes")
+			wantContains(t, preview, " UTC is given up.", "This erases "+damage.erases, "copy the data directory", "later removals of keys", "Type yes")
 			_, output, _ := runMoniker(t, append(advised, "--yes")...)
 			kept := filepath.Join(damaged.Dir, "damaged-"+clusterID(t, c))
-			wantContains(t, output, "The damaged files are in "+kept)
+			wantContains(t, output, "The damaged files are in "+kept, "Logins are suspended after a restore")
 
 			startAndWait(t, damaged)
 			awaitArchive(t, damaged, damage.messages)

@@ -9,6 +9,7 @@ func TestRestoringBackupOrRecoveringCopyClearsRetentionPeriods(t *testing.T) {
 	t.Parallel()
 	first := newBootstrapConfig(t, "n1")
 	_, stop := startAndWait(t, first)
+	allowAnyKey(t, first)
 	mustRunAdmin(t, first, "room", "keep", "lobby", "3y")
 	mustRunAdmin(t, first, "setting", "set", "retention.age", "6min")
 	mustRunAdmin(t, first, "setting", "set", "retention.bytes", "1GB")

@@ -87,6 +87,8 @@ func fakeAdminHandler(_ context.Context, r admin.Request, _ func(string)) int {
 		io.WriteString(r.Stdout, "the token\n")
 	case "operator list --json":
 		io.WriteString(r.Stdout, `[{"identity":"SHA256:rrNFuuTnph4X/SBHjP0/eiPmH+OH+Thn91poLnFiYu4"}]`)
+	case "setting get allowlist --json":
+		io.WriteString(r.Stdout, `{"value":"0"}`)
 	case "nick list --json":
 		io.WriteString(r.Stdout, `[{"nick":"alice"},{"nick":"bob"}]`)
 	case "room list --json":

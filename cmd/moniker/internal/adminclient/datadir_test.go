@@ -58,3 +58,31 @@ func TestDefaultDataDirIsNotUsedIfDirEnvVarIsEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestAdvisedCommandHasDirOnlyIfNeeded(t *testing.T) {
+	data := t.TempDir()
+	t.Chdir(data)
+	t.Setenv("XDG_DATA_HOME", data)
+	own := filepath.Join(data, "moniker", "node")
+	if err := os.Mkdir(filepath.Dir(own), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cmdtest.StartFakeNode(t, filepath.Dir(own), "node", nil)
+	for _, c := range []struct{ envDir, notifySocket, dir, want string }{
+		{"", "", own, "moniker admin"},
+		{"", "", "data", "moniker admin --dir data"},
+		{data, "", data, "moniker admin"},
+		{data, "", "data", "moniker admin --dir data"},
+		{serviceDataDir, "notify", serviceDataDir, "sudo moniker admin"},
+		{data, "notify", data, "sudo moniker admin --dir " + cli.QuoteArg(data)},
+	} {
+		t.Setenv("NOTIFY_SOCKET", c.notifySocket)
+		t.Setenv("MONIKER_DIR", c.envDir)
+		if c.envDir == "" {
+			os.Unsetenv("MONIKER_DIR")
+		}
+		if got := CommandFor(c.dir); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -46,6 +46,7 @@ func startNodeByDefault(t *testing.T) *testNode {
 	n := &testNode{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}
 	n.runInBackground(func(ctx context.Context) { app.Main(ctx, args, app.Streams{Out: io.Discard, Err: io.Discard}) })
+	n.runAdmin("setting", "set", "allowlist", "0")
 	n.runAdmin("setting", "set", "rate.burst", "5000")
 	n.runAdmin("setting", "set", "lease.grace", "0s", "--yes")
 	return n

@@ -58,6 +58,7 @@ func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 
 func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	n := newFakeNode(t)
+	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	pageView := StatusPage(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
 		n.apply(t, testIncarnation, fsm.Attach{

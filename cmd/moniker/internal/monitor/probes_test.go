@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"moniker/cluster"
 )
@@ -34,4 +35,24 @@ func TestReadinessTracksNodeHealthWhileLivenessStaysOK(t *testing.T) {
 	want(ready, 200, "ready")
 	close(stopping)
 	want(ready, 503, "stopping")
+}
+
+func TestSuspendedLoginsAreReportedButDoNotBlockReadiness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const note = ", but logins are suspended after a restore: see moniker admin status"
+		n := newFakeNode(t)
+		n.log.State.SuspendLogins()
+		n.health.Standing = cluster.Serving
+		close(n.ready)
+		w := httptest.NewRecorder()
+		ReadinessHandler(n, nil).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+		if w.Code != http.StatusOK || w.Body.String() != "ready"+note+"\n" {
+			t.Errorf("/readyz is %d %q", w.Code, w.Body)
+		}
+		notifications := make(chan string)
+		go systemdNotifier{notify: func(state string) { notifications <- state }}.run(n, nil, t.Context().Done())
+		if status, ready := <-notifications, <-notifications; status != "STATUS=serving"+note || ready != "READY=1" {
+			t.Errorf("systemd gets %q and %q", status, ready)
+		}
+	})
 }

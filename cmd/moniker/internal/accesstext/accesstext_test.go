@@ -1,0 +1,42 @@
+package accesstext
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/test/support/memlog"
+)
+
+func TestAdviceIsGivenUnlessListedKeysLogIn(t *testing.T) {
+	const key, incarnation = id.Identity("SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg"), id.Incarnation(7)
+	for name, c := range map[string]struct {
+		command  fsm.Command
+		restored bool
+		want     string
+	}{
+		"new":           {want: "No key may log in yet."},
+		"listed key":    {command: fsm.Allow{Identity: key}},
+		"operator":      {command: fsm.AddOperator{Identity: key}},
+		"open":          {command: fsm.SetSetting{Name: setting.Allowlist}, want: "Any key may log in."},
+		"restored":      {command: fsm.AddOperator{Identity: key}, restored: true, want: "Logins are suspended"},
+		"restored open": {command: fsm.SetSetting{Name: setting.Allowlist}, restored: true, want: "Any key may log in."},
+	} {
+		log := memlog.New(time.UnixMicro(0))
+		log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
+		log.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: incarnation, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
+		if c.command != nil {
+			log.Commit(incarnation, c.command)
+		}
+		if c.restored {
+			log.State.SuspendLogins()
+		}
+		got := strings.Join(Advice(log.State, "ADMIN"), "\n")
+		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || (got != "" && !strings.HasSuffix(got, ": ADMIN team sync FILE")) {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
