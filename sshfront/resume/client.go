@@ -359,7 +359,7 @@ func (c *client) handleConfiguredNodesFailed(err error) {
 	if c.local != nil {
 		c.local.reason = formatReasons(c.local.lang, err)
 	}
-	c.printKeyErrors(err)
+	c.printLongErrors(err)
 	c.giveUpIfRefused()
 }
 
@@ -368,7 +368,7 @@ func (c *client) handleConfiguredNodesFailed(err error) {
 func (c *client) handleLearnedNodesFailed(err error) {
 	var trouble notReadyError
 	c.learnedMayAccept, c.learnedErr = errors.As(err, &trouble), dropNetworkErrors(err)
-	c.printKeyErrors(err)
+	c.printLongErrors(err)
 	c.giveUpIfRefused()
 }
 

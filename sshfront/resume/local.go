@@ -29,7 +29,7 @@ type offlineEditor struct {
 	entered []string  // entered lines and place-switching keys, shown as pending
 	unsent  []string  // entered lines, and the drafts that place-switching keys set aside
 	reason  string    // why the client is not connected to a node
-	printed []string  // the errors that printKeyErrors has printed
+	printed []string  // the errors that printLongErrors has printed
 }
 
 func (c *client) startOfflineEditor(reason string) {
@@ -105,20 +105,23 @@ func (e *offlineEditor) tick(now time.Time, learnedErr error) {
 	e.draw(nil)
 }
 
-// printKeyErrors prints each error about the user's key once. The user has to act on such an error, and the status
-// row is too short for it.
-func (c *client) printKeyErrors(err error) {
+// printLongErrors prints each error about the user's key or suspended logins once. The user or an operator has to act
+// on such an error, and the status row is too short for it.
+func (c *client) printLongErrors(err error) {
 	var all nodeErrors
 	e := c.local
 	if e == nil || time.Since(e.since) < reconnectNoticeDelay || !errors.As(err, &all) {
 		return
 	}
 	for _, err := range all {
-		if !errors.Is(err, ErrKey) {
-			continue
+		text := ""
+		switch {
+		case errors.Is(err, ErrKey):
+			text = e.lang.Text("%s.", errors.Unwrap(err))
+		case errors.Is(err, errSuspended):
+			text = errSuspended.In(e.lang)
 		}
-		text := e.lang.Text("%s.", errors.Unwrap(err))
-		if !slices.Contains(e.printed, text) {
+		if text != "" && !slices.Contains(e.printed, text) {
 			e.printed = append(e.printed, text)
 			e.draw(render.Text(nil, render.Style{Width: c.size.width, CRLF: true}, "moniker: "+text))
 		}

@@ -60,6 +60,9 @@ func (e *NodeError) Unwrap() error { return e.Err }
 // notReadyError is the reason why a node that authenticated the user is temporarily unable to serve the terminal.
 type notReadyError string
 
+// errSuspended is the reason of a node that admits nobody after a restore.
+var errSuspended = notReadyError(texts.LoginsSuspended.Error())
+
 func (e notReadyError) Error() string { return string(e) }
 
 // In returns the error message in the given language. The node sends the reason in English, because it does not know
@@ -68,7 +71,7 @@ func (e notReadyError) In(l lang.Lang) string {
 	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
 		return l.Text("%s cannot reach a majority", node)
 	}
-	if string(e) == texts.LoginsSuspended.Error() {
+	if e == errSuspended {
 		return texts.LoginsSuspended.In(l)
 	}
 	return string(e)
