@@ -202,16 +202,34 @@ func TestKnownCertificateIsRefusedIfItsKeyIsBanned(t *testing.T) {
 	}
 }
 
-// noTouchSigner is a security key that signs without the user presence flag (see OpenSSH's PROTOCOL.u2f).
-type noTouchSigner struct {
+// securityKey signs as a security key does (see OpenSSH's PROTOCOL.u2f).
+type securityKey struct {
 	ssh.Signer
-	pub ssh.PublicKey
+	pub   ssh.PublicKey
+	flags byte
 }
 
-func (s noTouchSigner) PublicKey() ssh.PublicKey { return s.pub }
+// The flags of a securityKey.
+const (
+	untouched byte = 0
+	touched   byte = 1
+)
 
-func (s noTouchSigner) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
-	application, message, flagsAndCounter := sha256.Sum256([]byte("ssh:")), sha256.Sum256(data), make([]byte, 5)
+func newSecurityKey(t testing.TB, flags byte) securityKey {
+	t.Helper()
+	signer := testkey.Signer("token")
+	point := signer.PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
+	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return securityKey{signer, pub, flags}
+}
+
+func (s securityKey) PublicKey() ssh.PublicKey { return s.pub }
+
+func (s securityKey) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
+	application, message, flagsAndCounter := sha256.Sum256([]byte("ssh:")), sha256.Sum256(data), []byte{s.flags, 0, 0, 0, 0}
 	sig, err := s.Signer.Sign(random, slices.Concat(application[:], flagsAndCounter, message[:]))
 	if err != nil {
 		return nil, err
@@ -219,12 +237,44 @@ func (s noTouchSigner) Sign(random io.Reader, data []byte) (*ssh.Signature, erro
 	return &ssh.Signature{Format: s.pub.Type(), Blob: sig.Blob, Rest: flagsAndCounter}, nil
 }
 
-func TestSecurityKeyCanLogInWithoutBeingTouched(t *testing.T) {
-	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	point := testkey.Signer("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
-	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
-	h.Must(err)
-	h.DialWithConfig(testkey.ClientConfig("alice", ssh.PublicKeys(noTouchSigner{testkey.Signer("alice"), pub}))).Close()
+func waiveTouch(c *ssh.Certificate) { c.Extensions = map[string]string{"no-touch-required": ""} }
+
+func TestListedSecurityKeyNeedsTouchUnlessListedAuthorityWaivesIt(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	withTouch, without := newSecurityKey(t, touched), newSecurityKey(t, untouched)
+	key := id.Fingerprint(ssh.FingerprintSHA256(without.pub))
+	for _, c := range append(fronttest.CertifiedTeamCommands("alice", "bob"), fsm.AssignKey{Who: testkey.ID("alice"), Key: key}, fsm.Allow{Identity: key.Own()}) {
+		w.MustApply(w.N1.Inc, c)
+	}
+	principal := func(name string) func(*ssh.Certificate) {
+		return func(c *ssh.Certificate) { c.ValidPrincipals = []string{name} }
+	}
+	forged := fronttest.Certify(t, without)
+	waiveTouch(forged.PublicKey().(*ssh.Certificate))
+	for name, c := range map[string]struct {
+		offered  []ssh.Signer
+		admitted bool
+	}{
+		"touched":                   {[]ssh.Signer{withTouch}, true},
+		"untouched":                 {[]ssh.Signer{without}, false},
+		"no waiver":                 {[]ssh.Signer{fronttest.Certify(t, without)}, false},
+		"a valid waiver":            {[]ssh.Signer{fronttest.Certify(t, without, waiveTouch)}, true},
+		"a forged waiver":           {[]ssh.Signer{forged}, false},
+		"an expired waiver":         {[]ssh.Signer{fronttest.Certify(t, without, waiveTouch, fronttest.ExpireCertificate)}, false},
+		"an unlisted waiver":        {[]ssh.Signer{fronttest.Certify(t, without, waiveTouch, principal("eve"))}, false},
+		"another user's waiver":     {[]ssh.Signer{fronttest.Certify(t, without, waiveTouch, principal("bob@example.org"))}, false},
+		"touched, after a bad one":  {[]ssh.Signer{forged, withTouch}, true},
+		"a waiver for another type": {[]ssh.Signer{fronttest.Certify(t, testkey.Signer("alice"), waiveTouch, principal("eve"))}, true},
+	} {
+		client, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(c.offered...)))
+		if err == nil {
+			client.Close()
+		}
+		if (err == nil) != c.admitted {
+			t.Errorf("%s: the login returns %v", name, err)
+		}
+	}
 }
 
 func TestServerPrefersTeamMembersKeyOverUnknownKey(t *testing.T) {
@@ -260,16 +310,13 @@ func TestAllowlistedCertificateKeepsAccessAfterRenewal(t *testing.T) {
 func TestOnlyCertificateWaivesTouchOfSecurityKey(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.ApplyAdmin(fronttest.CertifiedTeamCommands("alice")...)
-		point := testkey.Signer("monday").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
-		pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
-		s.Must(err)
-		untouched := noTouchSigner{testkey.Signer("monday"), pub}
-		s.Signer = fronttest.Certify(s, untouched)
+		key := newSecurityKey(t, untouched)
+		s.Signer = fronttest.Certify(s, key)
 		if c, err := s.Dial(); err == nil {
 			c.Close()
 			t.Error("the key got in without a touch")
 		}
-		s.Signer = fronttest.Certify(s, untouched, func(c *ssh.Certificate) { c.Extensions = map[string]string{"no-touch-required": ""} })
+		s.Signer = fronttest.Certify(s, key, waiveTouch)
 		s.RunCommand("who").AssertExited(0, "")
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/test/support/long"
 )
 
@@ -25,6 +26,7 @@ func newBusyRoom(t *testing.T) *testCluster {
 		w.join(name, "#crew")
 		w.post(name, "#crew", "hello")
 	}
+	w.setSetting(setting.Forget, 1)
 	w.connect("dave", 1)
 	w.sendDirectMessage("bob", "alice", "psst")
 	w.post("alice", "#crew", "one")

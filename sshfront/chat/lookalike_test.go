@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/nick"
@@ -31,6 +32,7 @@ func newTestState(t *testing.T) *testState {
 	h := &testState{t: t, s: fsm.New()}
 	h.apply(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest}})
 	h.apply(fsm.Proposal{Command: fsm.Register{Node: "n", Incarnation: inc, Version: fsm.Newest}})
+	h.applyCommand(fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	return h
 }
 

@@ -12,6 +12,7 @@ import (
 
 func newRetentionCluster(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
+	w.setSetting(setting.Forget, 1)
 	for _, name := range []string{"alice", "bob"} {
 		w.connect(name, 1)
 		w.mustRunAndApply(name, "/join #ops")

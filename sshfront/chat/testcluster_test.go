@@ -49,6 +49,7 @@ func newTestCluster(t testing.TB, nodes int) *testCluster {
 	for range nodes {
 		w.addNode(member.Voter)
 	}
+	w.mustApply(w.incs[0], fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	return w
 }
 

@@ -28,3 +28,23 @@ func TestPairIsParsedFromItsFingerprintAndNote(t *testing.T) {
 		}
 	}
 }
+
+func TestNoteAfterFingerprintKeepsItsParentheses(t *testing.T) {
+	for _, note := range []string{"laptop (WORK)", "(OLD)"} {
+		keys, err := ParseNamed("ann " + newEd25519TestKey(1).print + " " + note)
+		if err != nil || keys[0].Comment != note || keys[0].Check() != nil {
+			t.Errorf("%s is %+v, %v", note, keys, err)
+		}
+	}
+}
+
+func TestLineWithNoTouchRequiredIsAdmittedWithWarning(t *testing.T) {
+	for options, warns := range map[string]bool{
+		"": false, "pty": false, "No-Touch-Required": true, `cert-authority,no-touch-required,principals="ann"`: true,
+	} {
+		keys, err := ParseNamed("ann " + options + " " + newEd25519TestKey(1).line)
+		if err != nil || keys[0].Check() != nil || strings.Contains(keys[0].Warning(), "needs its touch") != warns {
+			t.Errorf("with %q the line is %+v, %v", options, keys, err)
+		}
+	}
+}

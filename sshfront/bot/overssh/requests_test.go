@@ -436,6 +436,7 @@ func TestSlashCommandRunsInRequestedRoomOrConversation(t *testing.T) {
 		s.AssertOpsRoomHistory("")
 		p.AssertRefused("bad request", fronttest.Req{Do: "command", Text: "hello"})
 		p.AssertRefused("refused", fronttest.Req{Do: "command", Text: "/dance"})
+		s.Cluster.Set(setting.Forget, 1)
 		p.AssertRefused("refused", fronttest.Req{Do: "command", Text: "/forget 123456"})
 		question := p.MustSucceed(fronttest.Req{Do: "command", Text: "/forget"}).Text
 		p.Input(`{"do":"command","text":"` + question[strings.LastIndex(question, "/forget"):] + "\"}\n")

@@ -41,6 +41,7 @@ func newHistoryFixture(t *testing.T) *historyFixture {
 	k.log.Archive.PageWork = 7
 	k.apply(0, fsm.Found{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest})
 	k.apply(0, fsm.Register{Node: "n", Incarnation: 1, Version: fsm.Newest})
+	k.apply(1, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	k.apply(1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 	for _, who := range []id.Identity{bob, alice} {
 		name := string(who[len(who)-1:])

@@ -298,6 +298,17 @@ func (w *Cluster) Set(name setting.Name, value int64) {
 	w.MustApply(w.N1.Inc, fsm.SetSetting{Name: name, Value: value})
 }
 
+// SuspendLogins marks the state as a restore does. The allowlist must be on, and the replica must not be behind.
+func (w *Cluster) SuspendLogins() {
+	w.Mu.Lock()
+	defer w.Mu.Unlock()
+	w.Log.State.SuspendLogins()
+	if w.Leader != nil {
+		w.Leader.SuspendLogins()
+	}
+	w.Log.Index++ // the mark takes the index of an entry
+}
+
 // ExpireEvicted expires the messages of a place that are older than those in memory, as retention does. An empty place
 // means all places.
 func (w *Cluster) ExpireEvicted(place string) {

@@ -49,6 +49,7 @@ type Fixture struct {
 	Wrap          func(net.Conn) net.Conn   // wraps alice's connections; may be nil
 	quorumLostAt  atomic.Pointer[time.Time] // when n1 lost its quorum; nil while n1 has a quorum
 	Starting      atomic.Bool               // n1 is still starting and has not served clients yet
+	Removed       atomic.Bool               // n1 has learned that it is no longer a member
 	requests      int
 	OtherSessions map[string]id.Session // bob's and carol's sessions, by nickname
 }
@@ -86,6 +87,9 @@ func (f *Fixture) AssertLogged(want string) {
 }
 
 func (f *Fixture) health() session.Health {
+	if f.Removed.Load() {
+		return session.Health{Standing: session.Lost, Removed: true}
+	}
 	if f.Starting.Load() {
 		return session.Health{Standing: session.Starting}
 	}

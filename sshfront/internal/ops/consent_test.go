@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/sshfront/keycode"
 )
 
@@ -175,7 +176,9 @@ func TestMessagesOfIgnoredUsersCountAsLoss(t *testing.T) {
 
 func TestErasingAccountNeedsItsCodeEvenFromPrograms(t *testing.T) {
 	for _, human := range []bool{true, false} {
-		a := newTestCluster(t).beginLine("#lobby")
+		w := newTestCluster(t)
+		w.mustApply(testIncarnation, fsm.SetSetting{Name: setting.Forget, Value: 1})
+		a := w.beginLine("#lobby")
 		a.IsHuman = human
 		text, question, err := a.EraseAccountPrompt()
 		if err != nil || !strings.HasSuffix(text, question) {

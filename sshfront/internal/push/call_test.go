@@ -149,6 +149,32 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 	})
 }
 
+func TestLockedOutUserKeepsTopicButIsNotReached(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		alice := testkey.ID("alice")
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+		f.ApplyAdmin(fsm.DisallowKey{Key: alice.First()})
+		bot := f.server.LogInBot("bob", "")
+		run := func(line string) string {
+			bot.Send(`{"do":"command","room":"#ops","text":"` + line + `"}`)
+			return bot.WaitForEvent("done").Text
+		}
+		if answer := run("/me needs @all"); !strings.HasPrefix(answer, "Called 1 member: 1 is connected, and 0 more have push.\n") {
+			f.Errorf("the call gets %q", answer)
+		}
+		if roll := run("/rollcall"); !strings.HasSuffix(roll, "Missing: carol.") {
+			f.Errorf("the roll is %q", roll)
+		}
+		f.expectWithin(16 * time.Minute)
+
+		f.ApplyAdmin(fsm.Allow{Identity: alice})
+		f.call("bob", "#spare", "again")
+		if pushes := f.requestsWithin(time.Second); len(pushes) != 1 || pushes[0].fields["topic"] != "topic-of-alice" {
+			f.Errorf("after her return: %v", pushes)
+		}
+	})
+}
+
 func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		for _, name := range []string{"away", "idle", "pushed", "silenced", "mentions", "ignoring"} {

@@ -26,6 +26,7 @@ func evictOpsHistory(s *fronttest.Fixture) {
 
 func TestSlashForgetAcceptsConfirmationCodeOnlyAsNextInput(t *testing.T) {
 	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.Cluster.Set(setting.Forget, 1)
 		p.ApplyAsUser("alice", fsm.Post{Room: "#spare", Text: "mine"})
 		p.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
 		code := func() string {

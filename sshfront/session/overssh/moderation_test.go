@@ -172,12 +172,14 @@ func TestBannedUserIsShownReason(t *testing.T) {
 	again.WaitForText("--  You are muted in this cluster")
 	again.Type("/msg alice psst\r")
 	again.WaitForText("You are muted in this cluster.")
+	w.MustApply(w.N1.Inc, fsm.Allow{Identity: h.Owner("alice")})
 	w.Set(setting.Allowlist, 1)
-	alice.Type("still here\r") // Enabling the allowlist does not affect connected users.
-	again.WaitForText("alice  still here")
-	carol := h.LogIn("carol")
-	carol.WaitForText("This server has an allowlist, and your key is not on it:")
-	carol.WaitExit()
+	for _, unlisted := range []*fronttest.User{again, h.LogIn("carol")} {
+		unlisted.WaitForText("This server has an allowlist, and your key is not on it:")
+		unlisted.WaitExit()
+	}
+	alice.Type("still here\r")
+	alice.WaitForText("alice  still here")
 }
 
 func TestOperatorRenamesAConnectedUser(t *testing.T) {

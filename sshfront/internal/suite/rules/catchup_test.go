@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/resume"
 )
 
 // Programs take exit status 1 as final and drop what they have queued, but retry after status 3. These rules check
@@ -73,6 +74,64 @@ func checkKeyChosenByOldStateIsNotRefused(s *fronttest.Fixture) {
 	if _, err := early.NewSession(); err == nil {
 		s.Error("the connection stays open, so a client that shares it never connects again")
 	}
+}
+
+// becomeStrangerOfOldSnapshot makes the client a stranger, and n1 a starting node whose snapshot is from before the
+// server was closed.
+func becomeStrangerOfOldSnapshot(s *fronttest.Fixture) {
+	s.Post("bob", "ops", "classified")
+	s.User, s.Signer = "stranger", testkey.Signer("stranger")
+	s.Starting.Store(true)
+	s.Cluster.FallBehind()
+	allowlistOn.apply(s)
+}
+
+func assertStrangerLearnedNothing(s *fronttest.Fixture, v *fronttest.Client) {
+	s.Helper()
+	v.AssertNotShown("classified", "bob", "spare", "2202")
+	s.AssertEqual("sessions begun", s.Srv.Counts().SessionsBegun, int64(0))
+}
+
+func checkOpenSnapshotAdmitsNoStranger(s *fronttest.Fixture) {
+	becomeStrangerOfOldSnapshot(s)
+	givesUp := s.TryOpen("ops")
+	s.Wait(s.Srv.Limits.Commit)
+	waits := s.TryOpen("ops")
+	s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
+	s.Starting.Store(false)
+	s.Wait(s.Srv.Limits.Commit)
+	assertStrangerLearnedNothing(s, givesUp)
+	assertStrangerLearnedNothing(s, waits)
+}
+
+// A node that is removed while it is down learns that from a peer, and never catches up.
+func checkRemovedNodeAdmitsNoStranger(s *fronttest.Fixture) {
+	becomeStrangerOfOldSnapshot(s)
+	s.Removed.Store(true)
+	v := s.TryOpen("ops")
+	v.AssertShown("was removed from the cluster|cannot reach a majority")
+	assertStrangerLearnedNothing(s, v)
+}
+
+func TestOldSnapshotGivesStrangerNoAddresses(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		becomeStrangerOfOldSnapshot(s)
+		for _, removed := range []bool{false, true} {
+			s.Removed.Store(removed)
+			if ok, nodes, err := s.MustDial().SendRequest(resume.NodesRequest, true, nil); ok || err != nil {
+				t.Errorf("removed %v: the reply is %q, %v", removed, nodes, err)
+			}
+		}
+	})
+}
+
+func TestStartingNodeNamesOtherNodesToKnownUser(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.Starting.Store(true)
+		v := s.RunCommand("who")
+		s.Wait(s.Srv.Limits.Commit)
+		v.AssertExited(3, "shows nothing yet.*2202")
+	})
 }
 
 func connectGuestWhileStarting(s *fronttest.Fixture, guests int64) *fronttest.Client {

@@ -34,7 +34,8 @@ var (
 	}
 	certifiedUserBanned = restriction{logged: userBan.logged, reason: userBan.reason, prepare: useCertificate(), apply: userBan.apply}
 	certifiedKeyRevoked = restriction{
-		logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: certifyRetiredKey, apply: keyRemoved.apply,
+		logged: keyRemoved.logged, reason: "key in your certificate is locked out. Get a certificate for a new key",
+		prepare: certifyRetiredKey, apply: keyRemoved.apply,
 	}
 )
 
@@ -51,6 +52,17 @@ func TestRefusalWithoutCertificateAdvisesToRenewIt(t *testing.T) {
 		for _, key := range []string{"alice", "personal"} {
 			s.Signer = testkey.Signer(key)
 			s.RunCommand("who").AssertExited(1, "certificate, renew it")
+		}
+	})
+}
+
+func TestRefusalOfRevokedKeyAsksForCertificateForNewKey(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(fronttest.CertifiedTeamCommands("alice")...)
+		keyRemoved.apply(s)
+		for _, v := range []*fronttest.Client{s.RunCommand("who"), s.TryOpen("ops")} {
+			v.AssertExited(1, "key was removed.*certificate, get one for a new key")
+			v.AssertNotShown("renew")
 		}
 	})
 }

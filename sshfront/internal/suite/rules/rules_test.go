@@ -66,6 +66,11 @@ var rules = []rule{
 	{"admission/new key at a cut-off node", getsExitStatusFromNode, checkCutOffNodeRefusesNoKey},
 	{"admission/second key at a starting node", withoutAbilities(fronttest.FailsOver|fronttest.ForOperators, 0), checkSecondKeyWaitsForStartingNode},
 	{"admission/key chosen by a starting node", getsExitStatusFromNode, checkKeyChosenByOldStateIsNotRefused},
+	{"admission/stranger at a node with an open snapshot", anyInterface, checkOpenSnapshotAdmitsNoStranger},
+	{"admission/stranger at a removed node", withoutAbilities(fronttest.ForOperators, 0), checkRemovedNodeAdmitsNoStranger},
+	{"admission/suspended", anyInterface, checkSuspensionRefusesOperator},
+	{"admission/suspended, with a certificate", anyInterface, checkSuspensionRefusesCertificate},
+	{"admission/suspended in an old snapshot", withoutAbilities(fronttest.FailsOver, fronttest.StaysOpen), checkEndedSuspensionRefusesNobody},
 
 	{"end/ban", withAbilities(fronttest.StaysOpen), userBan.checkRunningClientIsStopped},
 	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkRunningClientIsStopped},
@@ -83,9 +88,10 @@ var rules = []rule{
 	{"end/kick while lines wait", withAbilities(fronttest.CanPost), kicked.checkDropsQueuedLines},
 	{"end/network ban while lines wait", withAbilities(fronttest.CanPost), networkBan.checkDropsQueuedLines},
 	{"end/taken off the allowlist while lines wait", withAbilities(fronttest.CanPost), delisted.checkDropsQueuedLines},
-	{"end/allowlist without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), allowlistOn.checkRunningClientIsStopped},
+	{"end/allowlist turned on", withAbilities(fronttest.StaysOpen), allowlistOn.checkRunningClientIsStopped},
+	{"end/allowlist turned on in a snapshot", withAbilities(fronttest.StaysOpen), allowlistOn.viaSnapshot().checkRunningClientIsStopped},
 	{"end/registered without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), registeredOn.checkRunningClientIsStopped},
-	{"stay/allowlist", withAbilities(fronttest.StaysOpen | fronttest.HasSession), allowlistOn.checkOpenClientIsUnaffected},
+	{"stay/allowlist", withAbilities(fronttest.StaysOpen | fronttest.HasSession), listedBeforeAllowlistOn.checkOpenClientIsUnaffected},
 	{"stay/registered", withAbilities(fronttest.StaysOpen | fronttest.HasSession), registeredOn.checkOpenClientIsUnaffected},
 	{"stay/guests", withAbilities(fronttest.StaysOpen | fronttest.HasSession), guestsOff.checkOpenClientIsUnaffected},
 	{"stay/key of another user", withAbilities(fronttest.FollowsKey), checkTerminalSwitchesUserWhenKeyIsReassigned},
@@ -314,6 +320,8 @@ var (
 	}
 	allowlistOn = restriction{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it",
 		apply: adminAction(fronttest.SettingCommand(setting.Allowlist, 1))}
+	listedBeforeAllowlistOn = restriction{prepare: adminAction(fsm.Allow{Identity: testkey.ID("alice")}), apply: allowlistOn.apply}
+
 	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered nickname",
 		apply: adminAction(fronttest.SettingCommand(setting.Registered, 1))}
 	delisted = restriction{

@@ -325,7 +325,6 @@ func checkCommandOutputForTeamMember(s *fronttest.Fixture) {
 	s.AssertEqual("open codes", s.Cluster.Leader.Keys().Codes(), 0)
 	assertCommandOutput(v, "/key", "not on the allowlist")
 	assertCommandOutput(v, "/key remove "+string(aliceKey), "only key on the allowlist")
-	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 0))
 	assertCommandOutput(v, "/forget", "does not let users erase themselves")
 	v.AssertNotShown("To continue")
 	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 1))
