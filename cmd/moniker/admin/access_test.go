@@ -220,13 +220,13 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		m.refusedKind = rapid.SampledFrom([]fsm.Kind{fsm.KindJoinTeam, fsm.KindAssignKey, fsm.KindAllow}).Draw(t, "kind")
 	}
 	got := m.runAdmin(t, line, input)
-	m.checkRemovedKeysStayOut(t, before.State)
 	if !yes {
-		m.checkNoAccountTakeover(t, before.State, team, file, confirmed)
+		m.checkNoAccountTakeover(t, before.State, file, confirmed)
 	}
-	if !yes && strings.Contains(got.err, "nothing was changed, because this file would lock out") {
-		if got.exit != 1 || m.Index != before.Index {
-			t.Fatal("a refused sync has succeeded or changed something")
+	m.checkNoKeyMovedOrReturned(t, before.State)
+	if strings.Contains(got.err, "nothing was changed, because this file would") {
+		if yes || got.exit != 1 || m.Index != before.Index {
+			t.Fatal("the sync was refused despite --yes, or has changed something")
 		}
 		return
 	}
@@ -238,6 +238,9 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		hadDoubts := strings.Contains(got.err, "in doubt") || strings.Contains(got.err, "was not changed")
 		before = m.cloneLog(t)
 		got = m.runAdmin(t, line, input)
+		if strings.Contains(got.err, "nothing was changed, because this file would") && hadDoubts {
+			return
+		}
 		if got.exit != 0 && !hadDoubts {
 			t.Fatal("the sync cannot be repeated after a failure")
 		}
@@ -263,8 +266,8 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	}
 }
 
-// checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session.
-// An account in doubt has gained nothing, unless a proposal was refused midway.
+// checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session. An
+// account in doubt has gained nothing, unless a proposal was refused midway.
 func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file map[id.Fingerprint]string, got callResult) {
 	var result struct {
 		InDoubt []teamDoubtJSON `json:"in_doubt"`
@@ -299,26 +302,27 @@ func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file 
 	}
 }
 
-// checkRemovedKeysStayOut checks that a sync did not readmit a removed key, even if it failed or had consent.
-func (m *accessModel) checkRemovedKeysStayOut(t *rapid.T, before *fsm.State) {
+// checkNoKeyMovedOrReturned checks that a sync, even a failed one, has neither readmitted a removed key nor given a
+// user's key to another user.
+func (m *accessModel) checkNoKeyMovedOrReturned(t *rapid.T, before *fsm.State) {
 	for _, key := range m.keys {
-		was, wasValid := before.Keys().Who(key)
-		if now, valid := m.State.Keys().Who(key); now == was && valid && !wasValid && m.keysThatCanLogIn(t)[key] != "" {
-			t.Fatalf("the removed key %s is admitted again", key)
+		was, known := before.Keys().Key(key)
+		if now, kept := m.State.Keys().Key(key); known && kept && (now.Who != was.Who || was.Removed && !now.Removed) {
+			t.Fatalf("the key was %+v, and is %+v", was, now)
 		}
 	}
 }
 
-// checkNoAccountTakeover checks that a sync without --yes did not give any key access to another user's account, even
-// if the sync failed. Only the confirmed nickname may take an account.
-func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, team map[string]id.Identity, file map[id.Fingerprint]string, confirmed string) {
+// checkNoAccountTakeover checks that a sync without --yes, even a failed one, has added a key only to an account whose
+// nickname is confirmed, or whose lines have a key that logged in to it before.
+func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, file map[id.Fingerprint]string, confirmed string) {
 	for _, key := range m.keys {
-		was, wasValid := before.Keys().Who(key)
-		if file[key] == confirmed && wasValid {
-			continue
-		}
+		was, _ := before.Keys().Who(key)
 		now, _ := m.State.Keys().Who(key)
-		if file[key] == "" || now == was || now == team[file[key]] {
+		stays := func(k keyring.Key) bool { return file[k.Print] == file[key] && !before.UnlistedKey(k.Print) }
+		person, _ := before.People().Get(now)
+		keepsNick := before.Lease().Row(file[key]).Owner == now || person.Nick == file[key]
+		if file[key] == "" || file[key] == confirmed || now == was || keepsNick && slices.ContainsFunc(before.Keys().Of(now), stays) {
 			continue
 		}
 		// The keys of a new team member form one account, whose identity is derived from one of those keys.

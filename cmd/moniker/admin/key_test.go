@@ -75,3 +75,35 @@ func TestRoomDetailsShowKeyOfMemberWhoseNickHasNewOwner(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 }
+
+func TestKeyAddMovesOnlyKeyThatIsLockedOut(t *testing.T) {
+	f, misfiled := newAuditedCluster(t), generateKey("misfiled").fingerprint
+	f.syncTeam("", "ann laptop", "ann misfiled", "ben desk")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 1, "logs in as ann", "first lock it out")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk", "ben misfiled"), 1, "moniker admin key add ben "+misfiled)
+	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 0, "is a key of ben")
+	if f.loginIdentity("misfiled") != f.loginIdentity("desk") {
+		t.Errorf("the list is %v", f.State.ListedKeys())
+	}
+	f.syncTeam("--confirm ann", "ann phone", "ben desk")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("laptop").fingerprint), 1, "is the first key of ann")
+}
+
+// The last owner of a free nickname may be another person than the new member.
+func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
+	for _, name := range []string{"newcomer", "mallory"} {
+		f := newAuditedCluster(t)
+		f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+		f.syncTeam("", "ann laptop", "ann misfiled")
+		advice := "key add " + name + " " + generateKey("misfiled").fingerprint
+		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), 1, advice)
+		f.runAndExpectOutput(advice, "belongs to no user now")
+		if f.loginIdentity("misfiled") != "" {
+			t.Errorf("%s: the key logs in before the sync", name)
+		}
+		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), 0, "joined")
+		if got := f.loginIdentity("misfiled"); got != keyFingerprint("misfiled").Own() {
+			t.Errorf("%s: the key logs in as %q", name, got)
+		}
+	}
+}

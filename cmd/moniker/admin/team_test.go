@@ -58,16 +58,17 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	f := newAuditedCluster(t)
 	file := teamFile("ann laptop", "ann phone")
 	table := "" +
-		"CHANGE        NAME  KEY              NOTE\n" +
-		"joined        ann   -                -\n" +
-		"key added     ann   " + shortKey(keyFingerprint("laptop")) + "  laptop\n" +
-		"key added     ann   " + shortKey(keyFingerprint("phone")) + "  phone\n" +
-		"allowlist on  -     -                other sessions end\n"
+		"CHANGE            NAME   KEY              NOTE\n" +
+		"joined            ann    -                -\n" +
+		"key added         ann    " + shortKey(keyFingerprint("laptop")) + "  laptop\n" +
+		"key added         ann    " + shortKey(keyFingerprint("phone")) + "  phone\n" +
+		"operator removed  alice  " + shortKey(alice.First()) + "  -\n" +
+		"allowlist on      -      -                other sessions end\n"
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
 	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
-		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys and operators can log in.\n",
-		"alice is not in the file, but is an operator and can log in.\n")
-	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 4 changes: ann joined, ann key added SHA256:") {
+		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys can log in.\n",
+		"alice is no longer an operator. To undo that, sync a file that admits this user, and run: moniker admin operator add "+string(alice)+"\n")
+	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 5 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
 	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false,"in_doubt":[]}`)
@@ -141,7 +142,7 @@ func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 		f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
 		f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
 		file := teamFile("new first") + teamFile(pairs...)
-		f.expectNoChange(teamRequest("--dry-run", file), 1, wantMessage, "left")
+		f.expectNoChange(teamRequest("--dry-run --yes", file), 1, wantMessage, "left")
 		expectOutputContains(t, f.runRequest(teamRequest("--yes", file)), 1, wantMessage, "left")
 		if f.loginIdentity("desk") != "" || f.loginIdentity("first") == "" {
 			t.Errorf("%s: the list is %v", wantMessage, f.State.ListedKeys())
@@ -169,48 +170,37 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		pair    string
 		account id.Identity
 	}{
-		"existing account of mallory":        {"mallory new", mallory},
-		"existing account of ben":            {"ben new", keyFingerprint("desk").Own()},
-		"of ben would get the nickname cat":  {"cat desk", keyFingerprint("desk").Own()},
-		"of ann would get the nickname anna": {"anna phone", keyFingerprint("lost").Own()},
+		"new keys would get the account of mallory": {"mallory new", mallory},
+		"new keys would get the account of ben":     {"ben new", keyFingerprint("desk").Own()},
+		"new keys would get the account of ann":     {"ann new", keyFingerprint("lost").Own()},
+		"ben is locked out, and would get":          {"ben desk", keyFingerprint("desk").Own()},
+		"of ben would get the nickname cat":         {"cat desk", keyFingerprint("desk").Own()},
+		"of ann would get the nickname anna":        {"anna phone", keyFingerprint("lost").Own()},
 	} {
-		f := newAuditedCluster(t)
-		f.syncTeam("", "ann lost", "ben desk")
-		expectOutputContains(t, f.syncTeam("", "ann phone"), 0, "left")
-		expectOutputContains(t, f.syncTeam("", c.pair), 1, wantMessage, "--confirm "+strings.Fields(c.pair)[0])
-		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, wantMessage)
-		f.expectNoChange(teamRequest("--dry-run", teamFile(c.pair)), 0, wantMessage)
-		r := teamRequest("", teamFile(c.pair))
-		r.Ask = func(context.Context, string) (string, error) { return "y", nil }
+		f, file := newAuditedCluster(t), teamFile("zed zed", c.pair)
+		f.syncTeam("", "zed zed", "ann lost", "ann phone", "ben desk")
+		expectOutputContains(t, f.syncTeam("", "zed zed", "ann phone"), 0, "left")
+		expectOutputContains(t, f.runRequest(teamRequest("", file)), 1, wantMessage, "--confirm "+strings.Fields(c.pair)[0])
+		f.expectNoChange(teamRequest("", file), 1, wantMessage)
+		f.expectNoChange(teamRequest("--dry-run", file), 0, wantMessage)
+		f.expectNoChange(teamRequest("--dry-run --yes", file), 0, wantMessage, "You have agreed")
+		r := teamRequest("", file)
+		r.Ask = answerWith("y")
 		expectOutputContains(t, f.runRequest(r), 0)
 		if got := f.loginIdentity(strings.Fields(c.pair)[1]); got != c.account {
 			t.Errorf("%s: the key logs in as %q", c.pair, got)
 		}
-		if !f.State.IsOperator(alice) {
-			t.Error("an answer has removed an operator, which only --yes may")
-		}
 	}
 }
 
-func TestOutdatedTeamFileDoesNotReadmitLockedOutKey(t *testing.T) {
-	f, old := newAuditedCluster(t), "mallory "+string(mallory)
-	expectOutputContains(t, f.runRequest(teamRequest("", old)), 0)
-	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "left")
-	f.expectNoChange(teamRequest("", teamFile("ann laptop")+old), 1, "mallory had left")
-	f.expectNoChange(teamRequest("", teamFile("ann laptop", "mallory new")), 1, "is another user: moniker admin nick release mallory")
-}
-
-func TestReadmittingKeyNeedsConfirmationEvenIfUserHasNoRooms(t *testing.T) {
-	f := newAuditedCluster(t)
-	f.syncTeam("", "ann laptop", "ben lost")
-	f.syncTeam("", "ann laptop")
-	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "ben had left")
+func answerWith(answer string) func(context.Context, string) (string, error) {
+	return func(context.Context, string) (string, error) { return answer, nil }
 }
 
 func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "carol lost")
-	f.syncTeam("", "carlo new")
+	f.syncTeam("--yes", "carlo new")
 	got := f.syncTeam("", "carol new")
 	expectOutputContains(t, got, 1, "person forget "+string(keyFingerprint("new")), "never logged in")
 	f.runArgs("person", "forget", "--yes", string(keyFingerprint("new")))
@@ -218,10 +208,6 @@ func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 	if strings.Contains(got.err, "nick release") || f.loginIdentity("new") != keyFingerprint("lost").Own() {
 		t.Errorf("the key logs in as %s after the advice: %s", f.loginIdentity("new"), got.err)
 	}
-}
-
-func TestTeamSyncWithYesFlagPrintsSkippedQuestions(t *testing.T) {
-	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "would get the existing account of mallory")
 }
 
 func TestTeamSyncRejectsSecondaryNickOfAnotherUser(t *testing.T) {
@@ -236,11 +222,49 @@ func TestRemovedKeyInFileDoesNotBlockTeamSync(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
 	expectOutputContains(t, f.runArgs("key", "remove", "ann", generateKey("lost").fingerprint), 0)
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out")
+	advice := "key add ann " + generateKey("lost").fingerprint
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out", advice)
 	if f.loginIdentity("lost") != "" || f.loginIdentity("desk") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
-	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "could log in again")
+	f.runAndExpectOutput(advice)
+	if f.syncTeam("", "ann laptop", "ann lost").exit != 0 || f.loginIdentity("lost") == "" {
+		t.Errorf("after the advice the list is %v", f.State.ListedKeys())
+	}
+}
+
+func TestTeamSyncRevokesPlainKeyBesideAuthority(t *testing.T) {
+	f := newAuditedCluster(t)
+	authority := `ann cert-authority,principals="ann" ` + generateKey("ca").line + "\n"
+	f.runRequest(teamRequest("", authority+teamFile("ann lost")))
+	expectOutputContains(t, f.runRequest(teamRequest("", authority)), 0, "Certificates for the removed key "+string(keyFingerprint("lost")))
+	if row, _ := f.State.Keys().Key(keyFingerprint("lost")); !row.IsRevoked() {
+		t.Errorf("the key is %+v", row)
+	}
+}
+
+func TestTeamSyncOpensRestoredServerOnlyAfterItsRemovals(t *testing.T) {
+	for steps := id.Index(1); ; steps++ {
+		f := newAuditedCluster(t)
+		f.syncTeam("", "ann laptop", "ann lost", "ben desk")
+		f.State.SuspendLogins()
+		f.Index++
+		f.failsFrom = f.Index + steps
+		got := f.syncTeam("", "ann laptop")
+		if !f.State.LoginsSuspended() && f.loginIdentity("lost")+f.loginIdentity("desk") != "" {
+			t.Fatalf("after %d steps the server is open, and the list is %v", steps, f.State.ListedKeys())
+		}
+		if got.exit == 0 {
+			f.failsFrom = 0
+			f.State.SuspendLogins()
+			f.Index++
+			expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "logins resumed")
+			if f.State.LoginsSuspended() {
+				t.Error("a sync without a difference leaves the server closed")
+			}
+			return
+		}
+	}
 }
 
 func TestTeamSyncIgnoresAnswerIfQuestionHasChanged(t *testing.T) {
@@ -258,28 +282,28 @@ func TestTeamSyncIgnoresAnswerIfQuestionHasChanged(t *testing.T) {
 	}
 }
 
-// newTeamAfterDepartures returns a cluster whose team is eve, after cy and dee have left.
+// newTeamAfterDepartures returns a cluster whose team is eve and zed, after cy and dee have left.
 func newTeamAfterDepartures(t *testing.T) *fakeCluster {
 	f := newAuditedCluster(t)
-	f.syncTeam("--yes", "cy laptop", "dee phone", "eve desk")
-	f.syncTeam("", "eve desk")
+	f.syncTeam("", "cy laptop", "dee phone", "eve desk", "zed zed")
+	f.syncTeam("", "eve desk", "zed zed")
 	return f
 }
 
 func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
 	for _, width := range []int{80, 40} {
-		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop"))
+		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop", "zed zed"))
 		r.Width = width
 		expectExactOutput(t, f.runRequest(r), 1, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
-			"moniker: cy was not changed, because cy had left and would get the old direct messages back.\n"+
-			"  If a key was lost, replace or delete its line first. If the user was erased, as by /forget, delete their lines.\n"+
+			"moniker: cy was not changed, because cy is locked out, and would get the account back, with its rooms and direct messages.\n"+
+			"  If a key was lost, replace or delete its line first. If the user was erased, delete their lines.\n"+
 			"  To agree, repeat the command with: --confirm cy\n")
 	}
 	f := newTeamAfterDepartures(t)
-	got := f.syncTeam("--json", "cy laptop", "dee phone")
-	expectOutputContains(t, got, 1, `"in_doubt":[{"nick":"cy","reason":"cy had left`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
+	got := f.syncTeam("--json", "cy laptop", "dee phone", "zed zed")
+	expectOutputContains(t, got, 1, `"in_doubt":[{"nick":"cy","reason":"cy is locked out`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
 	_, advised, _ := strings.Cut(got.err, "the command with: ")
-	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone"), 0, "The team has 2 users")
+	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone", "zed zed"), 0, "The team has 3 users")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - --confirm cy,dee < 4 changes") {
 		t.Errorf("the audit has %s", got)
 	}
@@ -287,57 +311,68 @@ func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
 
 func TestTeamSyncRemovesLeaverUnlessDeclined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop"))
-		r.Ask = func(context.Context, string) (string, error) { return "n", nil }
+		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop", "zed zed"))
+		r.Ask = answerWith("n")
 		f.expectNoChange(r, 1, "nothing was changed")
-		r = teamRequest("", teamFile("cy laptop"))
+		r = teamRequest("", teamFile("cy laptop", "zed zed"))
 		r.Ask = func(ctx context.Context, _ string) (string, error) {
 			<-ctx.Done()
 			return "", ctx.Err()
 		}
 		expectOutputContains(t, f.runRequest(r), 1, "--confirm cy")
-		if listed := f.State.ListedKeys(); len(listed) > 0 {
+		if listed := f.State.ListedKeys(); len(listed) != 1 || f.loginIdentity("zed") == "" {
 			t.Errorf("the list is %v", listed)
 		}
 	})
 }
 
 func TestTeamSyncRemovesKeysAfterRefusedProposal(t *testing.T) {
-	for kind, refusedKey := range map[fsm.Kind]string{fsm.KindJoinTeam: "first", fsm.KindAssignKey: "phone"} {
+	for _, kind := range []fsm.Kind{fsm.KindAllow, fsm.KindJoinTeam, fsm.KindAssignKey} {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "eve desk")
 		f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("lost").Own()})
 		f.refusedKind = kind
-		expectOutputContains(t, f.syncTeam("", "ann phone", "new first"), 1, "a change was refused")
-		if f.loginIdentity("lost")+f.loginIdentity("desk")+f.loginIdentity(refusedKey) != "" || len(f.State.ListedKeys()) != 1 {
+		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), 1, "a change was refused")
+		if f.loginIdentity("lost")+f.loginIdentity("desk") != "" {
 			t.Errorf("%v: the list is %v", kind, f.State.ListedKeys())
 		}
 		f.refusedKind = 0
-		expectOutputContains(t, f.syncTeam("", "ann phone", "new first"), 0)
+		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), 0)
 	}
 }
 
 func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runArgs("operator", "add", generateKey("phone").line, generateKey("desk").line)
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0, "ann is an operator, so the key on line 1 gets these rights")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0,
+		"ann is an operator, so the key on line 1 gets these rights", "operator removed  alice")
+	if f.State.IsOperator(alice) || len(f.State.Lease().Of(alice)) > 0 {
+		t.Error("alice is still an operator, or still connected")
+	}
 	ann := f.loginIdentity("laptop")
-	for _, pair := range []string{"ann phone", "ben desk"} {
+	for pair, warning := range map[string]string{"ann phone": "Your own key", "ben desk": "your own operator rights"} {
 		r := teamRequest("--dry-run", teamFile(pair))
 		r.Who, r.Key = ann, keyFingerprint("laptop")
-		f.expectNoChange(r, 0, "Your own")
+		f.expectNoChange(r, 0, warning)
 	}
 	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
-	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {
+	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
 	if list := f.run(0, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) ||
 		strings.Contains(list, string(keyFingerprint("phone"))) {
 		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
-	expectOutputContains(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
-	if f.State.IsOperator(alice) || len(f.State.Lease().Of(alice)) > 0 {
-		t.Error("alice is still an operator, or still connected")
+}
+
+func TestOperatorsKeyUnderAnotherMemberLosesItsRights(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	f.runArgs("operator", "add", generateKey("root").line)
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), 1, "the key of an operator", "operator add ann")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), 0)
+	if ann := f.loginIdentity("laptop"); f.loginIdentity("root") != ann || f.State.IsOperator(ann) {
+		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
 }
 
@@ -347,7 +382,7 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")
 		f.failsFrom = f.Index + steps
-		got := f.syncTeam("", after...)
+		got := f.syncTeam("--confirm ann", after...)
 		if got.exit == 0 {
 			return
 		}
@@ -356,7 +391,7 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 			t.Errorf("after %d steps ann has no key", steps)
 		}
 		f.failsFrom = 0
-		expectOutputContains(t, f.syncTeam("", after...), 0)
+		expectOutputContains(t, f.syncTeam("--confirm ann", after...), 0)
 		if f.loginIdentity("phone") != keyFingerprint("lost").Own() || f.loginIdentity("two") != keyFingerprint("one").Own() || len(f.State.ListedKeys()) != 3 {
 			t.Fatalf("after %d steps and a repeat the list is %v", steps, f.State.ListedKeys())
 		}
@@ -366,7 +401,7 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 // The Request.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
 // condition, because `admin watch` also returns nil when the operator who runs it loses access.
 func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
-	for line, want := range map[string]bool{"team sync -": true, "nick release nobody": false, "allow list": false} {
+	for line, want := range map[string]bool{"team sync - --yes": true, "nick release nobody": false, "allow list": false} {
 		got := false
 		newAuditedCluster(t).runRequest(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
 		if got != want {
@@ -381,7 +416,7 @@ func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
 	f.syncTeam("", team...)
 	expectOutputContains(t, f.runArgs("mute", "add", string(ben)), 0) // the keys of a muted user outlast the erasure
 	f.mustApply(inc3, fsm.ForgetPerson{Who: ben})
-	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "/forget")
+	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "was erased")
 }
 
 func TestAllowSyncNeedsConsentToOverrideTeam(t *testing.T) {
@@ -458,7 +493,7 @@ func TestWrongAuthorityLineIsAnsweredWithItsForm(t *testing.T) {
 func TestOperatorsAreNamedByTeamNickname(t *testing.T) {
 	f, ann := newAuditedCluster(t), keyFingerprint("lost").Own()
 	f.syncTeam("", "ann lost")
-	f.syncTeam("", "ann laptop", "x.pub desk")
+	f.syncTeam("--confirm ann", "ann laptop", "x.pub desk")
 	expectExactOutput(t, f.run(0, "operator add Ann"), 0, "", "")
 	expectOutputContains(t, f.run(0, "operator list"), 0, "NAME\n", " ann\n")
 	expectOutputContains(t, f.run(0, "operator list --json"), 0, string(ann), `"nick":"ann"`)
@@ -471,21 +506,12 @@ func TestOperatorsAreNamedByTeamNickname(t *testing.T) {
 	}
 }
 
-func TestRefusedMoveDoesNotRenameOldOwner(t *testing.T) {
-	f := newAuditedCluster(t)
-	f.syncTeam("", "ann laptop", "ann desk")
-	f.refusedKind = fsm.KindDisownKey
-	expectOutputContains(t, f.syncTeam("--confirm ben", "ann laptop", "ben desk"), 1, "a change was refused")
-	if name, _ := f.State.TeamName(f.loginIdentity("laptop")); name.Key != "ann" || f.loginIdentity("desk") != "" {
-		t.Errorf("ann has the nickname %q, and the list is %v", name.Key, f.State.ListedKeys())
-	}
-}
-
 func TestUserWhoseLastKeyHasMovedCanBeShown(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann lost", "ben desk")
-	f.syncTeam("", "ann phone", "ben desk")
-	expectOutputContains(t, f.syncTeam("--confirm ben", "ben desk", "ben phone"), 0, "key moved", "from ann")
+	f.syncTeam("--confirm ann", "ann phone", "ben desk")
+	f.syncTeam("", "ben desk")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("phone").fingerprint), 0)
 	for _, line := range []string{"key list ann", "nick show ann", "person export ann"} {
 		expectOutputContains(t, f.run(0, line), 0)
 	}
@@ -501,8 +527,8 @@ func TestNickOfWrongAccountCanBeReleasedOnceItIsLockedOut(t *testing.T) {
 	f, right := newAuditedCluster(t), "mallory "+string(mallory)
 	f.runRequest(teamRequest("", right))
 	f.runRequest(teamRequest("--confirm malory", "malory "+string(mallory)))
-	f.syncTeam("", "mallory wrong")
-	expectOutputContains(t, f.runRequest(teamRequest("", right)), 1, "moniker admin nick release mallory")
+	f.syncTeam("--yes", "mallory wrong")
+	expectOutputContains(t, f.runRequest(teamRequest("--yes", right)), 1, "moniker admin nick release mallory")
 	expectOutputContains(t, f.run(0, "nick release mallory"), 0)
 	expectOutputContains(t, f.runRequest(teamRequest("--confirm mallory", right)), 0)
 	if name, _ := f.State.TeamName(mallory); name.Key != "mallory" || f.State.Unlisted(mallory) {

@@ -31,7 +31,7 @@ func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 	f.advanceTime(50 * time.Hour)
 	f.mustApply(inc3, fsm.Detach{Session: logIn("cron", fsm.ForCommand, fsm.SetBot{Bot: true}.By)})
 	f.advanceTime(time.Minute)
-	expectOutputContains(t, f.runRequest(teamRequest("", file+teamFile("dan new"))), 0)
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm dan", file+teamFile("dan new"))), 0)
 	f.runAndExpectOutput("operator add ann")
 	f.runAndExpectOutput("ban add eve")
 
@@ -46,4 +46,23 @@ func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 		"6 members. Without push: 2. Locked out if single sign-on fails: 2.\n", "")
 	f.runAndExpectOutput("team list --json", `"logs_in_with":[],`,
 		`{"nick":"fay","identity":"`+string(keyFingerprint("fay"))+`","connected":false,"last_login":null,"push":"off","logs_in_with":["key"],"operator":false,"bot":false}]`)
+}
+
+func TestSyncOfPrintedTeamFileChangesNoMember(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.runRequest(teamRequest("", teamFile("ann laptop", "ann phone", "张伟 desk")+`ben cert-authority,principals="ben" `+generateKey("ca").line))
+	printed := f.run(0, "team list --file")
+	expectOutputContains(t, printed, 0, "ann "+string(keyFingerprint("laptop"))+" laptop\n", "\nben SHA256:")
+	f.expectNoChange(teamRequest("", printed.out), 0, "3 users with 4 keys, as before")
+
+	f.mustApply(inc3, fsm.Allow{Identity: keyFingerprint("phone").Own(), Note: "replaces " + newKey})
+	f.mustApply(inc3, fsm.DisallowKey{Key: keyFingerprint("desk")})
+	printed = f.run(0, "team list --file")
+	expectOutputContains(t, printed, 0, "ann "+string(keyFingerprint("phone"))+"\n", "\n张伟\n")
+	got := f.runRequest(teamRequest("", printed.out))
+	expectOutputContains(t, got, 1, "note changed", "no usable key")
+	if len(f.State.Lease().Team()) != 3 || len(f.State.ListedKeys()) != 3 {
+		t.Errorf("the sync has changed a member: %s", got.out)
+	}
+	expectOutputContains(t, f.run(0, "team list --file --json"), 2, "no JSON form")
 }

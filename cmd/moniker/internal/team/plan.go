@@ -106,12 +106,13 @@ type planner struct {
 	stays    map[id.Fingerprint]bool    // keys that are not removed
 	keepsKey map[id.Identity]bool       // accounts that have such a key
 	admitted map[id.Identity]bool       // accounts whose keys in the file are all on the allowlist
+	merged   map[id.Identity]bool       // the own identities of the keys that are added to an account
 }
 
 func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 	p := &planner{
 		state: s, caller: caller, accounts: findAccounts(s, users), named: map[id.Identity]bool{}, joining: map[id.Identity]lease.Nick{},
-		stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{}, admitted: map[id.Identity]bool{},
+		stays: map[id.Fingerprint]bool{}, keepsKey: map[id.Identity]bool{}, admitted: map[id.Identity]bool{}, merged: map[id.Identity]bool{},
 	}
 	inFile := map[id.Fingerprint]bool{} // under any nickname
 	for _, a := range p.accounts {
@@ -226,6 +227,7 @@ func (p *planner) planKeyChanges(a account) {
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Identity}
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
+			p.merged[k.Print.Own()] = true
 			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Identity}, allow))
 			if p.state.IsOperator(a.identity) {
 				p.warnf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line)

@@ -35,6 +35,7 @@ func newTestCluster(t *testing.T) testCluster {
 	c := testCluster{memlog.New(time.Unix(1e9, 0)), t}
 	c.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
 	c.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
+	c.Commit(1, fsm.SetSetting{Name: setting.Allowlist}) // the first sync closes it
 	return c
 }
 
@@ -64,6 +65,8 @@ func (c testCluster) step(line string) bool {
 		command = fsm.AddOperator{Identity: who}
 	case "revoke":
 		command = fsm.RevokeKey{Who: who, Key: key}
+	case "free":
+		command = fsm.DisownKey{Who: who, Key: key}
 	case "disallow":
 		command = fsm.DisallowKey{Key: key}
 	case "ban":
@@ -113,11 +116,26 @@ func (c testCluster) apply(changes []Change) {
 func (c testCluster) sync(line string) Plan {
 	users, caller := c.parseSync(line)
 	before, plan := c.logins(), NewPlan(c.State, users, caller)
-	c.apply(slices.Concat(plan.Moves, plan.Names, plan.Additions))
+	members, couldLogIn := c.State.Lease().Team(), map[id.Identity]bool{}
+	for _, name := range members {
+		couldLogIn[name.Owner] = !c.State.Unlisted(name.Owner)
+	}
+	c.apply(slices.Concat(plan.Names, plan.Additions))
 	if removals := Removals(c.State, users, caller); !reflect.DeepEqual(removals, plan.Removals) {
 		c.t.Fatalf("%s: the removals are %v, and the forecast was %v", line, removals, plan.Removals)
 	}
-	c.apply(plan.Removals)
+	c.apply(slices.Concat(plan.Removals, plan.Enforcement))
+	var lockout Lockout
+	for _, name := range members {
+		if !c.State.Unlisted(name.Owner) {
+			lockout.In++
+		} else if couldLogIn[name.Owner] {
+			lockout.Out = append(lockout.Out, name.Display)
+		}
+	}
+	if !reflect.DeepEqual(lockout, plan.Lockout) {
+		c.t.Fatalf("%s: the lockout is %v, and the forecast was %v", line, lockout, plan.Lockout)
+	}
 	listedFor := map[id.Fingerprint][]string{}
 	keyless := map[string]bool{}
 	for _, user := range users {
@@ -131,6 +149,7 @@ func (c testCluster) sync(line string) Plan {
 		name, member := c.State.TeamName(who)
 		switch {
 		case !member && c.State.IsOperator(who):
+			c.t.Fatalf("%s: the key %c is an operator outside the team", line, letter)
 		case before[letter] == who && keyless[name.Display] && len(names) == 0:
 		case before[letter] == who && letter != 'p' && slices.Contains(names, name.Display):
 		case len(names) != 1:
@@ -180,55 +199,53 @@ func (c testCluster) access() string {
 var scenarios = []struct {
 	name, past, sync, access, doubts, text string
 }{
-	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "had left"},
-	{name: "one of two confirmed", past: "ben:b cy:c; ann:a; operator d", sync: "ben:b cy:c +CY", access: "-*:d cy:c", doubts: "ben?"},
+	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "cy is locked out"},
+	{name: "one of two confirmed", past: "ben:b cy:c; ann:a; operator d", sync: "ben:b cy:c +CY", access: "cy:c", doubts: "ben?"},
 	{name: "mistyped consent", past: "cy:c; eve:e", sync: "cy:c +cx", doubts: "cy?", text: `"cx" is not a nickname in the file`},
-	{name: "yes", past: "ann:ab cy:c; ann:a; operator d", sync: "ann:ab cy:c --yes", access: "ann:ab cy:c"},
+	{name: "yes", past: "ann:ab cy:c; ann:a; operator d", sync: "ann:ab cy:c --yes", access: "ann:a cy:c", text: "admin key add ann SHA256:b"},
 	{name: "locked out", past: "ben:b eve:e; login b ben; disallow b", sync: "ben:bc", doubts: "ben?", text: "locked out"},
+	{name: "locked out before the first login", past: "ben:b; disallow b", sync: "ben:b", doubts: "ben?"},
+	{name: "one key replaced", past: "ann:ab; operator a", sync: "ann:bc", access: "ann*:bc"},
+	{name: "all keys replaced", past: "ann:ab; operator a", sync: "ann:c", doubts: "ann?", text: "nick release ann"},
+	{name: "all keys replaced, confirmed", past: "ann:ab; operator a", sync: "ann:c +ann", access: "ann*:c"},
 	{name: "rename", past: "ben:bc eve:e; operator b", sync: "bob:bd", access: "ben*:b", doubts: "bob?", text: "would get the nickname bob"},
 	{name: "rename beside a lost key", past: "ben:bc; revoke c", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
 	{name: "key lost during a rename", past: "ben:bc; bob:b", sync: "bob:bc +bob", access: "bob:b", text: "stays out"},
 	{name: "rename by a lost key", past: "ben:bc; revoke c", sync: "bob:c +bob", doubts: "bob", text: "only keys that were removed"},
-	{name: "old file", past: "ann:a; ann:b", sync: "ann:a", doubts: "ann", text: "admin key add"},
-	{name: "old file confirmed", past: "ann:a; ann:b; ann:a", sync: "ann:a +ann", doubts: "ann"},
-	{name: "old file corrected", past: "ann:a; login a ann; ann:b; ann:a", sync: "ann:b +ann", access: "ann:b"},
+	{name: "old file", past: "ann:a; ann:b +ann", sync: "ann:a", doubts: "ann", text: "admin key add"},
+	{name: "old file confirmed", past: "ann:a; ann:b +ann; ann:a", sync: "ann:a --yes", doubts: "ann"},
+	{name: "old file corrected", past: "ann:a; login a ann; ann:b +ann; ann:a", sync: "ann:b +ann", access: "ann:b"},
+	{name: "key replaced in two steps", past: "ann:a; ann:b; ann:b +ann", sync: "ann:ab --yes", access: "ann:b", text: "stays out"},
 	{name: "leaver's key under a member", past: "ann:a eve:e; operator e", sync: "ann:ae --yes", access: "ann:a", doubts: "ann", text: "belongs to eve"},
-	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b", access: "ann:a ben:b", doubts: "ann?", text: "would move from ben"},
+	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b --yes", access: "ann:a ben:b", doubts: "ann", text: "key add ann SHA256:c"},
 	{name: "member's further nickname", past: "ann:a eve:e; login a zoe", sync: "zoe:c ann:ab", access: "ann:ab", doubts: "zoe", text: "nick release zoe"},
 	{name: "leaver's further nickname", past: "eve:e; login e zoe; operator e", sync: "zoe:c --yes", doubts: "zoe", text: "nick release zoe"},
-	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a --yes", doubts: "ann? anna", text: "nick release ann"},
+	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a", doubts: "ann? anna", text: "nick release ann"},
 	{name: "look-alike", past: "bill:b", sync: "bi1l:c", doubts: "bi1l", text: "looks like"},
 	{name: "banned key", past: "ann:a; ban b", sync: "ann:b", doubts: "ann", text: "ban remove"},
-	{name: "operator's key", past: "ann:a; operator b", sync: "ann:ab --yes", access: "-*:b ann:a", doubts: "ann", text: "key of an operator"},
-	{name: "operator's last key", past: "ann:a; operator a; limit.keys 1", sync: "ann:b", doubts: "ann", text: "limit.keys 2"},
+	{name: "operator's last key", past: "ann:a; operator a; limit.keys 1", sync: "ann:b +ann", doubts: "ann", text: "limit.keys 2"},
 	{name: "full allowlist", past: "limit.allowed 2", sync: "ann:a ben:bc dan:d", access: "ann:a dan:d", doubts: "ben", text: "limit.allowed 4"},
-	{name: "swap on a full allowlist", past: "ann:a ben:b; ann:d ben:c; operator d; limit.allowed 2", sync: "ann:c ben:d +ann +ben", access: "ann*:c ben:d"},
-	{name: "swap on an overfull allowlist", past: "ann:ac ben:bd; limit.allowed 3", sync: "ann:ad ben:bc +ann +ben", access: "ann:ad ben:bc"},
-	{name: "newcomer on an overfull allowlist", past: "ann:abc; limit.allowed 1", sync: "ann:ac ben:b +ben", access: "ann:ac", doubts: "ben", text: "limit.allowed"},
-	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "-:a", doubts: "ann? ben?"},
-	{name: "first sync confirmed", past: "login a ann; ann:ac", sync: "ann:ac +ann", access: "ann:ac"},
+	{name: "first sync", past: "login a ann; login b ben; login e eve", sync: "ann:ac ben:d", access: "ann:ac", doubts: "ben?"},
+	{name: "first sync with a rename", past: "login a ann", sync: "anna:ac", access: "-:a", doubts: "anna?"},
 	{name: "stranger without a key", past: "ann:a eve:e; ann:a", sync: "ann:a ben: eve:", access: "ann:a", doubts: "ben eve"},
 	{name: "member without a key", past: "ben:bc eve:e; operator b", sync: "ben: --yes", access: "ben*:bc", doubts: "ben", text: "no usable key"},
 	{name: "keys are back", past: "ben:bc; login b ben; ben:", sync: "ben:b", access: "ben:b"},
 	{name: "member's key copied", past: "ann:a ben:b eve:e", sync: "ben:ba ann:a", access: "ann:a ben:b", doubts: "ben", text: "another nickname"},
 	{name: "new key twice", past: "ann:a eve:e", sync: "ann:ac cy:c --yes", access: "ann:a", doubts: "ann cy"},
-	{name: "operator in doubt", past: "login e erin; operator e", sync: "erin:d", access: "-*:e", doubts: "erin?", text: "can log in with every key"},
+	{name: "operator in doubt", past: "login e erin; operator e", sync: "erin:d", doubts: "erin?"},
+	{name: "operator joins", past: "operator b", sync: "ann:ab", access: "ann*:ab"},
+	{name: "two operators join as one", past: "operator a; operator b", sync: "ann:ab", access: "ann*:ab"},
 	{name: "principal twice", past: "ann:ap", sync: "ann:ap ben:p --yes", access: "ann:a", doubts: "ann ben", text: "principal"},
 	{name: "operator's principal twice", past: "ann:ap; operator a", sync: "ann:ap ben:p", access: "ann*:a", doubts: "ann ben"},
-	{name: "principal corrected", past: "ann:ap; login a ann; ann:ap ben:p", sync: "ann:ap ben:b +ann", access: "ann:ap ben:b"},
 	{name: "only principal corrected", past: "ann:p; login p ann; ann:p ben:p", sync: "ann:p +ann", access: "ann:p"},
-	{name: "misfiled", past: "ann:ap", sync: "ann:a ben:p", access: "ann:a", doubts: "ben?", text: "from ann to a new account"},
-	{name: "misfiled, confirmed", past: "ann:ap", sync: "ann:a ben:p +ben", access: "ann:a ben:p"},
-	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben?"},
-	{name: "misfiled under an operator", past: "ann:ab; operator a; ann:a ben:b", sync: "ann:a ben:b +ben", access: "ann*:a ben:b"},
-	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", access: "ben:p", doubts: "ann"},
-	{name: "key swapped with a newcomer's", past: "ann:ab", sync: "ann:ac ben:b --yes", access: "ann:a", doubts: "ann? ben?", text: "swapped"},
-	{name: "two new nicknames for one account", past: "ann:ab; ann:b", sync: "anne:b ben:ac --yes", doubts: "anne? ben?"},
-	{name: "yes moves no key", past: "ann:ac ben:bd", sync: "ann:ad ben:bc --yes", access: "ann:a ben:b", doubts: "ann? ben?"},
-	{name: "last keys swapped", past: "ann:a ben:b; ann:d ben:c", sync: "ann:c ben:d +ann +ben", access: "ann:c ben:d"},
-	{name: "removed key does not move", past: "ann:ab; ann:a", sync: "ann:a ben:b +ben", access: "ann:a", doubts: "ben", text: "new key"},
-	{name: "revoked after it was misfiled", past: "ann:ab; operator a; ann:a ben:b; revoke b", sync: "ann:a ben:b +ben", access: "ann*:a", doubts: "ben"},
-	{name: "removed principal", past: "ann:ap; revoke p", sync: "ann:ap", access: "ann:a", doubts: "ann?", text: "was removed"},
+	{name: "misfiled", past: "ann:ap", sync: "ann:a ben:p --yes", access: "ann:a", doubts: "ben", text: "key add ben SHA256:p"},
+	{name: "misfiled, and freed", past: "ann:ap; ann:a ben:p; free p", sync: "ann:a ben:p", access: "ann:a ben:p"},
+	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben"},
+	{name: "misfiled under an operator", past: "ann:ab; operator a", sync: "ann:a ben:b +ben", access: "ann*:a", doubts: "ben"},
+	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", doubts: "ann ben", text: "key add ben"},
+	{name: "keys swapped", past: "ann:ac ben:bd", sync: "ann:ad ben:bc --yes", access: "ann:a ben:b", doubts: "ann ben"},
+	{name: "first keys swapped", past: "ann:a ben:b", sync: "ann:b ben:a --yes", doubts: "ann ben", text: "keeps its first key"},
+	{name: "removed principal", past: "ann:ap; ann:a", sync: "ann:ap --yes", access: "ann:a", text: "was removed"},
 }
 
 func TestDoubtHoldsUpOnlyItsAccount(t *testing.T) {

@@ -39,7 +39,7 @@ func (p *planner) planRemovals() {
 		}
 	}
 	for _, o := range p.state.Members().Operators() {
-		if !done[o.ID] {
+		if !done[o.ID] && !p.staysOperator(o.ID) {
 			change := Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
 			p.remove(change, fsm.RemoveOperator{Identity: o.ID})
 			p.warnOfLostRights(o.ID, describeUser(p.state, o.ID))
@@ -56,10 +56,10 @@ func (p *planner) teamName(who id.Identity) (name lease.Nick, member bool) {
 }
 
 // staysOperator reports whether a user is an operator after the sync. An operator bypasses the allowlist, so only a
-// member who keeps a key keeps the rights.
+// member who keeps a key keeps the rights. An operator's key can also become a key of such a member.
 func (p *planner) staysOperator(who id.Identity) bool {
 	_, member := p.teamName(who)
-	return p.state.IsOperator(who) && member && p.keepsKey[who]
+	return p.state.IsOperator(who) && (member && p.keepsKey[who] || p.merged[who])
 }
 
 // removeKeys locks out the keys that the file no longer lists for a member. If the member keeps another key, it revokes
@@ -97,7 +97,7 @@ func (a account) listsAuthority(s *fsm.State) bool {
 }
 
 func (p *planner) warnOfLostRights(who id.Identity, name string) {
-	p.warnf("%s is no longer an operator. To undo that, once %[1]s is in the team and can log in: moniker admin operator add %s", name, who)
+	p.warnf("%s is no longer an operator. To undo that, sync a file that admits this user, and run: moniker admin operator add %s", name, who)
 }
 
 // losesKey reports whether a key that logs in as a user does not stay.

@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// newTeamOfThree returns a cluster whose team is ann, ben and cy. ann is its operator.
+func newTeamOfThree(t *testing.T) *fakeCluster {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann ann", "ben ben", "cy cy")
+	f.runAndExpectOutput("operator add ann")
+	return f
+}
+
+func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
+	f := newTeamOfThree(t)
+	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), 1, "", ""+
+		"moniker: nothing was changed, because this file would lock out 2 of 3 members: ben, cy.\n"+
+		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
+		"  If the ben who has the nickname now is another user: moniker admin nick release ben\n"+
+		"  To agree, repeat the command with: --confirm ben\n"+
+		"  To add a line to the present team, begin with: moniker admin team list --file\n"+
+		"  If this file is right, agree to all of this: add --yes\n")
+	otherTeam := teamFile("w w", "x x", "y y", "z z")
+	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 members")
+	f.expectNoChange(teamRequest("--dry-run", otherTeam), 0, "left", "Without consent nothing would be changed")
+	expectOutputContains(t, f.syncTeam("--confirm ben", "ann ann", "ben new"), 0, "left")
+	expectOutputContains(t, f.syncTeam("", "ann ann"), 0, "left") // half of the team is no majority
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 0, "key removed")
+	expectOutputContains(t, f.runRequest(teamRequest("--yes", otherTeam)), 0, "The team has 4 users")
+}
+
+func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
+	f := newTeamOfThree(t)
+	asAnn := func(options string, pairs ...string) Request {
+		r := teamRequest(options, teamFile(append(pairs, "ben ben", "cy cy")...))
+		r.Who, r.Key = keyFingerprint("ann").Own(), keyFingerprint("ann")
+		return r
+	}
+	f.expectNoChange(asAnn(""), 1, "would take your own operator rights, and lock out 1 of 3 members: ann.")
+	f.expectNoChange(asAnn("", "ann phone"), 1, "your own operator rights", "--confirm ann")
+	expectOutputContains(t, f.runRequest(asAnn("--confirm ann", "ann phone")), 0, "Your own key")
+	if !f.State.IsOperator(f.loginIdentity("phone")) {
+		t.Error("ann has lost her rights with her key")
+	}
+}
+
+func TestOnlyAnAnswerOfYesConsentsToTheLockoutThatWasShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newTeamOfThree(t)
+		request := func(ask func(context.Context, string) (string, error)) Request {
+			r := teamRequest("", teamFile("ann ann"))
+			r.Ask = ask
+			return r
+		}
+		f.expectNoChange(request(answerWith("n")), 1, "nothing was changed")
+		f.expectNoChange(request(func(ctx context.Context, _ string) (string, error) {
+			<-ctx.Done()
+			return "", ctx.Err()
+		}), 1, "nothing was changed, because")
+		expectOutputContains(t, f.runRequest(request(func(_ context.Context, shown string) (string, error) {
+			if !strings.Contains(shown, "lock out 2 of 3 members: ben, cy.") {
+				t.Errorf("the question is %q", shown)
+			}
+			f.syncTeam("", "ann ann", "ben ben", "cy cy", "dee dee")
+			return "y", nil
+		})), 1, "nothing was changed, because this file would lock out 3 of 4")
+		expectOutputContains(t, f.runRequest(request(answerWith("y"))), 0, "The team has 1 user")
+	})
+}
