@@ -16,7 +16,7 @@ import (
 // obtainTeamConsent asks a plan's questions at a terminal, and returns the plan to apply. Without an answer, the
 // accounts stay in doubt. It returns an error if the operator declines, or has not agreed to a lockout that needs consent.
 func (c *call) obtainTeamConsent(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (team.Plan, error) {
-	questions := slices.DeleteFunc(slices.Clone(plan.Doubts), func(d team.Doubt) bool { return !d.Question })
+	questions := questionsOf(plan.Doubts)
 	if len(questions) == 0 && !plan.Lockout.NeedsConsent() {
 		return plan, nil
 	}
@@ -35,7 +35,7 @@ func (c *call) obtainTeamConsent(ctx context.Context, users []*team.User, caller
 		err = nil
 	}
 	if err == nil && plan.Lockout.NeedsConsent() && !plan.Lockout.IsCoveredBy(agreed) {
-		return plan, lockoutError(plan)
+		return plan, c.refuseLockout(ctx, users, caller, plan)
 	}
 	return plan, err
 }
@@ -56,15 +56,24 @@ func teamPrompt(plan team.Plan) *cli.Error {
 	return cli.Failf(strings.Join(lines, "\n"), "this file needs your consent.")
 }
 
-// lockoutError returns the refusal of a plan whose lockout has no consent. It shows all that --yes would agree to.
-func lockoutError(plan team.Plan) error {
-	lines := describeDoubts(plan.Doubts)
-	if hint := confirmHint(plan.Doubts); hint != "" {
-		lines = append(lines, hint)
+// refuseLockout returns the error for a plan whose lockout has no consent. It shows all that --yes would agree to, but
+// advises --confirm if the answers to the plan's questions are enough.
+func (c *call) refuseLockout(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) error {
+	confirmed, err := c.planTeamSync(ctx, users, caller, questionsOf(plan.Doubts))
+	if err != nil {
+		return err
 	}
-	lines = append(lines, "To add a line to the present team, begin with: moniker admin team list --file",
-		"If this file is right, agree to all of this: add --yes")
+	advice := confirmHint(plan.Doubts)
+	if confirmed.Lockout.NeedsConsent() {
+		advice = "To add a line to the present team, begin with: moniker admin team list --file\n" +
+			"If this file is right, agree to all of this: add --yes"
+	}
+	lines := append(describeDoubts(plan.Doubts), advice)
 	return cli.Failf(strings.Join(lines, "\n"), "nothing was changed, because %s", describeLockout(plan.Lockout))
+}
+
+func questionsOf(doubts []team.Doubt) []team.Doubt {
+	return slices.DeleteFunc(slices.Clone(doubts), func(d team.Doubt) bool { return !d.Question })
 }
 
 func describeLockout(l team.Lockout) string {
@@ -89,10 +98,8 @@ func describeDoubts(doubts []team.Doubt) (lines []string) {
 // print the whole command, because it knows neither the file nor the client's options.
 func confirmHint(doubts []team.Doubt) string {
 	var options []string
-	for _, d := range doubts {
-		if d.Question {
-			options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
-		}
+	for _, d := range questionsOf(doubts) {
+		options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
 	}
 	if len(options) == 0 {
 		return ""

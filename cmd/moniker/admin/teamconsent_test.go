@@ -21,11 +21,12 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 		"moniker: nothing was changed, because this file would lock out 2 of 3 members: ben, cy.\n"+
 		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
 		"  If the ben who has the nickname now is another user: moniker admin nick release ben\n"+
-		"  To agree, repeat the command with: --confirm ben\n"+
-		"  To add a line to the present team, begin with: moniker admin team list --file\n"+
-		"  If this file is right, agree to all of this: add --yes\n")
+		"  To agree, repeat the command with: --confirm ben\n")
+	if got := f.syncTeam("", "ben new"); strings.Contains(got.err, "--confirm") || !strings.Contains(got.err, "ben is in doubt") {
+		t.Errorf("--confirm is not enough for this file, and the refusal is: %s", got.err)
+	}
 	otherTeam := teamFile("w w", "x x", "y y", "z z")
-	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 members")
+	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 members", "team list --file", "add --yes")
 	f.expectNoChange(teamRequest("--dry-run", otherTeam), 0, "left", "Without consent nothing would be changed")
 	expectOutputContains(t, f.syncTeam("--confirm ben", "ann ann", "ben new"), 0, "left")
 	expectOutputContains(t, f.syncTeam("", "ann ann"), 0, "left") // half of the team is no majority
