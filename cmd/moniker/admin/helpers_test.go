@@ -40,6 +40,7 @@ type fakeCluster struct {
 	proposeErr       error
 	proposing        sync.Mutex
 	failsFrom        id.Index // Propose fails once the log reaches this index; 0 means never
+	unsentKind       fsm.Kind // Propose fails for commands of this kind
 	hang             bool     // Propose blocks until its context ends
 	status           cluster.Status
 	self             id.Incarnation
@@ -131,7 +132,7 @@ func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, e
 	}
 	f.proposing.Lock()
 	defer f.proposing.Unlock()
-	if f.failsFrom > 0 && f.Index >= f.failsFrom {
+	if (f.failsFrom > 0 && f.Index >= f.failsFrom) || c.Kind() == f.unsentKind {
 		return fsm.Answer{}, cluster.ErrUnsent
 	}
 	if c.Kind() == f.refusedKind {

@@ -138,26 +138,32 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team
 }
 
 // applyTeamPlan applies a plan's additions, and then the removals that the resulting state needs, even if additions
-// have failed. It enforces the list only after both, so that an interrupted sync neither locks out a listed key nor
-// opens a restored server to a removed key. Last, it ends the sessions whose keys are not on the allowlist.
+// were refused. It enforces the list only after both, so that an interrupted sync does not open a restored server to a
+// removed key. Last, it ends the sessions whose keys are not on the allowlist.
+//
+// It stops at a command without an answer. The removals would otherwise lock out a member whose new key is still
+// missing, and take rights that no repetition returns.
 func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
 	r := teamResult{users: users, leftOut: plan.LeftOut}
-	var addErr error
+	var err error
 	for _, group := range [][]team.Change{plan.Names, plan.Additions} {
 		// an account gains nothing more after a refusal
 		group = slices.DeleteFunc(group, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
-		addErr = c.proposeTeamChanges(ctx, &r, group)
-		if addErr != nil {
+		err = c.proposeTeamChanges(ctx, &r, group)
+		if err != nil {
 			break
 		}
 	}
 	r.addDoubts(plan.Doubts...)
+	if err != nil {
+		return r, err
+	}
 	if err := c.awaitReadBarrier(ctx, statusHint); err != nil {
-		return r, cmp.Or(addErr, err)
+		return r, err
 	}
 	var removals []team.Change
 	c.node.View(func(s *fsm.State) { removals = team.Removals(s, users, caller) })
-	err := cmp.Or(addErr, c.proposeTeamChanges(ctx, &r, removals))
+	err = c.proposeTeamChanges(ctx, &r, removals)
 	if err == nil {
 		err = c.proposeTeamChanges(ctx, &r, plan.Enforcement)
 	}

@@ -398,6 +398,19 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 	}
 }
 
+func TestFailedReplacementOfOnlyKeyKeepsOperatorRights(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann lost")
+	f.run(0, "operator add ann")
+	f.unsentKind = fsm.KindAssignKey
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 1, "Repeat the command")
+	f.unsentKind = 0
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 0)
+	if !f.State.IsOperator(f.loginIdentity("phone")) {
+		t.Error("ann has lost her rights")
+	}
+}
+
 // The Request.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
 // condition, because `admin watch` also returns nil when the operator who runs it loses access.
 func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
