@@ -1,13 +1,10 @@
-// Package team checks the two laws of the team file, which cmd/moniker/internal/team states. It runs the admin commands
-// and the SSH handshake on a real state machine, without Raft.
+// Package team checks the laws of the team file. It runs the admin commands and the SSH login on a real state machine,
+// without Raft, at the oldest and the newest feature level. It knows the sync only by its output and its effects.
 //
-// Each seed makes a company with a past (company_test.go), and syncs files with the slips that people make
-// (slips_test.go), with and without consent. After each sync the first law must hold, no leaver may have returned
-// without consent, and a stolen key must be locked out with its certificates. Then an operator syncs the right file and
-// runs the printed commands (operator_test.go), and the second law must hold.
+// Each case makes a company with a past (company_test.go), and syncs right, old, wrong and truncated files
+// (file_test.go), with and without consent. Some syncs fail halfway, and some follow a restore. Every sync must keep
+// the laws in laws_test.go. Then an operator syncs the right file and follows the printed advice (operator_test.go),
+// which must lead back to the right team.
 //
-// To try more seeds, or to see the transcript of one:
-//
-//	go test ./test/team -seeds 5000 -from 1
-//	go test ./test/team -seeds 1 -from 7 -v
+// `go test ./test/team -rapid.checks 2000 -v` tries more cases, and shows how often they reach each situation.
 package team

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+	"pgregory.net/rapid"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/fake"
@@ -14,7 +15,7 @@ import (
 
 // credential is a plain key, or a pair of an authority and a principal. The zero value is a missing key.
 type credential struct {
-	holder    string // the colleague who can use it; empty for a wrong pair
+	holder    string // the colleague who can use it
 	name      string // of the key, or the principal
 	authority string // empty for a plain key
 	text      string
@@ -32,13 +33,12 @@ func pair(holder, authority string) credential {
 }
 
 func (c credential) withText(text string) credential {
-	keys, err := pubkey.ParseNamed("name " + text)
-	if err != nil {
-		panic(err)
-	}
+	keys, _ := pubkey.ParseNamed("name " + text)
 	c.text, c.print = text, keys[0].Print
 	return c
 }
+
+func (c credential) String() string { return strings.TrimSuffix(c.name+"/"+c.authority, "/") }
 
 func publicKey(name string) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(fake.Key(name).PublicKey())))
@@ -49,7 +49,7 @@ type line struct {
 	credential
 }
 
-func (l line) String() string { return l.nick + ":" + strings.TrimSuffix(l.name+"/"+l.authority, "/") }
+func (l line) String() string { return l.nick + ":" + l.credential.String() }
 
 // file is a team file.
 type file []line
@@ -62,20 +62,54 @@ func fileOf(credentials ...credential) (f file) {
 	return f
 }
 
-func (f file) text() string {
-	var text strings.Builder
+func (f file) text() (text string) {
 	for _, l := range f {
-		fmt.Fprintln(&text, l.nick, l.text)
+		text += l.nick + " " + l.text + "\n"
 	}
-	return text.String()
+	return text
 }
 
-func (f file) names(nick string) bool {
-	return slices.ContainsFunc(f, func(l line) bool { return l.nick == nick })
+func (f file) has(match func(line) bool) bool { return slices.ContainsFunc(f, match) }
+
+// withSlips returns a copy of a file with up to two random mistakes.
+func withSlips(t *rapid.T, f file) file {
+	f = slices.Clone(f)
+	for n := pick(t, "slips", 0, 1, 1, 2); n > 0 && len(f) > 0; n-- {
+		i, j := index(t, "line", len(f)), index(t, "other line", len(f))
+		l, other := f[i], f[j]
+		switch index(t, "slip", 11) {
+		case 0: // a missing line
+			f = slices.Delete(f, i, i+1)
+		case 1: // a missing user
+			f = slices.DeleteFunc(f, func(m line) bool { return m.nick == l.nick })
+		case 2: // a missing key
+			f[i].credential = credential{}
+		case 3: // a copied line that has kept its nickname
+			f[i].nick = other.nick
+		case 4: // a copied line that has kept its key
+			f[i].credential = other.credential
+		case 5: // swapped keys
+			f[i].credential, f[j].credential = other.credential, l.credential
+		case 6: // a misspelled nickname
+			f[i].nick += "x"
+		case 7: // a wrong authority
+			f[i].credential = pair(l.nick, "hosts")
+		case 8: // a file that ends after a line
+			f = f[:i+1]
+		case 9: // a file that ends within a nickname
+			f = append(f[:i], line{nick: l.nick[:2]})
+		case 10: // a file that ends within a key
+			f = append(f[:i], line{l.nick, credential{name: "cut", text: l.text[:len(l.text)/2]}})
+		}
+	}
+	return f
 }
 
-func (f file) lists(c credential) bool {
-	return slices.ContainsFunc(f, func(l line) bool { return l.credential == c })
+// index draws a number below n. It takes a remainder, because rapid strongly prefers the small values of a range.
+func index(t *rapid.T, label string, n int) int { return rapid.IntMin(0).Draw(t, label) % n }
+
+func pick[T any](t *rapid.T, label string, values ...T) T {
+	return values[index(t, label, len(values))]
 }
 
-func (f file) without(drop func(line) bool) file { return slices.DeleteFunc(slices.Clone(f), drop) }
+func oneIn(t *rapid.T, label string, n int) bool { return index(t, label, n) == n-1 }

@@ -1,218 +1,250 @@
 package team
 
 import (
-	"flag"
-	"fmt"
-	"math/rand/v2"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"moniker/fsm"
+	"pgregory.net/rapid"
+
 	"moniker/fsm/id"
 	"moniker/test/support/long"
 )
 
-var (
-	seeds = flag.Uint64("seeds", 0, "the number of seeds")
-	from  = flag.Uint64("from", 1, "the first seed")
-)
-
-func TestFileDecidesWhoIsWhoAndThereIsAWayBack(t *testing.T) {
-	n := *seeds
-	if n == 0 {
-		n = long.Size[uint64](3, 20, 500)
-	}
-	var exempt uint64
-	for seed := *from; seed < *from+n; seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			r := rand.New(rand.NewPCG(seed, 6))
-			c := newCompany(startNode(t), r)
-			output := c.syncWrongFiles(r)
-			if c.hasFirstKeyUnderWrongNick() {
-				exempt++
-				c.checkedSync(c.right)
-				return
+func TestRandomSyncsKeepLawsAndAdviceLeadsBack(t *testing.T) {
+	long.ReduceRandomCases()
+	reached := map[string]int{}
+	rapid.Check(t, func(t *rapid.T) {
+		rapid.SyncTest(t, func(t *rapid.T) {
+			c := newCompany(t, reached)
+			for range pick(t, "steps", 1, 2, 3, 4) {
+				c.step()
 			}
-			c.replaceRemovedKeysOfOthers()
-			c.repair(output)
-			c.checkAllAreBack()
+			c.must(c.state().Invariants())
+			c.checkCertificates()
+			c.count("cases", true)
+			if c.count("the advice is followed", c.hasWayBack()) {
+				c.repair()
+				c.checkAllAreBack()
+			}
 		})
-	}
-	t.Logf("the second law covers %d of %d seeds", n-exempt, n)
-	if n >= 20 && exempt > n/2 {
-		t.Error("too few seeds have checked the second law")
+	})
+	for _, situation := range slices.Sorted(maps.Keys(reached)) {
+		t.Logf("%5d %s", reached[situation], situation)
+		if reached[situation] == 0 && reached["cases"] >= 400 {
+			t.Error("no case has reached that situation")
+		}
 	}
 }
 
-// syncWrongFiles syncs a few wrong files, and returns the output.
-func (c *company) syncWrongFiles(r *rand.Rand) (output string) {
-	for range 1 + r.IntN(3) {
-		f := withSlips(r, c.right, 1+r.IntN(2))
-		if r.IntN(5) == 0 {
-			f = withSlips(r, c.old, r.IntN(2))
-		}
-		_, out := c.checkedSync(f)
-		output += out
-		if r.IntN(2) == 0 {
-			confirmed := slices.DeleteFunc(findAll(printedConsent, out), func(string) bool { return r.IntN(4) == 0 })
-			_, out = c.checkedSync(f, confirmed...)
-			output += out
-		}
-		if r.IntN(2) == 0 {
-			c.work()
-		}
+// count returns its condition, and counts how often it is true.
+func (c *company) count(situation string, is bool) bool {
+	c.reached[situation] += 0
+	if is {
+		c.reached[situation]++
 	}
-	return output
+	return is
 }
 
-// checkedSync syncs a file, and checks all that holds after every sync.
-func (c *company) checkedSync(f file, confirmed ...string) (int, string) {
-	c.learn(f)
-	before := c.state().Lease().Team()
-	hadLeft := map[id.Identity]bool{}
-	for _, who := range c.accounts {
-		_, member := c.state().TeamName(who)
-		hadLeft[who] = !member
+// sync runs a sync and checks all laws. It returns the exit status and the output.
+func (c *company) sync(a call, interrupt bool) (exit int, out string) {
+	c.learn(a.file)
+	before, suspended := c.look(), c.state().LoginsSuspended()
+	var finished view
+	if interrupt {
+		finished = c.planFaults(a)
 	}
-	exit, out := c.sync(f, confirmed...)
-	c.recordRemovals(f)
-	for _, m := range slices.Concat(before, c.state().Lease().Team()) {
-		for _, l := range f {
-			if f.names(m.Display) && !slices.Contains(f, line{m.Display, l.credential}) && c.accountOf(l.credential) == m.Owner {
-				c.Fatalf("first law: %v logs in as %s", l, m.Display)
-			}
+	var opened []view // each state in which a restored server admits users
+	c.applied = func() {
+		if suspended && !c.state().LoginsSuspended() {
+			opened = append(opened, c.look())
 		}
 	}
-	for _, k := range c.known {
-		who := c.accountOf(k)
-		name, _ := c.state().TeamName(who)
-		switch {
-		case who == "":
-		case hadLeft[who] && !slices.Contains(confirmed, name.Display):
-			c.Fatalf("%s logs in to a leaver's account without consent", k.name)
-		case !f.lists(k) && !slices.Contains(f, line{nick: name.Display}):
-			c.Fatalf("%s has left the file, and logs in", k.name)
-		case k == c.stolen, k.holder == victim && k.authority != "" && c.certifiedAccount(k, c.stolen) != "":
-			c.Fatalf("the stolen key logs in through %s", k.name)
+	exit, out = c.run(a)
+	after, interrupted := c.look(), c.count("a sync is interrupted", c.faults != nil)
+	c.applied, c.faults = func() {}, nil
+	c.advice += out
+	for _, v := range opened {
+		c.checkOnlyFileLogsIn(a.file, before, v)
+	}
+	if c.count("a restored server stays closed", c.state().LoginsSuspended()) {
+		c.require(!c.logsIn(pick(c.T, "visitor", c.second...).credential, "new"), "a restored server admits a key")
+	}
+	a.yes = a.yes || strings.Contains(out, answered+"y")
+	if !interrupted && (printedRefusal.MatchString(out) || exit == 2) {
+		c.checkRefusal(a, exit, out, before)
+		return exit, out
+	}
+	c.checkConsent(a, before, after)
+	c.recordKeys(a.file, after, !interrupted)
+	a.key = "" // the caller may have lost their rights
+	if interrupted {
+		c.require(exit != 0, "an interrupted sync exits with 0")
+		if c.count("an interrupted sync is repeated", oneIn(c.T, "repeat", 2)) {
+			c.sync(a, false)
+			c.require(reflect.DeepEqual(c.look(), finished), "the repeated sync has not finished the interrupted one")
 		}
+		return exit, out
+	}
+	c.require(c.count("a restored server opens", opened != nil) == suspended, "logins stay suspended after an applied sync")
+	ambiguous := c.count("an ambiguous member keeps a key", c.checkOnlyFileLogsIn(a.file, before, after))
+	c.require(!ambiguous || exit == 1, "a key outside the file logs in, and the sync exits with %d", exit)
+	if c.count("a sync is run twice", oneIn(c.T, "twice", 3)) {
+		c.run(a)
+		c.require(len(c.proposed) == 0, "a second identical sync has proposed %v", c.proposed)
 	}
 	return exit, out
 }
 
-// hasFirstKeyUnderWrongNick reports whether the first exception to the second law applies: a colleague's key has begun
-// a second account for them, or their account has another colleague's nickname. It also applies if an account has a
-// misspelled nickname and none of the right file's keys, because nothing in that file refers to it.
-func (c *company) hasFirstKeyUnderWrongNick() bool {
-	for _, l := range c.right {
-		owner := c.state().Lease().Row(l.nick).Owner
-		if owner != "" && !slices.Contains([]string{l.nick, ""}, c.founderOf(owner)) {
-			return true
+// planFaults makes one or two of a command's proposals fail, and returns what the command would achieve otherwise.
+func (c *company) planFaults(command call) view {
+	finished := c.try(command)
+	if len(c.proposed) > 0 {
+		slices.Sort(c.proposed)
+		c.faults = map[string]bool{}
+		for range pick(c.T, "faults", 1, 1, 2) {
+			c.faults[pick(c.T, "failing", c.proposed...)] = oneIn(c.T, "applied", 2)
 		}
-		if own := c.accounts[l.nick]; own != "" && own != owner && !c.rightFileHasKeyOf(l.nick, own) {
-			return true
-		}
-		_, isFirstKey := c.state().People().Get(l.print.Own())
-		if isFirstKey && slices.ContainsFunc(c.accountsOf(l.nick), func(who id.Identity) bool { return who != l.print.Own() }) {
-			return true
-		}
+		c.Log("unanswered, and whether applied:", c.faults)
 	}
-	return false
+	return finished
 }
 
-func (c *company) rightFileHasKeyOf(name string, who id.Identity) bool {
-	return slices.ContainsFunc(c.right, func(l line) bool {
-		owner, _ := c.state().Keys().Who(l.print)
-		return l.nick == name && owner == who
-	})
-}
-
-// accountsOf returns a colleague's own account, or else the accounts that have a newcomer's nickname or first keys.
-func (c *company) accountsOf(name string) (all []id.Identity) {
-	if own := c.accounts[name]; own != "" {
-		return []id.Identity{own}
-	}
+// checkOnlyFileLogsIn checks that only members log in or are operators, each with their keys in the file. It reports
+// whether a member has kept another key, because the file names them without a usable key.
+func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool) {
 	for _, k := range c.known {
-		if p, exists := c.state().People().Get(k.print.Own()); exists && (k.holder == name || p.Nick == name) {
-			all = append(all, p.ID)
+		who, logsIn := now.logins[k]
+		name := now.names[who]
+		isListed := func(l line) bool { // under the account's nickname, or one that waits for consent
+			return l.credential == k && (l.nick == name || !slices.Contains(slices.Collect(maps.Values(now.names)), l.nick))
 		}
+		if !logsIn || (name != "" && f.has(isListed)) {
+			continue
+		}
+		isUsable := func(l line) bool {
+			shared := f.has(func(other line) bool { return other.print == l.print && other.nick != l.nick })
+			owner := c.owners[l.credential]
+			return l.nick == name && l.print != "" && !shared && !before.removed[l.credential] && (owner == "" || owner == who)
+		}
+		isNamed := f.has(func(l line) bool { return l.nick == name })
+		c.require(isNamed && !f.has(isUsable) && before.logins[k] == who, "%v logs in, and is not in the file", line{name, k})
+		ambiguous = true
 	}
-	return all
+	for who := range now.operators {
+		c.require(now.names[who] != "", "%s is an operator, and no member", who)
+	}
+	return ambiguous
 }
 
-// replaceRemovedKeysOfOthers applies the second exception: a colleague creates a new key if theirs was removed from
-// another account, and may be lost.
-func (c *company) replaceRemovedKeysOfOthers() {
-	for i, l := range c.right {
-		owner, _ := c.state().Keys().Who(l.print)
-		if c.mayBeLost[l.print] && !slices.Equal(c.accountsOf(l.nick), []id.Identity{owner}) {
-			c.right[i].credential = plainKey(l.nick, fmt.Sprint("replacement", i))
+// checkConsent checks that no key returns or moves, and that nothing else which needs consent happens without it.
+func (c *company) checkConsent(a call, before, after view) {
+	c.count("a file lists a key that is out", a.file.has(func(l line) bool { return c.out[l.credential] }))
+	for _, k := range c.known {
+		who, owner := after.logins[k], c.owners[k]
+		c.require(who == "" || (!c.out[k] && (owner == "" || owner == who)), "%v has returned or moved without `key add`", k)
+	}
+	for _, name := range c.passed(before, after) {
+		agreed := c.count("an account passes on with consent", a.yes || slices.Contains(a.confirmed, name))
+		c.require(agreed, "the account of %s has passed on without consent", name)
+	}
+	lockedOut, drastic := c.lockout(a, before, after)
+	c.require(!drastic || c.count("consent passes a drastic sync", a.yes), "the sync has locked out %v, or its caller, without consent", lockedOut)
+}
+
+// passed returns the members who log in to an account that has been used, but with a new nickname or only new keys.
+func (c *company) passed(before, after view) (names []string) {
+	used := slices.Collect(maps.Values(c.owners))
+	for who, name := range after.names {
+		keys := c.keysOf(after, who)
+		keyStays := slices.ContainsFunc(keys, func(k credential) bool { return before.logins[k] == who })
+		renamed := before.names[who] != name && before.names[who] != ""
+		if slices.Contains(used, who) && (renamed || (len(keys) > 0 && !keyStays)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// recordKeys records whose each key is after a sync, and which keys the sync has put out.
+func (c *company) recordKeys(f file, after view, finished bool) {
+	for _, k := range c.known {
+		if who, logsIn := after.logins[k]; logsIn && after.names[who] != "" {
+			if c.owners[k] == "" && who.First() == k.print {
+				c.misfiled = c.misfiled || after.names[who] != k.holder || c.accounts[k.holder] != ""
+				c.accounts[k.holder] = who
+			}
+			c.owners[k] = who
+		} else if who := c.owners[k]; who != "" && !logsIn && !slices.Contains(f, line{after.names[who], k}) {
+			keepsAnother := f.has(func(l line) bool { return after.logins[l.credential] == who })
+			c.out[k] = c.out[k] || after.removed[k] || (keepsAnother && finished)
 		}
 	}
 }
 
-// checkAllAreBack checks the second law. Authorities certify a key that earlier files have listed.
-func (c *company) checkAllAreBack() {
-	for _, l := range c.right {
-		who := c.accountOf(l.credential)
-		if l.authority != "" {
-			who = c.certifiedAccount(l.credential, plainKey(l.nick, "laptop"))
-		}
-		if name, _ := c.state().TeamName(who); name.Display != l.nick || !c.mayHave(l.nick, who) {
-			c.Errorf("second law: %v logs in to the account %q of %q", l, who, name.Display)
-		}
-		if is := c.state().IsOperator(who); is != slices.Contains(c.operators, l.nick) {
-			c.Errorf("second law: %s is an operator: %v", l.nick, is)
-		}
-	}
-	for name, who := range c.accounts {
-		if c.state().History().Said("#lobby", who) != 1 || !c.state().Rooms().In("#lobby", who) {
-			c.Errorf("second law: %s has lost a message or a room", name)
+// checkCertificates checks that no authority of an account admits a key that is out.
+func (c *company) checkCertificates() {
+	now := c.look()
+	for _, k := range c.known {
+		for _, p := range c.keysOf(now, c.owners[k]) {
+			isTried := c.count("a key that is out is certified", c.out[k] && k.authority == "" && p.authority != "")
+			c.require(!isTried || !c.logsIn(p, k.name), "%v logs in with a certificate", k)
 		}
 	}
 }
 
-func TestKeyUnderOperatorsNickMovesByOneRoundOfAdvice(t *testing.T) {
-	ann, bob := plainKey("ann", "laptop"), plainKey("bob", "laptop")
-	n := startNode(t)
-	n.sync(file{{"ann", ann}, {"ann", bob}})
-	n.mustAdmin("operator add ann")
-	_, advice := n.sync(fileOf(ann, bob))
-	for _, command := range findAll(printedCommand, advice) {
-		n.mustAdmin(command)
+// lockout returns the members whom a sync locks out. The sync is drastic if these are more than it leaves with a key,
+// or if it takes its caller's rights.
+func (c *company) lockout(a call, before, after view) (lockedOut []string, drastic bool) {
+	kept := 0
+	for who, name := range before.names {
+		if len(c.keysOf(after, who)) > 0 {
+			kept++
+		} else if len(c.keysOf(before, who)) > 0 {
+			lockedOut = append(lockedOut, name)
+		}
 	}
-	_, out := n.sync(fileOf(ann, bob), findAll(printedConsent, advice)...)
-	if n.accountOf(bob) != bob.print.Own() || !n.state().IsOperator(n.accountOf(ann)) || !strings.Contains(out, "rights of ann do not move") {
-		t.Error("bob has no account, or the rights of ann are lost or not named")
+	slices.Sort(lockedOut)
+	caller, _ := c.state().Keys().Who(a.key)
+	takesRights := c.count("a sync takes its caller's rights", a.key != "" && !after.operators[caller])
+	return lockedOut, c.count("a sync locks out a majority", len(lockedOut) > kept) || takesRights
+}
+
+// checkRefusal checks that a sync was refused for a reason, and that it has shown all that --yes would do.
+func (c *company) checkRefusal(a call, exit int, out string, before view) {
+	c.require(len(c.proposed) == 0 && exit != 0, "a refused sync exits with %d, and has proposed %v", exit, c.proposed)
+	isCut := a.file.has(func(l line) bool { return l.text != "" && l.print == "" })
+	hasKey := a.file.has(func(l line) bool { return l.print != "" })
+	if c.count("a file is invalid", !hasKey || (isCut && exit == 2)) || c.count("the answer is no", strings.Contains(out, answered+"n")) {
+		return
+	}
+	forced := c.try(call{file: a.file, yes: true})
+	for _, name := range c.passed(before, forced) {
+		if !slices.Contains(a.confirmed, name) {
+			c.require(c.count("a refusal has a question", slices.Contains(findAll(printedConsent, out), name)), "the refusal does not ask about %s", name)
+			maps.DeleteFunc(forced.logins, func(_ credential, who id.Identity) bool { return forced.names[who] == name })
+			maps.DeleteFunc(forced.operators, func(who id.Identity, _ bool) bool { return forced.names[who] == name })
+		}
+	}
+	lockedOut, drastic := c.lockout(a, before, forced)
+	c.require(c.count("a drastic sync is refused", drastic) && !a.yes && exit == 1, "a sync that locks out %v is refused with %d", lockedOut, exit)
+	for _, name := range lockedOut {
+		c.require(slices.Contains(findAll(printedWord, out), name), "the refusal does not name %s", name)
 	}
 }
 
-func TestMoveToNewAccountWarnsToKeepLinesOfOldOwner(t *testing.T) {
-	bob, fay := plainKey("bob", "laptop"), plainKey("fay", "phone")
-	n := startNode(t)
-	n.sync(file{{"bob", bob}, {"bob", fay}})
-	f := file{{"fay", fay}, {nick: "bob"}}
-	_, advice := n.sync(f)
-	for _, want := range []string{"Do not agree if fay already has an account", "Keep the lines of bob until you have agreed"} {
-		if !strings.Contains(advice, want) {
-			t.Errorf("the advice lacks %q", want)
-		}
-	}
-	n.sync(f, "fay")
-	if n.accountOf(fay) != fay.print.Own() || n.accountOf(bob) != bob.print.Own() {
-		t.Error("after the advice, fay or bob does not log in to their own account")
-	}
-}
-
-func TestReplacementKeyIsAdmittedWhileStolenKeyIsStillListed(t *testing.T) {
-	desk, stolen, replacement := plainKey("ann", "desk"), plainKey("ann", "stolen"), plainKey("ann", "replacement")
-	n := startNode(t)
-	n.sync(fileOf(desk, stolen))
-	n.visit(desk, "ann", fsm.RemoveKey{Key: stolen.print}.By)
-	for _, f := range []file{fileOf(desk, stolen, replacement), fileOf(stolen, replacement)} {
-		exit, out := n.sync(f)
-		if exit != 0 || n.accountOf(replacement) != desk.print.Own() || n.accountOf(stolen) != "" || !strings.Contains(out, "stays out") {
-			t.Errorf("the sync must admit only the new key, and name the stolen one. It exits with %d:\n%s", exit, out)
-		}
+func (c *company) checkListedFileChangesNoMember() {
+	before := c.look()
+	_, listed := c.run(call{line: "team list --file"})
+	exit, _ := c.run(call{file: file{{nick: listed}}, yes: true}) // the whole text is passed as one line's beginning
+	after := c.look()
+	c.require(c.count("the listed file is synced", maps.Equal(before.names, after.names)), "the listed file changes the members")
+	for who, name := range before.names {
+		keys := c.keysOf(before, who)
+		c.require(len(keys) == 0 || exit < 2, "the listed file is invalid")
+		c.require(slices.Equal(keys, c.keysOf(after, who)) && before.operators[who] == after.operators[who], "the listed file changes %s", name)
 	}
 }

@@ -1,17 +1,21 @@
 package team
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"net/netip"
 	"strings"
 	"sync"
-	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
+	"pgregory.net/rapid"
 
+	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -24,7 +28,7 @@ import (
 
 // node is a single server with the admin commands and an SSH front end. Clients log in, but open no sessions.
 type node struct {
-	*testing.T
+	*rapid.T
 	admin.Cluster // nil, because no test runs a command that needs it
 
 	mu       sync.Mutex
@@ -33,11 +37,15 @@ type node struct {
 	commands *admin.Commands
 	listener *fake.Listener
 	client   netip.Addr // each connection has a new address, so that no rate limit applies
+
+	faults   map[string]bool // proposals that get no answer, and whether each is applied
+	proposed []string        // by the last admin command, without the audit log's
+	applied  func()          // called after each of these
 }
 
-func startNode(t *testing.T) *node {
-	n := &node{T: t, log: memlog.New(fake.Born()), listener: fake.Listen(), client: netip.MustParseAddr("192.0.2.1")}
-	n.log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
+func startNode(t *rapid.T, level uint64) *node {
+	n := &node{T: t, log: memlog.New(fake.Born()), listener: fake.Listen(), client: netip.MustParseAddr("192.0.2.1"), applied: func() {}}
+	n.log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: level})
 	n.log.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
 	n.commands = admin.New(n, n, admin.Config{
 		Self: "n1", Feed: &n.feed, Age: func() time.Duration { return 0 }, Backup: func(io.Writer) error { return nil },
@@ -51,18 +59,18 @@ func startNode(t *testing.T) *node {
 		},
 	})
 	n.must(err)
-	done := make(chan error)
-	go func() { done <- front.Serve(t.Context(), n.listener) }()
-	t.Cleanup(func() { <-done })
+	go front.Serve(t.Context(), n.listener) // the bubble of synctest waits for it
 	return n
 }
 
-func (n *node) must(err error) {
+func (n *node) require(holds bool, format string, args ...any) {
 	n.Helper()
-	if err != nil {
-		n.Fatal(err)
+	if !holds {
+		n.Fatalf(format, args...)
 	}
 }
+
+func (n *node) must(err error) { n.require(err == nil, "%v", err) }
 
 func (n *node) View(f func(*fsm.State)) {
 	n.mu.Lock()
@@ -70,92 +78,94 @@ func (n *node) View(f func(*fsm.State)) {
 	f(n.log.State)
 }
 
-func (n *node) Propose(_ context.Context, c fsm.Command) (fsm.Answer, error) {
+// Propose chooses its faults by the command and not by a count, because admin proposes commands concurrently.
+func (n *node) Propose(_ context.Context, c fsm.Command) (answer fsm.Answer, _ error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.log.Commit(1, c).Answers[0], nil
+	if c.Kind() == fsm.KindBeginAct || c.Kind() == fsm.KindEndAct {
+		return n.log.Commit(1, c).Answers[0], nil
+	}
+	text := fmt.Sprintf("%T%v", c, c)
+	n.proposed = append(n.proposed, text)
+	isApplied, fails := n.faults[text]
+	if isApplied || !fails {
+		answer = n.log.Commit(1, c).Answers[0]
+		n.applied()
+	}
+	if fails {
+		return fsm.Answer{}, cluster.ErrUnknown
+	}
+	return answer, nil
 }
 
-func (n *node) Read(context.Context) error { return nil }
-
-func (n *node) Feed() session.Feed { return &n.feed }
-
+func (n *node) Read(context.Context) error                            { return nil }
+func (n *node) Feed() session.Feed                                    { return &n.feed }
 func (n *node) Open(id.Identity, id.Fingerprint, func()) session.Seat { panic("no session is opened") }
 
 // state may be read between commands.
 func (n *node) state() *fsm.State { return n.log.State }
 
-func (n *node) apply(c fsm.Command) fsm.Answer {
-	n.Helper()
-	a, _ := n.Propose(n.Context(), c)
-	if a.Code != fsm.OK {
-		n.Fatalf("%#v was refused: %v", c, a.Code)
-	}
-	return a
+// call is an admin command as an operator runs it.
+type call struct {
+	line      string // empty for a sync of the file
+	file      file
+	confirmed []string
+	yes       bool
+	key       id.Fingerprint // with which the operator has logged in; empty for the node's socket
+	answer    string         // at a terminal; empty without one
 }
 
-// admin runs an admin command, and returns its exit status and all its output.
-func (n *node) admin(line, input string) (int, string) {
+const answered, silence = "typed: ", "(silence)"
+
+// run returns a command's exit status and all its output, which includes the prompt.
+func (n *node) run(c call) (exit int, output string) {
 	var out strings.Builder
+	c.line = strings.Join(append([]string{cmp.Or(c.line, "team sync -")}, c.confirmed...), " --confirm ")
+	if c.yes {
+		c.line += " --yes"
+	}
+	request := admin.Request{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.file.text()), Stdout: &out, Stderr: &out, Key: c.key}
+	if c.answer != "" {
+		request.Ask = func(ctx context.Context, question string) (string, error) {
+			fmt.Fprintln(&out, question, answered+c.answer)
+			if c.answer == silence {
+				<-ctx.Done()
+			}
+			return c.answer, ctx.Err()
+		}
+	}
 	n.log.Now++
-	exit := n.commands.RunLocal(n.Context(), admin.Request{Args: strings.Fields(line), Stdin: strings.NewReader(input), Stdout: &out, Stderr: &out}, nil)
-	n.Logf("admin %s: exit %d\n%s", line, exit, &out)
-	n.must(n.state().Invariants())
+	n.proposed = nil
+	if c.key == "" {
+		exit = n.commands.RunLocal(n.Context(), request, nil)
+	} else {
+		request.Who, _ = n.state().Keys().Who(c.key)
+		exit = n.commands.Run(n.Context(), request)
+	}
+	n.Logf("admin %s %v, by %q: exit %d\n%s", c.line, c.file, c.key, exit, &out)
 	return exit, out.String()
 }
 
-func (n *node) mustAdmin(line string) {
-	if exit, _ := n.admin(line, ""); exit != 0 {
-		n.Fatalf("%s has failed", line)
+// logsIn reports whether a credential is admitted over SSH. A pair's authority certifies the key with the name inner.
+func (n *node) logsIn(c credential, inner string) bool {
+	key := fake.Key(c.name)
+	if c.authority != "" {
+		cert := &ssh.Certificate{Key: fake.Key(inner).PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{c.name}, ValidBefore: ssh.CertTimeInfinity}
+		n.must(cert.SignCert(rand.Reader, fake.Key(c.authority)))
+		key, _ = ssh.NewCertSigner(cert, fake.Key(inner)) // fails only for another key
 	}
-}
-
-// sync syncs a file, and confirms the given nicknames.
-func (n *node) sync(f file, confirmed ...string) (int, string) {
-	n.Log("the file:", f)
-	return n.admin(strings.Join(append([]string{"team sync -"}, confirmed...), " --confirm "), f.text())
-}
-
-// accountOf returns the account that a credential logs in to, or "".
-func (n *node) accountOf(c credential) id.Identity {
-	if who, valid := n.state().Keys().Who(c.print); valid && !n.state().UnlistedKey(c.print) {
-		return who
-	}
-	return ""
-}
-
-// visit logs in with a credential, applies the commands in that session, and logs out.
-func (n *node) visit(c credential, nick string, commands ...func(id.Session, id.Token) fsm.Command) {
-	s := id.Session{Incarnation: 1, Number: uint64(n.log.Index)}
-	token := n.apply(fsm.Attach{Session: s, Identity: n.accountOf(c), By: c.print, Nick: fake.Name(nick)}).Token
-	for _, command := range commands {
-		n.apply(command(s, token))
-	}
-	n.apply(fsm.Detach{Session: s})
-}
-
-// certifiedAccount logs in over SSH with a certificate that a pair's authority issues for a key. It returns the account
-// if the login goes through the authority, and otherwise "".
-func (n *node) certifiedAccount(pair, key credential) id.Identity {
-	inner := fake.Key(key.name)
-	cert := &ssh.Certificate{Key: inner.PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{pair.name}, ValidBefore: ssh.CertTimeInfinity}
-	n.must(cert.SignCert(rand.Reader, fake.Key(pair.authority)))
-	signer, err := ssh.NewCertSigner(cert, inner)
-	n.must(err)
+	defer synctest.Wait() // until the server has stopped reading the state
 	n.client = n.client.Next()
 	link, err := n.listener.Dial(n.client)
 	n.must(err)
-	config := &ssh.ClientConfig{User: "me", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()}
+	config := &ssh.ClientConfig{User: "me", Auth: []ssh.AuthMethod{ssh.PublicKeys(key)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()}
 	conn, channels, requests, err := ssh.NewClientConn(link, "n1", config)
 	if err != nil && strings.Contains(err.Error(), "unable to authenticate") {
-		return ""
+		return false
 	}
 	n.must(err)
 	defer ssh.NewClient(conn, channels, requests).Close()
-	listed, account, err := conn.SendRequest(resume.AccountRequest, true, nil)
+	admitted, _, err := conn.SendRequest(resume.NodesRequest, true, nil)
 	n.must(err)
-	if !listed {
-		return ""
-	}
-	return id.Identity(account)
+	return admitted
 }

@@ -1,83 +1,92 @@
 package team
 
 import (
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 )
 
 var (
-	printedCommand = regexp.MustCompile(`(?m)moniker admin (.*)$`)
-	printedConsent = regexp.MustCompile(`--confirm (\w+)`)
-	printedRename  = regexp.MustCompile(`the account of (\w+) would get the nickname (\w+)`)
-	printedNewUser = regexp.MustCompile(`Do not agree if (\w+) already has an account`)
+	printedKeyAdd      = regexp.MustCompile(`moniker admin (key add \S+ SHA256:[\w+/]+)`)
+	printedOperatorAdd = regexp.MustCompile(`(?m)moniker admin (operator add .*)$`)
+	printedConsent     = regexp.MustCompile(`--confirm (\w+)`)
+	printedRefusal     = regexp.MustCompile(`(?i)nothing was changed`)
+	printedWord        = regexp.MustCompile(`(\w+)`)
 )
 
-// findAll returns the distinct values of a pattern's first group, in their order.
+// findAll returns the distinct values of a pattern's first group.
 func findAll(pattern *regexp.Regexp, text string) (found []string) {
 	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
-		if !slices.Contains(found, m[1]) {
-			found = append(found, m[1])
-		}
+		found = append(found, m[1])
 	}
-	return found
+	slices.Sort(found)
+	return slices.Compact(found)
 }
 
-// repair syncs the right file and follows the advice, until there is none. earlier is the output of the wrong syncs,
-// which has the commands that return operators' rights. The operator knows the truth, and never erases an account.
-func (c *company) repair(earlier string) {
-	const maxSyncs = 5
-	f := c.right
-	var confirmed []string
-	otherUsers := map[string]string{} // for each nickname in doubt, the nickname of the account that it must not get
-	for range maxSyncs {
-		exit, out := c.checkedSync(f, confirmed...)
-		earlier += out
-		commands := slices.DeleteFunc(findAll(printedCommand, out), func(command string) bool { return !c.applies(command) })
-		if exit == 0 && len(commands) == 0 {
-			c.returnRights(earlier)
-			return
-		}
-		confirmed = c.consentsFor(out)
-		for _, m := range printedRename.FindAllStringSubmatch(out, -1) {
-			if old, name := m[1], m[2]; !c.mayHave(name, c.state().Lease().Row(old).Owner) {
-				otherUsers[name] = old
-			}
-		}
-		f = slices.Clone(c.right)
-		for _, name := range confirmed {
-			if old := otherUsers[name]; old != "" {
-				f = append(f, line{nick: old}) // as the questions advise for another user
-			}
-		}
-		for _, command := range commands {
-			c.mustAdmin(command)
-		}
-	}
-	c.Fatalf("the advice has not ended after %d syncs", maxSyncs)
-}
-
-// consentsFor returns the nicknames that the output asks to confirm, but not those of colleagues who would get a second
-// account.
-func (c *company) consentsFor(out string) []string {
-	newUsers := findAll(printedNewUser, out)
-	return slices.DeleteFunc(findAll(printedConsent, out), func(name string) bool {
-		return c.accounts[name] != "" && slices.Contains(newUsers, name)
+// hasWayBack reports whether the advice must lead back. It need not if a first key was misfiled, or if the operator has
+// agreed to a wrong rename that the right file cannot undo. That file may have none of the account's keys, or it may
+// give the new nickname to another colleague.
+func (c *company) hasWayBack() bool {
+	return !c.misfiled && !c.right.has(func(l line) bool {
+		own, owner := c.accounts[l.nick], c.state().Lease().Row(l.nick).Owner
+		hasKey := c.right.has(func(m line) bool { return m.nick == l.nick && c.owners[m.credential] == own })
+		return owner != own && (owner != "" || !hasKey)
 	})
 }
 
-// applies reports whether the condition in the advice for a command is true.
-func (c *company) applies(command string) bool {
-	if name, is := strings.CutPrefix(command, "nick release "); is {
-		return !c.mayHave(name, c.state().Lease().Row(name).Owner)
-	}
-	return strings.HasPrefix(command, "key add ")
-}
-
-func (c *company) returnRights(output string) {
-	for _, command := range findAll(printedCommand, output) {
-		if strings.HasPrefix(command, "operator add ") {
-			c.mustAdmin(command)
+// repair syncs the right file and follows the advice, until there is none. It then returns the operators' rights, with
+// the commands that any sync has printed.
+func (c *company) repair() {
+	a := call{file: c.right}
+	for syncs := 1; ; syncs++ {
+		exit, out := c.sync(a, false)
+		commands := findAll(printedKeyAdd, out)
+		if exit == 0 && len(commands) == 0 {
+			break
+		}
+		c.require(syncs < 5, "the advice does not end")
+		a.confirmed, a.yes = findAll(printedConsent, out), printedRefusal.MatchString(out)
+		if a.yes {
+			continue // a key moves only after a sync has locked it out
+		}
+		for _, command := range commands {
+			c.addKey(command)
 		}
 	}
+	for _, command := range findAll(printedOperatorAdd, c.advice) {
+		c.run(call{line: command})
+	}
+}
+
+// addKey runs a printed `key add`. The command is interrupted, and then repeated.
+func (c *company) addKey(command string) {
+	add := call{line: command}
+	finished := c.planFaults(add)
+	c.require(c.count("key add is interrupted", c.faults != nil), "the printed key add does nothing")
+	c.run(add)
+	c.faults = nil
+	c.run(add)
+	c.require(reflect.DeepEqual(c.look(), finished), "the repeated key add has not finished the interrupted one")
+	k := c.known[slices.IndexFunc(c.known, func(k credential) bool { return strings.HasSuffix(command, string(k.print)) })]
+	delete(c.out, k)
+	if owner, _ := c.state().Keys().Who(k.print); c.count("key add moves or frees a key", owner != c.owners[k]) {
+		delete(c.owners, k)
+	}
+}
+
+// checkAllAreBack checks that each colleague logs in to their own account, with their rights, messages and phone.
+func (c *company) checkAllAreBack() {
+	now, s := c.look(), c.state()
+	for _, l := range c.right {
+		who := now.logins[l.credential]
+		c.require(now.names[who] == l.nick && who == c.accounts[l.nick], "%v logs in to the account %q of %q", l, who, now.names[who])
+		c.require(now.operators[who] == c.operators[l.nick], "%s has lost or gained operator rights", l.nick)
+		if l.nick != "newcomer" {
+			c.require(s.History().Said("#lobby", who) == 1 && s.Rooms().In("#lobby", who), "%s has lost a message or a room", l.nick)
+			c.require(s.Level() < 7 || s.Profiles().Of(who).PushTopic == "phone-of-"+l.nick, "the phone of %s is not subscribed", l.nick)
+		}
+	}
+	l := pick(c.T, "visitor", c.right...)
+	c.require(c.logsIn(l.credential, "new"), "%v does not log in over SSH", l)
 }
