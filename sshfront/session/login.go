@@ -283,6 +283,9 @@ func (l *loginFlow) promptForCode() {
 		l.denyAccess(l.texts().NotListed())
 		return
 	}
+	if fault := l.texts().CertificateFault; fault != nil {
+		l.screen.ShowRefusal(fault.Cause.In(l.screen.Prefs.Lang))
+	}
 	if l.kind != pipe {
 		l.screen.ShowResponse(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
 	}

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/resume"
@@ -64,6 +65,17 @@ func TestRefusalOfRevokedKeyAsksForCertificateForNewKey(t *testing.T) {
 			v.AssertExited(1, "key was removed.*certificate, get one for a new key")
 			v.AssertNotShown("renew")
 		}
+	})
+}
+
+func TestTerminalLearnsThatKeyInCertificateIsOutEvenOnOpenServer(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(fronttest.CertifiedTeamCommands("alice")...)
+		keyRemoved.apply(s)
+		s.Signer = fronttest.Certify(s, testkey.Signer("alice"))
+		s.TryOpen("ops").AssertExited(1, certifiedKeyRevoked.reason)
+		s.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 0))
+		s.TryOpen("ops").AssertShown(certifiedKeyRevoked.reason)
 	})
 }
 
