@@ -27,7 +27,7 @@ var secondLines = map[string]string{
 	`bob`:                       `bob keys [] skipped [line 2: this line has no key]`,
 	`bob:# a comment`:           `bob keys [] skipped [line 2: this line has no key]`,
 	`bob from="192.0.2.1" KEY2`: `has the option from, which moniker does not enforce]`,
-	`bob 1024 SHA256:` + strings.Repeat("A", 43) + ` (DSA)`: `a DSA key, which cannot log in]`,
+	`bob 1024 SHA256:` + strings.Repeat("A", 43) + ` (DSA)`: `a key of type DSA, which cannot log in]`,
 
 	`bob cert-authority,principals="bob@example.org" KEY2 sso`:      `bob keys ["bob@example.org"] skipped []`,
 	`bob PRINCIPALS="Bob B,,b\"b",Cert-Authority,no-user-rc KEY2`:   `bob keys ["Bob B" "b\"b"] skipped []`,
