@@ -224,7 +224,7 @@ func (c *company) checkRefusal(a call, exit int, out string, before view) {
 	forced := c.try(call{file: a.file, yes: true})
 	for _, name := range c.passed(before, forced) {
 		if !slices.Contains(a.confirmed, name) {
-			c.require(c.count("a refusal has a question", slices.Contains(findAll(printedConsent, out), name)), "the refusal does not ask about %s", name)
+			c.require(c.count("a refusal has a question", slices.Contains(findAll(printedDoubt, out), name)), "the refusal does not ask about %s", name)
 			maps.DeleteFunc(forced.logins, func(_ credential, who id.Identity) bool { return forced.names[who] == name })
 			maps.DeleteFunc(forced.operators, func(who id.Identity, _ bool) bool { return forced.names[who] == name })
 		}

@@ -11,6 +11,7 @@ var (
 	printedKeyAdd      = regexp.MustCompile(`moniker admin (key add \S+ SHA256:[\w+/]+)`)
 	printedOperatorAdd = regexp.MustCompile(`(?m)moniker admin (operator add .*)$`)
 	printedConsent     = regexp.MustCompile(`--confirm (\w+)`)
+	printedDoubt       = regexp.MustCompile(`(\w+) is in doubt, because`)
 	printedRefusal     = regexp.MustCompile(`(?i)nothing was changed`)
 	printedWord        = regexp.MustCompile(`(\w+)`)
 )
@@ -46,8 +47,8 @@ func (c *company) repair() {
 			break
 		}
 		c.require(syncs < 5, "the advice does not end")
-		a.confirmed, a.yes = findAll(printedConsent, out), printedRefusal.MatchString(out)
-		if a.yes {
+		a.confirmed, a.yes = append(a.confirmed, findAll(printedConsent, out)...), strings.Contains(out, "add --yes")
+		if printedRefusal.MatchString(out) {
 			continue // a key moves only after a sync has locked it out
 		}
 		for _, command := range commands {
