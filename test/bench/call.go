@@ -122,7 +122,7 @@ func measureCall(b *bench, g *processGroup, members int) error {
 
 // startClusterWithSubscribers starts three nodes whose lobby has offline members with push. The first speaker may call.
 func startClusterWithSubscribers(g *processGroup, ntfy string, members int) error {
-	if err := startMoniker(g, 3, "", "--push", ntfy); err != nil {
+	if err := startMoniker(g, 3, nil, "--push", ntfy); err != nil {
 		return err
 	}
 	_, err := g.runAdmin("operator add " + ssh.FingerprintSHA256(rig.Key(speakerName(0)).PublicKey()))

@@ -26,7 +26,7 @@ func measureChatFailover(b *bench) error {
 		listener := newClientPool()
 		defer listener.disconnect()
 		config, err := writeSSHConfig(g.dir)
-		if err := errors.Join(err, startMoniker(g, 3, "")); err != nil {
+		if err := errors.Join(err, startMoniker(g, 3, nil)); err != nil {
 			return err
 		}
 		if err := listener.addListeners(g.clientAddrs(), 0, 1, 1); err != nil {

@@ -59,7 +59,7 @@ func measureComparison(b *bench) error {
 
 func (b *bench) measureMonikerRoom(room roomLoad, nodes int) (stats comparedStats, err error) {
 	err = b.withGroup(func(g *processGroup) error {
-		if err := startMoniker(g, nodes, ""); err != nil {
+		if err := startMoniker(g, nodes, nil); err != nil {
 			return err
 		}
 		var pids []int

@@ -118,8 +118,8 @@ func runNode(dir string) error {
 	case err := <-done:
 		return err
 	}
-	for _, limit := range raisedLimits() {
-		if err := checkAccepted(n.Propose(ctx, limit)); err != nil {
+	for _, set := range openSettings() {
+		if err := checkAccepted(n.Propose(ctx, set)); err != nil {
 			return err
 		}
 	}

@@ -73,7 +73,7 @@ func (v pushVariant) measure(b *bench, g *processGroup) (cost trafficStats, err 
 		options = []string{"--push", ntfy.URL}
 		command, reply = "/set push text\r", ntfy.URL
 	}
-	if err := startMoniker(g, 3, "", options...); err != nil {
+	if err := startMoniker(g, 3, nil, options...); err != nil {
 		return cost, err
 	}
 

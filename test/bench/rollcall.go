@@ -227,7 +227,6 @@ func runCommand(client *ssh.Client, command, input string, timeout time.Duration
 // the lobby, are offline, and may call.
 func newTeamBuilder(members int) *stateBuilder {
 	b := newPopulatedBuilder(0, 0, 1)
-	b.addCommand(fsm.SetSetting{Name: setting.HereMembers, Value: int64(members + 1)})
 	b.addCommand(fsm.SetSetting{Name: setting.LimitAllowed, Value: int64(members + 1)})
 	b.addTeamMember(callerNick)
 	for i := range members {

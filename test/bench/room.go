@@ -93,7 +93,7 @@ func measureOverload(b *bench) (err error) {
 		err = errors.Join(err, b.withGroup(func(g *processGroup) error {
 			c := newClientPool()
 			defer c.disconnect()
-			if err := startMoniker(g, 3, ""); err != nil {
+			if err := startMoniker(g, 3, nil); err != nil {
 				return err
 			}
 			if err := errors.Join(c.addSpeakers(g.clientAddrs(), factor*speakers, speakerName),

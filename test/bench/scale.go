@@ -76,7 +76,7 @@ func measureIdle(b *bench) (err error) {
 	const secondsPerDay = 24 * 60 * 60
 	for _, nodes := range []int{1, maxVoters} {
 		err = errors.Join(err, b.withGroup(func(g *processGroup) error {
-			if err := startMoniker(g, nodes, ""); err != nil {
+			if err := startMoniker(g, nodes, nil); err != nil {
 				return err
 			}
 			<-time.After(4 * b.duration) // wait for the startup writes to finish

@@ -16,14 +16,20 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/app"
+	"moniker/fsm"
+	"moniker/fsm/setting"
 )
 
 // maxVoters is the maximum number of voters in a cluster. Additional nodes join as non-voters.
 const maxVoters = 3
 
-// startMoniker starts a cluster of full moniker servers. If backup is not empty, the cluster is restored from that
-// file. The options are passed to each `moniker serve`.
-func startMoniker(g *processGroup, nodes int, backup string, options ...string) error {
+// startMoniker starts a cluster of full moniker servers. If state is nil, the cluster is new and admits any key.
+// Otherwise it is restored from that state. The options are passed to each `moniker serve`.
+func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...string) error {
+	var allowlist int64
+	if state != nil {
+		allowlist = state.Settings().Get(setting.Allowlist)
+	}
 	for i := range nodes {
 		args := []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
 		switch {
@@ -38,9 +44,13 @@ func startMoniker(g *processGroup, nodes int, backup string, options ...string) 
 				return err
 			}
 			args = append(args, "--join", g.peerAddr(0), "--token", "@"+file)
-		case backup == "":
+		case state == nil:
 			args = append(args, "--init", "--init-wait=0")
 		default:
+			backup := filepath.Join(g.dir, "backup")
+			if err := writeBackup(backup, state); err != nil {
+				return err
+			}
 			if _, err := runCLI(append([]string{"restore", "--from", backup}, args...)...); err != nil {
 				return err
 			}
@@ -55,6 +65,10 @@ func startMoniker(g *processGroup, nodes int, backup string, options ...string) 
 			return err
 		}
 	}
+	// A new server and a restored team admit no user until the allowlist is set.
+	if err := g.applySettings(fmt.Sprint("allowlist ", allowlist)); err != nil {
+		return err
+	}
 	// Raise the limits, because all clients connect from one address and a few of them post all messages.
 	return g.applySettings("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
 }
@@ -62,15 +76,11 @@ func startMoniker(g *processGroup, nodes int, backup string, options ...string) 
 // startClusterFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin
 // in their grace period.
 func startClusterFromState(g *processGroup, nodes int, state *stateBuilder) error {
-	file := filepath.Join(g.dir, "backup")
 	state.flush()
 	if state.err != nil {
 		return state.err
 	}
-	if err := writeBackup(file, state.state); err != nil {
-		return err
-	}
-	return startMoniker(g, nodes, file)
+	return startMoniker(g, nodes, state.state)
 }
 
 // runMoniker is the main function of a child process that runs `moniker serve`.

@@ -20,9 +20,10 @@ import (
 	"moniker/test/support/rig"
 )
 
-// raisedLimits returns the settings that let a state grow to millions of users.
-func raisedLimits() []fsm.SetSetting {
+// openSettings returns the settings that admit any key, and let a state grow to millions of users.
+func openSettings() []fsm.SetSetting {
 	return []fsm.SetSetting{
+		{Name: setting.Allowlist, Value: 0},
 		{Name: setting.LimitAllNames, Value: 2_000_000},
 		{Name: setting.LimitAllSessions, Value: 2_000_000},
 		{Name: setting.LimitPeople, Value: 2_000_000},
@@ -45,8 +46,8 @@ func newPopulatedBuilder(users, poolUsers, roomSize int) *stateBuilder {
 	b.addProposal(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	b.flush()
 	b.addProposal(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: builderNode, Version: fsm.Newest}})
-	for _, limit := range raisedLimits() {
-		b.addCommand(limit)
+	for _, set := range openSettings() {
+		b.addCommand(set)
 	}
 	for i := range poolUsers {
 		session, token := b.login(userName(i))

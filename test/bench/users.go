@@ -33,7 +33,7 @@ func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGrou
 		})
 	}
 	err = errors.Join(
-		with(&ours, 0, func(g *processGroup) error { return startMoniker(g, nodes, "") }),
+		with(&ours, 0, func(g *processGroup) error { return startMoniker(g, nodes, nil) }),
 		with(&bare, lineBytes, func(g *processGroup) error { return g.start("bare", g.clientAddr(0)) }),
 	)
 	return ours, bare, err

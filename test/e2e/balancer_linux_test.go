@@ -33,6 +33,7 @@ func startLoadBalancedCluster(t *testing.T) *loadBalancedCluster {
 		n.Start(t, more...)
 	}
 	serve("n2", "127.0.0.2", "--init", "--init-wait", "0")
+	d.node("n2").AllowAnyKey(t)
 	serve("n3", "127.0.0.3", d.joinFlags(t, "n2")...)
 	return b
 }

@@ -55,6 +55,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 		w.placeNode(t, name)
 	}
 	w.node("n1").Start(t, "--init")
+	w.node("n1").AllowAnyKey(t)
 	w.node("n2").Start(t, w.joinFlags(t, "n1")...)
 	w.node("n3").Start(t, w.joinFlags(t, "n1")...)
 	w.mustAdmin(t, "n1", "setting", "set", "keepalive.hold", "0s") // Do not hold unresponsive connections open, because they never resume in these tests.

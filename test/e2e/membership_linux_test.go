@@ -190,6 +190,7 @@ func (f *fleet) checkAllNodesServe() {
 func (f *fleet) joinAndPromote() {
 	f.assignMachine("n1", "--init")
 	f.startAndJoin("n1")
+	f.node("n1").AllowAnyKey(f.t)
 	f.node("n1").RetryAdmin(f.t, "setting", "set", "rate.lines", "60000")
 	for _, name := range []string{"n2", "n3", "n4", "n5"} {
 		f.assignMachine(name, f.retryJoinFlags("n1", "--non-voter")...)

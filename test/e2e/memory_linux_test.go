@@ -124,6 +124,7 @@ func TestMemoryCappedNodeSurvivesWorstCaseInput(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	d, port := newDemoWithCleanup(t), ports.Free(t)
 	node := startMemoryCappedNode(t, d, port)
+	d.node("n1").AllowAnyKey(t)
 	alice := newTerminal(t, "alice", d.env, "ssh", "-F", "/dev/null", "-i", d.keyPath(t, "alice"), "-o", "IdentitiesOnly=yes",
 		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-p", strconv.Itoa(port), "alice@127.0.0.1")
 	alice.waitFor("#lobby alice>", waitTimeout)

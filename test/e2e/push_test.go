@@ -95,6 +95,7 @@ func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 	n.Flags = []string{"--metrics", metrics}
 	n.Env = append(slices.Clone(d.env), "MONIKER_PUSH="+standIn.URL+"/", "MONIKER_PUSH_TOKEN="+madeUpPushToken)
 	n.Start(t, "--init")
+	n.AllowAnyKey(t)
 
 	topic := findTopic(t, standIn.URL, pipeLines(t, n, "alice", "/register\n/set push on\n/notify test", testPushAccepted))
 	getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 1\n", "\nmoniker_push_sent_total 1\n", "\nmoniker_push_failures_total 0\n")

@@ -133,7 +133,6 @@ func TestWebhookWithUnlistedKeyDoesNotLogInAsTheLocalUser(t *testing.T) {
 	host := newNamedHosts(t, "chat1")[0]
 	host.start("moniker serve --init", " is ready")
 	host.run("moniker admin allow add .ssh/id_ed25519.pub", "").Want(t, exitOK)
-	host.run("moniker admin setting set allowlist 1", "").Want(t, exitOK)
 	host.writeFile(".ssh/config", "StrictHostKeyChecking accept-new\nIdentityFile ~/.ssh/id_ed25519\n")
 	host.run("ssh-keygen -q -t ed25519 -N '' -f alerts.key", "").Want(t, exitOK)
 	const webhook = "moniker webhook -p 2222 -i alerts.key alerts@chat1 --room ops --secret-file secret"

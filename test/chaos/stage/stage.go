@@ -168,7 +168,7 @@ func (s *Stage) mountDataDir(n *node) error {
 	return nil
 }
 
-// bootstrap starts the first node, applies the settings and lets the others join.
+// bootstrap starts the first node, opens it to any key, applies the settings and lets the others join.
 func (s *Stage) bootstrap(ctx context.Context) error {
 	_, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -189,6 +189,9 @@ func (s *Stage) bootstrap(ctx context.Context) error {
 		return err
 	}
 	if _, err := first.runAdmin(ctx, "operator", "add", ssh.FingerprintSHA256(s.operator.PublicKey())); err != nil {
+		return err
+	}
+	if _, err := first.runAdmin(ctx, "setting", "set", "allowlist", "0"); err != nil { // the clients make up their keys
 		return err
 	}
 	for _, set := range s.cfg.Settings {
