@@ -228,6 +228,7 @@ func chatSteps() []commandStep {
 // runChatHelpCommands runs every command that /help lists as alice. Bob takes part where a command needs a second
 // user.
 func runChatHelpCommands(t *testing.T, d *demoCluster) {
+	d.mustAdmin(t, "setting", "set", "forget", "1")
 	d.mustAdmin(t, "setting", "set", "rate.lines", "60000") // otherwise only one line per second is sent
 	alice, bob := d.logIn(t, "alice", "n1"), d.logIn(t, "bob", "n2")
 	alice.waitForMatch(0, `bob joined`, waitTimeout)

@@ -6,13 +6,16 @@
 // Each test stops the processes that it started, by process ID. After each test, the logs of its nodes are searched
 // for panics and data races.
 //
-// The tests that share a demo cluster, the memory test and the latency measurement run first, one at a time. The
-// fault tests then run in parallel, because they mostly wait for leases and keepalives. The tests that start their
-// own demo cluster run alongside the fault tests, three at a time.
+// The tests that share a demo cluster, the memory test, the strangers' loops and the latency measurement run first, one
+// at a time. The fault tests then run in parallel, because they mostly wait for leases and keepalives. The tests that
+// start their own demo cluster run alongside the fault tests, three at a time.
 //
 // TestFirstExampleOfEveryPageWorks sets up a cluster as docs/install.md says, and runs the first example of each page
 // of the manual against it. Other tests also read their commands and configuration files from the manual. The
 // outage*_test.go files play docs/outage.md: a day on which the phones ring, a day on which they do not, and the drill.
+//
+// The demo admits any key, and the other rigs call AllowAnyKey. The tests of the manual and of stranger_test.go leave
+// their servers closed. In the latter, unlisted and removed keys connect in a loop while a node starts.
 //
 // The tests in mainpath_test.go and push_test.go need only Go. All others that start nodes are long runs
 // (MONIKER_LONG=1), because they need OpenSSH. Those with network namespaces also need Linux, root, ip and nft. The

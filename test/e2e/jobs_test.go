@@ -1,29 +1,37 @@
 package e2e
 
 import (
-	"io"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
+
+	"golang.org/x/crypto/ssh"
 
 	"moniker/test/support/rig"
 )
 
-// jobDir is a directory in which the manual's scripts run against a demo cluster.
+// jobDir is a directory in which the manual's scripts run against a node.
 type jobDir struct {
 	t    *testing.T
-	d    *demoCluster
+	node *rig.Node
 	path string
+}
+
+// startJobServer starts a new single server, which admits no user yet.
+func startJobServer(t *testing.T) jobDir {
+	n := prepareDemo(t).singleServer(t)
+	n.Start(t, "--init")
+	return jobDir{t, n, t.TempDir()}
 }
 
 func (j jobDir) run(script string) rig.Result {
 	j.t.Helper()
 	const prepare = `cd "$1"; export PATH="$2:$PATH" MONIKER_DIR="$3" no_proxy=127.0.0.1` + "\n"
-	return run(j.t, j.d.env, "", "sh", "-c", prepare+script, "job", j.path, filepath.Dir(program), j.d.dir)
+	return run(j.t, j.node.Env, "", "sh", "-c", prepare+script, "job", j.path, filepath.Dir(program), j.node.Dir)
 }
 
 func (j jobDir) writeFile(name, text string) {
@@ -34,7 +42,12 @@ func (j jobDir) writeFile(name, text string) {
 }
 
 func forgeScript(t *testing.T) string {
-	script, _ := cutFirstExample(readSection(t, "docs/access.md", "Keys from a forge"))
+	script, _ := cutFirstExample(readSection(t, "docs/access.md", "Add or remove a colleague"))
+	return script
+}
+
+func publicServerScript(t *testing.T) string {
+	script, _ := cutFirstExample(readSection(t, "docs/access.md", "A public server"))
 	return script
 }
 
@@ -49,7 +62,7 @@ func offSiteScripts(t *testing.T) (createKey, job, verify string) {
 // withoutJobScripts removes the scripts that the tests in this file run from the text of the manual.
 func withoutJobScripts(t *testing.T, manual string) string {
 	createKey, job, verify := offSiteScripts(t)
-	return strings.NewReplacer(forgeScript(t), "", createKey, "", job, "", verify, "").Replace(manual)
+	return strings.NewReplacer(forgeScript(t), "", publicServerScript(t), "", createKey, "", job, "", verify, "").Replace(manual)
 }
 
 // replaceInScript replaces a placeholder. It fails the test if the script lacks it, because the script could then
@@ -62,103 +75,62 @@ func replaceInScript(t *testing.T, script, placeholder, value string) string {
 	return strings.ReplaceAll(script, placeholder, value)
 }
 
-// forgeAnswer is the response to a request for a user's keys.
-type forgeAnswer struct {
-	status    int
-	body      string
-	truncated bool
+func TestCurlAddsKeysOfJoiningColleague(t *testing.T) {
+	rig.RequireTools(t, "curl", "awk")
+	job := startJobServer(t)
+	forge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/dsmith.keys" {
+			http.NotFound(w, r)
+			return
+		}
+		fmt.Fprint(w, "# dsmith's keys\n\n", authorizedKey("dave-laptop"), strings.TrimSpace(authorizedKey("dave-phone")))
+	}))
+	defer forge.Close()
+	script := replaceInScript(t, forgeScript(t), "https://FORGE", forge.URL) + "moniker admin team sync team"
+	job.writeFile("team", teamFile("alice-laptop"))
+
+	job.run(replaceInScript(t, script, "USER", "mistyped")).Want(t, exitOK, "1 user with 1 key")
+	assertRefused(t, job.node, "dave-laptop")
+	job.run(replaceInScript(t, script, "USER", "dsmith")).Want(t, exitOK, "2 users with 3 keys")
+	assertAdmitted(t, job.node, "dave-laptop")
+	assertAdmitted(t, job.node, "dave-phone")
 }
 
-// fakeForge serves /USER.keys, and answers 404 for an unknown user.
-type fakeForge struct{ answers sync.Map }
+func TestExpertGetsInForOneNightWithoutTheTeamFile(t *testing.T) {
+	job := startJobServer(t)
+	team := teamFile("alice-laptop", "alice-phone", "bob-laptop") + `carol cert-authority,principals="carol@example.org" ` + authorizedKey("authority")
+	job.writeFile("team", team)
+	job.run("moniker admin team sync team && moniker admin operator add alice").Want(t, exitOK)
+	const listAccess = "moniker admin team list --file && moniker admin operator list --json"
+	before := job.run(listAccess).Want(t, exitOK).Out
+	assertRefused(t, job.node, "vera-laptop")
 
-func (f *fakeForge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	value, _ := f.answers.Load(r.URL.Path)
-	answer, known := value.(forgeAnswer)
-	if !known {
-		http.NotFound(w, r)
-		return
+	script, _ := cutFirstExample(readSection(t, "docs/outage.md", "Let in an outside expert"))
+	job.run(replaceInScript(t, script, "FINGERPRINT", ssh.FingerprintSHA256(rig.Key("vera-laptop").PublicKey()))).Want(t, exitOK, "4 users with 5 keys")
+	assertAdmitted(t, job.node, "vera-laptop")
+	assertAdmitted(t, job.node, "alice-phone")
+
+	job.run("sed '/^vera /d' tonight | moniker admin team sync").Want(t, exitOK)
+	assertRefused(t, job.node, "vera-laptop")
+	if after := job.run(listAccess).Want(t, exitOK).Out; after != before {
+		t.Errorf("the team was\n%sand is\n%s", before, after)
 	}
-	if answer.truncated {
-		w.Header().Set("Content-Length", "9999")
-	}
-	w.WriteHeader(answer.status)
-	io.WriteString(w, answer.body)
+	job.run("moniker admin team sync team --json").Want(t, exitOK, `"changes":[]`)
 }
 
-func (f *fakeForge) answer(user string, a forgeAnswer) { f.answers.Store("/"+user+".keys", a) }
-
-// publish serves lines without a final newline.
-func (f *fakeForge) publish(user string, lines ...string) {
-	f.answer(user, forgeAnswer{status: http.StatusOK, body: strings.Join(lines, "\n")})
-}
-
-func TestForgeJobRemovesLeaversAndSurvivesOutages(t *testing.T) {
-	rig.RequireTools(t, "curl", "flock", "awk")
-	job := jobDir{t, startDemo(t), t.TempDir()}
-	team := &teamScenario{t: t, d: job.d}
-	var forge fakeForge
-	server := httptest.NewServer(&forge)
-	defer server.Close()
-	script := replaceInScript(t, forgeScript(t), "https://FORGE", server.URL)
-	key := func(device string) string {
-		text, err := os.ReadFile(job.d.keyPath(t, device) + ".pub")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.TrimSpace(string(text))
-	}
-	check := func(step string, exit int, admitted, refused string) {
-		t.Helper()
-		t.Log(step)
-		job.run(script).Want(t, exit)
-		for device := range strings.FieldsSeq(admitted) {
-			team.runSSH(device, "n1", "who").Want(t, exitOK)
-		}
-		for device := range strings.FieldsSeq(refused) {
-			team.runSSH(device, "n1", "who").Want(t, exitRefused)
-		}
-	}
-
-	const staying = "# the team\r\n\r\nalice a\r\nbob b # on call\ncarol c"
-	job.writeFile("colleagues", staying+"\ndave d\nerin e\nfrank f")
-	job.writeFile("others", "\ufeffAlice: "+key("alice-spare")+"\nalerts "+key("alerts"))
-	forge.publish("a", key("alice-1"), key("alice-2"))
-	forge.publish("b", "ssh-ed25519 AAAAdamaged", key("bob-1"))
-	for _, device := range []string{"carol-1", "dave-1", "erin-1", "frank-1"} {
-		forge.publish(device[:1], key(device))
-	}
-	check("a damaged key", 0, "alerts alice-1 alice-2 bob-1 carol-1 dave-1 erin-1 frank-1", "mallory")
-
-	job.writeFile("colleagues", staying+"\ndave d\nerin e\ngrace unknown")
-	forge.answer("a", forgeAnswer{status: http.StatusOK, body: key("alice-1"), truncated: true})
-	forge.publish("b", "<html>", "Please sign in", "</html>")
-	forge.answer("c", forgeAnswer{status: http.StatusServiceUnavailable})
-	check("some downloads fail", 1, "alice-2 alice-spare bob-1 carol-1", "frank-1")
-
-	job.writeFile("colleagues", staying+"\ndave d")
-	forge.answers.Clear()
-	forge.answer("c", forgeAnswer{status: http.StatusServiceUnavailable})
-	check("the forge answers only 404 and 503", 1, "alice-2 bob-1 carol-1 dave-1", "erin-1")
-
-	forge.publish("a", key("alice-1"))
-	forge.publish("c")
-	forge.publish("d", key("dave-1"))
-	check("a key, an account and a last key are deleted", 0, "alice-1 dave-1", "alice-2 bob-1 carol-1")
-
-	job.writeFile("colleagues", "alice a\nbob b\ndave d")
-	forge.publish("b", key("bob-stranger"))
-	forge.publish("d", key("dave-1"), key("alice-1"))
-	check("a user name has a new owner, and a key is copied", 1, "alice-1 dave-1", "bob-stranger")
-
-	job.writeFile("colleagues", "alice a")
-	server.Close()
-	check("the forge is down", 1, "alice-1 alerts", "dave-1")
+func TestServerIsPublicFromItsCommandsUntilSync(t *testing.T) {
+	job := startJobServer(t)
+	assertRefused(t, job.node, "mallory")
+	job.run(publicServerScript(t)).Want(t, exitOK)
+	assertAdmitted(t, job.node, "mallory")
+	pipeLines(t, job.node, "mallory", "/forget", "To continue, type")
+	syncDevices(t, job.node, "alice-laptop")
+	assertRefused(t, job.node, "mallory")
 }
 
 func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {
 	rig.RequireTools(t, "age", "age-keygen", "scp")
-	job := jobDir{t, startDemo(t), t.TempDir()}
+	job := startJobServer(t)
 	createKey, script, verify := offSiteScripts(t)
 	script = replaceInScript(t, script, "/var/backups/moniker", "backups")
 	script = replaceInScript(t, script, "vault:", "vault/")
@@ -168,7 +140,7 @@ func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {
 		t.Errorf("the job succeeds without a backup: %v", r)
 	}
 	const newest = "moniker-20260201T033000Z-5a6dad2926fdda53-chat1.backup"
-	job.d.mustAdmin(t, "backup", "--to", filepath.Join(job.path, "backups", newest))
+	job.node.RetryAdmin(t, "backup", "--to", filepath.Join(job.path, "backups", newest))
 	job.writeFile("backups/moniker-20260131T033000Z-5a6dad2926fdda53-chat2.backup", "older")
 	job.run(script).Want(t, exitOK)
 	job.run(replaceInScript(t, verify, "FILE", "vault/"+newest)).Want(t, exitOK, "The backup is complete")

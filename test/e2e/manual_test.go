@@ -12,6 +12,7 @@ import (
 var firstExamples = []struct {
 	page, host, output string
 	quitKeys           string // the keys that end an example that keeps running
+	newKey             string // the nickname and the file of a key that the example creates, and that an operator must list
 }{
 	{page: "unread", host: "laptop", output: "the disk is full"},
 	{page: "search", host: "laptop", output: "the disk is full"},
@@ -20,9 +21,9 @@ var firstExamples = []struct {
 	{page: "connect", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
 	{page: "rooms", host: "laptop", output: "#lobby"},
 	{page: "scripts", host: "laptop", output: "Build 214 is done"},
-	{page: "bots", host: "laptop", output: `"text":"The build is green."`},
+	{page: "bots", host: "laptop", output: `"text":"The build is green."`, newKey: "builds bot.key.pub"},
 	{page: "irc", host: "laptop", output: "Connect your IRC client", quitKeys: "\x03"},
-	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03"},
+	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03", newKey: "alerts alerts.key.pub"},
 	{page: "access", host: "chat1", output: "alice"},
 	{page: "outage", host: "chat1", output: "Without push"},
 	{page: "nodes", host: "chat1", output: "chat3"},
@@ -46,6 +47,12 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 			host := hosts[example.host]
 			script, _ := cutFirstExample(readRepoFile(t, "docs/"+example.page+".md"))
 			host.writeFile("example", "trap : INT\n"+script) // The shell survives Ctrl-C, and reports the command's status.
+			if nick, file, found := strings.Cut(example.newKey, " "); found {
+				if r := host.run("sh -e example", "").Want(t, exitRefused); !strings.Contains(r.Out+r.Err, notAllowlistedText) {
+					t.Errorf("the first run does not say that the key is unlisted: %s", r)
+				}
+				hosts["chat1"].addToTeam(nick, host, file)
+			}
 			term := newTerminal(t, example.page, host.demo.env, host.shellCommandLine("sh -e example")...)
 			if example.quitKeys != "" {
 				term.waitFor(example.output, waitTimeout)
@@ -73,7 +80,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 }
 
 // setUpClusterByManual starts one server and grows it to three nodes, with the commands of docs/install.md. It returns
-// the three machines and a laptop, by name.
+// the three machines and a laptop, by name. alice has the keys of chat1 and the laptop, and bob has the key of chat2.
 func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen")
@@ -82,6 +89,9 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 		hosts[h.name] = h
 	}
 	startNodesByManual(t, hosts)
+	listOwnKeyByManual(t, hosts["chat1"])
+	hosts["chat1"].addToTeam("alice", hosts["laptop"], defaultPublicKey)
+	hosts["chat1"].addToTeam("bob", hosts["chat2"], defaultPublicKey)
 	return hosts
 }
 

@@ -165,8 +165,6 @@ func (d outageDay) setUpTeam() {
 	}
 	d.issueCertificates(validToday)
 	d.syncTeam()
-	d.mustRun("chat2", "moniker admin setting set here.members 5") // The team is over this limit, as a large team is over the default.
-	d.mustRun("chat2", mustFindInOutput(d.T, d.page, `moniker admin setting set here\.members \d+`))
 	for _, user := range []string{"alice", "erin", "jon"} {
 		laptop.run(loginLine("ssh -p 2222", user, "chat2"), "hello\n").Want(d.T, exitOK)
 	}
@@ -176,7 +174,7 @@ func (d outageDay) setUpTeam() {
 	}
 	d.mustRun("laptop", "rm dave dave.pub")
 	keygen(d.T, filepath.Join(laptop.home, "dave"))
-	d.syncTeam()
+	d.syncTeam("--confirm dave")
 }
 
 func (d outageDay) issueCertificates(validity string) {
@@ -185,7 +183,7 @@ func (d outageDay) issueCertificates(validity string) {
 	}
 }
 
-func (d outageDay) syncTeam() {
+func (d outageDay) syncTeam(options ...string) {
 	var file strings.Builder
 	for _, user := range d.plain {
 		fmt.Fprint(&file, user, " ", d.mustRun("laptop", "cat "+user+".pub").Out)
@@ -194,7 +192,7 @@ func (d outageDay) syncTeam() {
 		fmt.Fprintf(&file, `%s cert-authority,principals="%[1]s@example.org" %s`, user, d.mustRun("laptop", "cat ca.pub").Out)
 	}
 	d.hosts["chat2"].writeFile("team", file.String())
-	d.mustRun("chat2", "moniker admin team sync team")
+	d.mustRun("chat2", "moniker admin team sync team "+strings.Join(options, " "))
 }
 
 func (d outageDay) stopDNS() {
@@ -234,7 +232,10 @@ func (d outageDay) checkPhones() {
 func (d outageDay) letEverybodyIn() {
 	laptop := d.hosts["laptop"]
 	for _, user := range d.certified {
-		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, "expired")
+		laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, "expired")
+		createKey := mustFindInOutput(d.T, d.page, `ssh-keygen .*-f night`) + " -N ''"
+		d.mustRun("laptop", fmt.Sprintf("%s; rm %s-cert.pub %[2]s.pub; mv night %[2]s", createKey, user)) // loginLine then uses the new key
+		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, notAllowlistedText)
 		line := user + " " + mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`)
 		d.mustRun("chat2", "echo "+line+" >> team")
 		d.runExample("## Let in a colleague", line)

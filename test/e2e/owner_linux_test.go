@@ -19,6 +19,7 @@ type packagedInstall struct {
 	*demoCluster
 	t       *testing.T
 	dataDir string // substitute for /var/lib/moniker
+	ssh     string // the node's address for users
 }
 
 const (
@@ -34,7 +35,7 @@ func newPackagedInstall(t *testing.T, owner int, mode os.FileMode) packagedInsta
 		rig.SkipUnavailable(t, "only root can act as other users")
 	}
 	d := prepareDemo(t)
-	m := packagedInstall{d, t, filepath.Join(d.base, "data")}
+	m := packagedInstall{d, t, filepath.Join(d.base, "data"), ports.FreeAddr(t)}
 	err := errors.Join(os.Chmod(filepath.Dir(d.base), 0o755), os.Chmod(d.base, 0o755), os.Mkdir(m.dataDir, 0),
 		os.Chown(m.dataDir, owner, nobodyUID), os.Chmod(m.dataDir, mode))
 	if err != nil {
@@ -56,7 +57,7 @@ func (m packagedInstall) runShell(line string) rig.Result {
 
 // start runs the node with the given sudo prefix, or as root if the prefix is empty.
 func (m packagedInstall) start(sudo, options string) (stop func()) {
-	line := fmt.Sprintf("exec %s moniker serve --ssh %s --peer %s %s", sudo, ports.FreeAddr(m.t), ports.FreeAddr(m.t), options)
+	line := fmt.Sprintf("exec %s moniker serve --ssh %s --peer %s %s", sudo, m.ssh, ports.FreeAddr(m.t), options)
 	p := m.launchAndAwaitOutput(m.t, " is ready", "sh", "-c", m.rewriteCommand(line))
 	return func() { interrupt(p) }
 }
@@ -87,6 +88,8 @@ func TestRunbookWorksOnPackagedInstall(t *testing.T) {
 	stop := m.start("sudo -u moniker", "--name n1 --init")
 	m.runShell("setpriv --reuid 4711 --regid 4711 --clear-groups moniker admin status").Want(t, exitRefused, "permission denied", "sudo moniker admin")
 	m.runShell("sudo moniker admin motd set before the loss").Want(t, exitOK)
+	syncTeam := mustFindInOutput(t, readSection(t, "docs/backup.md", "Restore"), `sudo moniker admin team sync \w+`)
+	m.runShell("echo '"+teamFile("alice-laptop")+"' > team; "+syncTeam).Want(t, exitOK)
 	m.runShell("sudo "+backupRunbook(t)[0]).Want(t, exitOK)
 	m.runShell("sudo "+backupRunbook(t)[1]).Want(t, exitOK, "The backup is complete")
 	stop()
@@ -101,6 +104,12 @@ func TestRunbookWorksOnPackagedInstall(t *testing.T) {
 	m.start("sudo -u moniker", "")
 	m.runShell("sudo moniker admin motd show").Want(t, exitOK, "before the loss")
 	m.runShell("sudo moniker admin audit --by nobody").Want(t, exitOK, "restore (cluster ")
+
+	restored := m.node("n1")
+	restored.Dir, restored.SSH = m.dataDir, m.ssh
+	assertRefused(t, restored, "alice-laptop")
+	m.runShell(syncTeam).Want(t, exitOK)
+	assertAdmitted(t, restored, "alice-laptop")
 }
 
 func TestErrorSuggestsChownIfEmptyDataDirBelongsToRoot(t *testing.T) {

@@ -12,8 +12,7 @@ import (
 // peerListCluster has three nodes that get the same peer list and shared secret from their environment.
 type peerListCluster struct{ *demoCluster }
 
-func newPeerListCluster(t *testing.T) *peerListCluster {
-	d := prepareDemo(t)
+func newPeerListCluster(t *testing.T, d *demoCluster) *peerListCluster {
 	d.port = ports.Free(t)
 	peers := d.node("n2").Peer + "," + d.node("n3").Peer + "," + d.node("n1").Peer
 	d.env = append(d.env, "MONIKER_PEERS="+peers, "MONIKER_SECRET="+strings.Repeat("a test ", 8))
@@ -66,7 +65,7 @@ func TestClusterWithPeerListBootstrapsAndRestartsInAnyOrder(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"n1 n2 n3", "n1 n3 n2", "n2 n1 n3", "n2 n3 n1", "n3 n1 n2", "n3 n2 n1"} {
 		t.Run(order, func(t *testing.T) {
-			e := newPeerListCluster(t)
+			e := newPeerListCluster(t, prepareDemo(t))
 			e.startNodes(t, strings.Fields(order)...)
 			id := e.awaitSingleCluster(t)
 			e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
@@ -80,7 +79,7 @@ func TestClusterWithPeerListBootstrapsAndRestartsInAnyOrder(t *testing.T) {
 }
 
 func TestClusterWithPeerListSurvivesRollingDiskWipe(t *testing.T) {
-	e := newPeerListCluster(t)
+	e := newPeerListCluster(t, prepareDemo(t))
 	e.startNodes(t, nodeNames()...)
 	id := e.awaitSingleCluster(t)
 	e.mustAdmin(t, "n1", "motd", "set", "before the first wipe")

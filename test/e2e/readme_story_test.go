@@ -62,6 +62,7 @@ func TestReadmeLeadsTeamToRollCallWithNtfy(t *testing.T) {
 		keygen(t, filepath.Join(laptop.home, user))
 		fmt.Fprint(&team, user, " ", laptop.run("cat "+user+".pub", "").Want(t, exitOK).Out)
 	}
+	laptop.run(loginLine("ssh -p 2222", "bob", "chat1"), "").Want(t, exitRefused, notAllowlistedText)
 	server.writeFile("team", team.String())
 	server.run(mustFindInOutput(t, section, "moniker admin .*"), "").Want(t, exitOK)
 

@@ -25,13 +25,17 @@ func TestReadmeCommandsWork(t *testing.T) {
 	}
 	d := startDemo(t)
 	manual := newReadmeCluster(t, d)
-	// The ssh commands run first, so that the other commands have sessions to show.
+	// The ssh commands run first, so that the other commands have sessions to show. They are the only ones that may rely
+	// on the demo being public.
 	seen := map[string]bool{}
 	for _, isSSH := range []bool{true, false} {
 		for _, l := range lines {
 			if strings.HasPrefix(l, "ssh ") == isSSH {
 				seen[runReadmeCommand(t, d, manual, l)] = true
 			}
+		}
+		if isSSH {
+			d.mustAdmin(t, "setting", "set", "allowlist", "1")
 		}
 	}
 	for _, want := range []string{"demo", "install", "tests", "ssh", "admin", "by hand"} {
@@ -59,12 +63,12 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these commands.
 		return "package"
-	case l == "moniker admin team sync team": // A team is the alternative to `allow sync`, so it gets its own cluster.
-		team := newDemoWithCleanup(t)
-		if err := team.start(); err != nil {
-			t.Fatal(err)
-		}
-		team.runAdmin(t, "team", "sync", team.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
+	case l == "moniker admin team sync team": // A team is the alternative to `allow sync`, so it gets its own server.
+		job := jobDir{t, newDemoWithCleanup(t).singleServer(t), t.TempDir()}
+		job.node.Start(t, "--init")
+		job.writeFile("team", teamFile("alice", "bob"))
+		job.run(l).Want(t, exitOK, "2 users with 2 keys")
+		assertAdmitted(t, job.node, "bob")
 		return "admin"
 	case l == "moniker admin operator add alice": // It needs a team, so TestYearOfTeamChangesKeepsAccessCorrect runs it.
 		return "admin"

@@ -127,8 +127,6 @@ func TestUsualKeyLogsInWithSeparateCertificateUntilItIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.trust("vault")
-	d.mustAdmin(t, "key", "add", "carol", key+".pub")
-	s.trust("vault")
 	s.runSSH("carol", "n1", "who").Want(t, exitRefused, "renew it")
 
 	options := []string{"-F", d.keylessConfig(t), "-i", signed, "-i", key, "carol@n1"}
@@ -143,7 +141,8 @@ func TestUsualKeyLogsInWithSeparateCertificateUntilItIsLost(t *testing.T) {
 		carol.waitForPrompt("#lobby carol>")
 		terminals = append(terminals, carol)
 	}
-	d.mustAdmin(t, "key", "remove", "carol", key+".pub")
+	d.mustAdmin(t, "key", "add", "carol", key+".pub")
+	s.trust("vault") // The file lacks the plain key.
 	for _, carol := range terminals {
 		carol.waitForExit()
 	}
@@ -202,6 +201,7 @@ func TestClientsReconnectWithRenewedCertificate(t *testing.T) {
 
 	// The clients are still logged in through the authority that is removed.
 	issueAll("third", validToday)
+	s.trust("old", "new", "third")
 	s.trust("third")
 	if status := postJSON(hook.url, `{"text":"still here"}`); status != http.StatusOK {
 		t.Errorf("a post after the old authority was removed has the status %d", status)

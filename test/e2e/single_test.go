@@ -79,6 +79,24 @@ func (h *namedHost) start(line, awaited string) *rig.Process {
 	return h.demo.launchAndAwaitOutput(h.t, awaited, h.shellCommandLine(line)...)
 }
 
+// defaultPublicKey is the file of the key that ssh offers on each namedHost.
+const defaultPublicKey = ".ssh/id_ed25519.pub"
+
+// listOwnKeyByManual runs the commands of "One server" that create a team with the host's own key as alice.
+func listOwnKeyByManual(t *testing.T, h *namedHost) {
+	t.Helper()
+	for _, line := range shellLines(installSection(t, "One server"))[1:3] {
+		h.run(line, "").Want(t, exitOK)
+	}
+}
+
+// addToTeam adds a key file of another host to this host's team file, and syncs the team.
+func (h *namedHost) addToTeam(nick string, owner *namedHost, keyFile string) {
+	h.t.Helper()
+	h.run("cat >> team", nick+" "+owner.run("cat "+keyFile, "").Want(h.t, exitOK).Out).Want(h.t, exitOK)
+	h.run("moniker admin team sync team", "").Want(h.t, exitOK)
+}
+
 func stopNode(t *testing.T, node *rig.Process, sig syscall.Signal) {
 	t.Helper()
 	node.Signal(sig)
@@ -104,11 +122,12 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	server.run("moniker serve", "").Want(t, 2, line)
 	node := server.start(line, "team sync FILE\n")
 	login := strings.Replace(mustFindInOutput(t, node.Out.String(), "ssh .*NAME@.*"), "NAME", "bob", 1)
-	friend.run(login, "hello\n").Want(t, exitOK, "bob  hello")
+	friend.run(login, "hello\n").Want(t, exitRefused, notAllowlistedText)
 	friend.run("ssh-keygen -lf .ssh/known_hosts", "").Want(t, exitOK, mustFindInOutput(t, node.Out.String(), `SHA256:\S+`))
-	server.writeFile("FILE", "bob "+friend.run("cat .ssh/id_ed25519.pub", "").Out)
-	server.run(mustFindInOutput(t, node.Out.String(), "moniker admin .*"), "").Want(t, exitOK)
-	server.run(shellLines(installSection(t, "One server"))[2], "").Want(t, exitOK) // adds an operator
+	server.writeFile("FILE", "bob "+friend.run("cat "+defaultPublicKey, "").Out+"alice "+server.run("cat "+defaultPublicKey, "").Out)
+	server.run(mustFindInOutput(t, node.Out.String(), "moniker admin .*team sync FILE"), "").Want(t, exitOK)
+	friend.run(login, "hello\n").Want(t, exitOK, "bob  hello")
+	server.run("moniker admin operator add alice", "").Want(t, exitOK)
 	server.run(mustFindInOutput(t, node.Out.String(), "ssh -p .*")+" admin status", "").Want(t, exitOK, "1 of 1 voters")
 	server.run(line, "").Want(t, exitRefused, "in use by a running node")
 	server.run(line+" --dir other", "").Want(t, exitRefused, ":2222 is in use", "--ssh")
@@ -130,7 +149,7 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	const join = "moniker serve --dir data --name chat2 --ssh :2222 --peer :7201 --advertise-peer chat2:7201 --join chat1:7201 --token @token"
 	friend.run(join, "").Want(t, exitRefused, "connection refused")
 	stopNode(t, node, syscall.SIGINT)
-	if node.Out.Has("To admit only your team") {
+	if node.Out.Has("team sync") {
 		t.Errorf("a server with a team says\n%s", &node.Out)
 	}
 	server.start(line+strings.Replace(mustFindInOutput(t, token.Err, " --peer .*"), "HOST", "chat1", 1), " is ready")
@@ -173,10 +192,11 @@ func TestOneServerGrowsToThree(t *testing.T) {
 		t.Fatalf("the page has other steps: %q, %q", one, grow)
 	}
 	node := first.start(one[0], " is ready")
-	for _, line := range one[2:] {
-		first.run(line, "").Want(t, exitOK)
-	}
-	laptop.run(one[1], "said on one server\n").Want(t, exitOK)
+	first.run(one[3], "").Want(t, exitRefused, notAllowlistedText)
+	listOwnKeyByManual(t, first)
+	first.run(one[3], "").Want(t, exitOK)
+	first.addToTeam("alice", laptop, defaultPublicKey)
+	laptop.run(one[3], "said on one server\n").Want(t, exitOK)
 	first.run("moniker admin nick list --json", "").Want(t, exitOK, `"registered":true`)
 	hostKey := mustFindInOutput(t, laptop.run("cat .ssh/known_hosts", "").Out, "ssh-ed25519 .*")
 

@@ -86,7 +86,10 @@ func (s *teamScenario) replaceLostKey() {
 	s.runSSH("alice-phone", "n1", "send @bob between us").Want(s.t, exitOK)
 	s.removeDevices("bob-laptop")
 	s.addDevices("bob-spare")
-	s.syncTeam().Want(s.t, exitOK)
+	if r := s.syncTeam("--dry-run").Want(s.t, exitOK); !strings.Contains(r.Err, "--confirm bob") {
+		s.t.Errorf("the new key needs no consent: %s", r)
+	}
+	s.syncTeam("--confirm bob").Want(s.t, exitOK)
 	s.bob.waitFor("Your key was removed.", waitTimeout)
 	s.bob.waitForExit()
 	s.assertAccessDenied("bob-laptop", "n2", "was removed")
@@ -95,7 +98,7 @@ func (s *teamScenario) replaceLostKey() {
 
 	// Syncing an outdated team file does not restore the lost key.
 	s.addDevices("bob-laptop")
-	if r := s.syncTeam().Want(s.t, exitOK, "as before"); !strings.Contains(r.Err, "stays out") {
+	if r := s.syncTeam("--yes").Want(s.t, exitOK, "as before"); !strings.Contains(r.Err, "moniker admin key add bob SHA256:") {
 		s.t.Errorf("there is no warning of the lost key: %s", r)
 	}
 	s.removeDevices("bob-laptop")
@@ -125,7 +128,7 @@ func (s *teamScenario) offboardOperator() {
 
 func (s *teamScenario) readmitFormerMember() {
 	s.addDevices("alice-unknown")
-	s.syncTeam().Want(s.t, exitRefused, "existing account of alice", "--confirm alice")
+	s.syncTeam().Want(s.t, exitRefused, "only new keys would get the account of alice", "--confirm alice")
 	s.removeDevices("alice-unknown")
 	s.addDevices("alice-laptop", "alice-phone")
 	s.syncTeam().Want(s.t, exitRefused, "alice had left", "--confirm alice")
@@ -147,18 +150,24 @@ func (s *teamScenario) syncOverSSH() {
 	sync("alice-laptop", "").Want(s.t, exitOK, "grace")
 
 	// `admin team sync` must run to completion even if it removes the key of the operator who runs it. A later step
-	// checks the same for a sync that revokes that operator's rights.
+	// checks the same for a sync that revokes that operator's rights, which needs consent.
 	s.removeDevices("alice-laptop", "grace-laptop")
 	sync("alice-laptop", "").Want(s.t, exitOK, "6 users with 6 keys")
 	s.assertAccessDenied("alice-laptop", "n3", "was removed")
 	s.assertAccessDenied("grace-laptop", "n3", notAllowlistedText)
 	s.removeDevices("alice-phone", "frank-laptop")
-	sync("alice-phone", "").Want(s.t, exitOK, "4 users with 4 keys")
+	sync("alice-phone", "").Want(s.t, exitRefused, "--yes")
+	s.runSSH("frank-laptop", "n3", "who").Want(s.t, exitOK)
+	sync("alice-phone", "--yes").Want(s.t, exitOK, "4 users with 4 keys")
 	s.assertAccessDenied("alice-phone", "n3", notAllowlistedText)
 	s.syncTeam("--json").Want(s.t, exitOK, `"changes":[]`)
 }
 
 func (s *teamScenario) checkSelfErasure() {
+	s.bob.sendLine("/forget")
+	s.bob.waitFor("does not let users erase themselves", waitTimeout)
+
+	s.d.mustAdmin(s.t, "setting", "set", "forget", "1")
 	dave := s.login("dave-laptop", "n3")
 	dave.sendLine("/forget")
 	code := regexp.MustCompile(`/forget \d{6}`)
@@ -166,11 +175,6 @@ func (s *teamScenario) checkSelfErasure() {
 	dave.sendLine(code.FindString(dave.screenText()))
 	dave.waitFor("You were erased", waitTimeout)
 	s.runShell(s.documentedCommand("moniker admin audit")+" --last 1").Want(s.t, exitOK, "/forget", "dave")
-
-	s.runShell(s.documentedCommand("moniker admin setting set forget 0")).Want(s.t, exitOK)
-	s.awaitCaughtUp("n2")
-	s.bob.sendLine("/forget")
-	s.bob.waitFor("does not let users erase themselves", waitTimeout)
 }
 
 // documentedCommand returns command unchanged, and fails the test if docs/access.md does not contain it.
