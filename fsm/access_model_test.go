@@ -160,7 +160,7 @@ func (g *logGenerator) randomAccessCommand() Command {
 
 // Each random log starts below level 4, and is raised twice. No raise may change the allowlist or the set of keys that
 // can log in. After the first raise, the model and the observer check every command. While the allowlist is on, only
-// its keys and operators' keys may log in. Every fifth log is open by default, until it has the newest level.
+// its keys and operators' keys may log in. Every fifth log begins with an allowlist that is off by default.
 func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
