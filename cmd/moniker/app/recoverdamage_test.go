@@ -14,15 +14,17 @@ import (
 	"moniker/test/support/long"
 )
 
-// stoppedNodeWithSnapshot returns a stopped single server whose log has these messages after its snapshot.
+// stoppedNodeWithSnapshot returns a stopped single server with an allowlist, whose log has these messages after its
+// snapshot.
 func stoppedNodeWithSnapshot(t *testing.T, messages ...string) Config {
 	t.Helper()
 	c, stop := startNodeWithMessages(t)
+	mustRunAdmin(t, c, "allow", "add", fingerprintOf("alice"))
+	mustRunAdmin(t, c, "setting", "set", "allowlist", "1")
 	must(t, stop())
 	recoverFromCopy(t, c) // the quickest way to a snapshot
 	_, stop = startAndWait(t, c)
-	mustRunAdmin(t, c, "allow", "add", fingerprintOf("alice"))
-	mustRunAdmin(t, c, "setting", "set", "allowlist", "1")
+	mustRunAdmin(t, c, "setting", "set", "allowlist", "1") // resumes logins
 	for _, text := range messages {
 		runOverSSH(t, c, "alice", "send lobby "+text, "")
 	}

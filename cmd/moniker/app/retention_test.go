@@ -22,6 +22,10 @@ func TestRestoringBackupOrRecoveringCopyClearsRetentionPeriods(t *testing.T) {
 		}
 		wantContains(t, rules(), `"value":"0s"`, "\n1000000000\n", `"keeps_ms":null`)
 		_, commands, _ := strings.Cut(output, "what it erases):\n")
+		commands, _, isOpen := strings.Cut(commands, "Any key may log in.")
+		if !isOpen {
+			t.Errorf("the output does not say that the server is open:\n%s", output)
+		}
 		for line := range strings.Lines(strings.ReplaceAll(commands, "'", "")) {
 			_, args, _ := strings.Cut(line, c.Dir)
 			mustRunAdmin(t, c, strings.Fields(args)...)

@@ -189,10 +189,11 @@ func printNextSteps(out io.Writer, dir string, r folder.Record) {
 		"Other nodes join with an empty data directory: by --peers and --secret, or with a join token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
 }
 
-// printSuspension prints how to resume the logins of the node in dir, if they are suspended.
-func printSuspension(out io.Writer, dir string, s *fsm.State) {
-	if s.LoginsSuspended() {
-		fmt.Fprintln(out, strings.Join(accesstext.Suspended("moniker admin --dir "+cli.QuoteArg(dir)), "\n  "))
+// printAccessAdvice says if the node in dir admits nobody or any key. The second matters too, because a server may
+// have been closed only after its data was saved.
+func printAccessAdvice(out io.Writer, dir string, s *fsm.State) {
+	if lines := accesstext.Advice(s, "moniker admin --dir "+cli.QuoteArg(dir)); lines != nil {
+		fmt.Fprintln(out, strings.Join(lines, "\n  "))
 	}
 }
 

@@ -132,7 +132,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	}
 	printNextSteps(s.Out, dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(dir))
-	printSuspension(s.Out, dir, stored.State)
+	printAccessAdvice(s.Out, dir, stored.State)
 	return nil
 }
 

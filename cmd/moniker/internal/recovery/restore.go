@@ -135,7 +135,7 @@ func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams)
 	io.WriteString(s.Out, accessWarning+optionsWarning)
 	printNextSteps(s.Out, c.Dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))
-	printSuspension(s.Out, c.Dir, b.State)
+	printAccessAdvice(s.Out, c.Dir, b.State)
 	return nil
 }
 
