@@ -127,6 +127,7 @@ var examples = map[string][]string{
 	"team list": {
 		"moniker admin team list",
 		"moniker admin team list --json",
+		"moniker admin team list --file > team.txt",
 	},
 	"team sync": {
 		"moniker admin team sync --dry-run team.txt",

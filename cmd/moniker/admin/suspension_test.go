@@ -96,6 +96,16 @@ func TestInterruptedAllowSyncNeverAdmitsRemovedKey(t *testing.T) {
 	}
 }
 
+func TestSuspensionOfOldDataOutlastsConversion(t *testing.T) {
+	f := newDefaultCluster(t, fsm.KeyListLevel-1)
+	f.mustApply(inc1, fsm.Allow{Identity: keyFingerprint("laptop").Own()})
+	f.mustApply(inc1, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+	f.suspendLogins()
+	expectOutputContains(t, f.runLocally("allow sync -", fingerprintLines("laptop")), cli.NoLeader, oldDataProblem)
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Oldest})
+	expectOutputContains(t, f.runLocally("allow sync -", fingerprintLines("laptop")), cli.Done, "Logins are resumed.")
+}
+
 func TestAllowSyncWithoutDifferenceResumesTeamUnasked(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.syncTeam("", "ann laptop")
