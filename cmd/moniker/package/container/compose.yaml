@@ -5,8 +5,8 @@
 #   docker compose exec -T n1 moniker admin team sync < team
 #   ssh -p 2201 alice@localhost
 #
-# Each line of the file team has a nickname and a public key. For users on other machines, put this machine's name into
-# MONIKER_ADVERTISE_SSH. The status page is http://localhost:7211. It has no password, so only this machine reaches it.
+# Each line of the file team has a nickname and a public key. The status page is http://localhost:7211. For users on
+# other machines, take 127.0.0.1 out of the ports 2201 to 2203, and put the machine's name into MONIKER_ADVERTISE_SSH.
 name: moniker
 
 x-node: &node
@@ -31,19 +31,19 @@ services:
     build: {context: ../../../.., dockerfile: cmd/moniker/package/container/Containerfile}
     hostname: n1
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2201"}
-    ports: ["2201:2222", "127.0.0.1:7211:7202"]
+    ports: ["127.0.0.1:2201:2222", "127.0.0.1:7211:7202"]
     volumes: ["n1:/data", "backups:/backups"]
   n2:
     <<: *node
     hostname: n2
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2202"}
-    ports: ["2202:2222", "127.0.0.1:7212:7202"]
+    ports: ["127.0.0.1:2202:2222", "127.0.0.1:7212:7202"]
     volumes: ["n2:/data", "backups:/backups"]
   n3:
     <<: *node
     hostname: n3
     environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2203"}
-    ports: ["2203:2222", "127.0.0.1:7213:7202"]
+    ports: ["127.0.0.1:2203:2222", "127.0.0.1:7213:7202"]
     volumes: ["n3:/data", "backups:/backups"]
 
 volumes: {n1: {}, n2: {}, n3: {}, backups: {}}
