@@ -13,8 +13,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/setting"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
