@@ -45,13 +45,23 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 }
 
 // restoreCluster creates a one-node cluster from a backup file with the given binary, and returns the running node. A
-// backup has no options of serve, so the node gets a new push server.
+// backup has no options of serve, so the node gets a new push server. The node admits the users of the backup.
 func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
 	n := newRestoredNode(t, program, file)
 	n.enablePush(t)
 	n.start(t, program)
+	n.resumeLogins(t)
 	return n
+}
+
+// resumeLogins lets a restored node admit the keys on its allowlist. It does nothing on an open server, which must
+// admit users without a further step.
+func (n *node) resumeLogins(t *testing.T) {
+	t.Helper()
+	if listSettings(t, n)["allowlist"].Value == "1" {
+		n.RetryAdmin(t, "setting", "set", "allowlist", "1")
+	}
 }
 
 // newRestoredNode restores a backup file with the given binary, and returns the node, which is not started yet.

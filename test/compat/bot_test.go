@@ -61,7 +61,7 @@ type botTranscript struct {
 func recordBotTranscript(t *testing.T) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
-	n.start(t, program, "--init")
+	n.startOpen(t, program)
 	r := clusterDriver{t, n}
 	r.runLocalAdmin("setting set rate.burst 10000")
 	alice := openTerminalSession(t, n, "alice")

@@ -33,7 +33,7 @@ func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) { forEachDirection(t
 func TestIRCUserConfirmsDestructiveCommandsOnNodeOfAnotherRelease(t *testing.T) {
 	forEachDirection(t, func(t *testing.T, client, server string) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, server, "--init")
+		n1.startOpen(t, server)
 		n1.AwaitReady(t)
 		irc := startIRC(t, client, n1)
 		irc.typeText("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
@@ -55,7 +55,7 @@ func TestIRCUserConfirmsDestructiveCommandsOnNodeOfAnotherRelease(t *testing.T) 
 func TestIRCBridgeMarksMessagesReadOnNodeOfAnotherRelease(t *testing.T) {
 	forEachDirection(t, func(t *testing.T, client, server string) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, server, "--init")
+		n1.startOpen(t, server)
 		n1.AwaitReady(t)
 		irc := startIRC(t, client, n1)
 		clusterDriver{t, n1}.sendLines("bob", "carol: look")
@@ -71,7 +71,7 @@ func TestWebhookCallsRoomOnNodeOfAnotherRelease(t *testing.T) { forEachDirection
 
 func checkWebhookCall(t *testing.T, client, server string) {
 	n := newNode(t, t.TempDir(), "n1")
-	n.start(t, server, "--init")
+	n.startOpen(t, server)
 	n.AwaitReady(t)
 	d := clusterDriver{t, n}
 	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "alerts")) // With an allowlist, every member may call.
@@ -87,7 +87,7 @@ func checkWebhookCall(t *testing.T, client, server string) {
 func checkBridges(t *testing.T, client, server string) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
-	n1.start(t, server, "--init")
+	n1.startOpen(t, server)
 	n2.join(t, server, n1, "--non-voter") // n1 must have a quorum without n2.
 	n2.AwaitReady(t)
 	clusterDriver{t, n1}.mustExec("alice", "join lobby") // Alice must be a member to read the lobby's history.

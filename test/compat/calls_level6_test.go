@@ -34,7 +34,8 @@ func (c *callRecorder) recordRoomCalls() {
 	c.recordResult("ssh yara@HOST", "mentions", "--json --after 1-1", sshExec(c.t, c.n1.SSH, "yara", "mentions --json --after 1-1"))
 }
 
-// recordKeyChangeCalls records the syncs that retire a key, move a key, readmit a principal and skip a line.
+// recordKeyChangeCalls records the syncs that remove a key, list another user's key or a removed principal, and skip a
+// line.
 func (c *callRecorder) recordKeyChangeCalls() {
 	const keyAndPrincipal = "cora " + certifiedUser
 	c.syncTeam("with further keys", "", "alice", keyAndPrincipal+" cora-old", "yara tablet", "yves")
@@ -46,6 +47,8 @@ func (c *callRecorder) recordKeyChangeCalls() {
 	for _, flags := range []string{"--dry-run", "", "--yes", "--confirm yves"} {
 		c.syncTeam("a key moves", flags, "alice", keyAndPrincipal, "yara", "yves tablet")
 	}
+	c.callSSHAdmin("key add", "yves $tablet")
+	c.syncTeam("after a key has moved", "", "alice", keyAndPrincipal, "yara", "yves tablet")
 	c.syncTeam("without a principal", "", "alice", "cora", "yara", "yves")
 	for _, flags := range []string{"", "--confirm cora"} {
 		c.syncTeam("the principal returns", flags, "alice", keyAndPrincipal, "yara", "yves")

@@ -36,7 +36,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	base := t.TempDir()
 	c := &callRecorder{t: t, n1: newNode(t, base, "n1"), calls: listing{}, fields: jsonFieldTypes{}}
 	c.n1.enablePush(t)
-	c.n1.start(t, program, "--init")
+	c.n1.startOpen(t, program)
 	c.callLocalAdmin("operator add", "$alice --note her")
 	c.callSSHAdmin("setting set", "rate.burst 10000") // Avoid rate limiting.
 	commands, slashCommands := c.listCommands(), c.listSlashCommands()
@@ -401,6 +401,8 @@ func (c *callRecorder) recordModerationCalls() {
 	c.sendLines("alice", "/delete mallory all")
 	c.callSSHAdmin("message delete", "bob --room #lobby")
 	c.sendLines("zoe", "/join #zoo", "soon gone", "/forget")
+	c.callSSHAdmin("setting set", "forget 1")
+	c.sendLines("zoe", "/forget")
 	c.callSSHAdmin("room delete", "#zoo")
 	c.callSSHAdmin("room delete", "#zoo --closed --yes")
 	c.callSSHAdmin("room delete", "#zoo --yes")

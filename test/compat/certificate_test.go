@@ -19,6 +19,9 @@ const (
 // in with a certificate for that principal.
 func isPrincipal(user string) bool { return strings.Contains(user, "@") }
 
+// principalOf returns the test user who logs in with the current authority's certificates for a nickname.
+func principalOf(nick string) string { return nick + "@" + currentAuthority }
+
 // nickOf returns the nickname with which a test user logs in.
 func nickOf(user string) string {
 	nick, _, _ := strings.Cut(user, "@")

@@ -25,7 +25,7 @@ const (
 func newNodeWithDamagedArchive(t *testing.T, bootstrapProgram, program string) (n *node, ancestorBackup, ownBackup string) {
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
-	first.start(t, bootstrapProgram, "--init")
+	first.startOpen(t, bootstrapProgram)
 	first.RetryAdmin(t, "setting", "set", "limit.history.messages", "20")
 	first.Stop(t, syscall.SIGTERM)
 	first.start(t, program)

@@ -53,6 +53,9 @@
 // `recover`. Other tests there return to the old release before the raise, and kill a server after each change to its
 // files. A user tries to post throughout, and the log must show that she was admitted only after the raise.
 //
+// The automatic raise stops at fsm.Oldest and changes no setting. `admin upgrade` then changes only the settings that
+// follow a new default.
+//
 // Further tests cover what the raise and the readers of stored data convert: the first archive, the allowlist of users,
 // an old search index, history that 0.3.0 has marked as lost, and saved drafts.
 //
@@ -65,6 +68,10 @@
 // from one version to the other. scripts_test.go runs scripts through `ssh -tt`, expect and a Go client against both.
 // The tests in rollcall_test.go ask a current node for the roll of a call that the release's nodes took, and run a Go
 // bot that is built from the release.
+//
+// The tests in upgrade_access_test.go upgrade, roll back and raise a team with retired and misfiled keys, a cluster
+// with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every key logs
+// in, by itself and in a certificate. They also take the changelog's steps, and the manual's way back from a raise.
 //
 // The tests with Bursts in their names kill, suspend and demote nodes and move the leadership during a rolling upgrade
 // and during the automatic raise. TestJobsOfPreviousReleaseSurviveUpgradeDuringBursts also runs the scripts and jobs

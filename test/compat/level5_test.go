@@ -127,9 +127,9 @@ func TestRecordedDataHasInheritedKeys(t *testing.T) {
 	})
 }
 
-// TestAllowSyncKeepsRecordedInheritedKeys syncs a file that has only the first key of a user, on the recorded server
-// and on its restored backup.
-func TestAllowSyncKeepsRecordedInheritedKeys(t *testing.T) {
+// TestRecordedInheritedKeysLogInUntilSyncOmitsThem syncs a file that has only the first key of a user, on the recorded
+// server and on its restored backup.
+func TestRecordedInheritedKeysLogInUntilSyncOmitsThem(t *testing.T) {
 	skipIfShort(t)
 	long.Only(t, "it starts two further nodes")
 	t.Parallel()
@@ -140,8 +140,9 @@ func TestAllowSyncKeepsRecordedInheritedKeys(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "authorized_keys")
 		must(t, os.WriteFile(file, []byte(publicKeyLine("heir")), 0o600))
 		for _, n := range []*node{recorded, restoreCluster(t, program, r.dataPath("inherited-backup"))} {
+			expectedAccess{listed: []string{"heir", "heir-phone", "heir-listed", "bob"}}.check(t, n)
 			n.RetryAdmin(t, "allow", "sync", file)
-			expectedAccess{listed: []string{"heir", "heir-phone"}, refused: []string{"heir-listed", "bob"}}.check(t, n)
+			expectedAccess{listed: []string{"heir"}, refused: []string{"heir-phone", "heir-listed", "bob"}}.check(t, n)
 		}
 	})
 }

@@ -93,7 +93,7 @@ func checkRecordedKeyChanges(t *testing.T, n *node) {
 		withCertificate := func(key string) rig.Result {
 			certified, err := certifyKey(rig.Key(key), prefix+"-holder@"+currentAuthority)
 			must(t, err)
-			client, err := rig.Login{User: prefix + "-holder", Key: certified, Timeout: waitTimeout, Version: clientVersion}.Dial(n.SSH)
+			client, err := dialWithKey(n.SSH, prefix+"-holder", certified)
 			must(t, err)
 			defer client.Close()
 			r, err := runSession(client, func(s *ssh.Session) error { return s.Run("rooms") })

@@ -37,7 +37,8 @@ func checkLongMessage(t *testing.T, label string, from *node, readers ...*node) 
 	}
 }
 
-// formCluster starts three current nodes with --peers on a loopback address, and waits until all are up.
+// formCluster starts an open cluster of three current nodes with --peers on a loopback address, and waits until all
+// are up.
 func formCluster(t *testing.T, host string) (n1, n2, n3 *node) {
 	t.Helper()
 	base := t.TempDir()
@@ -53,6 +54,7 @@ func formCluster(t *testing.T, host string) (n1, n2, n3 *node) {
 	for _, n := range nodes {
 		n.AwaitReady(t)
 	}
+	nodes[0].AllowAnyKey(t)
 	awaitAllVotersUp(t, nodes[0])
 	return nodes[0], nodes[1], nodes[2]
 }
@@ -94,7 +96,7 @@ func TestNodesDialThroughProxyOverNarrowPath(t *testing.T) {
 		base := t.TempDir()
 		n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 		entry := startTCPProxy(t, n1.Peer)
-		n1.start(t, program, "--init", "--advertise-peer", entry)
+		n1.startOpen(t, program, "--advertise-peer", entry)
 		for _, n := range []*node{n2, n3} {
 			n.start(t, program, "--join", entry, "--token", rig.TokenFile(t, n1.CreateToken(t)), "--advertise-peer", startTCPProxy(t, n.Peer))
 		}
@@ -113,7 +115,7 @@ func TestNodesDialThroughProxyOverNarrowPath(t *testing.T) {
 func TestClientsDialThroughProxyOverNarrowPath(t *testing.T) {
 	withOwnPath(t, func(p path) {
 		n := newNode(t, t.TempDir(), "n1")
-		n.start(t, program, "--init")
+		n.startOpen(t, program)
 		n.AwaitReady(t)
 		proxy := newNodeAt(filepath.Dir(n.Dir), n.Name, startTCPProxy(t, n.SSH), n.Peer)
 		p.narrow()
@@ -179,7 +181,7 @@ func TestArchiveIsCopiedOverNarrowPath(t *testing.T) {
 	withOwnPath(t, func(p path) {
 		base := t.TempDir()
 		original, backup := newNode(t, base, "original"), filepath.Join(base, "backup")
-		original.start(t, program, "--init")
+		original.startOpen(t, program)
 		fillArchive(t, original, messages)
 		clusterDriver{t, original}.writeBackup(backup)
 		original.Stop(t, syscall.SIGTERM)

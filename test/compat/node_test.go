@@ -58,6 +58,13 @@ func (n *node) start(t *testing.T, program string, extraArgs ...string) {
 	n.awaitServing(t)
 }
 
+// startOpen starts the node as a new cluster that admits any key.
+func (n *node) startOpen(t *testing.T, program string, extraArgs ...string) {
+	t.Helper()
+	n.start(t, program, append([]string{"--init"}, extraArgs...)...)
+	n.AllowAnyKey(t)
+}
+
 // launch starts the node's process without waiting until it serves users.
 func (n *node) launch(t *testing.T, program string, extraArgs ...string) {
 	t.Helper()
@@ -73,7 +80,7 @@ func (n *node) launch(t *testing.T, program string, extraArgs ...string) {
 	}
 }
 
-// awaitServing waits until the node accepts a login and answers an admin command.
+// awaitServing waits until the node completes an SSH handshake and answers an admin command.
 func (n *node) awaitServing(t *testing.T) {
 	t.Helper()
 	rig.Eventually(t, waitTimeout, n.Name+" serves", func() bool {

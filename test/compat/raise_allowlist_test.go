@@ -10,8 +10,8 @@ import (
 )
 
 // TestRaisePreservesAllowlistedKeys takes over a cluster of 0.3.0, whose allowlist contains users instead of keys. Each
-// node must admit the same keys before and after the raise, after a restart, and after restoring a backup. An unchanged
-// `allow sync` job must not lock out any of them.
+// node must admit the same keys before and after the raise, after a restart, and after restoring a backup. The keys
+// that the raise has listed are like any other, so `allow sync` then locks out those that its file lacks.
 func TestRaisePreservesAllowlistedKeys(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
@@ -59,13 +59,16 @@ func TestRaisePreservesAllowlistedKeys(t *testing.T) {
 	jobFile := filepath.Join(base, "authorized_keys")
 	must(t, os.WriteFile(jobFile, []byte(os.Expand("$bob2\n$carol\n$erin\n$newcomer\n$late\n", fingerprint)), 0o600))
 	n1.RetryAdmin(t, "allow", "sync", jobFile)
+	beforeSync := want
+	want.listed = []string{"bob2", "erin", "late", "newcomer"}
+	want.refused = append([]string{"bob", "bob3", "carol2"}, want.refused...)
 	want.check(t, nodes...)
 	r.sendLines("erin", "after the upgrade")
 	open.awaitOutput("after the upgrade")
 	restart()
-	for _, file := range []string{oldBackup, n1.takeBackup(t)} {
+	for file, inBackup := range map[string]expectedAccess{oldBackup: beforeSync, n1.takeBackup(t): want} {
 		restored := restoreCluster(t, program, file)
-		want.check(t, restored)
+		inBackup.check(t, restored)
 		restored.RetryAdmin(t, "allow", "sync", jobFile)
 		want.check(t, restored)
 	}

@@ -27,7 +27,39 @@ func TestOldClusterRaisesItselfWhenAllNodesRestart(t *testing.T) {
 		}
 		c.users.awaitProgress(t)
 		c.check(t, c.nodes...)
+
+		startAll(t, program, c.nodes)
+		c.checkManualRaise(t, from)
 	})
+}
+
+// checkManualRaise runs `admin upgrade`, which must change only the settings that follow a new default, and name them.
+func (c *oldCluster) checkManualRaise(t *testing.T, from release) {
+	t.Helper()
+	before := listSettings(t, c.nodes[0])
+	changes := map[string][2]string{"forget": {"1", "0"}}
+	if from.level <= 3 {
+		changes["retention.bytes"] = [2]string{"4000000000", "0"}
+	}
+	output := raise(t, c.nodes)
+	for _, name := range []string{"forget", "retention.bytes"} {
+		if _, changed := changes[name]; strings.Contains(output, name) != changed {
+			t.Errorf("%s changes: %t, and `admin upgrade` prints:\n%s", name, changed, output)
+		}
+	}
+	for _, n := range c.nodes {
+		for name, now := range listSettings(t, n) {
+			change, changed := changes[name]
+			if !changed {
+				change = [2]string{before[name].Value, before[name].Value}
+			}
+			if got := [2]string{before[name].Value, now.Value}; got != change {
+				t.Errorf("%s was and is %v on %s, want %v", name, got, n.Name, change)
+			}
+		}
+		c.checkAccessRules(t, n)
+		c.checkMessages(t, n)
+	}
 }
 
 // TestOldClusterRaisesItselfWhenNodesRestartInTurn replaces one node at a time, as in a rolling upgrade. The old nodes
@@ -103,7 +135,7 @@ func TestRaiseWaitsUntilLostMemberIsRemoved(t *testing.T) {
 }
 
 // TestOldBackupIsRaisedAfterRestore restores the release's own backup. 0.1.0 has no backups, so the current binary takes
-// one while it waits for the other nodes.
+// one while it waits for the other nodes. The restored server is closed, so it admits no user until it is told to.
 func TestOldBackupIsRaisedAfterRestore(t *testing.T) {
 	forEachOldRelease(t, func(t *testing.T, from release) {
 		c := newOldCluster(t, from, "n1", "n2", "n3")
@@ -121,6 +153,11 @@ func TestOldBackupIsRaisedAfterRestore(t *testing.T) {
 
 		n := newRestoredNode(t, program, backup)
 		c.takeOver(t, n)
+		n.awaitServing(t)
+		for _, user := range []string{"alice", "carol"} {
+			sshExec(t, n.SSH, user, "who").Want(t, exitNoQuorum, "Logins are suspended")
+		}
+		n.resumeLogins(t)
 		c.check(t, n)
 	})
 }

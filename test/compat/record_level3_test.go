@@ -129,6 +129,7 @@ func (d clusterDriver) createErasures(prefix string) {
 	d.sendLines(guest, "/msg olga "+erasedWord+" with a guest", "/quit")
 	d.runSSHAdmin("setting set guests 0")
 
+	d.runSSHAdmin("setting set forget 1")
 	c := openSession(d.t, d.n1, prefix+"-leaver", (*ssh.Session).Shell)
 	c.typeText(erasedWord + " by /forget\n/forget\n")
 	confirmation := regexp.MustCompile(`/forget \d+\r?\n`)

@@ -33,6 +33,7 @@ func recordData(t *testing.T, rel release) {
 		n.awaitServing(t)
 	}
 	r := clusterDriver{t, n1}
+	n1.AllowAnyKey(t)
 	r.runLocalAdmin("operator add " + fingerprint("alice") + " --note her")
 	r.expireAllMessages()
 	r.createSnapshotData()

@@ -15,7 +15,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
 	n.enablePush(t)
-	n.start(t, program, "--init")
+	n.startOpen(t, program)
 	r := clusterDriver{t, n}
 	r.runLocalAdmin("setting set rate.burst 10000")
 	bob := connectBot(t, n, "bob")

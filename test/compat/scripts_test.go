@@ -154,7 +154,7 @@ func TestScriptsWithPtyDeliverWhatPreviousReleaseDelivered(t *testing.T) {
 // startScriptServer starts a server with the user bob and his private room #closed.
 func startScriptServer(t *testing.T, name, program string) *node {
 	n := newNode(t, t.TempDir(), name)
-	n.start(t, program, "--init")
+	n.startOpen(t, program)
 	d := clusterDriver{t, n}
 	d.runLocalAdmin("setting set limit.address.unproven 1000")
 	d.runLocalAdmin("setting set limit.handshakes 1000")

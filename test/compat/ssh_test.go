@@ -41,9 +41,13 @@ func dial(addr, user string) (*ssh.Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		return rig.Login{User: nickOf(user), Key: key, Timeout: waitTimeout, Version: clientVersion}.Dial(addr)
+		return dialWithKey(addr, nickOf(user), key)
 	}
-	return rig.Login{User: user, Key: rig.Key(user), Timeout: waitTimeout, Version: clientVersion}.Dial(addr)
+	return dialWithKey(addr, user, rig.Key(user))
+}
+
+func dialWithKey(addr, nick string, key ssh.Signer) (*ssh.Client, error) {
+	return rig.Login{User: nick, Key: key, Timeout: waitTimeout, Version: clientVersion}.Dial(addr)
 }
 
 // mustDial connects a test user to a node or fails the test. The connection is closed when the test ends.

@@ -37,6 +37,8 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 	v.recordServeCommand(n2, options, "MONIKER_JOIN="+n1.Peer, "MONIKER_TOKEN="+rig.TokenFile(t, n1.CreateToken(t, "--non-voter")))
 	v.recordServeCommand(n3, nil, "MONIKER_PEERS="+peersFlagValue([]*node{n1, n3}), secretEnvVar)
 	metrics = readMetrics(t, n1.metrics)
+	n1.AllowAnyKey(t)
+	awaitAllApplied(t, n1)
 	v.recordPushToken("@FILE", n1, push)
 	v.recordPushToken("TOKEN", n2, push)
 
