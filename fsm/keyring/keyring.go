@@ -278,9 +278,8 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, 
 }
 
 // Remove removes a key from an identity, which must have another key. The table keeps a record of the removed key, with
-// k.Cause, in order to reject its logins. It keeps at most maxRemoved such records per identity and cause, so that
-// changes of the team file cannot evict a stolen key. It never evicts the record of the identity's first key. A key
-// whose record was evicted logs in as a new identity.
+// k.Cause, in order to reject its logins. It keeps at most maxRemoved such records per identity and cause. It
+// never evicts the record of the identity's first key. A key whose record was evicted logs in as a new identity.
 func (t *Table) Remove(tn *turn.Turn, k Key, maxRemoved int, by Change) id.Event {
 	k.Removed = true
 	if !k.First() {

@@ -34,8 +34,8 @@ func newAuditedClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
 // Every command that is not marked read-only must be audited before it changes anything. Backups and exports are
 // audited too, because they expose secrets. Other read-only commands must not propose anything.
 func TestEveryMutatingCommandIsAudited(t *testing.T) {
-	f := newAuditedCluster(t)
 	forEachCommand(t, func(words []string) {
+		f := newAuditedCluster(t)
 		before, index := len(f.State.Acts().Acts()), f.Index
 		f.run(0, strings.Join(words, " "))
 		entries := f.State.Acts().Acts()[before:]

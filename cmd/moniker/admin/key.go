@@ -136,7 +136,7 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 		if c.json {
 			return c.showJSON(changedKeyJSON{Identity: freed.Own(), Key: freed})
 		}
-		fmt.Fprintf(c.Stdout, "%s belongs to no user now. The next team sync can give it to a new member.\n", shortKey(freed))
+		fmt.Fprintf(c.Stdout, "%s belongs to no user now, because that user has no account yet. The next team sync can give it to a new member.\n", shortKey(freed))
 		return nil
 	}
 	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
@@ -153,6 +153,7 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 // last owner may be another person than the new member who brings the key.
 func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.Key) (freed id.Fingerprint, hasUser bool, err error) {
 	var row keyring.Key
+	var owner string
 	misfiled := false
 	err = c.beginChange(ctx, func(s *fsm.State) {
 		user := id.Identity(who.find(s).subject)
@@ -160,11 +161,17 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 		hasUser = hasUser && (who.key.Print != "" || s.Lease().Row(who.name.Key).Owner == user)
 		row, misfiled = s.Keys().Key(typed.In(s))
 		misfiled = misfiled && row.Who != user && !row.First() && (row.Removed || s.UnlistedKey(row.Print))
+		owner = userLabel(s, row.Who)
 	})
 	if err != nil || !misfiled {
 		return "", hasUser, err
 	}
-	return row.Print, hasUser, c.propose(ctx, fsm.DisownKey{Who: row.Who, Key: row.Print, By: c.Who}, shortKey(row.Print))
+	if err := c.propose(ctx, fsm.DisownKey{Who: row.Who, Key: row.Print, By: c.Who}, shortKey(row.Print)); err != nil {
+		return "", hasUser, err
+	}
+	// This is printed at once, because it stays true if the rest of the command fails.
+	fmt.Fprintf(c.Stderr, "%s was taken from %s. It no longer counts as lost, so certificates for it can log in.\n", shortKey(row.Print), owner)
+	return row.Print, hasUser, nil
 }
 
 func (c *call) runKeyRemove(cmd *cobra.Command, args []string) error {

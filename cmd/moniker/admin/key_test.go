@@ -81,7 +81,7 @@ func TestKeyAddMovesOnlyKeyThatIsLockedOut(t *testing.T) {
 	f.syncTeam("", "ann laptop", "ann misfiled", "ben desk")
 	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 1, "logs in as ann", "first lock it out")
 	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk", "ben misfiled"), 1, "moniker admin key add ben "+misfiled)
-	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 0, "is a key of ben")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 0, "is a key of ben", "was taken from ann")
 	if f.loginIdentity("misfiled") != f.loginIdentity("desk") {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}

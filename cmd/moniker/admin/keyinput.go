@@ -95,7 +95,7 @@ func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubke
 				return nil, keyError("", err)
 			}
 		}
-		c.warnOfCertificates(keys)
+		c.warnOfIgnoredFields(keys)
 	}
 	type distinct struct {
 		key, certificate id.Fingerprint
@@ -134,7 +134,7 @@ func (c *call) warnOfUnusableKeys(keys []pubkey.Key) error {
 			c.warnOfSkippedLine("A line", reason)
 		}
 	}
-	c.warnOfCertificates(usable)
+	c.warnOfIgnoredFields(usable)
 	return nil
 }
 
@@ -142,8 +142,8 @@ func (c *call) warnOfSkippedLine(line string, reason *pubkey.Error) {
 	fmt.Fprintf(c.Stderr, "%s is skipped, because %s.\n  %s\n", line, reason.What, reason.Do)
 }
 
-// warnOfCertificates warns of what a node ignores in the lines of the keys, such as the fields of a certificate.
-func (c *call) warnOfCertificates(keys []pubkey.Key) {
+// warnOfIgnoredFields warns of what a node ignores in the lines of the keys, such as the fields of a certificate.
+func (c *call) warnOfIgnoredFields(keys []pubkey.Key) {
 	for _, k := range keys {
 		if warning := k.Warning(); warning != "" {
 			fmt.Fprintln(c.Stderr, warning)

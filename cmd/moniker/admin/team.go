@@ -79,7 +79,7 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 			keys = append(keys, k.Key)
 		}
 	}
-	c.warnOfCertificates(keys)
+	c.warnOfIgnoredFields(keys)
 	return users, err
 }
 
@@ -163,8 +163,9 @@ func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller tea
 	}
 	var removals []team.Change
 	c.node.View(func(s *fsm.State) { removals = team.Removals(s, users, caller) })
+	changesAfterRemovals := len(r.changes) + len(removals)
 	err = c.proposeTeamChanges(ctx, &r, removals)
-	if err == nil {
+	if err == nil && len(r.changes) == changesAfterRemovals {
 		err = c.proposeTeamChanges(ctx, &r, plan.Enforcement)
 	}
 	return r, cmp.Or(err, c.endSessions(ctx, c.findSessionsNotOnAllowlist()))

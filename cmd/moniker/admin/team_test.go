@@ -243,6 +243,26 @@ func TestTeamSyncRevokesPlainKeyBesideAuthority(t *testing.T) {
 	}
 }
 
+func TestTeamSyncWarnsOfCertificatesAlsoIfKeyWasLockedOutBefore(t *testing.T) {
+	f := newAuditedCluster(t)
+	file := teamFile("ben desk") + `ann cert-authority,principals="ann" ` + generateKey("ca").line
+	f.syncTeam("", "ben desk", "ann laptop")
+	expectOutputContains(t, f.runRequest(teamRequest("", file)), 1, "--confirm ann")
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", file)), 0, "Certificates for the removed key")
+}
+
+func TestRefusedRemovalKeepsRestoredServerClosed(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop", "ann lost")
+	f.State.SuspendLogins()
+	f.Index++
+	f.refusedKind = fsm.KindRevokeKey
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), 1, "a change was refused")
+	if !f.State.LoginsSuspended() {
+		t.Error("the lost key can log in")
+	}
+}
+
 func TestTeamSyncOpensRestoredServerOnlyAfterItsRemovals(t *testing.T) {
 	for steps := id.Index(1); ; steps++ {
 		f := newAuditedCluster(t)

@@ -82,7 +82,7 @@ func describeLockout(l team.Lockout) string {
 		effects = append(effects, "take your own operator rights")
 	}
 	if len(l.Out) > 0 {
-		effects = append(effects, fmt.Sprintf("lock out %d of %s: %s", len(l.Out), render.Plural(len(l.Out)+l.In, "member"), strings.Join(l.Out, ", ")))
+		effects = append(effects, fmt.Sprintf("lock out %d of %s: %s", len(l.Out), render.Plural(len(l.Out)+l.In, "user"), strings.Join(l.Out, ", ")))
 	}
 	return "this file would " + strings.Join(effects, ", and ") + "."
 }

@@ -18,7 +18,7 @@ func newTeamOfThree(t *testing.T) *fakeCluster {
 func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 	f := newTeamOfThree(t)
 	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), 1, "", ""+
-		"moniker: nothing was changed, because this file would lock out 2 of 3 members: ben, cy.\n"+
+		"moniker: nothing was changed, because this file would lock out 2 of 3 users: ben, cy.\n"+
 		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
 		"  If the ben who has the nickname now is another user: moniker admin nick release ben\n"+
 		"  To agree, repeat the command with: --confirm ben\n")
@@ -26,7 +26,7 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 		t.Errorf("--confirm is not enough for this file, and the refusal is: %s", got.err)
 	}
 	otherTeam := teamFile("w w", "x x", "y y", "z z")
-	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 members", "team list --file", "add --yes")
+	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 users", "team list --file", "add --yes")
 	f.expectNoChange(teamRequest("--dry-run", otherTeam), 0, "left", "Without consent nothing would be changed")
 	expectOutputContains(t, f.syncTeam("--confirm ben", "ann ann", "ben new"), 0, "left")
 	expectOutputContains(t, f.syncTeam("", "ann ann"), 0, "left") // half of the team is no majority
@@ -41,7 +41,7 @@ func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
 		r.Who, r.Key = keyFingerprint("ann").Own(), keyFingerprint("ann")
 		return r
 	}
-	f.expectNoChange(asAnn(""), 1, "would take your own operator rights, and lock out 1 of 3 members: ann.")
+	f.expectNoChange(asAnn(""), 1, "would take your own operator rights, and lock out 1 of 3 users: ann.")
 	f.expectNoChange(asAnn("", "ann phone"), 1, "your own operator rights", "--confirm ann")
 	expectOutputContains(t, f.runRequest(asAnn("--confirm ann", "ann phone")), 0, "Your own key")
 	if !f.State.IsOperator(f.loginIdentity("phone")) {
@@ -63,7 +63,7 @@ func TestOnlyAnAnswerOfYesConsentsToTheLockoutThatWasShown(t *testing.T) {
 			return "", ctx.Err()
 		}), 1, "nothing was changed, because")
 		expectOutputContains(t, f.runRequest(request(func(_ context.Context, shown string) (string, error) {
-			if !strings.Contains(shown, "lock out 2 of 3 members: ben, cy.") {
+			if !strings.Contains(shown, "lock out 2 of 3 users: ben, cy.") {
 				t.Errorf("the question is %q", shown)
 			}
 			f.syncTeam("", "ann ann", "ben ben", "cy cy", "dee dee")
@@ -71,4 +71,12 @@ func TestOnlyAnAnswerOfYesConsentsToTheLockoutThatWasShown(t *testing.T) {
 		})), 1, "nothing was changed, because this file would lock out 3 of 4")
 		expectOutputContains(t, f.runRequest(request(answerWith("y"))), 0, "The team has 1 user")
 	})
+}
+
+func TestFirstSyncThatLocksOutMostListedUsersNeedsConsent(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.runArgs("allow", "add", generateKey("ann").line, generateKey("phone").line, generateKey("ben").line)
+	expectOutputContains(t, f.run(0, "team list --file"), 1, "has no team", "allow add KEY")
+	f.expectNoChange(teamRequest("", teamFile("vera vera")), 1, "lock out 3 of 3 users")
+	expectOutputContains(t, f.syncTeam("", "ann ann", "ann phone"), 0, "key removed")
 }

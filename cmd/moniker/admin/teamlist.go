@@ -66,6 +66,9 @@ func (c *call) printTeamFile(cmd *cobra.Command) error {
 	if err := c.readState(cmd.Context(), func(s *fsm.State) { file = team.Format(s) }); err != nil {
 		return err
 	}
+	if file == "" {
+		return cli.Failf("To admit one more key: moniker admin allow add KEY", "this server has no team.")
+	}
 	_, err := io.WriteString(c.Stdout, file)
 	return err
 }

@@ -57,6 +57,7 @@ func TestSyncOfPrintedTeamFileChangesNoMember(t *testing.T) {
 
 	f.mustApply(inc3, fsm.Allow{Identity: keyFingerprint("phone").Own(), Note: "replaces " + newKey})
 	f.mustApply(inc3, fsm.DisallowKey{Key: keyFingerprint("desk")})
+	f.runAndExpectOutput("setting set allowlist 0") // a key that is locked out must not return through the file
 	printed = f.run(0, "team list --file")
 	expectOutputContains(t, printed, 0, "ann "+string(keyFingerprint("phone"))+"\n", "\n张伟\n")
 	got := f.runRequest(teamRequest("", printed.out))

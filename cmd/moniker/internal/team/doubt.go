@@ -32,7 +32,7 @@ func (p *planner) conflict(a account) *Doubt {
 	case len(a.ambiguous) > 0:
 		return a.doubtf("List it under one nickname.", "another nickname also has the key or principal on line %d", a.ambiguous[0].Line)
 	case len(a.keys) == 0:
-		return a.doubtf("Add a key, or delete the user's lines. Until then, a member's old keys still log in.", "the file has no usable key for this user")
+		return a.doubtf("Add a key, or delete the user's lines. Until then, a member's keys stay as they are.", "the file has no usable key for this user")
 	case owner.Guest():
 		return a.doubtf(releaseNickHint(a.name.Display), "a guest has the nickname")
 	case owner != "" && (owner != a.identity || a.nickBasis(s) == byAnotherNick):
@@ -83,7 +83,12 @@ func (a account) operatorKeyHint() string {
 // colleague who is in the file and has logged in.
 func (p *planner) keyConflictHint(a account, key id.Fingerprint, owner id.Identity) string {
 	if key != owner.First() {
-		return "Correct the line, or move the key and sync again: " + keyAddCommand(a.name.Display, key)
+		effect := "To free the key for a new account"
+		if a.nickOwner(p.state) != "" {
+			effect = "To let the key read the direct messages of " + a.name.Display
+		}
+		return joinLines("Correct the line, or delete it if the key was lost.", a.nickOwnerHint(p.state),
+			effect+", run this and sync again: "+keyAddCommand(a.name.Display, key))
 	}
 	const correct = "An account keeps its first key. Correct the line, or use a new key."
 	erase := "If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)

@@ -46,8 +46,7 @@ func Format(s *fsm.State) string {
 	for _, name := range s.Lease().Team() {
 		hasLine := false
 		for _, k := range s.Keys().Of(name.Owner) {
-			if !s.UnlistedKey(k.Print) {
-				entry, _ := s.Listing(k.Print)
+			if entry, listed := s.Listing(k.Print); listed || s.IsOperator(name.Owner) {
 				fmt.Fprintln(&file, formatLine(name.Display, k.Print, entry.Note))
 				hasLine = true
 			}

@@ -3,12 +3,13 @@ package team
 import (
 	"slices"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 )
 
 // Lockout compares the members whom a sync locks out with those whom it leaves in. Users who join do not count, so
-// that the file of another team cannot replace this team.
+// that the file of another team cannot replace this team. Without a team, the users on the allowlist count as members.
 type Lockout struct {
 	Out    []string // the members who can log in now, and cannot after the sync
 	In     int      // the number of present members who can log in after the sync
@@ -28,15 +29,30 @@ func (l Lockout) IsCoveredBy(agreed Lockout) bool {
 func (p *planner) lockout() Lockout {
 	s := p.state
 	l := Lockout{Caller: s.IsOperator(p.caller.Identity) && !p.staysOperator(p.caller.Identity)}
-	for _, name := range s.Lease().Team() {
+	for _, who := range presentMembers(s) {
 		switch {
-		case p.logsInAfterSync(name.Owner):
+		case p.logsInAfterSync(who):
 			l.In++
-		case !s.Unlisted(name.Owner):
-			l.Out = append(l.Out, name.Display)
+		case !s.Unlisted(who):
+			l.Out = append(l.Out, describeUser(s, who))
 		}
 	}
 	return l
+}
+
+func presentMembers(s *fsm.State) (all []id.Identity) {
+	for _, name := range s.Lease().Team() {
+		all = append(all, name.Owner)
+	}
+	if len(all) > 0 {
+		return all
+	}
+	for _, entry := range s.ListedKeys() {
+		who, _ := s.Keys().Who(entry.Who.First())
+		all = append(all, who)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 func (p *planner) logsInAfterSync(who id.Identity) bool {

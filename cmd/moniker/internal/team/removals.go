@@ -75,8 +75,8 @@ func (p *planner) removeKeys(a account, name string) {
 			continue
 		case p.keepsKey[who]:
 			p.remove(change, fsm.RevokeKey{Who: who, Key: k.Print, By: p.caller.Identity})
-			if listed && a.listsAuthority(p.state) && !pubkey.IsListedAuthority(p.state, k.Print) {
-				p.warnf("Certificates for the removed key %s of %s are locked out too. A certificate needs a new key.", k.Print, name)
+			if a.listsAuthority(p.state) && !pubkey.IsListedAuthority(p.state, k.Print) {
+				p.warnf("Certificates for the removed key %s of %s are locked out too, so certify only new keys.", k.Print, name)
 			}
 		case listed:
 			p.remove(change, fsm.DisallowKey{Key: k.Print, By: p.caller.Identity})
