@@ -51,6 +51,7 @@ func (c *call) allowCommand() *cobra.Command {
 // passed to the command, and s is the state before the changes.
 func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
+	hasTeam := len(s.Lease().Team()) > 0
 	for _, ch := range changes {
 		who, _ := s.Keys().Who(ch.Key)
 		if seen[who] {
@@ -60,6 +61,9 @@ func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, ch
 		if ch.Change == changeRemoved {
 			warnings = append(warnings, removalWarnings(s, who, givenKeys)...)
 			continue
+		}
+		if _, member := s.TeamName(who); hasTeam && !member {
+			warnings = append(warnings, userLabel(s, who)+" is not in the team, so the next `team sync` locks this key out.")
 		}
 		for _, key := range implicitlyAllowedKeys(s, who, givenKeys) {
 			warnings = append(warnings, fmt.Sprintf("%s can log in too, as a key of %s. To lock it out: moniker admin key remove NAME KEY", key, userLabel(s, who)))

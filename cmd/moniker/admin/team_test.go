@@ -67,7 +67,7 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
 	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys can log in.\n",
-		"alice is no longer an operator. To undo that, sync a file that admits this user, and run: moniker admin operator add "+string(alice)+"\n")
+		"alice loses the operator rights. To undo that, sync a file that admits this user, and run: moniker admin operator add "+string(alice)+"\n")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 5 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
@@ -249,6 +249,18 @@ func TestTeamSyncWarnsOfCertificatesAlsoIfKeyWasLockedOutBefore(t *testing.T) {
 	f.syncTeam("", "ben desk", "ann laptop")
 	expectOutputContains(t, f.runRequest(teamRequest("", file)), 1, "--confirm ann")
 	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", file)), 0, "Certificates for the removed key")
+}
+
+func TestMemberWithoutUsableLineKeepsNoRestoredKey(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop", "ben lost")
+	f.State.SuspendLogins()
+	f.Index++
+	expectOutputContains(t, f.run(0, "team list --file"), 0, "keys of the restored data")
+	expectOutputContains(t, f.runRequest(teamRequest("", teamFile("ann laptop")+"ben")), 1, "no usable key", "logins resumed")
+	if f.loginIdentity("lost") != "" {
+		t.Error("the restored key logs in")
+	}
 }
 
 func TestRefusedRemovalKeepsRestoredServerClosed(t *testing.T) {

@@ -63,11 +63,19 @@ func (c *call) printTeamFile(cmd *cobra.Command) error {
 		return cli.UsageErrorf(cmd, "--file has no JSON form.")
 	}
 	var file string
-	if err := c.readState(cmd.Context(), func(s *fsm.State) { file = team.Format(s) }); err != nil {
+	var outsiders []string
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { file, outsiders = team.Format(s), team.Outsiders(s) }); err != nil {
 		return err
 	}
 	if file == "" {
 		return cli.Failf("To admit one more key: moniker admin allow add KEY", "this server has no team.")
+	}
+	// The warnings are comments, because a terminal such as that of ssh -t puts them into the file.
+	if len(outsiders) > 0 {
+		c.printWarnings([]string{"# These users are not members, so a sync removes them unless you add their lines: " + strings.Join(outsiders, ", ")})
+	}
+	if c.loginsSuspended() {
+		c.printWarnings([]string{"# These are the keys of the restored data. Delete each key that has been removed since."})
 	}
 	_, err := io.WriteString(c.Stdout, file)
 	return err

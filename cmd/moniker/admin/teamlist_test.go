@@ -67,3 +67,12 @@ func TestSyncOfPrintedTeamFileChangesNoMember(t *testing.T) {
 	}
 	expectOutputContains(t, f.run(0, "team list --file --json"), 2, "no JSON form")
 }
+
+func TestPrintedTeamFileNamesUsersThatItLacks(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	expectOutputContains(t, f.run(0, "allow add "+string(mallory)), 0, "the next `team sync` locks this key out")
+	f.runAndExpectOutput("operator add " + string(alice))
+	expectExactOutput(t, f.run(0, "team list --file"), 0, "ann "+string(keyFingerprint("laptop"))+" laptop\n",
+		"# These users are not members, so a sync removes them unless you add their lines: alice, mallory\n")
+}

@@ -175,6 +175,15 @@ func TestLockedOutUserKeepsTopicButIsNotReached(t *testing.T) {
 	})
 }
 
+func TestNothingIsPushedWhileLoginsAreSuspended(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+		f.Cluster.SuspendLogins()
+		f.call("bob", "#ops", "from before the backup")
+		f.expectWithin(16 * time.Minute)
+	})
+}
+
 func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		for _, name := range []string{"away", "idle", "pushed", "silenced", "mentions", "ignoring"} {

@@ -25,7 +25,7 @@ const (
 // their rooms, so the right to read a place is not enough.
 func topicOf(st *fsm.State, who id.Identity) string {
 	topic := st.Profiles().Of(who).PushTopic
-	if topic == "" || !st.MayLogIn(who) {
+	if topic == "" || !st.MayLogIn(who) || st.LoginsSuspended() {
 		return ""
 	}
 	return topic

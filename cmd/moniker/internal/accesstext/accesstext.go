@@ -21,7 +21,7 @@ func Suspended(admin string) []string {
 // Resume returns a line for each command that ends a suspension of logins.
 func Resume(admin string) []string {
 	return []string{
-		"To keep the restored list of keys: " + admin + " setting set allowlist 1",
+		"To admit the restored keys, even those removed since: " + admin + " setting set allowlist 1",
 		"To admit the keys in a file: " + admin + " allow sync FILE",
 		"To admit your team: " + admin + " team sync FILE",
 	}

@@ -123,9 +123,12 @@ func (a account) nickBasis(s *fsm.State) basis {
 
 func (a account) nickOwner(s *fsm.State) id.Identity { return s.Lease().Row(a.name.Key).Owner }
 
-// hasNoUsableLine reports whether the file names the account without any usable key. The likely
-// cause is a failed download or a mistake in the file, so such lines do not say that the account's keys have left.
-func (a account) hasNoUsableLine() bool { return len(a.keys) == 0 && len(a.ambiguous) == 0 }
+// keepsOldKeys reports whether the file names a member without any usable key. The likely cause is a mistake in the
+// file, so such lines do not say that the member's keys have left. The keys of a restored state are not kept, because
+// they may have been removed since.
+func (a account) keepsOldKeys(s *fsm.State) bool {
+	return a.isInTeam(s) && len(a.keys) == 0 && len(a.ambiguous) == 0 && !s.LoginsSuspended()
+}
 
 // isRenamed reports whether the file gives the account a nickname other than its current one.
 func (a account) isRenamed(s *fsm.State) bool {

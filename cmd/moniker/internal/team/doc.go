@@ -7,8 +7,8 @@
 // Three laws hold, and test/team checks them:
 //
 //   - The file decides who logs in. An account belongs to at most one nickname of the file, and keeps only the keys
-//     that the file lists under that nickname (removals.go). Only members stay operators. A member without a usable
-//     line also keeps the keys that the file does not list at all.
+//     that the file lists under that nickname (removals.go). Only members stay operators. Except after a restore, a
+//     member without a usable line also keeps the keys that the file does not list at all.
 //   - A sync never brings back a removed key, and never moves a key to another account. `admin key add` does both.
 //   - There is a way back. After wrong files, the plan for the right file names the commands that return every user
 //     to their own account. Only a first key never moves, because it is the account's identity.

@@ -32,7 +32,11 @@ func (p *planner) conflict(a account) *Doubt {
 	case len(a.ambiguous) > 0:
 		return a.doubtf("List it under one nickname.", "another nickname also has the key or principal on line %d", a.ambiguous[0].Line)
 	case len(a.keys) == 0:
-		return a.doubtf("Add a key, or delete the user's lines. Until then, a member's keys stay as they are.", "the file has no usable key for this user")
+		advice := "Add a key, or delete the user's lines."
+		if a.keepsOldKeys(s) && !s.Unlisted(a.identity) {
+			advice += " Until then, the old keys still log in."
+		}
+		return a.doubtf(advice, "the file has no usable key for this user")
 	case owner.Guest():
 		return a.doubtf(releaseNickHint(a.name.Display), "a guest has the nickname")
 	case owner != "" && (owner != a.identity || a.nickBasis(s) == byAnotherNick):

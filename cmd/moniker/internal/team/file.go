@@ -3,6 +3,7 @@ package team
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"moniker/fsm"
@@ -56,6 +57,21 @@ func Format(s *fsm.State) string {
 		}
 	}
 	return file.String()
+}
+
+// Outsiders returns the users who are listed or are operators, but are not members. A sync removes them.
+func Outsiders(s *fsm.State) (names []string) {
+	users := listedUsers(s)
+	for _, o := range s.Members().Operators() {
+		users = append(users, o.ID)
+	}
+	slices.Sort(users)
+	for _, who := range slices.Compact(users) {
+		if _, member := s.TeamName(who); !member {
+			names = append(names, describeUser(s, who))
+		}
+	}
+	return names
 }
 
 // formatLine omits a note that Parse would take for a second key.

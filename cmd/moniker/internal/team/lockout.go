@@ -44,9 +44,13 @@ func presentMembers(s *fsm.State) (all []id.Identity) {
 	for _, name := range s.Lease().Team() {
 		all = append(all, name.Owner)
 	}
-	if len(all) > 0 {
-		return all
+	if len(all) == 0 {
+		return listedUsers(s)
 	}
+	return all
+}
+
+func listedUsers(s *fsm.State) (all []id.Identity) {
 	for _, entry := range s.ListedKeys() {
 		who, _ := s.Keys().Who(entry.Who.First())
 		all = append(all, who)

@@ -122,7 +122,7 @@ func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 		}
 	}
 	for _, a := range p.accounts {
-		spared := a.isInTeam(s) && a.hasNoUsableLine()
+		spared := a.keepsOldKeys(s)
 		for _, k := range s.Keys().Of(a.identity) {
 			if spared && !inFile[k.Print] {
 				p.keep(a, k.Print)

@@ -97,7 +97,7 @@ func (a account) listsAuthority(s *fsm.State) bool {
 }
 
 func (p *planner) warnOfLostRights(who id.Identity, name string) {
-	p.warnf("%s is no longer an operator. To undo that, sync a file that admits this user, and run: moniker admin operator add %s", name, who)
+	p.warnf("%s loses the operator rights. To undo that, sync a file that admits this user, and run: moniker admin operator add %s", name, who)
 }
 
 // losesKey reports whether a key that logs in as a user does not stay.
