@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
+	"moniker/sshfront/safe"
 )
 
 // keyJSON is one of a user's login keys.
@@ -132,12 +133,8 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if freed != "" && !hasUser {
-		if c.json {
-			return c.showJSON(changedKeyJSON{Identity: freed.Own(), Key: freed})
-		}
-		fmt.Fprintf(c.Stdout, "%s belongs to no user now, because that user has no account yet. The next team sync can give it to a new member.\n", shortKey(freed))
-		return nil
+	if freed.Print != "" && !hasUser {
+		return c.showFreedKey(freed, args[0])
 	}
 	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
 		ended := 0 // the sessions that the key has under its previous identity
@@ -149,9 +146,9 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 }
 
 // freeMisfiledKey takes a key from another user than who, if it cannot log in and is not that user's first key. It
-// returns the key if it has done so. hasUser is false if who has no account, or is a nickname that nobody has now. Its
-// last owner may be another person than the new member who brings the key.
-func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.Key) (freed id.Fingerprint, hasUser bool, err error) {
+// returns the key's former row if it has done so. hasUser is false if who has no account, or is a nickname that nobody
+// has now. Its last owner may be another person than the new member who brings the key.
+func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.Key) (freed keyring.Key, hasUser bool, err error) {
 	var row keyring.Key
 	var owner string
 	misfiled := false
@@ -164,14 +161,27 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 		owner = userLabel(s, row.Who)
 	})
 	if err != nil || !misfiled {
-		return "", hasUser, err
+		return keyring.Key{}, hasUser, err
 	}
 	if err := c.propose(ctx, fsm.DisownKey{Who: row.Who, Key: row.Print, By: c.Who}, shortKey(row.Print)); err != nil {
-		return "", hasUser, err
+		return keyring.Key{}, hasUser, err
 	}
 	// This is printed at once, because it stays true if the rest of the command fails.
 	fmt.Fprintf(c.Stderr, "%s was taken from %s. It no longer counts as lost, so certificates for it can log in.\n", shortKey(row.Print), owner)
-	return row.Print, hasUser, nil
+	return row, hasUser, nil
+}
+
+// showFreedKey reports that a key was freed for a name without an account. The name may be a typing error.
+func (c *call) showFreedKey(freed keyring.Key, name string) error {
+	if c.json {
+		return c.showJSON(changedKeyJSON{Identity: freed.Print.Own(), Key: freed.Print})
+	}
+	fmt.Fprintf(c.Stdout, "%s belongs to no user now, because %s has no account. The next team sync can give it to a new member.\n",
+		shortKey(freed.Print), safe.Line(name))
+	if freed.Removed {
+		fmt.Fprintf(c.Stdout, "To lock it out again:\n  moniker admin key add %s %s\n  moniker admin key remove %[1]s %[2]s\n", freed.Who, freed.Print)
+	}
+	return nil
 }
 
 func (c *call) runKeyRemove(cmd *cobra.Command, args []string) error {

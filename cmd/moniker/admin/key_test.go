@@ -107,3 +107,17 @@ func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyThatWasFreedByTypingErrorCanBeLockedOutAgain(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop", "ann lost")
+	f.syncTeam("", "ann laptop")
+	got := f.runArgs("key", "add", "an", generateKey("lost").fingerprint)
+	expectOutputContains(t, got, 0, "because an has no account")
+	for _, advice := range strings.Split(got.out, "moniker admin ")[1:] {
+		f.runAndExpectOutput(advice)
+	}
+	if row, _ := f.State.Keys().Key(keyFingerprint("lost")); !row.IsRevoked() {
+		t.Errorf("the key is %+v", row)
+	}
+}

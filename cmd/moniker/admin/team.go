@@ -45,7 +45,8 @@ status is then 1 if its user has no other line or loses a key.
 Afterwards only the keys in the file log in, and only members are operators.
 A key that is deleted while its user keeps another is out for good, with its
 certificates, unless you run "key add". A user who is deleted keeps their
-messages. A user who is named without a usable key keeps their keys.
+messages. A user who is named without a usable key keeps their keys, except
+after a restore.
 
 An account continues unasked while its nickname and one working key stay. The
 command asks about a return, a rename, and all keys being replaced. An account
@@ -167,6 +168,8 @@ func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller tea
 	err = c.proposeTeamChanges(ctx, &r, removals)
 	if err == nil && len(r.changes) == changesAfterRemovals {
 		err = c.proposeTeamChanges(ctx, &r, plan.Enforcement)
+	} else {
+		c.warnIfAllowlistUnused()
 	}
 	return r, cmp.Or(err, c.endSessions(ctx, c.findSessionsNotOnAllowlist()))
 }

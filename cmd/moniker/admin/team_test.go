@@ -257,7 +257,7 @@ func TestMemberWithoutUsableLineKeepsNoRestoredKey(t *testing.T) {
 	f.State.SuspendLogins()
 	f.Index++
 	expectOutputContains(t, f.run(0, "team list --file"), 0, "keys of the restored data")
-	expectOutputContains(t, f.runRequest(teamRequest("", teamFile("ann laptop")+"ben")), 1, "no usable key", "logins resumed")
+	expectOutputContains(t, f.runRequest(teamRequest("", teamFile("ann laptop")+"ben")), 1, "restored data are not kept", "logins resumed")
 	if f.loginIdentity("lost") != "" {
 		t.Error("the restored key logs in")
 	}
@@ -269,7 +269,7 @@ func TestRefusedRemovalKeepsRestoredServerClosed(t *testing.T) {
 	f.State.SuspendLogins()
 	f.Index++
 	f.refusedKind = fsm.KindRevokeKey
-	expectOutputContains(t, f.syncTeam("", "ann laptop"), 1, "a change was refused")
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), 1, "a change was refused", "Logins are suspended")
 	if !f.State.LoginsSuspended() {
 		t.Error("the lost key can log in")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/team"
+	"moniker/fsm"
 	"moniker/sshfront"
 	"moniker/sshfront/render"
 )
@@ -65,8 +66,11 @@ func (c *call) refuseLockout(ctx context.Context, users []*team.User, caller tea
 	}
 	advice := confirmHint(plan.Doubts)
 	if confirmed.Lockout.NeedsConsent() {
-		advice = "To add a line to the present team, begin with: moniker admin team list --file\n" +
-			"If this file is right, agree to all of this: add --yes"
+		advice = "To list the keys that log in now: moniker admin allow list"
+		if fsm.Query(c.node.View, func(s *fsm.State) bool { return len(s.Lease().Team()) > 0 }) {
+			advice = "To add a line to the present team, begin with: moniker admin team list --file"
+		}
+		advice += "\nIf this file is right, agree to all of this: add --yes"
 	}
 	lines := append(describeDoubts(plan.Doubts), advice)
 	return cli.Failf(strings.Join(lines, "\n"), "nothing was changed, because %s", describeLockout(plan.Lockout))

@@ -77,6 +77,6 @@ func TestFirstSyncThatLocksOutMostListedUsersNeedsConsent(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runArgs("allow", "add", generateKey("ann").line, generateKey("phone").line, generateKey("ben").line)
 	expectOutputContains(t, f.run(0, "team list --file"), 1, "has no team", "allow add KEY")
-	f.expectNoChange(teamRequest("", teamFile("vera vera")), 1, "lock out 3 of 3 users")
+	f.expectNoChange(teamRequest("", teamFile("vera vera")), 1, "lock out 3 of 3 users", "admin allow list")
 	expectOutputContains(t, f.syncTeam("", "ann ann", "ann phone"), 0, "key removed")
 }

@@ -76,3 +76,11 @@ func TestPrintedTeamFileNamesUsersThatItLacks(t *testing.T) {
 	expectExactOutput(t, f.run(0, "team list --file"), 0, "ann "+string(keyFingerprint("laptop"))+" laptop\n",
 		"# These users are not members, so a sync removes them unless you add their lines: alice, mallory\n")
 }
+
+func TestPrintedTeamFileHasUnlistedKeyOfOperator(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	f.runAndExpectOutput("operator add ann")
+	f.mustApply(inc3, fsm.DisallowKey{Key: keyFingerprint("laptop")})
+	expectExactOutput(t, f.run(0, "team list --file"), 0, "ann "+string(keyFingerprint("laptop"))+"\n", "")
+}

@@ -35,6 +35,8 @@ func (p *planner) conflict(a account) *Doubt {
 		advice := "Add a key, or delete the user's lines."
 		if a.keepsOldKeys(s) && !s.Unlisted(a.identity) {
 			advice += " Until then, the old keys still log in."
+		} else if s.LoginsSuspended() {
+			advice += " Keys from restored data are not kept."
 		}
 		return a.doubtf(advice, "the file has no usable key for this user")
 	case owner.Guest():
