@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/test/chaos/autopsy"
 )
 
 // accessTrial is a cluster of the previous release whose logins are checked after each step of an upgrade.
@@ -113,6 +114,7 @@ func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	sync(n1, 0)
 	a.want.keys["dave-phone"] = login{"dave", "dave", "dave"}
 	a.check("after a key has moved in the mixed cluster")
+	checkSameState(t, a.nodes[1], n1)
 	a.install("second rollback", a.released, n1)
 	sync(n1, 0)
 	a.want.check(t, "after a sync of the release", n1)
@@ -152,6 +154,20 @@ func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	a.check("after the last raise")
 }
 
+// checkSameState stops the node current, and checks that this checkout derives from its log the state that the running
+// node old has.
+func checkSameState(t *testing.T, old, current *node) {
+	t.Helper()
+	want := readBackup(t, old.takeBackup(t))
+	awaitAllApplied(t, current)
+	current.Stop(t, syscall.SIGTERM)
+	got, err := autopsy.Replay(current.Dir, uint64(want.Applied()))
+	must(t, err)
+	if got.Digest() != want.Digest() {
+		t.Errorf("%s and %s have different states at index %d", old.Name, current.Name, want.Applied())
+	}
+}
+
 // teamFile maps each nickname to its keys and principals, in the form that writeTeamFile takes.
 type teamFile map[string]string
 
@@ -166,7 +182,10 @@ func (a *accessTrial) createTeamWithLeftoverKeys() teamFile {
 	t, n := a.t, a.nodes[0]
 	bootstrapCluster(t, a.released, a.nodes)
 	d := clusterDriver{t, n}
-	team := teamFile{"alice": "alice", "bob": "bob bob-phone " + principalOf("bob"), "carol": "carol", "dave": "dave " + principalOf("dave"), "erin": "erin"}
+	team := teamFile{
+		"alice": "alice", "carol": "carol", "erin": "erin",
+		"bob": "bob bob-phone " + principalOf("bob"), "dave": "dave " + principalOf("dave"),
+	}
 	first := maps.Clone(team)
 	first["bob"] += " bob-lost bob-certified bob-stolen"
 	first["carol"] += " dave-tablet"
@@ -246,7 +265,8 @@ func TestAllowSyncJobKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	a.check("after a change of the file")
 }
 
-// createInheritedKeys lists users on a server of 0.3.0, which the previous release then raises. The other nodes join it.
+// createInheritedKeys lists users on a server of 0.3.0, which the previous release then raises. The other nodes then
+// join it.
 func (a *accessTrial) createInheritedKeys() {
 	t, n := a.t, a.nodes[0]
 	bootstrapCluster(t, buildRelease(t, releaseNamed("0.3.0")), a.nodes[:1])
