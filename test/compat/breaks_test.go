@@ -20,7 +20,6 @@ func intendedBreaks() []intendedBreak {
 		{"calls.txt", "a key moves: moniker admin team sync $file --confirm yves -o json", "A sync no longer moves a key"},
 		{"calls.txt", "a key moves: moniker admin team sync $file --dry-run -o json", "A sync no longer moves a key"},
 		{"calls.txt", "the principal returns: moniker admin team sync $file -o json", "admits a removed principal again"},
-		{"calls.txt", "ssh HOST admin key remove cora ${cora-old} -o json", "`admin key remove` for that key then exits with 1"},
 		{"calls.txt", "zoe> /join #zoo ; soon gone ; /forget", "`/forget` is off unless you have set it"},
 		{"metrics.txt", "moniker_clock_ahead_milliseconds", "`moniker_clock_ahead_milliseconds`"},
 	}

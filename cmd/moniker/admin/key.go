@@ -263,6 +263,13 @@ func (c *call) keyAnswerToError(a fsm.Answer, who resolvedTarget, key id.Fingerp
 	case fsm.Exists:
 		return cli.Failf("", "%s is a key of %s already.", shortKey(key), name)
 	case fsm.NotThere:
+		row := fsm.Query(c.node.View, func(s *fsm.State) keyring.Key {
+			row, _ := s.Keys().Key(key)
+			return row
+		})
+		if row.IsRevoked() && row.Who == id.Identity(who.subject) { // the key is out already, for example after a sync
+			return nil
+		}
 		return cli.Failf("To list their keys: moniker admin key list "+name, "%s is not a key of %s.", shortKey(key), name)
 	case fsm.LastKey:
 		return cli.Failf("Add another one first: moniker admin key add "+name+" KEY", "%s is the only key of %s.", shortKey(key), name)

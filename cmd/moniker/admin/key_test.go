@@ -121,3 +121,11 @@ func TestKeyThatWasFreedByTypingErrorCanBeLockedOutAgain(t *testing.T) {
 		t.Errorf("the key is %+v", row)
 	}
 }
+
+func TestKeyRemoveSucceedsForKeyThatSyncHasRemoved(t *testing.T) {
+	f, lost := newAuditedCluster(t), generateKey("lost").fingerprint
+	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
+	f.syncTeam("", "ann laptop", "ben desk")
+	expectOutputContains(t, f.runArgs("key", "remove", "ann", lost), 0, "cannot log in")
+	expectOutputContains(t, f.runArgs("key", "remove", "ben", lost), 1, "is not a key of ben")
+}
