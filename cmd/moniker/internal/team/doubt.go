@@ -42,7 +42,9 @@ func (p *planner) conflict(a account) *Doubt {
 	case owner.Guest():
 		return a.doubtf(releaseNickHint(a.name.Display), "a guest has the nickname")
 	case owner != "" && (owner != a.identity || a.nickBasis(s) == byAnotherNick):
-		return a.doubtf(releaseNickHint(a.name.Display), "%s is another nickname of %s", a.name.Display, describeUser(s, owner))
+		advice := joinLines("To rename that account, put one of its keys under this nickname, and delete its other nickname's lines.",
+			releaseNickHint(a.name.Display))
+		return a.doubtf(advice, "%s is another nickname of %s", a.name.Display, describeUser(s, owner))
 	}
 	if doubt := p.keyConflict(a); doubt != nil {
 		return doubt

@@ -220,6 +220,8 @@ var scenarios = []struct {
 	{name: "member's key under another", past: "ann:a ben:bc", sync: "ann:ac ben:b --yes", access: "ann:a ben:b", doubts: "ann", text: "key add ann SHA256:c"},
 	{name: "member's further nickname", past: "ann:a eve:e; login a zoe", sync: "zoe:c ann:ab", access: "ann:ab", doubts: "zoe", text: "nick release zoe"},
 	{name: "leaver's further nickname", past: "eve:e; login e zoe; operator e", sync: "zoe:c --yes", doubts: "zoe", text: "nick release zoe"},
+	{name: "wrong rename at a return", past: "bob:b; ann:a; bobx:b --yes", sync: "bob:c", doubts: "bob", text: "put one of its keys"},
+	{name: "wrong rename at a return, undone", past: "bob:b; ann:a; bobx:b --yes; bob:c", sync: "bob:bc +bob", access: "bob:bc"},
 	{name: "nickname reused in a rename", past: "ann:a", sync: "ann:b anna:a", doubts: "ann? anna", text: "nick release ann"},
 	{name: "look-alike", past: "bill:b", sync: "bi1l:c", doubts: "bi1l", text: "looks like"},
 	{name: "banned key", past: "ann:a; ban b", sync: "ann:b", doubts: "ann", text: "ban remove"},
