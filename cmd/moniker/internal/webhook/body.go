@@ -15,8 +15,6 @@ const (
 	smallBody      = 64 << 10         // bodies up to this size are read without a concurrency limit, because each connection uses about this much memory anyway
 	maxLargeBodies = 8                // max number of large bodies in memory at once
 	readTimeout    = 10 * time.Second // time allowed to read a request; the time restarts after a large body has waited for its turn to be read
-
-	charsetWarning = "\n[Some letters may be wrong. The sender should use UTF-8, or name its charset in Content-Type.]"
 )
 
 // bodyReader reads request bodies concurrently. Only large bodies wait for one of a limited number of slots, so that

@@ -16,8 +16,8 @@
 // # Input
 //
 // A body is JSON with at most 200,000 values, or a URL-encoded or multipart form that contains it. Line breaks and tabs
-// in strings need no escapes. Text is UTF-8, UTF-16, or in the charset that Content-Type names. Other bytes are read as
-// Windows-1252, and a warning then follows the main text.
+// in strings need no escapes. Text is UTF-8, or UTF-16 with a byte order mark. An invalid byte becomes U+FFFD, and a
+// note then follows the main text.
 //
 // The main text is the blocks, or else the text field, and then the attachments. All else follows it, because users
 // anchor filters on the main text.
@@ -45,7 +45,7 @@
 //	queue.go       the per-room queue of posts
 //	worker.go      sends messages from a queue to the cluster
 //	body.go        reads request bodies within size and time limits
-//	payload.go     extracts the JSON from a body: forms, charsets and missing escapes
+//	payload.go     extracts the JSON from a body: forms and missing escapes
 //	colour.go      converts colours to names
 //	slack.go       converts Slack's JSON to text
 //	supplement.go  collects what follows the main text

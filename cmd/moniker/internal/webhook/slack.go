@@ -22,6 +22,8 @@ const (
 	hereMarker   = "\x00"              // placeholder for an intentional @here; sanitized text never contains this byte
 	mentionDelim = "\x01"              // surrounds each mention until separateMentions removes it
 	callMarker   = hereMarker + "\x02" // placeholder for an @here that also asks for a call
+
+	invalidBytesNote = "\n[Some letters may be wrong. The sender should use UTF-8.]"
 )
 
 var (
@@ -48,9 +50,9 @@ type content struct {
 
 // renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and its content. It returns
 // an error if there is nothing to show.
-func renderSlackMessage(p payload, forMattermost bool) (channel string, _ content, _ error) {
+func renderSlackMessage(payload []byte, forMattermost bool) (channel string, _ content, _ error) {
 	var m object
-	d := json.NewDecoder(bytes.NewReader(p.json))
+	d := json.NewDecoder(bytes.NewReader(payload))
 	d.UseNumber()
 	if err := d.Decode(&m); err != nil {
 		return "", content{}, err
@@ -69,8 +71,8 @@ func renderSlackMessage(p payload, forMattermost bool) (channel string, _ conten
 	if text == "" && extra == "" {
 		return "", content{}, errors.New("there is nothing to show in text, blocks or attachments")
 	}
-	if p.charsetGuessed {
-		text += charsetWarning
+	if strings.ContainsRune(text+extra, unicode.ReplacementChar) { // each decoder on the way leaves this character for invalid bytes
+		text += invalidBytesNote
 	}
 	text = strings.TrimLeft(text+extra, "\n")
 	channel = scalarText(m["channel"])

@@ -53,7 +53,7 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 		"no references": {`{"text":"/quit <nil> <!DOCTYPE html> <a|b>"}`, "/quit <nil> <!DOCTYPE html> <a|b>"},
 		"unasked @here": {`{"text":"@here\n＠HERE\n@\u200bhere\n<@here>\n<http://a|@here>\nbob@here.com"}`,
 			"@ here\n＠ HERE\n@ here\n@ here\n@ here (http://a)\nbob@here.com"},
-		"control sequences": {`{"text":"\u001b[31ma\u001b[0m\r\nb\u0000"}`, "a\nb\ufffd"},
+		"control sequences": {`{"text":"\u001b[31ma\u001b[0m\r\nb\u0000"}`, "a\nb\ufffd" + invalidBytesNote},
 		"only a colour":     {`{"text":"a","attachments":[{"color":"good"},{"color":"#ccc"}]}`, "a\n[green]"},
 		"emoji in blocks": {`{"blocks":[{"type":"plain_text","text":":x:"},{"type":"plain_text","text":":x:","emoji":false},
 			{"type":"markdown","text":":x:"},{"type":"rich_text_preformatted","elements":[{"type":"text","text":":x:"}]}]}`, "❌\n:x:\n❌\n:x:"},
@@ -61,6 +61,7 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 			{"type":"user","user_id":"U2"}]}]}`, "@here a @U2"},
 		"BOM":            {"\ufeff{\"text\":\"a\"}\r\n", "a"},
 		"UTF-16":         {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
+		"damaged UTF-16": {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a`, ""), "\x00") + "\x00\x00\xd8b\x00\"\x00}\x00", "a\ufffdb" + invalidBytesNote},
 		"unencoded form": {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
 	} {
 		if got, err := readBody(c.body, ""); got != c.want || err != nil {

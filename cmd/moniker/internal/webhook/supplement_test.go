@@ -24,7 +24,7 @@ var supplementCases = []struct{ body, main, supplement string }{
 	{`{"text":"(@here...)","link_names":true}`, "(@ here...)", "\n@here"},
 	{"{\"text\":\"@channel/a @channel.io ```b\\n@channel```\",\"link_names\":true}", "@channel/a @channel.io ```b\n@channel```", ""},
 	{`{"text":"a","blocks":[{"type":"actions","elements":[{"type":"static_select","initial_option":{"text":"alice"}},{"type":"overflow"}]}]}`, "a", ""},
-	{"{\"text\":\"\xf6\",\"username\":\"web7\"}", "ö" + charsetWarning, "\n[from/web7]"},
+	{"{\"text\":\"\xf6\",\"username\":\"web7\"}", "\ufffd" + invalidBytesNote, "\n[from/web7]"},
 	{`{"pretext":"PROBLEM","text":"db3","color":"danger","fields":[{"title":"load","value":9}]}`, "db3", "\n[red] PROBLEM\nload: 9"},
 	{`{"text":"a","fallback":"b","blocks":"[]","attachments":false}`, "a", ""},
 	{`{"title":"a","message":"b","fields":{"host":"c"}}`, "", ""},
