@@ -17,7 +17,7 @@ func (w *testCluster) postAndGetNotice(name, text string) string {
 	w.Now = w.Now.Add(id.Millisecond)
 	c := w.newCall(name)
 	c.Now = time.Time{} // unset, as it is for the send command and for bots
-	out := Say(c, text, false)
+	out := postText(c, text, false)
 	w.mustApplyAsUser(name, out.Propose)
 	return out.Done()
 }
@@ -109,7 +109,7 @@ func TestReplyToAbsentUserNotifiesSender(t *testing.T) {
 	c.Target.Pick = w.State.History().Last("#dev", 1)[0].ID
 	w.mustRunAndApply("bob", "/away")
 	for _, want := range []string{"bob is away", ""} {
-		out := Say(c, "I can", false)
+		out := postText(c, "I can", false)
 		w.mustApplyAsUser("alice", out.Propose)
 		if out.Done() != want {
 			t.Errorf("%q, want %q", out.Done(), want)
@@ -148,7 +148,7 @@ func TestAbsenceNoticesAreBounded(t *testing.T) {
 	w.Now = w.Now.Add(id.Second)
 	c, views := w.newCall("alice"), 0
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
-	out := Say(c, strings.Join(all[:300], " "), false)
+	out := postText(c, strings.Join(all[:300], " "), false)
 	w.mustApplyAsUser("alice", out.Propose)
 	const maxNotes, maxNoted = 3, 10 // limits on notices per message, and on users whose history is searched
 	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is connected.") || views > 2*maxNoted {

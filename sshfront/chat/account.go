@@ -21,7 +21,7 @@ func accountCommands() []Command {
 			Synonyms: []string{"nickname", "rename"},
 		},
 		{
-			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true,
+			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true, ofUser: true,
 			Reads: hasNoArgs,
 			Help: "list or change your preferences. They apply on every node: how your terminals show things, who may send you " +
 				"direct messages, and what /whois shows about you. The VALUE - restores the default. All users can see your zone, pronouns " +
@@ -34,7 +34,7 @@ func accountCommands() []Command {
 		},
 		notifyCommand(),
 		{
-			Name: "away", Usage: "[TEXT]", FreeText: true,
+			Name: "away", Usage: "[TEXT]", FreeText: true, ofUser: true,
 			Help: "mark yourself as away until /back, with TEXT as the reason. It is shown in /names, in /whois and to users who " +
 				"write to you or mention you. Sending messages does not end it. After {idle.away} without typing on any terminal you are " +
 				"away automatically, until you type again",

@@ -117,7 +117,7 @@ func (b botCommand) invoke(c Call, typed, args string) Outcome {
 	if !b.connected {
 		return c.refusef("/%s is a command of %s, who is offline.", b.Name, b.nick)
 	}
-	return c.toOutcome(c.actor().CallBot(ops.User{ID: b.from, Name: b.nick}, b.Name, args))
+	return c.toOutcome(c.actor().CallBot(ops.User{ID: b.from, Name: b.nick}, b.Name, args), nil)
 }
 
 // qualifiedName returns the command's name in the form NAME@BOT.

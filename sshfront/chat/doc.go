@@ -28,6 +28,9 @@
 // A command that can set Outcome.Go must have Moves, or a moves function if only some arguments switch places. A
 // session relies on that to keep the lines after a failed switch from the wrong audience.
 //
+// A command that takes text of the user's choice must have FreeText. Its line is then held after a failed switch, and
+// Line.Run refuses it if the room was opened meanwhile. Set Private or ofUser only if the text goes to no room.
+//
 // To change the state, call a method of ops.Actor and pass its results to c.toOutcome, as /away does. Then:
 //
 //  1. Run .ci/run update, and review the changes in testdata/story.golden and docs/commands.md.

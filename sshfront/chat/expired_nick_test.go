@@ -41,7 +41,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 		t.Errorf("OwnerFor: %v", err)
 	}
 	c.Place, c.With = listConversations(w.State, c.Who)[0], "dave"
-	if out := Say(c, "hi", false); !out.Refused || out.Answer != want || !strings.HasSuffix(Alone(c), want) {
+	if out := postText(c, "hi", false); !out.Refused || out.Answer != want || !strings.HasSuffix(Alone(c), want) {
 		t.Errorf("%+v, %q", out, Alone(c))
 	}
 

@@ -42,7 +42,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	if got := Alone(w.newCall("alice")); got != "DM with mallory. "+unheard {
 		t.Errorf("%q", got)
 	}
-	if got := Say(w.newCall("alice"), "and why", false).Done(); got != unheard {
+	if got := postText(w.newCall("alice"), "and why", false).Done(); got != unheard {
 		t.Errorf("%q", got)
 	}
 	w.runAndApply("alice", "/query")

@@ -87,17 +87,17 @@ func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 func TestPairingCodeIsNotPostedAsMessage(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	if out := Say(w.newCall("alice"), "TEST RUN2 DONE", false); out.Refused {
+	if out := postText(w.newCall("alice"), "TEST RUN2 DONE", false); out.Refused {
 		t.Errorf("no code is open, and it comes to %+v", out)
 	}
 	w.mustRunAndApply("alice", "/key add")
 	const want = "That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT\nTo send it as a message, put a word before it."
 	for _, emote := range []bool{false, true} {
-		if out := Say(w.newCall("alice"), "k7qm 2xwd 9fht", emote); !out.Refused || out.Propose != nil || out.Answer != want {
+		if out := postText(w.newCall("alice"), "k7qm 2xwd 9fht", emote); !out.Refused || out.Propose != nil || out.Answer != want {
 			t.Errorf("it comes to %+v", out)
 		}
 	}
-	if out := Say(w.newCall("alice"), "mine was K7QM 2XWD 9FHT", false); out.Refused || out.Propose == nil {
+	if out := postText(w.newCall("alice"), "mine was K7QM 2XWD 9FHT", false); out.Refused || out.Propose == nil {
 		t.Errorf("it comes to %+v", out)
 	}
 }

@@ -81,7 +81,7 @@ func (w *testCluster) proposedPostForCommand(name, line string) fsm.Post {
 func (w *testCluster) proposedPostForText(name, text string) fsm.Post {
 	w.t.Helper()
 	p := w.users[name]
-	out := Say(w.newCall(name), text, false)
+	out := postText(w.newCall(name), text, false)
 	if out.Propose == nil {
 		w.t.Fatalf("%q is not said: %s", text, out.Answer)
 	}
@@ -207,7 +207,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
 		t.Errorf("%+v", p)
 	}
-	if out := Say(w.newCall("alice"), "x", false); out.With != "robert" {
+	if out := postText(w.newCall("alice"), "x", false); out.With != "robert" {
 		t.Errorf("%+v", out)
 	}
 	late := w.proposedPostForText("alice", "hello") // applied after bob has quit
@@ -215,7 +215,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
 		t.Errorf("answered %d", a.Code)
 	}
-	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob went offline at 2026-01-06 10:30 UTC and no longer has a nickname." {
+	if out := postText(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob went offline at 2026-01-06 10:30 UTC and no longer has a nickname." {
 		t.Errorf("%+v", out)
 	}
 }

@@ -122,7 +122,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			if (i+j)%stride != 0 {
 				continue
 			}
-			if out := Say(w.newCall("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
+			if out := postText(w.newCall("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}
@@ -148,7 +148,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 		}
 	}
 	w.mustApply(w.incs[0], fsm.AddKey{Key: "SHA256:phone", Proof: code.Proof("c")})
-	if out := Say(w.newCall("alice"), "it was "+code.String(), false); out.Refused {
+	if out := postText(w.newCall("alice"), "it was "+code.String(), false); out.Refused {
 		t.Errorf("a used code is refused: %+v", out)
 	}
 }

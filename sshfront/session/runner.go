@@ -134,11 +134,8 @@ func (r *lineRunner) isMutatingCommand(l chat.Line) bool {
 
 // postMessage posts a message to the current place.
 func (r *lineRunner) postMessage(l chat.Line) {
-	call := r.commandContext()
-	call.Form = l.Form
-	call.Target = l.Target
+	out := l.Run(r.commandContext())
 	r.pendingConfirmation = ""
-	out := chat.Say(call, l.Text, false)
 	if out.Refused {
 		r.returnRefusedLineToPrompt(l, out.Answer, out.Returns)
 		return

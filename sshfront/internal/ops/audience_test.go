@@ -41,30 +41,6 @@ func (w *testCluster) show(place string, messages ...string) Actor {
 	return a
 }
 
-func TestTextIsReturnedIfRoomIsOpenedWhileTyping(t *testing.T) {
-	for name, run := range map[string]action{
-		"post":  func(a Actor) error { return errorOf(a.Post(Message{Text: "secret"})) },
-		"edit":  func(a Actor) error { return errorOf(a.Edit(id.Event{}, "secret")) },
-		"topic": func(a Actor) error { return errorOf(a.SetTopic("secret")) },
-		"bot":   func(a Actor) error { return errorOf(a.CallBot(testUser("bob"), "poll", "secret")) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newTestCluster(t)
-			w.join("#crew", "bob", "alice")
-			w.do("bob", fsm.SetPrivate{Room: "#crew", On: true}.By)
-			a := w.beginLine("#crew")
-			if err := run(a); err != nil {
-				t.Errorf("while the room is private: %v", err)
-			}
-			w.do("bob", fsm.SetPrivate{Room: "#crew"}.By)
-			wantReturned(t, run(a), "opened to everybody")
-			if err := run(w.beginLine("#crew")); err != nil {
-				t.Errorf("typed after the room was opened: %v", err)
-			}
-		})
-	}
-}
-
 func TestNewOwnerOfNickNeedsConfirmationIfEarlierOwnerMayBeMeant(t *testing.T) {
 	for name, tc := range map[string]struct {
 		before, after []string // messages before and after eve takes the nickname bob

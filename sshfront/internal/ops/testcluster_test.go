@@ -90,7 +90,7 @@ func (w *testCluster) post(user, to, text string) id.Event {
 func (w *testCluster) beginLine(place string) Actor {
 	who := testUser("alice").ID
 	a := Actor{View: func(f func(*fsm.State)) { f(w.State) }, Archive: &w.Archive, Who: who, Key: who.First(), Nick: testNick("alice"), IsHuman: true}
-	a.Target = Target{Shown: w.post("carol", "#lobby", "tick"), PrivateRoom: PrivateRoomJoinEvent(w.State, place, who)}
+	a.Target = Target{Shown: w.post("carol", "#lobby", "tick")}
 	return a.WithPlace(place)
 }
 
