@@ -36,7 +36,6 @@ require (
 	github.com/rivo/uniseg v0.4.7
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/spf13/pflag v1.0.10
-	github.com/yuin/goldmark v1.8.7
 	golang.org/x/term v0.49.0
 	modernc.org/sqlite v1.63.0
 	rsc.io/qr v0.2.0

@@ -42,10 +42,9 @@ func (a *indexedArchive) Select(ctx context.Context, q archival.Query) (archival
 		if len(q.Terms)+len(q.Names) == 0 && q.After.IsZero() {
 			a.fullScans++
 		}
-		searchable := render.NewSearchable()
 		q.Match = func(r *archival.Row) bool {
-			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(searchable(r.Sentence()), term) }) &&
-				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, searchable(r.Nick))) && match(r)
+			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Searchable(r.Sentence()), term) }) &&
+				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Searchable(r.Nick))) && match(r)
 		}
 	}
 	return a.Archive.Select(ctx, q)

@@ -55,40 +55,27 @@ func lexerName(name string) string {
 	return ""
 }
 
-// formatCodeBlock returns the lines of a code block without its ``` fence lines. If the word after the opening fence
-// is not a known language, the fence lines are retained, because that word may be message text that must stay
-// visible.
-func (r *Reader) formatCodeBlock(f fencedBlock) []Line {
-	lexer := lexerName(f.language)
-	if lexer == "" && f.language != "" && f.language != "text" && f.language != "txt" {
-		out := make([]Line, 0, len(f.rows))
-		for i, row := range f.rows {
-			l := Line{Text: row, Indent: codeIndent}
-			if i == 0 || i == len(f.rows)-1 {
-				l.Indent = 0
-			}
-			out = append(out, l)
-		}
-		return out
+// styleFencedBlock returns the lines of a code block. Its fences are faint, and code in a known language is highlighted.
+func (r *Reader) styleFencedBlock(text string) []Line {
+	lines := PlainLines(text)
+	opening, closing := &lines[0], &lines[len(lines)-1]
+	opening.Runs = []Run{{len(opening.Text), Faint}}
+	closing.Runs = []Run{{len(closing.Text), Faint}}
+	_, language := parseFence(opening.Text)
+	if lexer := lexerName(language); lexer != "" && r.now != nil {
+		code := text[len(opening.Text)+1 : len(text)-len(closing.Text)]
+		r.highlight(lines[1:len(lines)-1], lexer, strings.TrimSuffix(code, "\n"))
 	}
-	out := make([]Line, 0, len(f.lines))
-	for _, l := range f.lines {
-		out = append(out, Line{Text: l, Indent: codeIndent})
-	}
-	if lexer != "" && r.now != nil {
-		r.highlight(out, lexer, f.lines)
-	}
-	return out
+	return lines
 }
 
-// highlight applies syntax highlighting to the lines in out, as far as the time budget allows.
-func (r *Reader) highlight(out []Line, lexer string, code []string) {
-	text := strings.Join(code, "\n")
+// highlight applies syntax highlighting to the lines of text, as far as the time budget allows.
+func (r *Reader) highlight(lines []Line, lexer, text string) {
 	if len(text) > maxCodeBytes || strings.TrimSpace(text) == "" {
 		return
 	}
-	for _, l := range code {
-		if len(l) > maxCodeLine {
+	for _, l := range lines {
+		if len(l.Text) > maxCodeLine {
 			return
 		}
 	}
@@ -103,7 +90,7 @@ func (r *Reader) highlight(out []Line, lexer string, code []string) {
 	r.mu.Lock()
 	r.highlightBudget.left -= r.now().Sub(began)
 	r.mu.Unlock()
-	splitStyleRunsByLine(out, faces)
+	splitStyleRunsByLine(lines, faces)
 }
 
 // tokenizeToStyleRuns tokenizes text and returns its style runs. It stops early if the time limit is reached.

@@ -1,14 +1,18 @@
-// Package markup parses the markup in chat messages: emphasis, code, quotes, lists, links and emoji shortcodes. It
-// returns the text to display and a Face (an abstract style) for each part. The renderer decides how each face looks.
-// The package does not depend on terminals, colours, connections or the chat, and loads nothing from the network.
+// Package markup finds the markup in chat messages: emphasis, code, quotes, lists and emoji shortcodes. It returns a
+// Face (an abstract style) for each part of a line. The renderer decides how each face looks. The package does not
+// depend on terminals, colours, connections or the chat, and loads nothing from the network.
 //
-// Chat conventions take priority over Markdown. Line breaks, spaces and block markers (>, -, 1.) stay as typed. Only
-// code fences are removed, as are emphasis delimiters if the terminal can display emphasis. Asterisks in arithmetic
-// and file globs, underscores in names, backslashes, smileys and shell commands are not markup; see inline.go for the
-// rules. No text is ever hidden. A line that cannot be fully parsed is shown as typed.
+// Markup adds style, and adds or removes no character, because any line may be a command that a reader copies.
+// Delimiters, the brackets of links and the lines of code fences therefore stay as typed. The one exception is a
+// shortcode that stands alone outside code, which becomes an emoji.
 //
-// The cost of parsing is bounded. A line with more than maxMarks delimiters is shown as typed, and syntax
-// highlighting has its own limits (see code.go).
+//	markup.go  lines and their faces
+//	blocks.go  which parts of a text are code
+//	inline.go  which asterisks and underscores are emphasis
+//	code.go    syntax highlighting, and the limits on its cost
+//	emoji.go   shortcodes
+//	mask.go    the markup that a searched phrase may skip
+//	reader.go  the cache of parsed messages
 package markup
 
 import "strings"
@@ -21,7 +25,7 @@ type Face uint16
 const (
 	Bold Face = 1 << iota
 	Italic
-	Faint // a block quote or a code comment
+	Faint // a block quote, a code fence or a comment in code
 	Code
 	Keyword
 	Literal // a string literal
@@ -35,29 +39,25 @@ type Run struct {
 	Face Face
 }
 
-// Line is one logical line of a parsed message. Its first row is indented by Indent cells, and wrapped rows by
-// Indent+Hang cells.
+// Line is one logical line of a parsed message.
 type Line struct {
-	Text   string
-	Runs   []Run // contiguous style runs that cover the entire text, in order; empty if the text is unstyled
-	Indent int
-	Hang   int
+	Text string
+	Runs []Run // contiguous style runs that cover the entire text, in order; empty if the text is unstyled
+	Hang int   // wrapped rows are indented by this many more cells than the first row
 }
 
 // Mode holds a user's display settings for markup.
 type Mode struct {
-	AsTyped bool // do not interpret Markdown
-	Marks   bool // retain emphasis delimiters, for terminals that cannot display emphasis
+	AsTyped bool // add no style
 	Emoji   bool // replace shortcodes such as :tada: with emoji
 }
 
-// codeIndent is the indent of code in cells.
-const codeIndent = 4
+const quoteMarker = "> "
 
 // May reports whether text may contain markup. It is fast. It may return true for text without
 // markup, but never false for text with markup. Most messages have none.
 func May(text string, m Mode) bool {
-	return (m.Emoji && strings.Count(text, ":") > 1) || (!m.AsTyped && (strings.ContainsAny(text, "*_`[") || hasBlockMarker(text)))
+	return (m.Emoji && strings.Count(text, ":") > 1) || (!m.AsTyped && (strings.ContainsAny(text, "*_`") || hasBlockMarker(text)))
 }
 
 // hasBlockMarker reports whether a line may start a quote or a list item.
@@ -74,56 +74,60 @@ func hasBlockMarker(text string) bool {
 	}
 }
 
-// Read parses the markup in text and returns the lines to display. The only characters that it adds are emoji, and a
-// space and parentheses around a link target.
-func (r *Reader) Read(text string, m Mode) []Line {
-	var out []Line
-	rest := text
-	for more := true; more; {
-		if f, after, ok := cutFencedBlock(rest, !m.AsTyped); ok {
-			out = append(out, r.formatCodeBlock(f)...)
-			rest, more = after, after != ""
-			rest = strings.TrimPrefix(rest, "\n")
-			continue
-		}
-		var line string
-		line, rest, more = strings.Cut(rest, "\n")
-		out = append(out, r.parseLine(line, m))
-		if n, info := parseFence(line); n >= 3 && isLanguageName(info) {
-			m = Mode{AsTyped: true} // a fence that is never closed: show the rest as typed
+// Read returns the lines of text with their styles.
+func (r *Reader) Read(text string, m Mode) (lines []Line) {
+	if m.Emoji {
+		text = Emojize(text)
+	}
+	for b := range blocks(text) {
+		switch {
+		case m.AsTyped || b.kind == preformatted:
+			lines = append(lines, PlainLines(b.text)...)
+		case b.kind == fenced:
+			lines = append(lines, r.styleFencedBlock(b.text)...)
+		default:
+			lines = append(lines, styleProse(b.text))
 		}
 	}
-	return out
+	return lines
 }
 
-// parseLine parses one line that is not inside a fenced code block.
-func (r *Reader) parseLine(s string, m Mode) Line {
-	if m.AsTyped {
-		return r.parseLineBody(s, "", 0, m)
+// PlainLines splits text into unstyled lines.
+func PlainLines(text string) (lines []Line) {
+	for l := range strings.SplitSeq(text, "\n") {
+		lines = append(lines, Line{Text: l})
 	}
+	return lines
+}
+
+// styleProse returns one line outside code blocks with its style.
+func styleProse(s string) Line {
 	body := strings.TrimLeft(s, " ")
-	indent := len(s) - len(body)
-	switch {
-	case indent >= codeIndent: // indented code, or text aligned by hand
-		return Line{Text: s}
-	case strings.HasPrefix(body, "> "):
-		return r.parseLineBody(body[2:], s[:indent+2], Faint, m)
+	l := Line{Text: s, Hang: listMarkerLen(body)}
+	faces := make([]Face, len(s))
+	add := func(to Span, face Face) {
+		for i := to.From; i < to.To; i++ {
+			faces[i] |= face
+		}
 	}
-	n := listMarkerLen(body)
-	return r.parseLineBody(body[n:], s[:indent+n], 0, m)
-}
-
-// parseLineBody parses the inline markup in s and returns it as a Line that starts with prefix. The prefix holds any
-// indentation and quote or list marker, and is not parsed.
-func (r *Reader) parseLineBody(s, prefix string, face Face, m Mode) Line {
-	b := lineBuilder{face: face}
-	b.add(prefix, 0)
-	if m.AsTyped || !r.formatInline(&b, s, m) {
-		b.truncate(len(prefix))
-		b.addText(s, 0, m)
+	if strings.HasPrefix(body, quoteMarker) {
+		l.Hang = len(quoteMarker)
+		add(Span{0, len(s)}, Faint)
 	}
-	l := b.build()
-	l.Hang = len(strings.TrimLeft(prefix, " "))
+	for code := range inlineCode(s) {
+		add(code, Code)
+	}
+	for e := range emphases(s) {
+		add(e.Span, e.delimiter.face()) // Delimiters get no style, because an underline would hide an underscore.
+	}
+	for i, face := range faces {
+		if i+1 == len(faces) || faces[i+1] != face {
+			l.Runs = append(l.Runs, Run{i + 1, face})
+		}
+	}
+	if len(l.Runs) == 1 && l.Runs[0].Face == 0 {
+		l.Runs = nil
+	}
 	return l
 }
 
@@ -144,102 +148,4 @@ func listMarkerLen(s string) int {
 		return n + 2
 	}
 	return 0
-}
-
-// fencedBlock is a code block enclosed in ``` lines.
-type fencedBlock struct {
-	language string
-	lines    []string
-	rows     []string // all rows including the fences, as typed
-}
-
-// cutFencedBlock cuts a fenced code block off the start of text. A block must be closed, and only
-// the name of a language may follow the opening fence.
-func cutFencedBlock(text string, allowed bool) (f fencedBlock, rest string, ok bool) {
-	if !allowed || !strings.HasPrefix(strings.TrimLeft(text, " "), "```") {
-		return f, text, false
-	}
-	first, rest, more := strings.Cut(text, "\n")
-	ticks, info := parseFence(first)
-	if !more || !isLanguageName(info) {
-		return f, text, false
-	}
-	f = fencedBlock{language: info, rows: []string{first}}
-	for more {
-		var line string
-		line, rest, more = strings.Cut(rest, "\n")
-		f.rows = append(f.rows, line)
-		if n, info := parseFence(line); n >= ticks && info == "" {
-			if len(f.lines) == 0 {
-				break // an empty block is shown as typed, because it would otherwise disappear
-			}
-			if more {
-				rest = "\n" + rest
-			}
-			return f, rest, true
-		}
-		f.lines = append(f.lines, line)
-	}
-	return f, text, false
-}
-
-// parseFence returns the number of backticks at the start of a line, and the text after them.
-func parseFence(s string) (ticks int, info string) {
-	s = strings.TrimLeft(s, " ")
-	info = strings.TrimLeft(s, "`")
-	return len(s) - len(info), strings.Trim(info, " ")
-}
-
-// isLanguageName reports whether s could be the name of a language.
-func isLanguageName(s string) bool {
-	return len(s) <= 20 && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+#-._") == ""
-}
-
-// lineBuilder collects the text and the faces of a line.
-type lineBuilder struct {
-	text []byte
-	runs []Run
-	face Face // base style that is combined with the style of every part of the line
-}
-
-// add appends s, styled with face combined with the line's base face.
-func (b *lineBuilder) add(s string, face Face) {
-	if s == "" {
-		return
-	}
-	b.text = append(b.text, s...)
-	face |= b.face
-	if n := len(b.runs); n > 0 && b.runs[n-1].Face == face {
-		b.runs[n-1].End = len(b.text)
-		return
-	}
-	b.runs = append(b.runs, Run{len(b.text), face})
-}
-
-// truncate shortens the line to its first n bytes. Those bytes must all have the same style.
-func (b *lineBuilder) truncate(n int) {
-	b.text = b.text[:n]
-	b.runs = b.runs[:min(len(b.runs), 1)]
-	if len(b.runs) > 0 {
-		b.runs[0].End = n
-	}
-	if n == 0 {
-		b.runs = nil
-	}
-}
-
-// addText appends message text, replacing shortcodes with emoji if m.Emoji is set.
-func (b *lineBuilder) addText(s string, face Face, m Mode) {
-	if m.Emoji {
-		s = Emojize(s)
-	}
-	b.add(s, face)
-}
-
-func (b *lineBuilder) build() Line {
-	l := Line{Text: string(b.text), Runs: b.runs}
-	if len(l.Runs) == 1 && l.Runs[0].Face == 0 {
-		l.Runs = nil
-	}
-	return l
 }

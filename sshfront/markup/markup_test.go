@@ -2,6 +2,7 @@ package markup
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -10,14 +11,14 @@ import (
 // newReaderWithFrozenClock returns a Reader whose clock never advances, so that highlighting never times out.
 func newReaderWithFrozenClock() *Reader { return NewReader(func() time.Time { return time.Time{} }) }
 
-// describeLines formats lines so that tests can see their indentation and styles. In "|4+2|b{bold} plain", the indent
-// is 4, the hanging indent is 2, and b{} encloses bold text.
+// describeLines formats lines so that tests can see their styles. In "|2|- **b{bold}**", the hanging indent is 2, and
+// b{} encloses bold text.
 func describeLines(lines []Line) string {
 	var rows []string
 	for _, l := range lines {
 		var b strings.Builder
-		if l.Indent+l.Hang > 0 {
-			fmt.Fprintf(&b, "|%d+%d|", l.Indent, l.Hang)
+		if l.Hang > 0 {
+			fmt.Fprintf(&b, "|%d|", l.Hang)
 		}
 		from := 0
 		for _, r := range l.Runs {
@@ -34,6 +35,9 @@ func describeLines(lines []Line) string {
 	return strings.Join(rows, "\n")
 }
 
+// describedFace matches a styled part in the result of describeLines.
+var describedFace = regexp.MustCompile(`[bifcklnN]+\{([^{}]*)\}`)
+
 func faceLetters(f Face) string {
 	var s string
 	for i, c := range "bifckln" + "N" {
@@ -44,43 +48,41 @@ func faceLetters(f Face) string {
 	return s
 }
 
-func TestMarkupIsParsed(t *testing.T) {
+func TestMarkupAddsOnlyStyle(t *testing.T) {
 	r := newReaderWithFrozenClock()
-	for in, want := range map[string]string{
-		"*one* and _two_":               "i{one} and i{two}",
-		"**bold**, *it*.":               "b{bold}, i{it}.",
-		"***both***":                    "bi{both}",
-		"a **bold and *nested* end** x": "a b{bold and }bi{nested}b{ end} x",
-		"*This is a sentence.*":         "i{This is a sentence.}",
-		"(*aside*)":                     "(i{aside})",
-		"*你好* **мир**":                  "i{你好} b{мир}",
-		"run `ls *.go *` now":           "run c{`ls *.go *`} now",
-		"**重要**：请看":                     "b{重要}：请看",
-		"请注意：**重要：**请看，**现在**。":                       "请注意：b{重要：}请看，b{现在}。",
-		"今天**不**升级，**明天再说**吧":                         "今天b{不}升级，b{明天再说}吧",
-		"（*注意*）「_引用_」":                                "（i{注意}）「i{引用}」",
-		"**一，*二*，三**":                                 "b{一，}bi{二}b{，三}",
-		"이것은 **중요**합니다":                               "이것은 b{중요}합니다",
-		"«*да*», l’*eau*":                             "«i{да}», l’i{eau}",
-		"``a ` b``":                                   "c{``a ` b``}",
-		"*`x`*":                                       "ic{`x`}",
-		"see [the docs](https://x.org/a_b_c) for":     "see the docs (https://x.org/a_b_c) for",
-		"[**b**](https://x.org/a(1))":                 "b{b} (https://x.org/a(1))",
-		"[https://x.org](https://x.org)":              "https://x.org",
-		"[https://good.org](https://evil.org)":        "https://good.org (https://evil.org)",
-		"[mail](mailto:a@b.c)":                        "mail (mailto:a@b.c)",
-		"> said *so*\nno":                             "|0+2|f{> said }if{so}\nno",
-		"- one\n- *two*\n  3":                         "|0+2|- one\n|0+2|- i{two}\n  3",
-		"1. one\n12) two":                             "|0+3|1. one\n|0+4|12) two",
-		"look:\n```\na *b*\n  c\n```\nso":             "look:\n|4+0|a *b*\n|4+0|  c\nso",
-		"```go\nfunc f() int { return 1 } // x\n```":  "|4+0|k{func} N{f}() k{int} { k{return} n{1} } f{// x}",
-		"```py\nif x == \"a\":\n    return None\n```": "|4+0|k{if} x == l{\"a\"}:\n|4+0|    k{return} k{None}",
-		"````\n```\n````":                             "|4+0|```",
-		"```\na\n\nb\n```":                            "|4+0|a\n|4+0|\n|4+0|b",
-		":tada: done :+1:":                            "🎉 done 👍",
-		"**:fire:** `:fire:`":                         "b{🔥} c{`:fire:`}",
-		":tada::tada:":                                "🎉🎉",
+	for _, want := range []string{
+		"*i{one}* and _i{two}_",
+		"**b{bold}**, *i{it}*.",
+		"***bi{both}*** **_bi{both}_**",
+		"a **b{bold and *}bi{nested}b{* end}** x",
+		"*i{This is a sentence.}*",
+		"(*i{aside}*)",
+		"*unclosed *i{closed}*",
+		"rm -rf *i{cache}*",
+		"*i{你好}* **b{мир}**",
+		"run c{`ls *.go *`} now",
+		"**b{重要}**：请看",
+		"请注意：**b{重要：}**请看，**b{现在}**。",
+		"今天**b{不}**升级，**b{明天再说}**吧",
+		"（*i{注意}*）「_i{引用}_」",
+		"**b{一，*}bi{二}b{*，三}**",
+		"이것은 **b{중요}**합니다",
+		"«*i{да}*», l’*i{eau}*",
+		"c{``a ` b``}",
+		"*ic{`x`}*",
+		"[**b{b}**](https://x.org/a(1)) **b{[a](https://x.org)}**",
+		"|2|f{> said *}if{so}f{*}\nno",
+		"|2|- one\n|2|* *i{two}*\n  3",
+		"|3|1. one\n|4|12) two",
+		"look:\nf{```}\na *b*\n  c\nf{```}\n*i{so}*",
+		"f{```go}\nk{func} N{f}() k{int} { k{return} n{1} } f{// x}\nf{```}",
+		"f{```py}\nk{if} x == l{\"a\"}:\n    k{return} k{None}\nf{```}",
+		"f{```secret}\nx\nf{```}",
+		"f{````}\n```\nf{````}",
+		"f{```}\na\n\nb\nf{```}\n",
+		"f{```go}\nf{```}",
 	} {
+		in := describedFace.ReplaceAllString(regexp.MustCompile(`\|\d\|`).ReplaceAllString(want, ""), "$1")
 		if got := describeLines(r.Read(in, Mode{Emoji: true})); got != want || !May(in, Mode{Emoji: true}) {
 			t.Errorf("%q\n got %q\nwant %q", in, got, want)
 		}
@@ -104,6 +106,7 @@ func textWithoutMarkup() []string {
 		"``` not a word\nx\n```", "no trailing blank ", "  two before", "**a * b*c", "a|b|c\n-|-|-",
 		"~~gone~~", "~3 ~4", "--- a/x\n+++ b/x", "#!/bin/sh", "TODO: a: b: c",
 		"im*possible*", "\"*\" and \"*\"", "'_' or '_'", "x = a[i]*b[j]", "*.go,*.md", "$1 * $2", "100% * 2 *", "foo_ bar_", "2 * _x_y",
+		"[the docs](https://x.org/a_b_c)", "[https://x.org](https://x.org)",
 		"_(\"text\")", "宽*高*深", "文件_名_称", "价格**", "请看**", "甲**乙", "**Note", "<*>", "(*p).x = (*q).y",
 	}
 }
@@ -111,7 +114,7 @@ func textWithoutMarkup() []string {
 func TestNonMarkupTextIsUnchanged(t *testing.T) {
 	r := newReaderWithFrozenClock()
 	for _, in := range textWithoutMarkup() {
-		for _, m := range []Mode{{Emoji: true}, {Emoji: true, Marks: true}, {}, {AsTyped: true}} {
+		for _, m := range []Mode{{Emoji: true}, {}, {AsTyped: true}} {
 			var rows []string
 			for _, l := range r.Read(in, m) {
 				rows = append(rows, l.Text)
@@ -128,26 +131,35 @@ func TestNonMarkupTextIsUnchanged(t *testing.T) {
 	}
 }
 
-func TestDisplayModeDecidesHowDelimitersAndEmojiAreShown(t *testing.T) {
-	r := newReaderWithFrozenClock()
-	in := "**b** and *i* and `c` [d](https://x.org) :+1:\n```go\nx\n```"
-	want := "b{b} and i{i} and c{`c`} d (https://x.org) 👍\n|4+0|x"
-	if got := describeLines(r.Read(in, Mode{Emoji: true})); got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	want = "**b{b}** and *i{i}* and c{`c`} d (https://x.org) :+1:\n|4+0|x"
-	if got := describeLines(r.Read(in, Mode{Marks: true})); got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	want = "**b** and *i* and `c` [d](https://x.org) 👍\n```go\nx\n```"
-	if got := describeLines(r.Read(in, Mode{AsTyped: true, Emoji: true})); got != want {
-		t.Errorf("%q, want %q", got, want)
+func TestDisplayModeDecidesOnStyleAndEmoji(t *testing.T) {
+	const in = "- **b** ` :x: ` :+1:\n```\n:x:\n```"
+	for m, want := range map[Mode]string{
+		{Emoji: true}:                "|2|- **b{b}** c{` :x: `} 👍\nf{```}\n:x:\nf{```}",
+		{}:                           "|2|- **b{b}** c{` :x: `} :+1:\nf{```}\n:x:\nf{```}",
+		{AsTyped: true, Emoji: true}: "- **b** ` :x: ` 👍\n```\n:x:\n```",
+		{AsTyped: true}:              in,
+	} {
+		if got := describeLines(newReaderWithFrozenClock().Read(in, m)); got != want {
+			t.Errorf("%+v: %q, want %q", m, got, want)
+		}
 	}
 }
 
-func TestFencesAreRetainedForUnknownLanguage(t *testing.T) {
-	if got, want := describeLines(newReaderWithFrozenClock().Read("```secret\nx\n```", Mode{})), "```secret\n|4+0|x\n```"; got != want {
-		t.Errorf("%q, want %q", got, want)
+func TestOnlyLoneShortcodeOutsideCodeBecomesEmoji(t *testing.T) {
+	for in, want := range map[string]string{
+		":tada: done :+1:": "🎉 done 👍", "a\n:x:\t:100:\nb": "a\n❌\t💯\nb", "好\u3000:x:": "好\u3000❌", "` :x:": "` ❌", "> :x:": "> ❌",
+	} {
+		if got := Emojize(in); got != want {
+			t.Errorf("%q became %q, want %q", in, got, want)
+		}
+	}
+	for _, in := range []string{
+		"grep ':x:' /etc/passwd", "(:x:)", ":x:,", "=:x:", ":x::x:", "2001:db8::a:", "[:a:]", "listen tcp :1234: bind: address already in use",
+		"`a :x: b`", "`a`:x:", "    :x:", "```\n:x:\n```", "```\n:x:",
+	} {
+		if got := Emojize(in); got != in {
+			t.Errorf("%q became %q", in, got)
+		}
 	}
 }
 
@@ -200,10 +212,11 @@ func FuzzMarkup(f *testing.F) {
 	for _, s := range textWithoutMarkup() {
 		f.Add(s)
 	}
+	f.Add("rm -rf *cache* ':x:' :x:\n```go\n```")
 	f.Add("> *a* **b** `c` [d](https://x.org) :tada:\n- *x*\n1. y\n```\ncode\n```\nend")
 	r := newReaderWithFrozenClock()
 	f.Fuzz(func(t *testing.T, in string) {
-		for _, m := range []Mode{{}, {Marks: true}, {Emoji: true}, {AsTyped: true}} {
+		for _, m := range []Mode{{}, {Emoji: true}, {AsTyped: true}, {AsTyped: true, Emoji: true}} {
 			lines := r.Read(in, m)
 			var rows []string
 			plain := true
@@ -219,26 +232,35 @@ func FuzzMarkup(f *testing.F) {
 				if len(l.Runs) > 0 && end != len(l.Text) {
 					t.Fatalf("%q: runs %v of %q", in, l.Runs, l.Text)
 				}
-				plain = plain && len(l.Runs) == 0 && l.Indent+l.Hang == 0
+				plain = plain && len(l.Runs) == 0 && l.Hang == 0
 			}
 			out := strings.Join(rows, "\n")
 			switch {
-			case (m.AsTyped || plain && !strings.ContainsAny(in, "*_`[:")) && out != in:
+			case out != in && !(m.Emoji && differsOnlyInEmoji(in, out)):
 				t.Fatalf("%q became %q", in, out)
 			case !May(in, m) && (out != in || !plain):
 				t.Fatalf("%q has markup that May did not report: %q", in, describeLines(lines))
-			case !m.Emoji && !strings.Contains(in, "```") && stripEmphasisDelimiters(out) != stripEmphasisDelimiters(in) && !strings.Contains(in, "]("):
-				t.Fatalf("%q became %q", in, out)
-			case len(out) > 8*len(in):
-				t.Fatalf("%d bytes became %d", len(in), len(out))
 			}
+		}
+		if masked := Mask(in); len(masked) != len(in) {
+			t.Fatalf("%q is masked as %q", in, masked)
 		}
 	})
 }
 
-// stripEmphasisDelimiters removes all asterisks and underscores from s.
-func stripEmphasisDelimiters(s string) string {
-	return strings.NewReplacer("*", "", "_", "").Replace(s)
+// differsOnlyInEmoji reports whether out is the text in, except that words which are shortcodes may be their emoji.
+func differsOnlyInEmoji(in, out string) bool {
+	for word := range strings.FieldsSeq(in) {
+		blanks, rest, _ := strings.Cut(in, word)
+		if e, ok := Emoji(word); ok && strings.HasPrefix(out, blanks+e) {
+			word = e
+		}
+		if !strings.HasPrefix(out, blanks+word) {
+			return false
+		}
+		in, out = rest, out[len(blanks+word):]
+	}
+	return in == out
 }
 
 // Completion lists short shortcodes first, so that rare emoji with long names do not push common emoji off the list.

@@ -3,8 +3,6 @@ package markup
 import (
 	"sync"
 	"time"
-
-	"github.com/yuin/goldmark/parser"
 )
 
 const (
@@ -15,8 +13,7 @@ const (
 // Reader parses message markup and caches recent results, so that a message is parsed only once for all users on a
 // node. It is safe for concurrent use. Create one per node with NewReader.
 type Reader struct {
-	parser parser.Parser
-	now    func() time.Time
+	now func() time.Time
 
 	mu              sync.Mutex
 	recent          cacheGeneration
@@ -27,7 +24,7 @@ type Reader struct {
 // NewReader returns a Reader that measures the time spent on syntax highlighting with the given clock function. If
 // the function is nil, code is not highlighted.
 func NewReader(now func() time.Time) *Reader {
-	return &Reader{parser: newParser(), now: now}
+	return &Reader{now: now}
 }
 
 // cacheGeneration is one of the two generations of the parse cache. A generation is evicted all at once.

@@ -25,7 +25,7 @@ func Abridged(dst []byte, style *Style, s Said, mark byte, own bool, footer func
 	st, text := s.textStyle(style), ExpandTabs(safe.Text(s.Text))
 	lines, ok := st.markupLines(text, mark == '>')
 	if !ok {
-		lines = splitPlainLines(text)
+		lines = markup.PlainLines(text)
 	}
 	heading := startMessage(s.appendQuote(nil, st), st, s.Clock, mark, s.Name, s.color(), own)
 	heading.startText(text, lines)

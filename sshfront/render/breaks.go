@@ -76,8 +76,12 @@ func isWide(r rune) bool { return r >= 0x1100 && displaywidth.Rune(r) == 2 }
 // canSoftWrap reports whether the renderer may let the terminal wrap a word that is longer than a row. Wrapping by
 // the terminal keeps a URL or path clickable and easy to copy. However, the rest of the word then starts in the first
 // column, where it could imitate the start of a message. The word must therefore be printable ASCII apart from
-// surrounding punctuation. It must also contain neither a time of day nor the '>' that marks mentions and prompts.
+// surrounding punctuation and its first letter, which may end the text of a link, as in [文档](URL). It must also
+// contain neither a time of day nor the '>' that marks mentions and prompts.
 func canSoftWrap(word string) bool {
+	if first, size := utf8.DecodeRuneInString(word); isWide(first) {
+		word = word[size:]
+	}
 	word = strings.TrimFunc(word, func(r rune) bool { return isWide(r) && unicode.IsPunct(r) })
 	for i := range len(word) {
 		if word[i] <= ' ' || word[i] >= 0x7f || word[i] == '>' || (word[i] == ':' && isClockColon(word, i)) {

@@ -53,17 +53,13 @@ func highlightMatches(lines []markup.Line, search MentionSearch, words []string)
 			matched[i] = matched[i] || ofTerm[i]
 		}
 	}
+	for from, to := range search.allMentions(text, false, nil) {
+		fillTrue(matched[from:to])
+	}
 	for i := range lines {
 		l := &lines[i]
 		bold := matched[:len(l.Text)]
 		matched = matched[len(l.Text)+1:]
-		inLine := search
-		if l.Indent > 0 { // a line of a code block
-			inLine.Name = ""
-		}
-		for from, to := range inLine.allMentions(l.Text, false, nil) {
-			fillTrue(bold[from:to])
-		}
 		if slices.Contains(bold, true) {
 			l.Runs = applyBoldToRuns(l.Runs, bold)
 		}

@@ -86,6 +86,7 @@ func TestHardToWrapTextMatchesGoldenAtEachWidth(t *testing.T) {
 		"run `kubectl --namespace=production rollout restart deployment/moniker-frontend` and wait",
 		strings.Repeat("今天我们开会讨论服务器", 3)[:96] + "。然后再说",
 		"我们昨天晚上升级了整个集群，也就是Kubernetes集群，请看https://example.com/docs/upgrade/2026/01/notes.html，谢谢。",
+		"请看[升级说明](https://example.com/docs/upgrade/2026/01/notes.html)，谢谢。",
 		"「東京」へ行きました。「大阪」へは、まだ行っていません。ご飯を食べてから、電話します。",
 		"서버가 다시 시작되었습니다. 잠시 후에 다시 접속해 주세요. 감사합니다.",
 		"Всё работает: перезапустили сервер-приложение, теперь ждём пять минут и смотрим журнал",

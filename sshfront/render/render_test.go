@@ -322,9 +322,9 @@ func TestEditedLabelIsUnaffectedByMessageMarkup(t *testing.T) {
 	for text, want := range map[string]string{
 		"see `here":      "  see `here" + "\x1b[2m (edited; `)\x1b[m\n",
 		"*so":            "  *so" + "\x1b[2m (edited; `)\x1b[m\n",
-		"*so*":           "  \x1b[3mso" + "\x1b[m\x1b[2m (edited; `)\x1b[m\n",
+		"*so*":           "  *\x1b[3mso" + "\x1b[m*\x1b[2m (edited; `)\x1b[m\n",
 		"```\nx":         "\n                " + faint,
-		"a\n```\nx\n```": "\n                    x\n                " + faint,
+		"a\n```\nx\n```": "```\x1b[m\n                " + faint,
 		"plain":          "  plain" + "\x1b[2m (edited; `)\x1b[m\n",
 	} {
 		for range 2 { // the second pass reuses the cached lines, which the first pass must not have modified

@@ -25,7 +25,6 @@ func TestPhraseIsHighlightedAcrossMarkupAndLineBreaks(t *testing.T) {
 }
 
 func BenchmarkSearchable(b *testing.B) {
-	searchable := NewSearchable()
 	for name, text := range map[string]string{
 		"plain":  "Morning. The backup finished at 04:00, and the restore test is green on all three",
 		"names":  "Morning. The job_name finished at 04:00:10, and `restore_test` is green on all three",
@@ -33,7 +32,7 @@ func BenchmarkSearchable(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				searchable(text)
+				Searchable(text)
 			}
 		})
 	}

@@ -91,7 +91,7 @@ func (w *lineWrapper) writeLines(lines []markup.Line) {
 func (w *lineWrapper) writeLine(l markup.Line) {
 	w.src, w.runs = l.Text, l.Runs
 	from := len(l.Text) - len(strings.TrimLeft(l.Text, " "))
-	indent, margin := l.Indent+from, w.hang+l.Indent+from+l.Hang
+	indent, margin := from, w.hang+from+l.Hang
 	if w.st.Width > 0 {
 		limit := max(0, w.st.Width-w.hang-minTextCells)
 		indent, margin = min(indent, limit), w.hang+min(margin-w.hang, limit)

@@ -36,7 +36,7 @@ const (
 // openArchive opens the archive in dir. It always uses the same owner ID, so that any node can use a copy of the
 // generated file.
 func openArchive(dir string) (*archive.DB, error) {
-	return archive.Open(dir, "bench", render.NewSearchable(), hclog.NewNullLogger())
+	return archive.Open(dir, "bench", render.Searchable, hclog.NewNullLogger())
 }
 
 // generateArchive ensures that b.archiveDir holds a fully indexed archive of b.messages messages. It extends an

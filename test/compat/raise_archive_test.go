@@ -102,7 +102,7 @@ func openArchive(t *testing.T, dir string) *archive.DB {
 	t.Helper()
 	r, _, err := folder.ReadRecord(dir)
 	must(t, err)
-	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.NewSearchable(), hclog.NewNullLogger())
+	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Searchable, hclog.NewNullLogger())
 	must(t, err)
 	if c := db.Coverage(); len(c.Gaps)+len(c.Holes)+len(c.Lost) > 0 {
 		t.Errorf("%s has the coverage %+v", dir, c)

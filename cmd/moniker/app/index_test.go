@@ -37,8 +37,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	const messages, searches = 1_100, 200 // the archive starts indexing once it has 1,025 unindexed messages
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
-	searchable := render.NewSearchable()
-	db, err := archive.Open(t.TempDir(), "owner", searchable, hclog.NewNullLogger())
+	db, err := archive.Open(t.TempDir(), "owner", render.Searchable, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +47,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	for i := range id.Index(messages) {
 		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: randomMultilingualText(random), Emote: i%5 == 0}
 		rows = append(rows, archival.Row{Place: "#lobby", Version: m.ID, Message: m})
-		folded[m.ID] = searchable(m.Sentence())
+		folded[m.ID] = render.Searchable(m.Sentence())
 	}
 	err = db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: messages})
 	for more := true; more && err == nil; {
@@ -83,7 +82,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 // automatically when codes are added. This test is a reminder to update the sample by hand.
 func TestAddingEmojiCodesRequiresNewIndexFingerprint(t *testing.T) {
 	t.Parallel()
-	const known = 4413
+	const known = 4412
 	if n := len(markup.Codes(":", math.MaxInt)); n != known {
 		t.Errorf("there are %d emoji codes, not %d: add a changed one to computeFingerprint in cluster/archive, and update this test", n, known)
 	}

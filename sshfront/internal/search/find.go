@@ -71,13 +71,12 @@ func (f Finder) historyQuery(q Query) chathistory.Query {
 	query.Since = q.Period.Since
 	query.Until = q.Period.Until
 	by := f.newAuthorFilter(q.From)
-	searchable := render.NewSearchable()
 	for _, n := range q.From {
-		query.Names = append(query.Names, searchable(n.Display))
+		query.Names = append(query.Names, render.Searchable(n.Display))
 	}
 	query.Authors = by.owners
 	query.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsSpace)
-	query.Match = func(r *archival.Row) bool { return by.matches(&r.Message) && q.matches(&r.Message, searchable) }
+	query.Match = func(r *archival.Row) bool { return by.matches(&r.Message) && q.matches(&r.Message) }
 	return query
 }
 

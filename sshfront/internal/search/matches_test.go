@@ -10,24 +10,26 @@ import (
 	"moniker/sshfront/render"
 )
 
-func TestMarkupIsNotParsedWhenTermIsAbsent(t *testing.T) {
-	alert := history.Message{Text: "**FIRING** :fire: [db2](https://x.example/a) since 10:00:03"}
-	for _, typed := range []string{"db3", "firing db3", "会议", "🎉", "(db3)"} {
-		q, _ := ParseLiteral(typed)
-		q.matches(&alert, func(string) string {
-			t.Errorf("the markup was read for %s", typed)
-			return ""
-		})
+func TestPhraseIsFoundAcrossMarkup(t *testing.T) {
+	const alert = "**FIRING** :fire: on [db2](https://x.example/a), job_name _since_ `10:00`, 磁盘**满**了"
+	for phrase, want := range map[string]bool{
+		"firing 🔥 on db2, job_name since 10:00": true, "firing :fire: on db2": true, "**firing** 🔥 on [db2](https": true, "磁盘满了": true,
+		"jobname": false, "firing on": false,
+	} {
+		var q Query
+		q.addText(phrase)
+		if got := q.matches(&history.Message{Text: alert}); got != want {
+			t.Errorf("%q: got %t", phrase, got)
+		}
 	}
 }
 
 func TestMessageMatchesEachOfItsIndexedWords(t *testing.T) {
 	const parts = "*|**|_|`|```|\n| | |a|É|会|:x:|:tm:|:secret:|:white_check_mark:|:|[|](http://b)|[http://b](http://b)|(|)|> |- |\t|（|＊"
-	searchable := render.NewSearchable()
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(strings.Split(parts, "|")), 4, 16).Draw(t, "parts"), "")
-		for word := range strings.FieldsSeq(strings.ReplaceAll(searchable(text), "\x00", "")) {
-			if q, _ := ParseLiteral(word); !q.matches(&history.Message{Text: text}, searchable) {
+		for word := range strings.FieldsSeq(strings.ReplaceAll(render.Searchable(text), "\x00", "")) {
+			if q, _ := ParseLiteral(word); !q.matches(&history.Message{Text: text}) {
 				t.Fatalf("%q does not find %q", word, text)
 			}
 		}
@@ -37,13 +39,12 @@ func TestMessageMatchesEachOfItsIndexedWords(t *testing.T) {
 func TestPhraseIsFoundAcrossBackticksInVerbatimMessage(t *testing.T) {
 	var q Query
 	q.addText("run make again")
-	if !q.matches(&history.Message{Text: "> run `make`\n> again", Verbatim: true}, render.NewSearchable()) {
+	if !q.matches(&history.Message{Text: "> run `make`\n> again", Verbatim: true}) {
 		t.Error("the phrase was not found")
 	}
 }
 
 func BenchmarkMatches(b *testing.B) {
-	searchable := render.NewSearchable()
 	var q Query
 	q.addText("run make again")
 	for name, m := range map[string]history.Message{
@@ -54,7 +55,7 @@ func BenchmarkMatches(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				q.matches(&m, searchable)
+				q.matches(&m)
 			}
 		})
 	}

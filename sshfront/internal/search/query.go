@@ -23,7 +23,6 @@ import (
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
-	"moniker/sshfront/markup"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 	"moniker/sshfront/when"
@@ -50,7 +49,6 @@ type Query struct {
 
 	Texts   []string // the terms as they were typed
 	filters []string // the filters as they were typed
-	longest []string // the longest word of each term
 }
 
 // Split splits a query at whitespace outside of quotes, and returns the parts verbatim.
@@ -144,7 +142,6 @@ func (q *Query) addText(typed string) {
 	q.Texts = append(q.Texts, typed)
 	if term := words.CollapseWhitespace(render.Fold(typed)); term != "" {
 		q.Terms = append(q.Terms, term)
-		q.longest = append(q.longest, markup.LongestWord(term))
 	}
 }
 
@@ -207,34 +204,14 @@ func (q Query) equal(o Query) bool {
 }
 
 // matches reports whether a message contains all terms, as typed, as rendered or without its markup.
-func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
-	if m.Deleted() || len(q.Terms) == 0 {
+func (q *Query) matches(m *history.Message) bool {
+	switch {
+	case m.Deleted() || len(q.Terms) == 0:
 		return !m.Deleted()
+	case m.Verbatim:
+		return q.hasTerms(render.SearchableVerbatim(m.Sentence()))
 	}
-	text := m.Sentence()
-	folded := render.Fold(text)
-	if q.hasTerms(folded) {
-		return true
-	}
-	if m.Verbatim {
-		bare := words.WithoutMarkup(text)
-		return bare != text && q.hasTerms(folded+" \x00 "+render.Fold(bare))
-	}
-	if unmarked := markup.Unmarked(text); unmarked != text {
-		folded = render.Fold(unmarked)
-	}
-	for _, word := range q.longest { // cheap check first, because parsing markup is slow
-		if !strings.Contains(folded, word) && !mayBeSplitByLink(text, folded, word) {
-			return false
-		}
-	}
-	return q.hasTerms(searchable(text))
-}
-
-// mayBeSplitByLink reports whether a link's target may stand inside word, as it can in a language without spaces.
-func mayBeSplitByLink(text, folded, word string) bool {
-	continuesAfterLink := strings.Count(strings.TrimRight(text, ")."), ")") > strings.Count(text, ") ") && strings.Contains(text, "://")
-	return continuesAfterLink && !strings.ContainsFunc(word, func(r rune) bool { return !strings.ContainsRune(folded, r) })
+	return q.hasTerms(render.Searchable(m.Sentence()))
 }
 
 // hasTerms reports whether a folded text contains all terms. A space in a phrase matches any run of whitespace,

@@ -5,7 +5,7 @@
 // supported. Unlike in a shell, an apostrophe after a letter (don't) and a backslash before a letter (C:\Users) are
 // literal. The package also accepts the typographic quotes that phones, editors and input methods produce.
 //
-// It also defines the whitespace and markup that may stand between the words of a searched phrase.
+// It also defines the whitespace that may stand between the words of a searched phrase.
 package words
 
 import (

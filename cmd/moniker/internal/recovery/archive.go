@@ -29,7 +29,7 @@ func archiveOwner(r folder.Record) string { return cmp.Or(r.ArchiveOwner, r.Clus
 // OpenArchive opens the archive in the data directory f, and applies any changes left pending by a restore or
 // recovery.
 func OpenArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.DB, error) {
-	db, err := archive.Open(f.Dir(), archiveOwner(r), render.NewSearchable(), log)
+	db, err := archive.Open(f.Dir(), archiveOwner(r), render.Searchable, log)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func OpenArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.
 // interrupted recovery is finished, or before it is migrated.
 func openArchiveToInspect(f *folder.Folder, r folder.Record) (*archive.DB, error) {
 	if _, err := os.Lstat(f.Path(pendingChangesFile)); errors.Is(err, fs.ErrNotExist) {
-		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), render.NewSearchable())
+		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), render.Searchable)
 		if !errors.Is(err, archive.ErrNeedsWrite) {
 			return db, err
 		}

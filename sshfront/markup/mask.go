@@ -1,17 +1,16 @@
-package words
+package markup
 
 import "strings"
 
-// Masked replaces each byte that MaskMarkup hides. Messages never contain it.
+// Masked replaces each byte that Mask hides. Messages never contain it.
 const Masked = "\x00"
 
-// WithoutMarkup returns text without the parts that MaskMarkup hides.
-func WithoutMarkup(text string) string { return strings.ReplaceAll(MaskMarkup(text), Masked, "") }
+// Strip returns text without the parts that Mask hides.
+func Strip(text string) string { return strings.ReplaceAll(Mask(text), Masked, "") }
 
-// MaskMarkup hides the markup that stays on the screen but does not interrupt a searched phrase: backticks, link
-// targets, and the quote or list marker after a line break. Byte offsets are preserved.
-func MaskMarkup(text string) string {
-	text = strings.ReplaceAll(text, "`", Masked)
+// Mask hides the markup that does not interrupt a searched phrase: emphasis delimiters, backticks, the brackets and
+// targets of links, and the quote or list marker after a line break. Byte offsets are preserved.
+func Mask(text string) string {
 	var masked []byte
 	mask := func(from, to int) {
 		if masked == nil {
@@ -20,24 +19,31 @@ func MaskMarkup(text string) string {
 		clear(masked[from:to])
 	}
 	at := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.SplitSeq(text, "\n") {
 		if n := blockMarkerLen(line); n > 0 && at > 0 {
 			mask(at, at+n)
 		}
-		at += len(line)
+		for e := range emphases(line) {
+			mask(at+e.From-e.delimiter.len(), at+e.From)
+			mask(at+e.To, at+e.To+e.delimiter.len())
+		}
+		at += len(line) + 1
 	}
 	for at = 0; ; {
 		from, to := findLinkTarget(text[at:])
 		if to == 0 {
 			break
 		}
+		if bracket := strings.LastIndexByte(text[at:at+from], '['); bracket >= 0 && text[at+from] == ']' {
+			mask(at+bracket, at+bracket+1)
+		}
 		mask(at+from, at+to)
 		at += to
 	}
-	if masked == nil {
-		return text
+	if masked != nil {
+		text = string(masked)
 	}
-	return string(masked)
+	return strings.ReplaceAll(text, "`", Masked)
 }
 
 // blockMarkerLen returns the length of the quote and list markers at the start of a line, such as "> 1. ".
@@ -54,8 +60,8 @@ func blockMarkerLen(line string) (n int) {
 	}
 }
 
-// findLinkTarget returns the range of the first link target, or 0, 0. A target is typed as "](URL)" and displayed as
-// " (URL)".
+// findLinkTarget returns the range of the first link target, or 0, 0. A target is "](URL)", or " (URL)" as the
+// webhook writes it.
 func findLinkTarget(text string) (from, to int) {
 	for {
 		n := strings.Index(text[to:], "://")
