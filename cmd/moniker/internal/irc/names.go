@@ -38,8 +38,8 @@ const nickPattern = `[\pL\pM\pN_|-]+`
 var (
 	nickWords = regexp.MustCompile(nickPattern)
 	// textParts matches a word, an entire code span or an entire link, so that words inside code and links are not
-	// mistaken for nicks.
-	textParts = regexp.MustCompile("`[^`]*`|\\S+://\\S+|" + nickPattern)
+	// mistaken for nicks. It includes a sign before a word that makes the word part of a command, as in grep 'john|doe'.
+	textParts = regexp.MustCompile("`[^`]*`|\\S+://\\S+|['\"(/=^$]?" + nickPattern)
 )
 
 // containsNick reports whether text contains nick as a separate word, ignoring case.

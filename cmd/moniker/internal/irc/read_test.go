@@ -263,6 +263,7 @@ func TestEveryMentionIncludesRecipientNick(t *testing.T) {
 	bob.sync()
 	for _, c := range [][2]string{
 		{"@here down", "@here down (cc j|doe)"}, {"outage at j|does", "outage at j|does (cc j|doe)"}, {"j|doe: look", "j.doe: look (cc j|doe)"},
+		{"grep -E 'j|doe' '(j|doe)' /j|doe x=j|doe", "grep -E 'j|doe' '(j|doe)' /j|doe x=j|doe"}, {"(@j|doe)", "(@j.doe) (cc j|doe)"},
 		{"ls|wc `j|doe` http://x/j|doe", "ls|wc `j|doe` http://x/j|doe"}, {"\x01ACTION sees an outage\x01", "\x01ACTION sees an outage (cc j|doe)\x01"},
 	} {
 		bob.sync("PRIVMSG #lobby :" + c[0])
