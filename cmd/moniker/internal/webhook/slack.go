@@ -37,9 +37,6 @@ var (
 	// codeOrWord matches a code block, an inline code span or a word. In Slack, code fences need not be on their own
 	// lines.
 	codeOrWord = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|[^\\s`" + mentionDelim + "]+")
-	// emojiWord matches a word that consists only of emoji codes and punctuation. Numeric codes are excluded, because
-	// :1234: may be a port.
-	emojiWord = regexp.MustCompile(`^[*_~"'(\[>]*(?::\d*[a-z+-][\w+-]*:)+[*_~"')\].,;!?]*$`)
 )
 
 // content holds the rendered text of a post.
@@ -139,16 +136,15 @@ func markerFor(word string) string {
 	return hereMarker
 }
 
-// emojize replaces emoji codes that form separate words outside code spans. It is stricter than package markup,
-// because alerts often contain colons in addresses and names. A wrong replacement could not be undone, because only
-// the converted text is stored.
+// emojize replaces the emoji codes that stand alone outside code. It finds code by the rules of Slack, which differ from
+// those of package markup.
 func emojize(text string) string {
-	if markup.Emojize(text) == text { // fast path that avoids the much slower regexp
+	if strings.Count(text, ":") < 2 { // fast path that avoids the much slower regexp
 		return text
 	}
 	return codeOrWord.ReplaceAllStringFunc(text, func(found string) string {
-		if emojiWord.MatchString(found) {
-			return markup.Emojize(found)
+		if e, ok := markup.Emoji(found); ok {
+			return e
 		}
 		return found
 	})

@@ -108,15 +108,16 @@ func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
 		"10:30:15", "1:100:1", "`a :x: b`", "```a\n:x:\nb```", "```go\n:x:\n```", "std::x::y", "root:x:0", ":no_such_code:", "a ` b",
 		"job:up:sum", "job_:up:_sum", "{{job}}:up:{{op}}", "服务:up:总", "arn:aws:kms:*:*:key:*", "${Account}:secret:${Name}",
 		"**:**:ab:**", "...:ab:...", ":a::1", "[::1]:1234: refused", "listen tcp :1234: bind", "<stdin>:100: error", "*:100:*",
+		"grep ':x:' /etc/passwd", "(:x:)", ":x::fire:",
 	} {
-		if got, want := renderSlackText(t, ":white_check_mark: "+kept+" <http://b|:x::fire:>"), "✅ "+kept+" ❌🔥 (http://b)"; got != want {
+		if got, want := renderSlackText(t, ":white_check_mark: "+kept+" <http://b|:x: :fire:>"), "✅ "+kept+" ❌ 🔥 (http://b)"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
-func TestEmojiCodesNextToPunctuationOrMentionsAreReplaced(t *testing.T) {
-	const text, want = "(:x:) *:fire:* :+1:, >:x:\n<!here>:x: :x:`a`", "(❌) *🔥* 👍, >❌\n@here❌ ❌`a`"
+func TestEmojiCodesNextToMentionsOrCodeAreReplaced(t *testing.T) {
+	const text, want = "<!here>:x: :x:`a`", "@here❌ ❌`a`"
 	if got := renderSlackText(t, text); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
