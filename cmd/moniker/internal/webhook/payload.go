@@ -58,8 +58,14 @@ func extractWithEscapes(body []byte, contentType string, escapes *regexp.Regexp)
 	if err == nil || bytes.HasPrefix(text, []byte("{")) {
 		return p, err
 	}
-	form, _ := url.ParseQuery(strings.ReplaceAll(string(text), ";", "%3B")) // ParseQuery would drop a field that contains a semicolon
-	for _, value := range form["payload"] {
+	for field := range strings.SplitSeq(string(text), "&") {
+		value, isPayload := strings.CutPrefix(field, "payload=")
+		if !isPayload {
+			continue
+		}
+		if !strings.Contains(value, `"`) { // a raw quote shows that the value is not URL-encoded, so its + and % are text
+			value, _ = url.QueryUnescape(value)
+		}
 		p, err = newPayload(decodeAndTrim([]byte(value)), escapes)
 		if err == nil {
 			break

@@ -72,9 +72,8 @@ func renderSlackMessage(payload []byte, forMattermost bool) (channel string, _ c
 		text += invalidBytesNote
 	}
 	text = strings.TrimLeft(text+extra, "\n")
-	channel = scalarText(m["channel"])
-	if list, is := m["channel"].([]any); is { // a list of channels selects no room, but is checked so that a post addressed to a user is refused
-		channel = fmt.Sprint(list)
+	if m["channel"] != nil { // a list or an object selects no room, and is checked like any unknown channel
+		channel = scalarText(fmt.Sprint(m["channel"]))
 	}
 	return channel, content{markers.Replace(escapeHereMentions(separateMentions(text))), calls}, nil
 }
@@ -249,8 +248,12 @@ func (r *renderer) renderBlock(b object, depth int) string {
 	case "table":
 		rows, _ := b["rows"].([]any)
 		var lines []string
-		for _, cells := range rows {
-			lines = append(lines, r.renderBlocks(cells, " | ", depth))
+		for _, row := range rows {
+			var cells []string // including the empty ones, so that each value stays in its column
+			for _, cell := range r.objects(row) {
+				cells = append(cells, r.renderBlocks(cell, "", depth))
+			}
+			lines = append(lines, strings.Join(cells, " | "))
 		}
 		return joinNonBlank("\n", lines...)
 	case "context":

@@ -59,10 +59,11 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 			{"type":"markdown","text":":x:"},{"type":"rich_text_preformatted","elements":[{"type":"text","text":":x:"}]}]}`, "❌\n:x:\n❌\n:x:"},
 		"mentions in rich text": {`{"blocks":[{"type":"rich_text_section","elements":[{"type":"broadcast"},{"type":"text","text":"a"},
 			{"type":"user","user_id":"U2"}]}]}`, "@here a @U2"},
-		"BOM":            {"\ufeff{\"text\":\"a\"}\r\n", "a"},
-		"UTF-16":         {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
-		"damaged UTF-16": {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a`, ""), "\x00") + "\x00\x00\xd8b\x00\"\x00}\x00", "a\ufffdb" + invalidBytesNote},
-		"unencoded form": {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
+		"BOM":                             {"\ufeff{\"text\":\"a\"}\r\n", "a"},
+		"UTF-16":                          {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
+		"damaged UTF-16":                  {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a`, ""), "\x00") + "\x00\x00\xd8b\x00\"\x00}\x00", "a\ufffdb" + invalidBytesNote},
+		"unencoded form with more fields": {`a=b&payload={"text":"date +%F %2F"}&c=d`, "date +%F %2F"},
+		"unencoded form":                  {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
 	} {
 		if got, err := readBody(c.body, ""); got != c.want || err != nil {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
@@ -120,6 +121,18 @@ func TestEmojiCodesNextToMentionsOrCodeAreReplaced(t *testing.T) {
 	const text, want = "<!here>:x: :x:`a`", "@here❌ ❌`a`"
 	if got := renderSlackText(t, text); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCommandsKeepTheirCharacters(t *testing.T) {
+	for _, kept := range []string{
+		"cmd <in >out", "cmd <in |sort >out 2>&1", "Map<String, List<String>>", "cat <<EOF >>log", "ssh <user>@<host>", "List<@NonNull String>",
+		"a && b &", "http://a/?b=1&lt=2&amp", "rm -rf *cache* __init__ ~a~", "date +%F%20", "scp a root@here.example:",
+		"tr -d [:x:]", "ls *:fire:*",
+	} {
+		if got := renderSlackText(t, kept); got != kept {
+			t.Errorf("got %q, want %q", got, kept)
+		}
 	}
 }
 
