@@ -10,6 +10,8 @@
 //   - Each 200 has its own copy of the text in the room, after the posts of all earlier requests.
 //   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
 //     posts.
+//   - A post with an unknown channel goes to the first room only if the node confirms that all other rooms are open.
+//     It takes its place in the queue after that answer.
 //   - Only <!here> alerts a room, and only <!channel> and <!everyone> call it. With link_names or on Mattermost's path,
 //     their @ forms and @all do too.
 //
@@ -22,9 +24,7 @@
 // The main text is the blocks, or else the text field, and then the attachments. All else follows it, because users
 // anchor filters on the main text.
 //
-// An emoji code is replaced only if it is a separate word outside code, so that job:up:sum stays intact. An unknown
-// channel selects the first room, because many senders fill in a default such as #general. A channel that
-// contains @ or is a Slack user ID is refused.
+// An emoji code is replaced only between blanks outside code, so that job:up:sum and grep ':x:' stay intact.
 //
 // # Queue
 //
@@ -40,7 +40,8 @@
 //
 // # Files
 //
-//	handler.go     HTTP handling: the secret path, room selection and shutdown
+//	handler.go     HTTP handling: the secret path and shutdown
+//	channel.go     chooses the room for a post
 //	status.go      maps the result of a post to an HTTP status and a reason
 //	queue.go       the per-room queue of posts
 //	worker.go      sends messages from a queue to the cluster

@@ -30,6 +30,7 @@ type fixture struct {
 	mu           sync.Mutex
 	requestHook  func(context.Context, client.Request) error // called for each request; an error refuses the request
 	responseText string                                      // text included in every response from the cluster
+	visible      []client.Place                              // the rooms that the bot can see
 	logged       strings.Builder
 	sent         []string
 }
@@ -38,6 +39,7 @@ func runWithFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t}
 		f.setClusterError(nil)
+		f.setVisibleRooms(client.Place{Room: "#ops"}, client.Place{Room: "#builds"})
 		f.handler = New(f, client.Event{MaxText: 100, MaxLines: 2}, secretPath[1:], []string{"#ops", "#builds"}, f)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -234,9 +236,9 @@ func TestSplittingTextDoesNotCreateAtHereMention(t *testing.T) {
 }
 
 func TestSlackTablesAndFallbackTextsAreRendered(t *testing.T) {
-	text, err := readBody(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
+	text, err := readBody(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":""},{"type":"raw_text","text":"b"}]]}],
 		"attachments":[{"fallback":"c","footer":"d"}]}`, "")
-	if text != "a | b\nc\nd" {
+	if text != "a |  | b\nc\nd" {
 		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -220,6 +220,13 @@ func (q *queue) markAccepted(m message) {
 	q.addRefusalNoticeLocked()
 }
 
+// countRefusal adds a post that never reached the queue to the next notice about refused posts.
+func (q *queue) countRefusal() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.unreported++
+}
+
 // addRefusalNotice queues a notice for the room if any refused posts have not been reported yet.
 func (q *queue) addRefusalNotice() {
 	defer q.wake()

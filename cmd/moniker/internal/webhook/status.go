@@ -26,7 +26,7 @@ func statusForError(err error) (status int, reason string) {
 	case refusal.Code == "bad request", refusal.Code == "too long":
 		return http.StatusBadRequest, refusal.Error()
 	case refusal.Code == "not in room": // replace the cluster's text, which is written for bot authors
-		return http.StatusForbidden, "The bot is not in the room any more. It joins when moniker webhook is restarted."
+		return http.StatusForbidden, "The bot is not in the room any more. If the room exists, the bot joins when moniker webhook is restarted."
 	}
 	return http.StatusForbidden, refusal.Error()
 }

@@ -1,0 +1,102 @@
+package webhook
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/sshfront/bot/client"
+)
+
+// All answers the query for the rooms.
+func (f *fixture) All(ctx context.Context, r client.Request) (client.Event, error) {
+	f.mu.Lock()
+	hook, visible := f.requestHook, f.visible
+	f.mu.Unlock()
+	return client.Event{Places: visible}, hook(ctx, r)
+}
+
+func (f *fixture) setVisibleRooms(rooms ...client.Place) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.visible = rooms
+}
+
+// postToChannel posts the text "a". The channel is given as JSON.
+func (f *fixture) postToChannel(channel string, status int, reason string) {
+	f.Helper()
+	w := f.send(f.Context(), `{"text":"a","channel":`+channel+`}`)
+	if w.Code != status || !strings.Contains(w.Body.String(), reason) {
+		f.Errorf("%s: got %d %q, want %d %q", channel, w.Code, w.Body, status, reason)
+	}
+}
+
+func TestUnknownChannelIsRefusedWhileAnotherRoomMayBePrivate(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.setVisibleRooms(client.Place{Room: "#ops", Private: true}, client.Place{Room: "#builds"}, client.Place{Room: "#pay", Private: true})
+		f.postToChannel(`"#bilds"`, http.StatusOK, "ok")
+
+		f.setVisibleRooms(client.Place{Room: "#ops"}, client.Place{Room: "#builds", Private: true})
+		for _, channel := range []string{`"#bilds"`, `["#builds"]`, `{"name":"builds"}`} {
+			f.postToChannel(channel, http.StatusBadRequest, "is none of the rooms #ops, #builds, and #builds is private.")
+		}
+		f.setVisibleRooms(client.Place{Room: "#ops"})
+		f.postToChannel(`"#bilds"`, http.StatusBadRequest, "#builds is private or deleted")
+		f.wantLogged(4, "#builds is private")
+
+		f.postToChannel(`"#builds"`, http.StatusOK, "ok")
+		f.postToChannel(`null`, http.StatusOK, "ok")
+		f.wantSent("#ops a", "#builds a", "#ops a", "#ops [The webhook has refused 4 posts. Its log says why.]")
+	})
+}
+
+func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		end, began := f.startOutage(), time.Now()
+		var senders sync.WaitGroup
+		for range 10 {
+			senders.Go(func() { f.postToChannel(`"#general"`, http.StatusBadRequest, "has not answered") })
+		}
+		senders.Wait()
+		if took := time.Since(began); took != queryTimeout {
+			f.Errorf("the refusals took %v", took)
+		}
+		f.postToChannel(`"#builds"`, http.StatusServiceUnavailable, "The post waits")
+		f.postToChannel(`""`, http.StatusServiceUnavailable, "The post waits")
+		end()
+		f.postToChannel(`"#general"`, http.StatusOK, "ok")
+	})
+}
+
+func TestWebhookWithOneRoomTakesAnyChannelWithoutQuery(t *testing.T) {
+	for _, rooms := range [][]string{{"#ops"}, {"#ops", "#ops"}} {
+		if room, err := newRoomChooser(nil, rooms).choose("#general"); room != "#ops" {
+			t.Errorf("%q: got %q, %v", rooms, room, err)
+		}
+	}
+}
+
+func TestStormWithUnknownChannelSharesQueries(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.throttleCluster()
+		began := time.Now()
+		var senders sync.WaitGroup
+		for i := range 100 {
+			senders.Go(func() {
+				if room, err := f.handler.chooser.choose(fmt.Sprint("#team", i)); room != "#ops" {
+					f.Errorf("got %q, %v", room, err)
+				}
+			})
+			synctest.Wait()
+		}
+		senders.Wait()
+		if took := time.Since(began); took != 2*time.Second {
+			f.Errorf("the posts took %v, want the time of two queries", took)
+		}
+	})
+}
