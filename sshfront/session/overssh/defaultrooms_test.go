@@ -62,7 +62,7 @@ func TestFirstLoginJoinsDefaultRoomOnEveryInterface(t *testing.T) {
 	}
 }
 
-func TestDefaultRoomHasNoHeirForWebhookToPromote(t *testing.T) {
+func TestDefaultRoomHasNoHeir(t *testing.T) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
 		f.ApplyAdmin(defaultRoomCommand("#ops"))
 		f.Cluster.N2.View(func(st *fsm.State) {
