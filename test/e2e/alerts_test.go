@@ -121,7 +121,7 @@ func TestConcurrentWebhookPostsAreDeliveredWithoutClientRetries(t *testing.T) {
 }
 
 // TestFirstExampleInWebhookDocsCanBeRunTwice runs the first two code blocks of docs/webhooks.md, each in its own
-// shell. It substitutes only the node names and the port. The room does not exist beforehand.
+// shell. It substitutes only the node names and the port.
 func TestFirstExampleInWebhookDocsCanBeRunTwice(t *testing.T) {
 	rig.RequireTools(t, "curl")
 	d := startDemo(t)
@@ -141,8 +141,8 @@ func TestFirstExampleInWebhookDocsCanBeRunTwice(t *testing.T) {
 		if r := run(t, d.env, "", "sh", "-ec", enter+blocks[1][1]); r.Exit != 0 || r.Out != "ok" {
 			t.Fatalf("round %d: %s", round, r)
 		}
-		d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
-		history := d.runSSH(t, "alice", "alice", "n1", "", "tail", "ops").Want(t, exitOK).Out
+		d.runSSH(t, "alice", "alice", "n1", "", "join", "lobby").Want(t, exitOK)
+		history := d.runSSH(t, "alice", "alice", "n1", "", "tail", "lobby").Want(t, exitOK).Out
 		if strings.Count(history, "The build is green.") != round {
 			t.Errorf("after round %d the room has:\n%s", round, history)
 		}

@@ -132,7 +132,7 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 	carol.waitFor("disk is full", waitTimeout)
 	addr, secretFile := ports.FreeAddr(t), filepath.Join(d.base, "secret")
 	d.launchAndAwaitOutput(t, "Listening on", program, "webhook", "alerts@n1", "-F", d.keylessConfig(t), "-i", d.keyPath(t, "alerts"),
-		"--room", "ops", "--listen", addr, "--secret-file", secretFile)
+		"--room", "lobby", "--listen", addr, "--secret-file", secretFile)
 	secret, _ := os.ReadFile(secretFile)
 	if status := postJSON("http://"+addr+"/"+strings.TrimSpace(string(secret)), `{"text":"alert"}`); status != http.StatusServiceUnavailable {
 		t.Errorf("the webhook answers %d", status)

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,10 +38,14 @@ func (w *opsWebhook) stop() {
 	}
 }
 
+func (w *opsWebhook) post(body string) (status int) {
+	secret, _ := os.ReadFile(filepath.Join(w.d.base, "secret"))
+	return postJSON("http://"+w.addr+"/"+strings.TrimSpace(string(secret)), body)
+}
+
 func (w *opsWebhook) postAndAwaitDelivery(text string, reader *terminal) {
 	w.t.Helper()
-	secret, _ := os.ReadFile(filepath.Join(w.d.base, "secret"))
-	if status := postJSON("http://"+w.addr+"/"+strings.TrimSpace(string(secret)), `{"text":"`+text+`"}`); status != http.StatusOK {
+	if status := w.post(`{"text":"` + text + `"}`); status != http.StatusOK {
 		w.t.Fatalf("the post has the status %d: %s", status, &w.Err)
 	}
 	reader.waitFor(text, waitTimeout)
@@ -51,30 +56,53 @@ func (w *opsWebhook) awaitLog(text string) {
 	rig.Eventually(w.t, waitTimeout, "the webhook logs "+text, func() bool { return w.Err.Has(text) })
 }
 
-func TestUsersBecomeOperatorsOfRoomCreatedByWebhook(t *testing.T) {
+func TestWebhookCreatesNoRoomAndReportsRoomWithoutReaders(t *testing.T) {
 	d := startDemo(t)
 	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
+	wantNoRoom := func() {
+		t.Helper()
+		runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "There is no room #ops that alerts can see")
+		if rooms := d.runSSH(t, "alice", "alice", "n1", "", "rooms").Want(t, exitOK).Out; strings.Contains(rooms, "#ops") {
+			t.Fatalf("the webhook has created its room:\n%s", rooms)
+		}
+	}
+	wantNoRoom()
+
+	d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
 	hook.start("alerts")
+	d.runSSH(t, "alice", "alice", "n1", "", "part", "ops").Want(t, exitOK)
+	hook.awaitLog("#ops: the bot is the only member")
 	hook.stop()
-	alice, bob := d.logIn(t, "alice", "n2"), d.logIn(t, "bob", "n3")
-	bob.sendLine("/join #ops")
-	bob.waitForPrompt("#ops bob>")
-	alice.sendLine("/join #ops")
-	alice.waitForPrompt("#ops alice>")
-
 	hook.start("alerts")
-	bob.waitFor("bob is a moderator", waitTimeout)
-	bob.sendLine("/readonly")
-	alice.waitFor("read-only", waitTimeout)
-	hook.postAndAwaitDelivery("the bot still writes", alice)
-	alice.sendLine("/private")
-	alice.waitFor("moderated by", waitTimeout)
+	hook.awaitLog("#ops: the bot is the only member")
 
-	bob.sendLine("/part")
-	alice.waitFor("alice is a moderator", waitTimeout)
-	alice.sendLine("/private")
-	alice.sendLine("/part")
-	hook.awaitLog("#ops is private, and the bot is its only member")
+	d.mustAdmin(t, "room", "delete", "ops", "--yes")
+	hook.awaitLog("#ops: the bot is not in the room any more")
+	if status := hook.post(`{"text":"lost"}`); status != http.StatusForbidden {
+		t.Errorf("a post for a deleted room has the status %d", status)
+	}
+	hook.stop()
+	wantNoRoom()
+
+	d.mustAdmin(t, "room", "default", "ops")
+	hook.start("alerts")
+	hook.awaitLog("#ops: the bot is the only member")
+}
+
+func TestWebhookRefusesUnknownChannelWhileAnotherRoomIsPrivate(t *testing.T) {
+	d := startDemo(t)
+	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
+	d.runSSH(t, "alice", "alice", "n1", "/join #ops\n/join #pay\n").Want(t, exitOK)
+	hook.Process = d.launchAndAwaitOutput(t, "Listening on", slices.Concat([]string{program}, hook.args("alerts"), []string{"--room", "pay"})...)
+	const misspelled = `{"channel":"#payy","text":"the pay run has failed"}`
+	if status := hook.post(misspelled); status != http.StatusOK {
+		t.Errorf("the status is %d while both rooms are open", status)
+	}
+	d.runSSH(t, "alice", "alice", "n1", "/join #pay\n/private\n").Want(t, exitOK)
+	if status := hook.post(misspelled); status != http.StatusBadRequest {
+		t.Errorf("the status is %d while #pay is private", status)
+	}
+	hook.awaitLog("is none of the rooms #ops, #pay, and #pay is private")
 }
 
 func TestWebhookKeepsNicknameAndPrivateRoomAfterOutage(t *testing.T) {
@@ -135,7 +163,7 @@ func TestWebhookWithUnlistedKeyDoesNotLogInAsTheLocalUser(t *testing.T) {
 	host.run("moniker admin allow add .ssh/id_ed25519.pub", "").Want(t, exitOK)
 	host.writeFile(".ssh/config", "StrictHostKeyChecking accept-new\nIdentityFile ~/.ssh/id_ed25519\n")
 	host.run("ssh-keygen -q -t ed25519 -N '' -f alerts.key", "").Want(t, exitOK)
-	const webhook = "moniker webhook -p 2222 -i alerts.key alerts@chat1 --room ops --secret-file secret"
+	const webhook = "moniker webhook -p 2222 -i alerts.key alerts@chat1 --room lobby --secret-file secret"
 	host.run(webhook, "").Want(t, exitRefused)
 	host.run("moniker admin allow add alerts.key.pub", "").Want(t, exitOK)
 	host.start(webhook, "Listening on")

@@ -3,16 +3,13 @@ package bridge
 import (
 	"context"
 	"errors"
-	"fmt"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/bot/client"
 )
 
 // requester sends the webhook bot's requests to the cluster.
 type requester interface {
 	Do(context.Context, client.Request) (client.Event, error)
-	All(context.Context, client.Request) (client.Event, error)
 }
 
 // registerBotNick registers the bot's nickname. It returns an error instead if the bot's key may already own the
@@ -37,15 +34,6 @@ func registerBotNick(ctx context.Context, c requester, nick string) error {
 			return err
 		}
 	}
-}
-
-// joinError returns the error for a room that the bot cannot join.
-func joinError(nick, room string, err error) error {
-	if hasErrorCode(err, "private room") {
-		do := fmt.Sprintf("Ask a moderator of %s to type /invite %s there. Then start the webhook again.", room, nick)
-		return cli.Failf(do, "%s cannot join %s: the room is private.", nick, room)
-	}
-	return cli.Failf("", "%s cannot join %s: %v", nick, room, err)
 }
 
 // isRefusal reports whether err means that a request was refused. Any other request error means that the webhook is

@@ -13,8 +13,6 @@ type requesterFunc func(client.Request) (client.Event, error)
 
 func (f requesterFunc) Do(_ context.Context, r client.Request) (client.Event, error) { return f(r) }
 
-func (f requesterFunc) All(_ context.Context, r client.Request) (client.Event, error) { return f(r) }
-
 func TestBotRegistrationRespectsNicknameLimitAndRetriesAfterFailover(t *testing.T) {
 	spare := client.User{SpareNames: new(1)}
 	for name, c := range map[string]struct {

@@ -4,97 +4,64 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"time"
 
-	"golang.org/x/time/rate"
-
-	"moniker/fsm/room"
+	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/record"
 )
 
-const (
-	checkBurst       = 5           // this many room checks may run back to back, so that the bot can promote the first user who joins to room operator without delay
-	minCheckInterval = time.Second // minimum delay between room checks, so that frequent joins and leaves do not exhaust the bot's rate limit
-	maxCheckInterval = time.Minute // rooms are checked at least this often, because a bot gets no event when a mute or the allowlist changes
-)
-
-// operatorPromoter gives each of the bot's rooms a human operator. When the bot is a room's only operator, it
-// promotes the longest-standing human member, as reported by the node. The bot stays an operator, because it may need
-// that role to post.
-type operatorPromoter struct {
-	cluster requester
-	rooms   []string
-	log     io.Writer
-	changed chan struct{}
-	logged  map[string]string // the last problem logged for each room
+// joinExistingRoom makes the bot a member of a room that exists. A join request creates a missing room, so it first
+// looks for the room. If the room is deleted between the two requests, it leaves again, which closes the new room.
+func joinExistingRoom(ctx context.Context, c requester, nick, room string) error {
+	before, err := findRoom(ctx, c, room)
+	switch {
+	case err != nil:
+		return joinError(nick, room, err)
+	case before.Room == "":
+		return missingRoomError(nick, room)
+	case before.Joined:
+		return nil
+	}
+	if _, err := c.Do(ctx, client.Request{Do: "join", Room: room}); err != nil {
+		return joinError(nick, room, err)
+	}
+	after, err := findRoom(ctx, c, room)
+	if err != nil {
+		return joinError(nick, room, err)
+	}
+	if !after.Made.Equal(before.Made) {
+		_, _ = c.Do(ctx, client.Request{Do: "leave", Room: room}) // the error below says more than a failure here
+		return missingRoomError(nick, room)
+	}
+	return nil
 }
 
-func newOperatorPromoter(c requester, rooms []string, log io.Writer) *operatorPromoter {
-	return &operatorPromoter{cluster: c, rooms: rooms, log: log, changed: make(chan struct{}, 1), logged: map[string]string{}}
+// findRoom returns the zero Place if the room does not exist, or if it is private and hidden from the bot.
+func findRoom(ctx context.Context, c requester, room string) (client.Place, error) {
+	found, err := c.Do(ctx, client.Request{Do: "rooms", Room: room})
+	if len(found.Places) == 0 {
+		return client.Place{}, err
+	}
+	return found.Places[0], err
 }
 
-// observe schedules a check of the rooms if e may have changed which member should be promoted. It does not block.
-func (o *operatorPromoter) observe(e client.Event) {
-	switch e.Event {
-	case "hello": // the rooms may have changed while the bot was disconnected
-	case record.Joined, record.Left, record.RoomTaken:
-		if !slices.Contains(o.rooms, e.Room) {
-			return
-		}
-	default:
-		return
-	}
-	select {
-	case o.changed <- struct{}{}:
-	default:
-	}
+func joinError(nick, room string, err error) error {
+	return cli.Failf("", "%s cannot join %s: %v", nick, room, err)
 }
 
-// run checks the rooms until ctx ends.
-func (o *operatorPromoter) run(ctx context.Context) {
-	limiter := rate.NewLimiter(rate.Every(minCheckInterval), checkBurst)
-	for limiter.Wait(ctx) == nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-o.changed:
-		case <-time.After(maxCheckInterval):
-		}
-		o.checkRooms(ctx)
-	}
+func missingRoomError(nick, room string) error {
+	do := fmt.Sprintf("Check the name. To create the room, type /join %s or /private %[1]s in the chat.\n"+
+		"If it is private, ask a moderator to type /invite %[2]s there.\n"+
+		"Then start the webhook again.", room, nick)
+	return cli.Failf(do, "There is no room %s that %s can see.", room, nick)
 }
 
-// checkRooms promotes an operator in each room that needs one. A persistent problem is logged only once.
-func (o *operatorPromoter) checkRooms(ctx context.Context) {
-	joined, _ := o.cluster.All(ctx, client.Request{Do: "rooms", Joined: true}) // on error, the next check retries
-	for _, p := range joined.Places {
-		if !slices.Contains(o.rooms, p.Room) {
-			continue
-		}
-		problem := o.promoteOldestMember(ctx, p)
-		if problem != "" && problem != o.logged[p.Room] {
-			fmt.Fprintln(o.log, problem)
-		}
-		o.logged[p.Room] = problem
+// warnIfUnread logs a warning if no user can read what the bot posts in a room.
+func warnIfUnread(ctx context.Context, c requester, room string, log io.Writer) {
+	switch p, err := findRoom(ctx, c, room); {
+	case err != nil: // the webhook is stopping
+	case !p.Joined:
+		fmt.Fprintf(log, "%s: the bot is not in the room any more, so posts are refused.\n", room)
+	case p.Members == 1:
+		fmt.Fprintf(log, "%s: the bot is the only member, so no user reads its posts.\n", room)
 	}
-}
-
-// promoteOldestMember makes the room's longest-standing human member (p.Heir) a room operator. If the room is left
-// without a human operator, it returns the reason. Otherwise it returns "".
-func (o *operatorPromoter) promoteOldestMember(ctx context.Context, p client.Place) (problem string) {
-	if p.Private && p.Members == 1 {
-		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
-	}
-	if p.Members == 1 && p.Room != room.Lobby && !p.Default {
-		return fmt.Sprintf("%s is open to every user, and the bot is its only member. The first user who joins becomes its moderator.", p.Room)
-	}
-	if p.Heir == "" {
-		return ""
-	}
-	if _, err := o.cluster.Do(ctx, client.Request{Do: "op", Room: p.Room, Owner: p.Heir}); isRefusal(err) {
-		return fmt.Sprintf("The bot is the only moderator of %s, and cannot add another. %v", p.Room, err)
-	}
-	return ""
 }

@@ -1,57 +1,39 @@
 package bridge
 
 import (
-	"context"
+	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"moniker/sshfront/bot/client"
 )
 
-func TestRetriesOfRoomOperatorPromotionAreRateLimited(t *testing.T) {
+func TestWebhookCreatesNoRoom(t *testing.T) {
+	const missing = "There is no room #ops that alerts can see."
+	open := []client.Place{{Room: "#ops", Made: time.Unix(1, 0)}}
+	joined := []client.Place{{Room: "#ops", Made: time.Unix(1, 0), Joined: true}}
+	created := []client.Place{{Room: "#ops", Made: time.Unix(2, 0), Joined: true}}
 	for name, c := range map[string]struct {
-		during client.Event // the event that arrives during each check
-		want   int
+		before, after  []client.Place
+		requests, want string
 	}{
-		"messages":        {client.Event{Event: "message", Room: "#ops"}, 2},
-		"joins elsewhere": {client.Event{Event: "joined", Room: "#other"}, 2},
-		"joins":           {client.Event{Event: "joined", Room: "#ops"}, checkBurst + 99},
-		"deops":           {client.Event{Event: "room taken", Room: "#ops"}, checkBurst + 99},
-		"logins":          {client.Event{Event: "hello"}, checkBurst + 99},
+		"missing":           {nil, created, "rooms", missing},
+		"joined earlier":    {joined, joined, "rooms", "<nil>"},
+		"open":              {open, joined, "rooms join rooms", "<nil>"},
+		"deleted meanwhile": {open, created, "rooms join rooms leave", missing},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var s *operatorPromoter
-			var log strings.Builder
-			tries := 0
-			s = newOperatorPromoter(requesterFunc(func(r client.Request) (client.Event, error) {
-				if r.Do == "rooms" {
-					return client.Event{Places: []client.Place{{Room: "#ops", Heir: "alice"}, {Room: "#other", Heir: "bob"}}}, nil
-				}
-				tries++
-				s.observe(c.during)
-				return client.Event{}, &client.Error{Text: "You are muted."}
-			}), []string{"#ops"}, &log)
-			s.observe(client.Event{Event: "hello"})
-			ctx, stop := context.WithTimeout(t.Context(), 100*time.Second-1)
-			defer stop()
-			s.run(ctx)
-			if tries != c.want || strings.Count(log.String(), "You are muted.") != 1 {
-				t.Errorf("%s: %d tries, want %d. The log has:\n%s", name, tries, c.want, &log)
+		var requests []string
+		places := c.before
+		err := joinExistingRoom(t.Context(), requesterFunc(func(r client.Request) (client.Event, error) {
+			requests = append(requests, r.Do)
+			if r.Do == "join" {
+				places = c.after
 			}
-		})
-	}
-}
-
-func TestRoomWithBotAsOnlyMemberIsReported(t *testing.T) {
-	for want, p := range map[string]client.Place{
-		"#ops is open to every user": {Room: "#ops", Members: 1},
-		"#ops is private":            {Room: "#ops", Members: 1, Private: true},
-		"":                           {Room: "#lobby", Members: 1},
-	} {
-		if got, _, _ := strings.Cut(new(operatorPromoter).promoteOldestMember(t.Context(), p), ","); got != want {
-			t.Errorf("got %q, want %q", got, want)
+			return client.Event{Places: places}, nil
+		}), "alerts", "#ops")
+		if !strings.HasPrefix(fmt.Sprint(err), c.want) || strings.Join(requests, " ") != c.requests {
+			t.Errorf("%s: got %v after %q, want %s after %q", name, err, requests, c.want, c.requests)
 		}
 	}
 }
