@@ -66,6 +66,9 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		return requestPlan{}, badRequestf("The field text must be a slash command, such as /help.")
 	}
 	actor, err := j.resolveCommandPlace(line)
+	if err == nil && line.Plain() { // such as /me
+		err = j.checkRecipient(actor)
+	}
 	if err != nil {
 		return requestPlan{}, err
 	}

@@ -64,10 +64,6 @@ func TestNewOwnerOfNickNeedsConfirmationIfEarlierOwnerMayBeMeant(t *testing.T) {
 			} else if err != nil {
 				t.Error(err)
 			}
-			a.IsHuman = false
-			if _, err := a.ResolveRecipient("bob"); err != nil {
-				t.Errorf("a program is asked: %v", err)
-			}
 		})
 	}
 }

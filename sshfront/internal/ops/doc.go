@@ -18,6 +18,7 @@
 //
 //	actor.go       Actor, Change and Refusal; Advance interprets the answer to a Change
 //	audience.go    the audience invariant: which message or partner a line refers to
+//	newowner.go    asks a person, and refuses a program, if a nickname has passed to another user
 //	consent.go     the consent invariant: all confirmation prompts
 //	names.go       parses nicknames and room names
 //	users.go       resolves a nickname to a user; departed.go explains why it has no owner

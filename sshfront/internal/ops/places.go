@@ -46,7 +46,12 @@ func (a Actor) ResolveJoinedRoom(typed string) (Actor, error) {
 
 // ResolveConversation returns a copy of the actor whose place is the direct conversation with the owner of a nickname.
 func (a Actor) ResolveConversation(name string) (Actor, error) {
-	other, err := a.ResolveRecipient(name)
+	return a.withPartner(a.ResolveRecipient(name))
+}
+
+// withPartner takes the result of a lookup, and returns a copy of the actor whose place is the conversation with that
+// user.
+func (a Actor) withPartner(other lease.Status, err error) (Actor, error) {
 	if err == nil {
 		a.Place, a.PartnerNick = room.Conversation(a.Who, other.Owner), other.Display
 	}
@@ -59,8 +64,10 @@ func (a Actor) ResolveReadablePlace(typed string) (Actor, error) {
 	if place, is := a.ConversationWithFormerOwner(typed); is {
 		return a.WithPlace(place), nil
 	}
-	a.Screen = Screen{} // no text is sent, so skip the audience checks
-	return a.ResolveDestination(typed)
+	if name, is := strings.CutPrefix(typed, "@"); is {
+		return a.withPartner(a.resolveOtherUser(name))
+	}
+	return a.ResolveJoinedRoom(typed)
 }
 
 // ConversationWithFormerOwner returns the actor's conversation with the last owner of @NAME, if that nickname is now

@@ -65,16 +65,23 @@ type nickDifference struct{ typed, other string }
 
 func (d nickDifference) In(l lang.Lang) string { return texts.LookAlikeHint(l, d.typed, d.other) }
 
-// ResolveRecipient resolves a typed nickname to the recipient of a direct message, who must be another user.
-func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
+// resolveOtherUser resolves a typed nickname to its owner, who must not be the actor.
+func (a Actor) resolveOtherUser(typed string) (lease.Status, error) {
 	owned, err := a.ResolveOwner(typed)
-	switch {
-	case owned.Owner == a.Who: // includes look-alikes of the actor's own nickname
+	if owned.Owner == a.Who { // includes look-alikes of the actor's own nickname
 		return owned, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
-	case err != nil:
+	}
+	return owned, err
+}
+
+// ResolveRecipient resolves a typed nickname to the recipient of a direct message. It refuses if the actor may mean an
+// earlier owner of the nickname.
+func (a Actor) ResolveRecipient(typed string) (lease.Status, error) {
+	owned, err := a.resolveOtherUser(typed)
+	if err != nil {
 		return owned, err
 	}
-	return owned, a.confirmIfNickOwnerChanged("/msg", owned)
+	return owned, a.CheckNickOwner("/msg", owned)
 }
 
 // ResolveMember resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. A
@@ -124,7 +131,10 @@ func (a Actor) ResolveInvitee(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	return User{owned.Owner, owned.Display}, a.confirmIfNickOwnerChanged("/invite", owned)
+	if a.IsHuman {
+		err = a.CheckNickOwner("/invite", owned)
+	}
+	return User{owned.Owner, owned.Display}, err
 }
 
 // ResolveBannedUser resolves a typed nickname to a user who is banned or muted in the actor's room.

@@ -151,6 +151,22 @@ func TestDirectMessageIsRefusedIfClientMissedChangeOfNickOwner(t *testing.T) {
 	mallory.expect()
 }
 
+// The bridge binds only the nicknames of recent conversations by itself.
+func TestDirectMessageToNewNickOwnerNeedsConfirmation(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.setUpOpsRoom()
+	alice.sync("PRIVMSG bob :hello")
+	bob.sync("NICK robert", "MONIKER release bob")
+	alice.sync("PRIVMSG robert :hello again")
+	mallory := n.logIn("mallory")
+	mallory.sync("NICK bob")
+	alice = n.logIn("alice")
+	alice.sendAndExpect("PRIVMSG bob :first line", "NOTICE alice :The nickname bob has a new owner, ...")
+	alice.sendAndExpect("PRIVMSG bob :second line", "NOTICE alice :The nickname bob has a new owner, ...")
+	alice.sendAndExpect("PRIVMSG bob :second line")
+	mallory.expect(":alice PRIVMSG bob :second line")
+}
+
 func TestQueryWindowRefersToSameUserAfterReconnect(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()

@@ -1,0 +1,84 @@
+package ops
+
+import (
+	"slices"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/ownerlog"
+	"moniker/sshfront/internal/chathistory"
+)
+
+// CheckNickOwner returns an error if the actor may mean an earlier owner of a nickname. A person confirms the new owner
+// by repeating the action, which the first parameter identifies. A program is refused each time, because it would repeat
+// the action without reading the question.
+func (a Actor) CheckNickOwner(action string, current lease.Status) error {
+	question := action + current.Token.String()
+	switch {
+	case a.IsHuman && !a.needsConfirmation(question), !a.mayMeanEarlierOwner(current):
+		return nil
+	case !a.IsHuman:
+		return newRefusal(fsm.NotTheirs, "Not sent, because the nickname %s has passed to another user, with the key %s. "+
+			"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
+	}
+	r := ambiguousAudienceRefusal("The nickname %s has a new owner, with the key %s. If you mean that user, enter the line again.",
+		current.Display, id.Short(current.Owner))
+	r.ConfirmationKey = question
+	return r
+}
+
+// mayMeanEarlierOwner reports whether a nickname has changed owner since the actor's last direct message from or to
+// that nickname, or while a person was typing. The messages decide, because the owner log of a nickname covers only its
+// last few logins.
+func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
+	if !a.IsHuman {
+		a.Target = Target{} // a program does not look at a screen, so all messages count
+	}
+	var changedUnseen, knowsEarlierOwner bool
+	a.View(func(st *fsm.State) {
+		earlier := slices.DeleteFunc(slices.Clone(st.OwnerLog().Of(current.Key)), func(e ownerlog.Entry) bool {
+			return e.Identity == current.Owner || e.Identity == a.Who || e.Identity == ""
+		})
+		changedUnseen = slices.ContainsFunc(earlier, func(e ownerlog.Entry) bool { return a.Target.isUnseen(e.ID) })
+		knowsEarlierOwner = slices.ContainsFunc(earlier, func(e ownerlog.Entry) bool { return a.hasConversationWith(st, e.Identity) })
+	})
+	last, complete := a.lastDirectMessageWith(current.Display)
+	partner, found := Partner(last.Place, a.Who)
+	switch shown := a.LastDirectMessage; {
+	case changedUnseen:
+		return true
+	case strings.EqualFold(shown.Nick, current.Display) && shown.From != current.Owner && shown.At.After(last.ID): // erased since
+		return true
+	case found:
+		return partner != current.Owner
+	}
+	return knowsEarlierOwner && (a.IsHuman || !complete) // a person may have seen the nickname in a room
+}
+
+// lastDirectMessageWith returns the newest direct message that the actor has seen and in which the other user had the
+// given nickname. The row is zero if there is none, and complete then reports whether all messages could be searched.
+// It waits for the archive only if no such message is in memory.
+func (a Actor) lastDirectMessageWith(name string) (last archival.Row, complete bool) {
+	q := chathistory.Query{Conversations: true, Match: func(r *archival.Row) bool {
+		theirs := r.Nick
+		if r.From == a.Who {
+			theirs = r.ToNick
+		}
+		return strings.EqualFold(theirs, name) && a.hasSeen(&r.Message)
+	}}
+	reader := a.readerWithIgnored()
+	recent := reader
+	recent.Archive = nil
+	if row, found := recent.First(q); found {
+		return row, true
+	}
+	cursor := reader.Open(q)
+	rows, missing := cursor.Next(chathistory.Budget{Rows: 1})
+	if len(rows) > 0 {
+		return rows[0], true
+	}
+	return last, cursor.Done() && missing.Unavailable == nil
+}
