@@ -39,6 +39,7 @@ type Config struct {
 type AdminRequest struct {
 	Args           []string // the arguments after "admin"
 	Line           string   // the command as it was typed, if it came over SSH
+	EndsEmpty      bool     // the last argument was empty, so ssh has left it out of Args
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Who            id.Identity    // the operator; empty if the request came through the node's local socket

@@ -8,6 +8,7 @@ import (
 
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/exec"
+	"moniker/sshfront/internal/words"
 )
 
 // exec runs a command line with the given input, and returns the exit status.
@@ -34,7 +35,9 @@ func (h *channel) exec(line string, in *pipe) int {
 	if h.conn.srv.admin != nil {
 		ch.Admin = func(ctx context.Context, args []string, changed func()) int {
 			defer context.AfterFunc(ctx, in.abort)() // abort the input, so that shutdown does not wait for it
-			return h.runAdmin(ctx, ch, AdminRequest{Args: args, Line: strings.TrimSpace(line), Ask: ask, Changed: changed})
+			return h.runAdmin(ctx, ch, AdminRequest{
+				Args: args, Line: strings.TrimSpace(line), EndsEmpty: words.EndsWithEmptyArgument(line), Ask: ask, Changed: changed,
+			})
 		}
 	}
 	return out.finish(exec.Run(ctx, ch, line))

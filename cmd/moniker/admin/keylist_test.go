@@ -325,6 +325,18 @@ func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
 	}
 }
 
+// The input may be the rest of a script, or the other lines of a loop.
+func TestEmptyOperandOverSSHDoesNotReadStandardInput(t *testing.T) {
+	f, key := newAuditedCluster(t), generateKey("ann")
+	for _, command := range []string{"motd set", "operator add", "allow add", "allow sync", "key add mallory", "team sync"} {
+		in := strings.NewReader(key.line)
+		expectOutputContains(t, f.runRequest(Request{Args: strings.Fields(command), EndsEmpty: true, Stdin: in, Who: alice}), 2, "is missing", "- < FILE")
+		if in.Len() < len(key.line) {
+			t.Errorf("%s has read its input", command)
+		}
+	}
+}
+
 func TestAllowlistSyncDoesNotAdmitRemovedKey(t *testing.T) {
 	f, lost, other := newAuditedCluster(t), generateKey("lost"), generateKey("other")
 	f.runArgs("key", "add", "mallory", lost.line)

@@ -128,9 +128,10 @@ func FileIn(kind Operand, word string) (path string, certain bool) {
 
 // isStdinOperand reports whether the operand is to be read from standard input. The operand "-" always means standard
 // input. A missing operand means standard input only over SSH, because a local client adds the "-" itself unless its
-// input is a terminal, at which the command must not wait.
+// input is a terminal, at which the command must not wait. An empty operand is not a missing one, because
+// standard input may then be the rest of a script.
 func (c *call) isStdinOperand(words []string) bool {
-	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
+	return (len(words) == 0 && !c.local && !c.EndsEmpty) || (len(words) == 1 && words[0] == "-")
 }
 
 // requireStdinOperand returns an error unless the operand comes from standard input. It is used by commands that

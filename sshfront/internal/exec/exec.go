@@ -47,6 +47,7 @@ type command struct {
 	ctx   context.Context // cancelled when the channel closes, the server stops or the client loses access
 	state *sharedState
 	spec  commandSpec
+	line  string   // the whole command line
 	args  []string // arguments after the command name
 	text  string   // verbatim text after the command name
 }
@@ -77,7 +78,7 @@ const (
 // Run runs a command line and returns the exit status.
 func Run(ctx context.Context, ch Channel, line string) int {
 	defer ch.Cancel(nil)
-	c := command{Channel: ch, ctx: ctx, state: &sharedState{}}
+	c := command{Channel: ch, ctx: ctx, state: &sharedState{}, line: line}
 	c.chooseLang(line)
 	if err := c.awaitCatchUp(line); err != nil {
 		return c.exit(err)

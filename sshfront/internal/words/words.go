@@ -26,6 +26,12 @@ func IsSpace(r rune) bool { return unicode.IsSpace(r) || r == 0x200b || r == 0xf
 // Trim returns s without leading and trailing whitespace.
 func Trim(s string) string { return strings.TrimFunc(s, IsSpace) }
 
+// EndsWithEmptyArgument reports whether a command line has a blank after its last word. That is all that remains of an
+// empty last argument, because ssh joins its arguments with blanks. A line end alone does not count.
+func EndsWithEmptyArgument(line string) bool {
+	return strings.Contains(line[len(strings.TrimRightFunc(line, IsSpace)):], " ")
+}
+
 // Cut returns the first word of s and the unparsed remainder, without its leading whitespace. If a quote is not
 // closed, Cut returns ErrQuote, and the word is the raw input up to the next whitespace.
 func Cut(s string) (word, rest string, err error) { return cut(s, true) }
