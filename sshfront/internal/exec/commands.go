@@ -33,7 +33,9 @@ func commandSpecs() []commandSpec {
 sends a direct message. Put options before ROOM, because all that follows it is
 text, with its quotes. Without TEXT, or with -, standard input is sent: in
 messages of complete lines, without colours, and shown without formatting.
-A room that is open to you is joined at the first message.`,
+An empty TEXT is refused. A room that is open to you is joined at the first
+message. If NAME has passed to another user since your last DM, the message is
+refused until that user writes to you.`,
 		},
 		{
 			name: "tail", args: "[-f] [-n N] ROOM", summary: "show the last messages; -f follows",

@@ -2,6 +2,7 @@ package fakecluster
 
 import (
 	"context"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -35,6 +36,22 @@ func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 		return a, nil
 	case <-ctx.Done():
 		return fsm.Answer{}, host.ErrUnknown
+	}
+}
+
+// Read waits until the replica has caught up and commits are not paused.
+func (n *Node) Read(ctx context.Context) error {
+	for {
+		var waits bool
+		n.Cluster.WithLock(func() { waits = n.Cluster.Behind || n.Cluster.pause })
+		if !waits {
+			return nil
+		}
+		select {
+		case <-time.After(time.Millisecond):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }
 

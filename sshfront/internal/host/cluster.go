@@ -29,6 +29,8 @@ type Cluster interface {
 	// Propose proposes a command that belongs to no seat, and waits for its answer until ctx
 	// ends.
 	Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error)
+	// Read waits until this node has applied every write that was acknowledged before the call, or until ctx ends.
+	Read(ctx context.Context) error
 	// View runs f on the newest applied state, under a read lock. f must copy any data that it retains.
 	View(f func(*fsm.State))
 	// Feed returns the events that this node has applied.

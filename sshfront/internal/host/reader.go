@@ -1,7 +1,9 @@
 package host
 
 import (
+	"context"
 	"math"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -26,6 +28,31 @@ func (h *Host) PositionOf(st *fsm.State) Position {
 // currentPosition returns the position of the newest applied state. It takes the state's lock.
 func (h *Host) currentPosition() Position {
 	return fsm.Query(h.View, func(st *fsm.State) Position { return h.PositionOf(st) })
+}
+
+// leaderTimeout is how long CatchUpTo waits. It is short, because the caller can continue without the leader.
+const leaderTimeout = 500 * time.Millisecond
+
+// CatchUpTo waits until the node has applied an event or the leader's whole log. It then returns the newest event of
+// the node. It reports false if the node cannot ask the leader, or stays behind it.
+func (h *Host) CatchUpTo(ctx context.Context, e id.Event) (now id.Event, ok bool) {
+	if now = h.currentPosition().Event; !e.After(now) {
+		return now, true
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	ok = h.Health().Standing == Serving && h.Cluster.Read(ctx) == nil
+	return h.currentPosition().Event, ok
+}
+
+// ResumePoint returns the event after which a client continues. An ID beyond the leader's log counts as now, because it
+// would hide all messages until the log reaches it. The caller must have read now after a login or after CatchUpTo,
+// because an ID that is only ahead of this node is valid.
+func ResumePoint(after, now id.Event) id.Event {
+	if after.After(now) {
+		return now
+	}
+	return after
 }
 
 // Reader delivers events to a session. Only the goroutine that owns the attachment may use it.
